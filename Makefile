@@ -26,7 +26,7 @@ demo: tools ## replay three incidents on a real gate with real targets, and chec
 test: lint alerts ## check the form, then run every test
 	@$(STAGE) build-tests cargo quick $(CARGO_FLAGS) --no-run
 	@$(STAGE) tests cargo quick $(CARGO_FLAGS) --no-fail-fast
-	@$(STAGE) crash-tests cargo quick $(CARGO_FLAGS) --features store/failpoints --test crash
+	@$(STAGE) crash-tests cargo quick $(CARGO_FLAGS) --features store/crash-points --test crash
 
 alerts: tools ## check alert rules, their tests and the dashboard with promtool
 	@$(STAGE) alerts scripts/check-alerts
@@ -95,7 +95,7 @@ faults: tools ## inject faults into real nodes (as root, with FUSE), and add the
 	@$(STAGE) faults scripts/campaign-cluster $(RUNS) cargo test $(BUILD) --test faults --
 
 planted-faults: tools ## give real nodes each planted bug, and inject faults until it is detected: some 40 minutes
-	@$(STAGE) build-bugs cargo build $(BUILD) --features bugs/by-environment --bin qgate
+	@$(STAGE) build-bugs cargo build $(BUILD) --features failpoints/enabled --bin qgate
 	@cp $(TARGET)/release/qgate $(TARGET)/qgate-bugs
 	@$(STAGE) build cargo test $(BUILD) --test faults --no-run
 	@$(STAGE) planted-faults scripts/planted-bugs-cluster $(abspath $(TARGET))/qgate-bugs \

@@ -22,7 +22,7 @@ use anyhow::{Result, ensure};
 use clap::Parser;
 use rustix::process::Signal;
 use support::cluster::Cluster;
-use support::history::{Asked, Faults};
+use support::history::{Faults, KeyRecord};
 use support::load::{Load, listed, send_again};
 use support::ports::base_port;
 
@@ -49,7 +49,7 @@ struct Options {
     #[arg(long, default_value_t = 300)]
     answers: usize,
     #[command(flatten)]
-    place: run::Place,
+    place: run::CommonArgs,
 }
 
 fn main() -> ExitCode {
@@ -94,7 +94,7 @@ async fn run(options: &Options) -> Result<()> {
 }
 
 /// Kills the leader this many times under load; returns the times, and the answers to the load.
-async fn kill_all(cluster: &mut Cluster, options: &Options) -> (Vec<Duration>, Vec<Asked>) {
+async fn kill_all(cluster: &mut Cluster, options: &Options) -> (Vec<Duration>, Vec<KeyRecord>) {
     let pairs = cluster.pairs(usize::try_from(options.clients).expect("a small number"));
     let mut load = Load::start(pairs, Duration::from_millis(options.every_ms));
     let mut times = Vec::new();

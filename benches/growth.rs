@@ -50,7 +50,7 @@ pub(crate) struct Options {
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u16).range(1..=1_024))]
     callers: u16,
     #[command(flatten)]
-    place: run::Place,
+    place: run::CommonArgs,
 }
 
 fn main() -> ExitCode {

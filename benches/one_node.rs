@@ -66,7 +66,7 @@ pub(crate) struct Options {
     #[arg(long)]
     no_postgres: bool,
     #[command(flatten)]
-    place: run::Place,
+    place: run::CommonArgs,
 }
 
 fn main() -> ExitCode {

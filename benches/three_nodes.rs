@@ -72,7 +72,7 @@ pub(crate) struct Options {
     #[arg(long, value_name = "FILE")]
     etcd: Option<PathBuf>,
     #[command(flatten)]
-    place: run::Place,
+    place: run::CommonArgs,
 }
 
 fn main() -> ExitCode {

@@ -42,7 +42,7 @@ async fn until_stopped(bench: impl Future<Output = Result<()>>) -> Result<()> {
 
 /// The options that every bench has.
 #[derive(Debug, Args)]
-pub(crate) struct Place {
+pub(crate) struct CommonArgs {
     /// The gate to measure; the targets of `make` give the one that is shipped
     #[arg(long, value_name = "FILE", default_value = env!("CARGO_BIN_EXE_qgate"))]
     pub(crate) gate: PathBuf,
@@ -54,7 +54,7 @@ pub(crate) struct Place {
     bench: bool,
 }
 
-impl Place {
+impl CommonArgs {
     /// A directory of the bench, which is deleted when it ends.
     pub(crate) fn home(&self, prefix: &str) -> Result<TempDir> {
         let dir = &self.dir;

@@ -21,7 +21,7 @@ const POLICIES: &str =
     concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/incident/gates.yaml");
 
 /// A running gate with one node.
-pub(crate) struct Gate {
+pub(crate) struct GateProcess {
     _process: Owned,
     address: SocketAddr,
     key: String,
@@ -29,7 +29,7 @@ pub(crate) struct Gate {
     pub(crate) node: u32,
 }
 
-impl Gate {
+impl GateProcess {
     /// Starts it on an empty directory and free ports.
     pub(crate) async fn start(binary: &Path, home: &Path) -> Result<Self> {
         let policies = home.join("policies");

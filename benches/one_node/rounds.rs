@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 
 use crate::Options;
 use crate::disk::{WRITE_BYTES, append_and_sync};
-use crate::gate::Gate;
+use crate::gate::GateProcess;
 use crate::load::{Numbers, Window};
 use crate::machine::{Machine, family};
 use crate::measure::{Figures, INDENT, Meter, per_call};
@@ -30,7 +30,7 @@ struct Bench<'a> {
     options: &'a Options,
     home: &'a Path,
     meter: Meter<'a>,
-    gate: Gate,
+    gate: GateProcess,
     postgres: Option<Postgres>,
     disk_p50_ns: Vec<u64>,
     gate_series: Series,
@@ -40,8 +40,9 @@ struct Bench<'a> {
 /// Starts both systems, runs every round and prints the results.
 pub(crate) async fn run(options: &Options, home: &Path, machine: &Machine) -> Result<()> {
     let numbers = Numbers::default();
-    let gate =
-        Gate::start(&options.place.gate, home).await.context("the gate cannot be measured")?;
+    let gate = GateProcess::start(&options.place.gate, home)
+        .await
+        .context("the gate cannot be measured")?;
     gate.prove(&numbers).await?;
     let postgres = start_postgres(options, home).await?;
     if let Some(postgres) = &postgres {

@@ -134,7 +134,7 @@ impl Etcd {
         &self,
         member: usize,
         count: u16,
-        what: &What,
+        what: &EtcdOperation,
     ) -> Result<Vec<EtcdCaller>> {
         let channels = self.channels(member).await?;
         let in_turn = channels.iter().cycle().take(count.into());
@@ -150,7 +150,7 @@ impl Etcd {
 
 /// What a caller does.
 #[derive(Debug, Clone)]
-pub(crate) enum What {
+pub(crate) enum EtcdOperation {
     /// A transaction that puts the payload of a lead, unless there is one.
     Create,
     /// A transaction with this many of them.
@@ -162,17 +162,17 @@ pub(crate) enum What {
 /// A caller of one member.
 pub(crate) struct EtcdCaller {
     client: Grpc<Channel>,
-    what: What,
+    what: EtcdOperation,
 }
 
 impl Caller for EtcdCaller {
     async fn call(&mut self, number: u64) -> Result<()> {
         match self.what {
-            What::Create => self.create(vec![lead_id(number)]).await,
-            What::CreateMany(items) => {
+            EtcdOperation::Create => self.create(vec![lead_id(number)]).await,
+            EtcdOperation::CreateMany(items) => {
                 self.create((0..items).map(|item| lead_id_in_batch(number, item)).collect()).await
             }
-            What::Read(of) => {
+            EtcdOperation::Read(of) => {
                 let request =
                     RangeRequest { key: lead_id(number % of).into_bytes(), serializable: false };
                 let range: RangeResponse =

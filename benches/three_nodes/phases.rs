@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 
 use crate::Options;
-use crate::etcd::{Etcd, What};
+use crate::etcd::{Etcd, EtcdOperation};
 use crate::gates::Gates;
 use crate::load::{Numbers, Window};
 use crate::machine::Machine;
@@ -60,7 +60,7 @@ pub(crate) async fn run(options: &Options, home: &Path, machine: &Machine) -> Re
     };
     if let Some(etcd) = &etcd {
         println!("peer         {}, three members, otherwise with its defaults", etcd.shown);
-        let mut callers = etcd.callers(etcd.leader().await?, 1, &What::Create).await?;
+        let mut callers = etcd.callers(etcd.leader().await?, 1, &EtcdOperation::Create).await?;
         let caller = callers.first_mut().context("no caller")?;
         for number in 0..READABLE {
             caller.create(vec![crate::callers::lead_id(number)]).await?;
@@ -161,10 +161,12 @@ impl Bench<'_> {
     async fn measure_etcd(&self, phase: Phase, etcd: &Etcd) -> Result<Figures> {
         let leader = etcd.leader().await?;
         let (member, count, what) = match phase {
-            Phase::Write(count) => (leader, count, What::Create),
-            Phase::Batch(count) => (leader, count, What::CreateMany(self.options.batch)),
-            Phase::ReadAtLeader(count) => (leader, count, What::Read(READABLE)),
-            Phase::ReadAtFollower(count) => ((leader + 1) % 3, count, What::Read(READABLE)),
+            Phase::Write(count) => (leader, count, EtcdOperation::Create),
+            Phase::Batch(count) => (leader, count, EtcdOperation::CreateMany(self.options.batch)),
+            Phase::ReadAtLeader(count) => (leader, count, EtcdOperation::Read(READABLE)),
+            Phase::ReadAtFollower(count) => {
+                ((leader + 1) % 3, count, EtcdOperation::Read(READABLE))
+            }
         };
         let mut callers = etcd.callers(member, count, &what).await?;
         let name = format!("etcd {}", phase.name());
@@ -194,13 +196,13 @@ impl Bench<'_> {
                     quotient_up(median(&gate.p99_ns), median(&etcd.p99_ns)),
                     phase.goal().map_or_else(String::new, |goal| judged(goal, ours, theirs)),
                 );
-                self.print_beside_single(phase, gate);
+                self.print_against_single(phase, gate);
             }
         }
     }
 
     /// Batches are also compared with etcd's transactions of one key.
-    fn print_beside_single(&self, phase: Phase, gate: &Series) {
+    fn print_against_single(&self, phase: Phase, gate: &Series) {
         let single = Phase::Write(256);
         if let (Phase::Batch(_), Some(etcd)) = (phase, self.series.get(&(single, System::Etcd))) {
             let intents = median(&gate.per_second) * self.options.batch;

@@ -192,13 +192,13 @@ async fn what_would_do_harm_is_refused_before_it_begins() {
     let (call, bulk) = (fixture("duplicate-call.json"), fixture("bulk-overwrite.json"));
     let lead = ["--vary", "/payload/lead_id", "--rate", "10"];
     let record = ["--vary", "/payload/records/0/id", "--rate", "10"];
-    let door = dev.text("/nodes/0/http");
+    let endpoint = dev.text("/nodes/0/http");
     let away = ["--endpoint", "http://192.0.2.1:4000"];
     let cases: [(&Path, &[&[&str]], i32, &str); 7] = [
         (&call, &[&["--rate", "10"]], 2, "every intent would be the same"),
         (&call, &[&["--vary", "/payload/lead", "--rate", "10"]], 2, "no such value"),
         (&call, &[&lead, &away], 2, "http://192.0.2.1:4000 is another machine"),
-        (&call, &[&lead, &["--metrics", door]], 1, "status 404"),
+        (&call, &[&lead, &["--metrics", endpoint]], 1, "status 404"),
         (&call, &[&lead, &["--metrics", "http://127.0.0.1:1"]], 3, "no endpoint answered"),
         (&call, &[&lead, &["--key", "gate_sk_x"]], 1, "401"),
         (&bulk, &[&record], 1, "each would wait for people; nothing was sent"),

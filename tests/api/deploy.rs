@@ -10,9 +10,9 @@ use std::os::unix::net::UnixDatagram;
 use std::path::PathBuf;
 use std::process::Stdio;
 
-use meters::{Kind, Metric};
 use rustix::process::Signal;
 use serde_json::Value;
+use telemetry::{Kind, Metric};
 use types::limits::{DRAIN_MS_MAX, EXECUTOR_DRAIN_MS_DEFAULT};
 
 use crate::support::ports::base_port;
@@ -288,7 +288,7 @@ fn unknown_names(query: &str) -> Vec<String> {
 /// Metrics by the names of their series in Prometheus.
 fn table() -> BTreeMap<String, &'static Metric> {
     let mut table = BTreeMap::new();
-    for metric in meters::ALL {
+    for metric in telemetry::ALL {
         let suffixes: &[&str] = match metric.kind {
             Kind::Histogram => &["_bucket", "_sum", "_count"],
             Kind::Counter | Kind::Gauge => &[""],

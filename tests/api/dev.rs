@@ -93,7 +93,7 @@ fn metrics(dev: &Dev) {
     // A single node has no metrics of peers, which `tests/cluster/observed.rs` checks, and without
     // sinks none of sinks.
     let is_of_others = |label: &&str| ["peer", "sink"].contains(label);
-    for metric in meters::ALL.iter().filter(|metric| !metric.labels.iter().any(is_of_others)) {
+    for metric in telemetry::ALL.iter().filter(|metric| !metric.labels.iter().any(is_of_others)) {
         let (name, kind) = (metric.name, metric.kind.name());
         assert!(text.contains(&format!("# TYPE {name} {kind}\n")), "{name}");
         assert!(text.contains(&format!("# HELP {name} {}\n", metric.meaning())), "{name}");

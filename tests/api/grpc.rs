@@ -7,6 +7,18 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use client::Request;
+use proto::Timestamp;
+use proto::gate::audit_client::AuditClient;
+use proto::gate::intents_client::IntentsClient;
+use proto::gate::tail_reply::News;
+use proto::gate::{
+    AuditEntry, CheckpointRequest, ConsistencyRequest, ExecuteRequest, GetRequest,
+    InclusionRequest, LeafFilter, QueryRequest, ReportRequest, SubmitRequest, TailReply,
+    TailRequest,
+};
+use proto::health::HealthCheckRequest;
+use proto::health::health_check_response::ServingStatus;
+use proto::health::health_client::HealthClient;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -18,18 +30,6 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Status, Streaming};
 use types::LogTime;
 use types::limits::BODY_BYTES_MAX;
-use wire::Timestamp;
-use wire::gate::audit_client::AuditClient;
-use wire::gate::intents_client::IntentsClient;
-use wire::gate::tail_reply::News;
-use wire::gate::{
-    AuditEntry, CheckpointRequest, ConsistencyRequest, ExecuteRequest, GetRequest,
-    InclusionRequest, LeafFilter, QueryRequest, ReportRequest, SubmitRequest, TailReply,
-    TailRequest,
-};
-use wire::health::HealthCheckRequest;
-use wire::health::health_check_response::ServingStatus;
-use wire::health::health_client::HealthClient;
 
 use crate::support::cluster::Cluster;
 use crate::support::load::Load;
@@ -107,7 +107,7 @@ fn as_row(entry: &AuditEntry) -> Value {
     json!({
         "sequence": entry.sequence,
         "event_type": entry.kind,
-        "created_at": leaves::times::iso(LogTime(ms)),
+        "created_at": audit_json::times::iso(LogTime(ms)),
         "index": entry.index,
         "namespace": entry.namespace,
         "actor": known(&entry.actor),
@@ -208,7 +208,7 @@ async fn large_messages_are_for_callers_with_a_key_and_have_the_limit_of_http() 
 }
 
 #[tokio::test]
-async fn leaves_and_proofs_are_those_of_the_http_door() {
+async fn leaves_and_proofs_are_those_of_the_http_api() {
     let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let dev = Dev::start(home.path(), &fixture(""), base_port());
@@ -261,7 +261,7 @@ async fn leaves_and_proofs_are_those_of_the_http_door() {
 
 #[tokio::test]
 #[rustfmt::skip]
-async fn refusals_are_those_of_the_http_door() {
+async fn refusals_are_those_of_the_http_api() {
     let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let dev = Dev::start(home.path(), &fixture(""), base_port());
@@ -317,21 +317,21 @@ async fn refusals_are_those_of_the_http_door() {
 }
 
 /// Streams the audit log of one node from a leaf on.
-async fn tail(door: &str, key: &str, from: u64) -> Result<Streaming<TailReply>, Status> {
+async fn tail(endpoint: &str, key: &str, from: u64) -> Result<Streaming<TailReply>, Status> {
     let request = TailRequest { from: Some(from), ..TailRequest::default() };
-    Ok(AuditClient::new(caller(door, key)).tail(request).await?.into_inner())
+    Ok(AuditClient::new(caller(endpoint, key)).tail(request).await?.into_inner())
 }
 
 /// Follows the log, at the next node whenever a stream ends, until the wanted number of leaves is
 /// seen; returns their sequences, and how many streams have ended.
 async fn follow(
     mut news: Streaming<TailReply>,
-    doors: Vec<String>,
+    endpoints: Vec<String>,
     key: String,
     mut wanted: watch::Receiver<u64>,
 ) -> (Vec<u64>, u32) {
     let (mut seen, mut from, mut ends): (Vec<u64>, u64, u32) = (Vec::new(), 0, 0);
-    let mut others = doors.iter().cycle().skip(1);
+    let mut others = endpoints.iter().cycle().skip(1);
     loop {
         let next = tokio::select! {
             next = news.message() => next,
@@ -347,8 +347,8 @@ async fn follow(
             Ok(None) | Err(_) => {
                 ends += 1;
                 news = loop {
-                    let door = others.next().expect("a cycle has no end");
-                    if let Ok(news) = tail(door, &key, from).await {
+                    let endpoint = others.next().expect("a cycle has no end");
+                    if let Ok(news) = tail(endpoint, &key, from).await {
                         break news;
                     }
                 };
@@ -365,21 +365,21 @@ async fn a_tail_goes_on_without_gap_or_repeat_when_the_leader_dies() {
     let mut cluster = Cluster::start(gate, home.path(), &fixture(""), 3, base_port());
     let leader = cluster.leader().await;
     let nodes = cluster.file["nodes"].as_array().expect("nodes").iter();
-    let mut doors: Vec<(bool, String)> = nodes
+    let mut endpoints: Vec<(bool, String)> = nodes
         .map(|node| (node["id"] != leader, node["grpc"].as_str().expect("an address").to_owned()))
         .collect();
-    doors.sort();
+    endpoints.sort();
     // The leader comes first.
-    let mut doors: Vec<String> = doors.into_iter().map(|(_, door)| door).collect();
+    let mut endpoints: Vec<String> = endpoints.into_iter().map(|(_, endpoint)| endpoint).collect();
 
     let (enough, wanted) = watch::channel(u64::MAX);
     let key = cluster.text("/auditor_key").to_owned();
     let mut readers = Vec::new();
     for ends_min in [1, 0] {
-        let begun = tail(&doors[0], &key, 0).await.expect("the stream opens");
-        let reader = tokio::spawn(follow(begun, doors.clone(), key.clone(), wanted.clone()));
+        let begun = tail(&endpoints[0], &key, 0).await.expect("the stream opens");
+        let reader = tokio::spawn(follow(begun, endpoints.clone(), key.clone(), wanted.clone()));
         readers.push((reader, ends_min));
-        doors.rotate_left(1);
+        endpoints.rotate_left(1);
     }
     let load = Load::start(cluster.pairs(2), EVERY);
     load.answers(100).await;

@@ -13,7 +13,7 @@ use types::Digest;
 
 use crate::support::cluster::Cluster;
 use crate::support::fixture;
-use crate::support::history::{Asked, Faults, Listed, Told, payload};
+use crate::support::history::{Faults, KeyRecord, KeyResult, Listed, payload};
 use crate::support::load::{Load, listed, send_again};
 use crate::support::ports::base_port;
 use crate::support::shown;
@@ -62,13 +62,21 @@ async fn killed_leaders_lose_nothing_and_open_no_gate_twice() {
 }
 
 /// A valid history of two leads: the first key of each was accepted.
-fn sound() -> (Vec<Asked>, Vec<Listed>) {
+fn sound() -> (Vec<KeyRecord>, Vec<Listed>) {
     let mut asked = Vec::new();
     let mut found = Vec::new();
     for lead in [7, 8] {
         let id = format!("int_{lead}");
-        asked.push(Asked { lead, second: false, told: vec![Told::Accepted(id.clone()); 2] });
-        asked.push(Asked { lead, second: true, told: vec![Told::Duplicate(id.clone()); 2] });
+        asked.push(KeyRecord {
+            lead,
+            second: false,
+            told: vec![KeyResult::Accepted(id.clone()); 2],
+        });
+        asked.push(KeyRecord {
+            lead,
+            second: true,
+            told: vec![KeyResult::Duplicate(id.clone()); 2],
+        });
         found.push(row(&id, lead, false));
     }
     (asked, found)
@@ -80,12 +88,12 @@ fn row(id: &str, lead: u64, second: bool) -> Listed {
 }
 
 /// A violation that is injected into a valid history.
-type Harm = fn(&mut Vec<Asked>, &mut Vec<Listed>);
+type Corruption = fn(&mut Vec<KeyRecord>, &mut Vec<Listed>);
 
 #[test]
 #[rustfmt::skip]
 fn each_broken_promise_is_seen() {
-    let cases: [(&str, Harm, &str); 10] = [
+    let cases: [(&str, Corruption, &str); 10] = [
         ("nothing",           |_, _| {},
             "0 lost, 0 changed, 0 doubled, 0 undecided, 0 odd"),
         ("a lost answer",     |_, found| drop(found.pop()),
@@ -94,10 +102,10 @@ fn each_broken_promise_is_seen() {
             "0 lost, 1 changed, 0 doubled, 0 undecided, 0 odd"),
         ("a key twice",       |_, found| found.push(row("int_9", 7, false)),
             "0 lost, 0 changed, 1 doubled, 0 undecided, 0 odd"),
-        ("another answer",    |asked, _| asked[0].told[1] = Told::Accepted("int_9".to_owned()),
+        ("another answer",    |asked, _| asked[0].told[1] = KeyResult::Accepted("int_9".to_owned()),
             "0 lost, 0 changed, 1 doubled, 0 undecided, 0 odd"),
         ("a lead twice",      |asked, found| {
-            asked[1].told = vec![Told::Accepted("int_9".to_owned())];
+            asked[1].told = vec![KeyResult::Accepted("int_9".to_owned())];
             found.push(row("int_9", 7, true));
         }, "0 lost, 0 changed, 1 doubled, 0 undecided, 0 odd"),
         ("no answer",         |asked, _| asked[3].told.clear(),
@@ -106,7 +114,7 @@ fn each_broken_promise_is_seen() {
             asked[2].told = asked[3].told.clone();
             found.pop();
         }, "0 lost, 0 changed, 0 doubled, 1 undecided, 0 odd"),
-        ("second to nothing", |asked, _| asked[1].told = vec![Told::Duplicate("int_8".to_owned())],
+        ("second to nothing", |asked, _| asked[1].told = vec![KeyResult::Duplicate("int_8".to_owned())],
             "0 lost, 0 changed, 0 doubled, 0 undecided, 1 odd"),
         ("a stranger",        |_, found| found.push(row("int_9", 9, false)),
             "0 lost, 0 changed, 0 doubled, 0 undecided, 1 odd"),

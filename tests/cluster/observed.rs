@@ -82,7 +82,7 @@ async fn nodes_are_seen_by_each_other_until_they_are_removed() {
     };
     let found = scraped(&cluster, leader, "the others are up to date", all_well).await;
     // There is no sink; `tests/cluster/effects/sinks.rs` checks their metrics.
-    for metric in meters::ALL.iter().filter(|metric| !metric.labels.contains(&"sink")) {
+    for metric in telemetry::ALL.iter().filter(|metric| !metric.labels.contains(&"sink")) {
         let kind = format!("# TYPE {} {}\n", metric.name, metric.kind.name());
         assert!(found.0.contains(&kind), "the leader has no {}:\n{}", metric.name, found.0);
     }
@@ -112,7 +112,7 @@ async fn nodes_are_seen_by_each_other_until_they_are_removed() {
         agent.submit(&intent, None).await.expect("two of three are a majority");
     }
     let behind = |scrape: &Scrape| {
-        scrape.of_peer("gate_peer_replication_lag", frozen) >= Some(meters::number(INTENTS))
+        scrape.of_peer("gate_peer_replication_lag", frozen) >= Some(telemetry::number(INTENTS))
             && scrape.of_peer("gate_peer_is_healthy", frozen) == Some(0.0)
             && scrape.of_peer("gate_peer_heartbeat_failures_total", frozen) > Some(0.0)
             && scrape.of_peer("gate_peer_round_trip_seconds", frozen).is_none()

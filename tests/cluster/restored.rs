@@ -77,11 +77,11 @@ impl Site {
     }
 
     fn start(&mut self, node: u64, config: PathBuf) {
-        let doors = [
+        let endpoints = [
             format!("http://127.0.0.1:{}", self.port(node, 0)),
             format!("127.0.0.1:{}", self.port(node, 3)),
         ];
-        self.cluster.add(node, doors, config);
+        self.cluster.add(node, endpoints, config);
     }
 
     /// The audit log as an outsider has it now, checked against the trusted head.

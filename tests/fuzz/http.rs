@@ -6,12 +6,12 @@
 
 #[path = "../../crates/http-api/tests/support/mod.rs"]
 #[allow(dead_code, reason = "this test uses its part of it")]
-mod door;
+mod api;
 mod support;
 
+use api::{TestApi, TestResponse, bearer};
 use axum::body::Body;
 use axum::http::Request;
-use door::{Door, Got, bearer};
 use serde_json::{Value, json};
 use support::random::Random;
 use support::{Target, fuzz_folder, shape};
@@ -74,18 +74,18 @@ fn fixture(name: &str) -> Vec<u8> {
 }
 
 /// A gate with an intent in every state that a body can be about.
-async fn open() -> (Door, Vec<Reader>) {
+async fn open() -> (TestApi, Vec<Reader>) {
     let gates = String::from_utf8(fixture("incident/gates.yaml")).expect("text");
-    let door = Door::policed(&[("gates", &gates), ("basic", door::BASIC)]).await;
-    let held = door.submit(door::basic(500)).await;
-    let linked = door.submit(door::basic(500)).await;
-    let allowed = door.submit(door::basic(5)).await;
-    let order = format!("/v1/intents/{}/execute", door.submit(door::basic(5)).await);
-    let order = door.post(&order, &door.agent, json!({})).await.is(201);
-    let link = door.get(&format!("/v1/intents/{linked}/approval-link"), &door.reviewer).await;
+    let api = TestApi::policed(&[("gates", &gates), ("basic", api::BASIC)]).await;
+    let held = api.submit(api::basic(500)).await;
+    let linked = api.submit(api::basic(500)).await;
+    let allowed = api.submit(api::basic(5)).await;
+    let order = format!("/v1/intents/{}/execute", api.submit(api::basic(5)).await);
+    let order = api.post(&order, &api.agent, json!({})).await.is(201);
+    let link = api.get(&format!("/v1/intents/{linked}/approval-link"), &api.reviewer).await;
     let link = link.is(200).text("path").to_owned();
     // The principal that is changed here is one that no other case needs.
-    let (victim, _) = door.register("victim", "agent").await;
+    let (victim, _) = api.register("victim", "agent").await;
     let mut readers = Vec::new();
     let mut add = |method, path: &str, key: &str, body: Vec<u8>| {
         readers.push(Reader { method, path: path.into(), key: key.into(), body });
@@ -97,15 +97,15 @@ async fn open() -> (Door, Vec<Reader>) {
         "estimated_value_usd": 2.5, "sensitivity_tags": ["pii"], "idempotency_key": "k",
         "on_behalf_of": "p", "expiresIn": "1h", "metadata": { "scope": "team" }, "trigger": "write",
     });
-    let (agent, reviewer, admin) = (&door.agent, &door.reviewer, &door.admin);
+    let (agent, reviewer, admin) = (&api.agent, &api.reviewer, &api.admin);
     for name in ["bulk-overwrite", "duplicate-call", "broken-template"] {
         add("POST", "/v1/intents", agent, fixture(&format!("incident/{name}.json")));
     }
     add("POST", "/v1/intents", agent, text(all.clone()));
     add("POST", "/v1/propose", agent, text(all.clone()));
-    let lines = [text(all.clone()), text(door::basic(5)), b"{}".to_vec()].join(&b'\n');
+    let lines = [text(all.clone()), text(api::basic(5)), b"{}".to_vec()].join(&b'\n');
     let mut tried = all;
-    tried["policies"] = json!({ "gates": gates, "basic": door::BASIC });
+    tried["policies"] = json!({ "gates": gates, "basic": api::BASIC });
     add("POST", "/v1/policies/simulate", reviewer, text(tried));
     for verb in ["cancel-approval", "approve", "reject"] {
         add("POST", &format!("/v1/intents/{held}/{verb}"), reviewer, decision());
@@ -149,19 +149,19 @@ async fn open() -> (Door, Vec<Reader>) {
     add("PUT", "/v1/channels", admin, text(json!({ "channels": { "ops": channel } })));
     add("PUT", "/v1/channels/ops", admin, channel.as_bytes().to_vec());
     add("PUT", "/v1/policies/other", admin, b"require_approval_over: 5\n".to_vec());
-    let set = json!({ "policies": { "gates": gates, "basic": door::BASIC }, "origin": "x" });
+    let set = json!({ "policies": { "gates": gates, "basic": api::BASIC }, "origin": "x" });
     add("PUT", "/v1/policies", admin, text(set));
     add("POST", "/v1/intents/batch", agent, lines);
-    (door, readers)
+    (api, readers)
 }
 
-async fn send(door: &Door, reader: &Reader, body: &[u8]) -> Got {
+async fn send(api: &TestApi, reader: &Reader, body: &[u8]) -> TestResponse {
     let request = Request::builder().method(reader.method).uri(reader.path.as_str());
-    door.send(bearer(request, &reader.key).body(Body::from(body.to_vec()))).await
+    api.send(bearer(request, &reader.key).body(Body::from(body.to_vec()))).await
 }
 
 /// The parts of an answer: the lines of a batch, or else the answer itself.
-fn told(got: &Got) -> Vec<(u64, &Value)> {
+fn told(got: &TestResponse) -> Vec<(u64, &Value)> {
     let Value::Array(lines) = &got.body else { return vec![(got.status.into(), &got.body)] };
     lines.iter().map(|line| (line["status"].as_u64().unwrap_or(0), line)).collect()
 }
@@ -174,9 +174,9 @@ fn runtime() -> tokio::runtime::Runtime {
 #[test]
 fn what_is_mutated_is_taken_as_it_stands() {
     runtime().block_on(async {
-        let (door, readers) = open().await;
+        let (api, readers) = open().await;
         for reader in &readers {
-            let got = send(&door, reader, &reader.body).await;
+            let got = send(&api, reader, &reader.body).await;
             // 409 and 410: an earlier body has decided the intent, or the digest is another one.
             let taken = got.status < 300 || got.status == 409 || got.status == 410;
             assert!(taken, "{} {}: {} {}", reader.method, reader.path, got.status, got.body);
@@ -188,7 +188,7 @@ fn what_is_mutated_is_taken_as_it_stands() {
 #[test]
 fn every_body_is_taken_or_refused_with_its_place() {
     let runtime = runtime();
-    let (door, readers) = runtime.block_on(open());
+    let (api, readers) = runtime.block_on(open());
     let seeds = readers.iter().enumerate().map(|(at, reader)| {
         let at = u8::try_from(at).expect("a short table");
         [&[at], reader.body.as_slice()].concat()
@@ -203,7 +203,7 @@ fn every_body_is_taken_or_refused_with_its_place() {
     target.run(|bytes| {
         let (at, body) = bytes.split_first().map_or((0, bytes), |(at, body)| (*at, body));
         let reader = &readers[usize::from(at) % readers.len()];
-        let got = runtime.block_on(send(&door, reader, body));
+        let got = runtime.block_on(send(&api, reader, body));
         let (all, length) = (told(&got), got.body.to_string().len());
         let most = PER_BYTE_MAX * body.len() + all.len() * FIXED_BYTES_MAX;
         assert!(length <= most, "{length} bytes for {} bytes", body.len());

@@ -112,7 +112,7 @@ fn mutate_entry(random: &mut Random, input: &mut Vec<u8>, other: &[u8]) {
                 let place = random.below(commands.len());
                 let donor = theirs.first().map(encode).unwrap_or_default();
                 if random.below(4) == 0 {
-                    let material = mutate::Material { words: &[], other: &donor };
+                    let material = mutate::MutationSources { words: &[], other: &donor };
                     mutate::mutate(random, &mut commands[place], &material);
                 } else {
                     cbor::mutate(random, &mut commands[place], &donor);

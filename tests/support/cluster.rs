@@ -21,14 +21,14 @@ pub struct Cluster {
     gate: PathBuf,
     pub home: PathBuf,
     pub file: Value,
-    nodes: BTreeMap<u64, Place>,
+    nodes: BTreeMap<u64, ClusterNode>,
     starts: u32,
     /// The last field, so that it is dropped last: its child processes end with it.
     _launcher: Process,
 }
 
 /// One node.
-struct Place {
+struct ClusterNode {
     http: String,
     metrics: String,
     config: PathBuf,
@@ -76,7 +76,7 @@ impl Cluster {
             let number = |name: &str| node[name].as_u64().expect(name);
             let text = |name: &str| node[name].as_str().expect(name).to_owned();
             let process = u32::try_from(number("pid")).expect("a pid");
-            let place = Place {
+            let place = ClusterNode {
                 http: text("http"),
                 metrics: text("metrics").trim_start_matches("http://").to_owned(),
                 config: text("config").into(),
@@ -110,7 +110,7 @@ impl Cluster {
 
     /// The same with the key of a principal created later, or the token of an order.
     pub fn client_as(&self, key: &str, first: usize) -> Client {
-        let all: Vec<&Place> = self.nodes.values().collect();
+        let all: Vec<&ClusterNode> = self.nodes.values().collect();
         let in_turn = (0..all.len()).map(|step| all[(first + step) % all.len()]);
         let endpoints = in_turn.map(|place| place.http.parse().expect("an address")).collect();
         client_of(key, endpoints, Duration::from_secs(30))
@@ -156,7 +156,7 @@ impl Cluster {
         other.expect("a follower")
     }
 
-    fn running(&self) -> impl Iterator<Item = (u64, &Place)> {
+    fn running(&self) -> impl Iterator<Item = (u64, &ClusterNode)> {
         let all = self.nodes.iter().map(|(node, place)| (*node, place));
         all.filter(|(_, place)| !matches!(place.run, Run::Stopped))
     }
@@ -230,7 +230,7 @@ impl Cluster {
 
     /// Adds a node with a configuration of its own, and starts it.
     pub fn add(&mut self, node: u64, [http, metrics]: [String; 2], config: PathBuf) {
-        self.nodes.insert(node, Place { http, metrics, config, run: Run::Stopped });
+        self.nodes.insert(node, ClusterNode { http, metrics, config, run: Run::Stopped });
         self.start_again(node);
     }
 

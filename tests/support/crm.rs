@@ -61,14 +61,14 @@ pub struct Crm {
     pub port: u16,
 }
 
-struct Asked {
+struct CrmRequest {
     method: String,
     path: String,
     headers: HashMap<String, String>,
     body: Value,
 }
 
-type Answer = (u16, String, Value);
+type CrmResponse = (u16, String, Value);
 
 impl Crm {
     /// Starts one with these rows by their `id`.
@@ -129,7 +129,7 @@ impl Crm {
     }
 
     /// The answer, `None` if it is withheld; and whether the connection closes instead.
-    fn answered(&self, asked: &Asked) -> (Option<Answer>, bool) {
+    fn answered(&self, asked: &CrmRequest) -> (Option<CrmResponse>, bool) {
         let mut state = self.state();
         state.heads.push(format!("{} {}", asked.method, asked.path));
         if asked.method == "GET" || asked.path == "/read" {
@@ -168,7 +168,7 @@ impl Crm {
 }
 
 impl State {
-    fn read(&self, asked: &Asked) -> Answer {
+    fn read(&self, asked: &CrmRequest) -> CrmResponse {
         if asked.path == "/read" {
             let ids = asked.body["ids"].as_array().unwrap().iter();
             let found = ids.filter_map(|id| self.records.get(id.as_str()?));
@@ -192,11 +192,11 @@ impl State {
     }
 
     /// The record instead of a bare success, if so configured.
-    fn shown(&self, asked: &Asked, answer: Answer) -> Answer {
+    fn shown(&self, asked: &CrmRequest, answer: CrmResponse) -> CrmResponse {
         if self.shows_records && answer.0 == 200 { self.read(asked) } else { answer }
     }
 
-    fn write(&mut self, asked: &Asked) -> Answer {
+    fn write(&mut self, asked: &CrmRequest) -> CrmResponse {
         let done = (200, String::new(), json!({ "ok": true }));
         if let Some(key) = asked.headers.get("idempotency-key")
             && !self.keys.insert(key.clone())
@@ -239,7 +239,7 @@ impl State {
 }
 
 /// One request; `None` if the connection closes before its end.
-async fn read(stream: &mut TcpStream) -> Option<Asked> {
+async fn read(stream: &mut TcpStream) -> Option<CrmRequest> {
     let mut bytes = Vec::new();
     let head = loop {
         if let Some(end) = bytes.windows(4).position(|four| four == b"\r\n\r\n") {
@@ -264,5 +264,5 @@ async fn read(stream: &mut TcpStream) -> Option<Asked> {
         }
     }
     let body = serde_json::from_slice(&bytes[head..]).unwrap_or_default();
-    Some(Asked { method, path, headers, body })
+    Some(CrmRequest { method, path, headers, body })
 }

@@ -12,7 +12,7 @@ use types::Digest;
 
 /// The answer to one key.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Told {
+pub enum KeyResult {
     /// It became this intent.
     Accepted(String),
     /// It is a duplicate of this intent.
@@ -23,11 +23,11 @@ pub enum Told {
 
 /// One key with every answer to it: several if it was sent again.
 #[derive(Debug, Clone)]
-pub struct Asked {
+pub struct KeyRecord {
     pub lead: u64,
     /// The first or the second of the two that ask for the lead.
     pub second: bool,
-    pub told: Vec<Told>,
+    pub told: Vec<KeyResult>,
 }
 
 /// One intent as the gate lists it.
@@ -52,7 +52,7 @@ pub struct Faults {
     pub odd: Vec<String>,
 }
 
-impl Asked {
+impl KeyRecord {
     pub fn key(&self) -> String {
         key(self.lead, self.second)
     }
@@ -75,7 +75,7 @@ pub fn payload(lead: u64, second: bool) -> String {
 
 impl Faults {
     /// Checks answers against listed intents.
-    pub fn of(asked: &[Asked], listed: &[Listed]) -> Self {
+    pub fn of(asked: &[KeyRecord], listed: &[Listed]) -> Self {
         let mut faults = Self::default();
         let by_id: HashMap<&str, &str> =
             listed.iter().map(|row| (row.id.as_str(), row.payload_hash.as_str())).collect();
@@ -83,7 +83,7 @@ impl Faults {
         for row in listed {
             by_hash.entry(&row.payload_hash).or_default().push(&row.id);
         }
-        let mut leads: HashMap<u64, Vec<&Asked>> = HashMap::new();
+        let mut leads: HashMap<u64, Vec<&KeyRecord>> = HashMap::new();
         let mut known = 0;
         for asked in asked {
             let hash = Digest::of(asked.payload().as_bytes()).to_string();
@@ -101,7 +101,13 @@ impl Faults {
         faults
     }
 
-    fn of_key(&mut self, asked: &Asked, hash: &str, there: &[&str], by_id: &HashMap<&str, &str>) {
+    fn of_key(
+        &mut self,
+        asked: &KeyRecord,
+        hash: &str,
+        there: &[&str],
+        by_id: &HashMap<&str, &str>,
+    ) {
         let key = asked.key();
         let Some(told) = asked.told.first() else {
             return self.undecided.push(key);
@@ -110,21 +116,21 @@ impl Faults {
             self.doubled.push(format!("{key}: answered {:?}, listed {there:?}", asked.told));
         }
         match told {
-            Told::Accepted(id) => match by_id.get(id.as_str()) {
+            KeyResult::Accepted(id) => match by_id.get(id.as_str()) {
                 None => self.lost.push(format!("{key}: {id}")),
                 Some(found) if *found != hash => self.changed.push(format!("{key}: {id}")),
                 Some(_) => {}
             },
-            Told::Duplicate(_) if !there.is_empty() => {
+            KeyResult::Duplicate(_) if !there.is_empty() => {
                 self.odd.push(format!("{key} was refused as a duplicate, listed {there:?}"));
             }
-            Told::Duplicate(_) => {}
-            Told::Refused(status) => self.odd.push(format!("{key} was answered {status}")),
+            KeyResult::Duplicate(_) => {}
+            KeyResult::Refused(status) => self.odd.push(format!("{key} was answered {status}")),
         }
     }
 
     /// Of the two keys for a lead one is accepted, and the other refused as its duplicate.
-    fn of_lead(&mut self, lead: u64, both: &[&Asked], by_hash: &HashMap<&str, Vec<&str>>) {
+    fn of_lead(&mut self, lead: u64, both: &[&KeyRecord], by_hash: &HashMap<&str, Vec<&str>>) {
         let mut there = Vec::new();
         for asked in both {
             let hash = Digest::of(asked.payload().as_bytes()).to_string();
@@ -133,18 +139,19 @@ impl Faults {
         if there.len() > 1 {
             self.doubled.push(format!("lead {lead}: {there:?}"));
         }
-        let told: Vec<&Told> = both.iter().filter_map(|asked| asked.told.first()).collect();
+        let told: Vec<&KeyResult> = both.iter().filter_map(|asked| asked.told.first()).collect();
         let mut accepted = told.iter().filter_map(|told| match told {
-            Told::Accepted(id) => Some(id.as_str()),
+            KeyResult::Accepted(id) => Some(id.as_str()),
             _ => None,
         });
         match (accepted.next(), told.as_slice()) {
-            (None, [Told::Duplicate(_), Told::Duplicate(_)]) => {
+            (None, [KeyResult::Duplicate(_), KeyResult::Duplicate(_)]) => {
                 self.undecided.push(format!("lead {lead}: both were refused as duplicates"));
             }
             (Some(id), told) => {
-                let another =
-                    told.iter().find(|told| matches!(told, Told::Duplicate(first) if first != id));
+                let another = told
+                    .iter()
+                    .find(|told| matches!(told, KeyResult::Duplicate(first) if first != id));
                 self.odd.extend(another.map(|told| format!("lead {lead}: {id} and {told:?}")));
             }
             _ => {}

@@ -9,7 +9,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 /// One request.
 #[derive(Debug, Clone)]
-pub struct Asked {
+pub struct MockRequest {
     /// Method and path, as `POST /calls`.
     pub line: String,
     /// By their names in lower case.
@@ -17,7 +17,7 @@ pub struct Asked {
     pub body: String,
 }
 
-impl Asked {
+impl MockRequest {
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {}", self.body))
     }
@@ -25,28 +25,30 @@ impl Asked {
 
 /// The answer to a request.
 #[derive(Debug, Clone)]
-pub enum Answer {
+pub enum MockResponse {
     /// Status, more headers, each with its line end, and the body.
     Said(u16, String, String),
     /// None, and the connection stays open.
     Held,
 }
 
-impl From<(u16, Value)> for Answer {
+impl From<(u16, Value)> for MockResponse {
     fn from((status, body): (u16, Value)) -> Self {
         Self::Said(status, "Content-Type: application/json\r\n".into(), body.to_string())
     }
 }
 
 /// Starts it; returns its base URL. Every request has a connection of its own.
-pub async fn serve<A: Into<Answer>>(answer: impl Fn(Asked) -> A + Send + 'static) -> String {
+pub async fn serve<A: Into<MockResponse>>(
+    answer: impl Fn(MockRequest) -> A + Send + 'static,
+) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let base = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(async move {
         loop {
             let (mut stream, _) = listener.accept().await.unwrap();
             let Some(asked) = read(&mut stream).await else { continue };
-            let Answer::Said(status, headers, body) = answer(asked).into() else {
+            let MockResponse::Said(status, headers, body) = answer(asked).into() else {
                 std::mem::forget(stream);
                 continue;
             };
@@ -59,7 +61,7 @@ pub async fn serve<A: Into<Answer>>(answer: impl Fn(Asked) -> A + Send + 'static
     base
 }
 
-async fn read(stream: &mut TcpStream) -> Option<Asked> {
+async fn read(stream: &mut TcpStream) -> Option<MockRequest> {
     let mut bytes = Vec::new();
     loop {
         let text = String::from_utf8_lossy(&bytes);
@@ -73,7 +75,7 @@ async fn read(stream: &mut TcpStream) -> Option<Asked> {
             let headers: HashMap<String, String> = lines.filter_map(header).collect();
             let length = headers.get("content-length").map_or(0, |text| text.parse().unwrap());
             if body.len() >= length {
-                return Some(Asked { line, headers, body: body.to_owned() });
+                return Some(MockRequest { line, headers, body: body.to_owned() });
             }
         }
         if stream.read_buf(&mut bytes).await.ok()? == 0 {

@@ -14,7 +14,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::DEADLINE;
-use super::history::{Asked, Listed, Told, key, payload};
+use super::history::{KeyRecord, KeyResult, Listed, key, payload};
 
 /// How many keys are repeated concurrently.
 const AGAIN_AT_ONCE: usize = 16;
@@ -23,7 +23,7 @@ const AGAIN_AT_ONCE: usize = 16;
 pub struct Load {
     shared: Arc<Shared>,
     first_success: watch::Receiver<Option<Duration>>,
-    workers: Vec<JoinHandle<Vec<Asked>>>,
+    workers: Vec<JoinHandle<Vec<KeyRecord>>>,
 }
 
 struct Shared {
@@ -77,7 +77,7 @@ impl Load {
     }
 
     /// Ends the load, once every key has its answer.
-    pub async fn stop(self) -> Vec<Asked> {
+    pub async fn stop(self) -> Vec<KeyRecord> {
         self.shared.stop.store(true, Ordering::SeqCst);
         let mut asked = Vec::new();
         for worker in self.workers {
@@ -99,7 +99,7 @@ impl Shared {
     }
 }
 
-async fn work(shared: Arc<Shared>, pair: [Client; 2], every: Duration) -> Vec<Asked> {
+async fn work(shared: Arc<Shared>, pair: [Client; 2], every: Duration) -> Vec<KeyRecord> {
     let mut asked = Vec::new();
     let mut pace = interval(every);
     pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -111,10 +111,10 @@ async fn work(shared: Arc<Shared>, pair: [Client; 2], every: Duration) -> Vec<As
             let sent = Instant::now();
             let told = ask(client, lead, second).await;
             shared.answers.fetch_add(1, Ordering::SeqCst);
-            if matches!(told, Some(Told::Accepted(_))) {
+            if matches!(told, Some(KeyResult::Accepted(_))) {
                 shared.succeeded(sent);
             }
-            Asked { lead, second, told: told.into_iter().collect() }
+            KeyRecord { lead, second, told: told.into_iter().collect() }
         };
         let (one, other) = tokio::join!(ask(first, false), ask(second, true));
         asked.extend([one, other]);
@@ -123,7 +123,7 @@ async fn work(shared: Arc<Shared>, pair: [Client; 2], every: Duration) -> Vec<As
 }
 
 /// Retries a key until it has a definite answer; `None` if it gets none.
-async fn ask(client: &Client, lead: u64, second: bool) -> Option<Told> {
+async fn ask(client: &Client, lead: u64, second: bool) -> Option<KeyResult> {
     let payload: Value = serde_json::from_str(&payload(lead, second)).expect("it is JSON");
     let intent =
         json!({ "resource": "leads.outbound_call", "trigger": "webhook", "payload": payload });
@@ -132,13 +132,13 @@ async fn ask(client: &Client, lead: u64, second: bool) -> Option<Told> {
         let submitted = client.submit(&intent, Some(&key(lead, second))).await;
         return match submitted {
             Ok(submitted) if submitted.verdict == Verdict::Allowed => {
-                Some(Told::Accepted(submitted.id))
+                Some(KeyResult::Accepted(submitted.id))
             }
             Ok(submitted) if submitted.verdict == Verdict::Duplicate => {
-                Some(Told::Duplicate(submitted.id))
+                Some(KeyResult::Duplicate(submitted.id))
             }
-            Ok(submitted) => Some(Told::Refused(submitted.answer.status)),
-            Err(Error::Refused(refusal)) => Some(Told::Refused(refusal.status)),
+            Ok(submitted) => Some(KeyResult::Refused(submitted.answer.status)),
+            Err(Error::Refused(refusal)) => Some(KeyResult::Refused(refusal.status)),
             Err(Error::Unreachable(_) | Error::NoQuorum(_)) if Instant::now() < ends => continue,
             Err(_) => None,
         };
@@ -146,8 +146,8 @@ async fn ask(client: &Client, lead: u64, second: bool) -> Option<Told> {
 }
 
 /// Sends keys again, each unchanged, and adds the new answers.
-pub async fn send_again(clients: &[Client], asked: &mut [Asked]) {
-    let mut sending: JoinSet<Vec<(usize, Option<Told>)>> = JoinSet::new();
+pub async fn send_again(clients: &[Client], asked: &mut [KeyRecord]) {
+    let mut sending: JoinSet<Vec<(usize, Option<KeyResult>)>> = JoinSet::new();
     for lane in 0..AGAIN_AT_ONCE {
         let client = clients[lane % clients.len()].clone();
         let all = asked.iter().enumerate().skip(lane).step_by(AGAIN_AT_ONCE);

@@ -219,7 +219,7 @@ impl Node {
 }
 
 /// What a request was refused with.
-pub fn refusal(result: Result<client::Answer, Error>) -> Box<Refusal> {
+pub fn refusal(result: Result<client::ApiResponse, Error>) -> Box<Refusal> {
     match result {
         Err(Error::Refused(refusal)) => refusal,
         other => panic!("not refused: {other:?}"),

@@ -48,8 +48,8 @@ pub fn join(cluster: &mut Cluster, base_port: u16, new: u16) {
     );
     let file = home.join("node.yaml");
     fs::write(&file, config).expect("a file");
-    let doors = [format!("http://127.0.0.1:{}", port(0)), format!("127.0.0.1:{}", port(3))];
-    cluster.add(u64::from(new), doors, file);
+    let endpoints = [format!("http://127.0.0.1:{}", port(0)), format!("127.0.0.1:{}", port(3))];
+    cluster.add(u64::from(new), endpoints, file);
 }
 
 /// Waits until a node is a `voter`, or a `learner`, as the leader knows it.

@@ -200,7 +200,7 @@ pub enum Commit {
 }
 
 /// A proxy to a server that can lose a commit and delay a statement. It does not support TLS.
-pub struct Way {
+pub struct FaultyProxy {
     pub port: u16,
     next_commit: Arc<Mutex<Commit>>,
     /// Notified of each commit that was lost or has lost its answer.
@@ -209,7 +209,7 @@ pub struct Way {
 }
 
 /// A statement that the proxy delays, or will delay once its client sends it.
-pub struct Late {
+pub struct DelayedStatement {
     left: oneshot::Receiver<()>,
     go_on: oneshot::Sender<()>,
     answer: oneshot::Receiver<String>,
@@ -227,7 +227,7 @@ struct Stop {
 /// `ReadyForQuery`, which ends the answer to a statement, without its last byte.
 const READY: &[u8] = b"Z\0\0\0\x05";
 
-impl Way {
+impl FaultyProxy {
     pub async fn to(port: u16) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let own = listener.local_addr().unwrap().port();
@@ -247,12 +247,12 @@ impl Way {
     }
 
     /// Delays the next statement that contains this text, and no other.
-    pub fn keep_back(&self, words: &'static str) -> Late {
+    pub fn keep_back(&self, words: &'static str) -> DelayedStatement {
         let (left, has_left) = oneshot::channel();
         let (go_on, goes_on) = oneshot::channel();
         let (answer, answered) = oneshot::channel();
         *self.late.lock().unwrap() = Some(Stop { words, left, goes_on, answer });
-        Late { left: has_left, go_on, answer: answered }
+        DelayedStatement { left: has_left, go_on, answer: answered }
     }
 
     /// Does this with the next commit; those after it pass.
@@ -266,7 +266,7 @@ impl Way {
     }
 }
 
-impl Late {
+impl DelayedStatement {
     /// Waits until its client has sent it.
     pub async fn has_left(&mut self) {
         (&mut self.left).await.expect("the proxy runs");

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 /// The response of an endpoint.
 #[derive(Debug, Clone)]
-pub struct Answer {
+pub struct ApiResponse {
     /// HTTP status.
     pub status: u16,
     /// The body; null if there was none.
@@ -15,7 +15,7 @@ pub struct Answer {
     pub(crate) headers: HeaderMap,
 }
 
-impl Answer {
+impl ApiResponse {
     /// A header as text.
     #[must_use]
     pub fn header(&self, name: &str) -> Option<&str> {

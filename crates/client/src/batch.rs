@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::answer::Answer;
+use crate::answer::ApiResponse;
 use crate::error::{Error, Refusal};
 use crate::intents::Verdict;
 use crate::request::{Method, Request, fresh_key};
@@ -60,7 +60,7 @@ impl Client {
         let sent = text.len();
         let request = Request::new(Method::Post, &["v1", "intents", "batch"]);
         let request = request.lines(text.join("\n").into_bytes()).patience(PATIENCE);
-        let answer: Answer = self.send_raw(request).await?;
+        let answer: ApiResponse = self.send_raw(request).await?;
         if !answer.is_success() {
             return Err(Error::Refused(Box::new(Refusal::of(&answer))));
         }

@@ -6,7 +6,7 @@ use std::fmt;
 
 use serde_json::Value;
 
-use crate::answer::Answer;
+use crate::answer::ApiResponse;
 use crate::endpoint::EndpointError;
 
 /// Why a request failed.
@@ -69,7 +69,7 @@ pub struct Refusal {
 impl Refusal {
     /// Reads the problem shape `{"error", "code", "message", "reason", "request_id", …}`.
     #[must_use]
-    pub fn of(answer: &Answer) -> Self {
+    pub fn of(answer: &ApiResponse) -> Self {
         let field = |name: &str| answer.text(name).map(str::to_owned);
         let error = field("error");
         let code = field("code").or_else(|| error.clone().filter(|text| is_code(text)));
@@ -132,7 +132,7 @@ mod tests {
 
     fn refusal(status: u16, body: Value) -> Refusal {
         let endpoint = "http://a:1".to_owned();
-        Refusal::of(&Answer { status, body, endpoint, headers: HeaderMap::new() })
+        Refusal::of(&ApiResponse { status, body, endpoint, headers: HeaderMap::new() })
     }
 
     #[test]

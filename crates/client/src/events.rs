@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::Value;
 use tokio::time::{Instant, timeout};
 
-use crate::answer::Answer;
+use crate::answer::ApiResponse;
 use crate::backoff::Backoff;
 use crate::error::{Error, FailedAttempt, Refusal};
 use crate::request::{Request, fresh_key};
@@ -151,5 +151,5 @@ async fn refused(endpoint: String, response: reqwest::Response) -> Error {
     let (status, headers) = (response.status().as_u16(), response.headers().clone());
     let bytes = response.bytes().await.unwrap_or_default();
     let body = serde_json::from_slice(&bytes).unwrap_or_default();
-    Error::Refused(Box::new(Refusal::of(&Answer { status, body, endpoint, headers })))
+    Error::Refused(Box::new(Refusal::of(&ApiResponse { status, body, endpoint, headers })))
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::answer::Answer;
+use crate::answer::ApiResponse;
 use crate::error::{Error, Refusal};
 use crate::request::{Request, Shape};
 use crate::send::Client;
@@ -28,7 +28,7 @@ pub struct Submitted {
     /// The intent; of a duplicate, the first one.
     pub id: String,
     /// The complete response.
-    pub answer: Answer,
+    pub answer: ApiResponse,
 }
 
 /// A person's decision.
@@ -126,7 +126,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn intent(&self, id: &str) -> Result<Answer, Error> {
+    pub async fn intent(&self, id: &str) -> Result<ApiResponse, Error> {
         self.whole(Request::get(&["v1", "intents", id])).await
     }
 
@@ -134,7 +134,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn whole(&self, request: Request) -> Result<Answer, Error> {
+    pub async fn whole(&self, request: Request) -> Result<ApiResponse, Error> {
         let request = request.expecting(&[
             ("intentId", Shape::Text),
             ("phase", Shape::Text),
@@ -148,7 +148,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn approve(&self, id: &str, decision: &Decision) -> Result<Answer, Error> {
+    pub async fn approve(&self, id: &str, decision: &Decision) -> Result<ApiResponse, Error> {
         let answer = self.decide(id, "approve", decision).await?;
         known_status(answer, |status| matches!(status, "approved" | "pending_approval"))
     }
@@ -157,7 +157,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn reject(&self, id: &str, decision: &Decision) -> Result<Answer, Error> {
+    pub async fn reject(&self, id: &str, decision: &Decision) -> Result<ApiResponse, Error> {
         let answer = self.decide(id, "reject", decision).await?;
         known_status(answer, |status| status == "blocked")
     }
@@ -166,7 +166,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn execute(&self, id: &str, mode: Option<&str>) -> Result<Answer, Error> {
+    pub async fn execute(&self, id: &str, mode: Option<&str>) -> Result<ApiResponse, Error> {
         let mut body = Map::new();
         body.extend(mode.map(|mode| ("mode".to_owned(), Value::from(mode))));
         let request = Request::post(&["v1", "intents", id, "execute"], &Value::Object(body));
@@ -182,7 +182,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn resolve(&self, id: &str, resolution: &Resolution) -> Result<Answer, Error> {
+    pub async fn resolve(&self, id: &str, resolution: &Resolution) -> Result<ApiResponse, Error> {
         let request = Request::post(&["v1", "intents", id, "resolve"], &resolution.body());
         let answer = self.send(request.expecting(&[("intentId", Shape::Text)])).await?;
         known_status(answer, |status| matches!(status, "succeeded" | "failed"))
@@ -193,12 +193,17 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn cancel(&self, id: &str, decision: &Decision) -> Result<Answer, Error> {
+    pub async fn cancel(&self, id: &str, decision: &Decision) -> Result<ApiResponse, Error> {
         let answer = self.decide(id, "cancel", decision).await?;
         known_status(answer, |status| status == "blocked")
     }
 
-    async fn decide(&self, id: &str, verb: &str, decision: &Decision) -> Result<Answer, Error> {
+    async fn decide(
+        &self,
+        id: &str,
+        verb: &str,
+        decision: &Decision,
+    ) -> Result<ApiResponse, Error> {
         let request = Request::post(&["v1", "intents", id, verb], &decision.body());
         self.send(request.expecting(&[("intentId", Shape::Text), ("phase", Shape::Text)])).await
     }
@@ -206,7 +211,7 @@ impl Client {
 
 /// Checks that the `status` is one that the request can have: a status of a later version is an
 /// error, not a guess.
-fn known_status(answer: Answer, known: impl Fn(&str) -> bool) -> Result<Answer, Error> {
+fn known_status(answer: ApiResponse, known: impl Fn(&str) -> bool) -> Result<ApiResponse, Error> {
     let what = match answer.text("status") {
         Some(status) if known(status) => return Ok(answer),
         Some(status) => format!("unknown `status` {status:?}"),

@@ -15,7 +15,7 @@ mod intents;
 mod request;
 mod send;
 
-pub use answer::Answer;
+pub use answer::ApiResponse;
 pub use backoff::Backoff;
 pub use batch::BatchLine;
 pub use endpoint::{Endpoint, EndpointError};

@@ -10,7 +10,7 @@ use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, RETR
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::answer::Answer;
+use crate::answer::ApiResponse;
 use crate::backoff::Backoff;
 use crate::endpoint::Endpoint;
 use crate::error::{Error, FailedAttempt, Refusal};
@@ -53,8 +53,8 @@ pub struct Client {
 }
 
 /// The result of one attempt.
-enum Tried {
-    Answered(Answer),
+enum AttemptResult {
+    Answered(ApiResponse),
     /// No response; another endpoint may give one.
     Silent(FailedAttempt),
 }
@@ -96,7 +96,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn get(&self, segments: &[&str]) -> Result<Answer, Error> {
+    pub async fn get(&self, segments: &[&str]) -> Result<ApiResponse, Error> {
         self.send(Request::get(segments)).await
     }
 
@@ -104,7 +104,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn post(&self, segments: &[&str], body: &Value) -> Result<Answer, Error> {
+    pub async fn post(&self, segments: &[&str], body: &Value) -> Result<ApiResponse, Error> {
         self.send(Request::post(segments, body)).await
     }
 
@@ -112,7 +112,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn put(&self, segments: &[&str], body: &Value) -> Result<Answer, Error> {
+    pub async fn put(&self, segments: &[&str], body: &Value) -> Result<ApiResponse, Error> {
         self.send(Request::put(segments, body)).await
     }
 
@@ -120,7 +120,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn delete(&self, segments: &[&str]) -> Result<Answer, Error> {
+    pub async fn delete(&self, segments: &[&str]) -> Result<ApiResponse, Error> {
         self.send(Request::delete(segments)).await
     }
 
@@ -130,7 +130,7 @@ impl Client {
     /// [`Error::Unreachable`] if no endpoint answered, [`Error::NoQuorum`] if all that answered
     /// returned 503, [`Error::Refused`] for every other status that is not 2xx,
     /// [`Error::NotAGate`] for a 2xx without the required members.
-    pub async fn send(&self, request: Request) -> Result<Answer, Error> {
+    pub async fn send(&self, request: Request) -> Result<ApiResponse, Error> {
         let expected = request.expected.clone();
         let answer = self.send_raw(request).await?;
         if !answer.is_success() {
@@ -180,7 +180,7 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`] without [`Error::Refused`].
-    pub async fn send_raw(&self, request: Request) -> Result<Answer, Error> {
+    pub async fn send_raw(&self, request: Request) -> Result<ApiResponse, Error> {
         let ends = Instant::now() + self.deadline + request.patience;
         let request_id = fresh_key();
         let mut backoff = Backoff::default();
@@ -196,12 +196,12 @@ impl Client {
                     continue;
                 }
                 match self.try_one(endpoint, &request, &request_id, left).await? {
-                    Tried::Answered(answer) if answer.status == 503 => {
+                    AttemptResult::Answered(answer) if answer.status == 503 => {
                         asked_to_wait = asked_to_wait.max(retry_after(&answer));
                         unavailable = Some(Refusal::of(&answer));
                     }
-                    Tried::Answered(answer) => return Ok(answer),
-                    Tried::Silent(trouble) => silent.push(trouble),
+                    AttemptResult::Answered(answer) => return Ok(answer),
+                    AttemptResult::Silent(trouble) => silent.push(trouble),
                 }
             }
             let pause = backoff.pause().max(asked_to_wait);
@@ -222,10 +222,11 @@ impl Client {
         request: &Request,
         request_id: &str,
         left: Duration,
-    ) -> Result<Tried, Error> {
+    ) -> Result<AttemptResult, Error> {
         let patience = TRY + request.patience;
         let limit = if self.endpoints.len() > 1 { left.min(patience) } else { left };
-        let silent = |what| Tried::Silent(FailedAttempt { endpoint: endpoint.to_string(), what });
+        let silent =
+            |what| AttemptResult::Silent(FailedAttempt { endpoint: endpoint.to_string(), what });
         let built = self.build(endpoint, request, request_id).timeout(limit);
         let response = match built.send().await {
             Ok(response) => response,
@@ -248,7 +249,7 @@ impl Client {
             let what = format!("status {status} and a body that is not JSON");
             return Err(Error::NotAGate { endpoint, what });
         };
-        Ok(Tried::Answered(Answer { status, body, endpoint, headers }))
+        Ok(AttemptResult::Answered(ApiResponse { status, body, endpoint, headers }))
     }
 
     pub(crate) fn build(
@@ -332,7 +333,7 @@ async fn body_of(mut response: reqwest::Response) -> Result<Option<Vec<u8>>, req
     Ok(Some(bytes))
 }
 
-fn retry_after(answer: &Answer) -> Duration {
+fn retry_after(answer: &ApiResponse) -> Duration {
     let seconds = answer.header(RETRY_AFTER.as_str()).and_then(|text| text.parse().ok());
     // The header may hold any number, and adding it to a time must not overflow.
     Duration::from_secs(seconds.unwrap_or(0)).min(RETRY_AFTER_MAX)

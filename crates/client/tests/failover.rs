@@ -189,8 +189,8 @@ async fn text_is_read_once_and_without_the_key() {
     assert_eq!((text.as_str(), metrics.requests()), ("gate_is_leader 1\n", 1));
     assert!(metrics.header("authorization").is_empty());
 
-    let door = Scripted::start(vec![Act::Answer(404, "{}")]).await;
-    let error = client(vec![door.endpoint.clone()], 60_000).text(&["metrics"]).await.unwrap_err();
+    let server = Scripted::start(vec![Act::Answer(404, "{}")]).await;
+    let error = client(vec![server.endpoint.clone()], 60_000).text(&["metrics"]).await.unwrap_err();
     assert!(matches!(&error, Error::NotAGate { .. }), "{error}");
     for silent in [dead().await, Scripted::start(vec![Act::BreakOff]).await.endpoint] {
         let error = client(vec![silent], 60_000).text(&["metrics"]).await.unwrap_err();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use outbound::{Client, Secrets};
 
-use crate::connectors::patience::RetryPolicy;
+use crate::connectors::retry::RetryPolicy;
 
 /// What calls need.
 pub struct Context {
@@ -13,7 +13,7 @@ pub struct Context {
     /// What destinations refer to by name.
     pub secrets: Secrets,
     /// How long failed connections are retried.
-    pub patience: RetryPolicy,
+    pub retries: RetryPolicy,
     /// How long started calls may take to complete once this node is stopping.
     pub drain: Duration,
 }

@@ -4,7 +4,7 @@ use gate::{GateError, Work};
 use ledger::TargetRow;
 use types::{Destination, NamespaceId};
 
-use crate::attempt::LeaderTerm;
+use crate::scheduler::attempt::LeaderTerm;
 
 /// What the rows of a target are expected to hold.
 #[derive(Debug, Clone, PartialEq, Eq)]

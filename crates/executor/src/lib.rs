@@ -7,26 +7,15 @@
 
 pub mod connectors;
 
-mod attempt;
-mod body;
 mod context;
 mod expected;
-mod form;
-mod health;
-mod lanes;
-mod marks;
-mod material;
 mod meters;
-mod preview;
-mod run;
-mod tasks;
-mod template;
-mod waiting;
-mod wire;
+mod render;
+mod scheduler;
 
 pub use connectors::Outcome;
-pub use connectors::patience::{RetryPolicy, Wanted};
+pub use connectors::retry::{CallGuard, RetryPolicy};
 pub use context::Context;
 pub use expected::Expected;
-pub use material::{Material, Payload};
-pub use run::run;
+pub use render::data::{Payload, TemplateData};
+pub use scheduler::run::run;

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use meters::{Counter, Gauge, Histogram, number};
+use telemetry::{Counter, Gauge, Histogram, number};
 use types::LogIndex;
 
 /// The kinds of destinations that the gate itself calls, as their documents name them.
@@ -40,13 +40,13 @@ pub(crate) enum Counted {
 
 impl Calls {
     fn of(kind: &'static str) -> Self {
-        let ended = |outcome| meters::EXECUTIONS.counter(&[kind, outcome]);
+        let ended = |outcome| telemetry::EXECUTIONS.counter(&[kind, outcome]);
         Self {
             succeeded: ended("succeeded"),
             failed: ended("failed"),
             in_doubt: ended("in_doubt"),
             not_started: ended("not_started"),
-            seconds: meters::EXECUTION_SECONDS.histogram(&[kind]),
+            seconds: telemetry::EXECUTION_SECONDS.histogram(&[kind]),
         }
     }
 }
@@ -55,11 +55,11 @@ impl Default for ExecutorMeters {
     fn default() -> Self {
         Self {
             calls: KINDS.map(Calls::of),
-            running: meters::EXECUTIONS_RUNNING.gauge(&[]),
-            epoch: meters::EXECUTOR_EPOCH.gauge(&[]),
-            fence_rejections: meters::FENCE_REJECTIONS.counter(&[]),
-            without_secret: meters::EXECUTIONS_WITHOUT_SECRET.gauge(&[]),
-            secrets_unavailable: meters::SECRETS_UNAVAILABLE.counter(&["executor"]),
+            running: telemetry::EXECUTIONS_RUNNING.gauge(&[]),
+            epoch: telemetry::EXECUTOR_EPOCH.gauge(&[]),
+            fence_rejections: telemetry::FENCE_REJECTIONS.counter(&[]),
+            without_secret: telemetry::EXECUTIONS_WITHOUT_SECRET.gauge(&[]),
+            secrets_unavailable: telemetry::SECRETS_UNAVAILABLE.counter(&["executor"]),
         }
     }
 }

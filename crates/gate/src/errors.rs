@@ -3,8 +3,8 @@
 use ledger::Fault;
 use types::FreezeId;
 
-use crate::beside::Panicked;
 use crate::log::{ChangeError, ProposeError};
+use crate::pool::Panicked;
 
 /// Why a request failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -10,7 +10,6 @@ use tokio::time::Instant;
 use types::{NamespaceId, NodeId, Phase};
 
 use crate::admin::checks::DocumentChecks;
-use crate::beside::LargeTaskPool;
 use crate::errors::GateError;
 use crate::execution::claim_queues::ClaimQueues;
 use crate::ids::{IdSource, random};
@@ -18,8 +17,9 @@ use crate::intents::engines::Engines;
 use crate::intents::waiters::Waiters;
 use crate::log::{Log, ProposeError, Reach};
 use crate::meters::GateMeters;
-use crate::people::caller::{Answer, Caller, Queued, Receiver};
+use crate::people::caller::{Caller, CommandReply, Queued, Receiver};
 use crate::people::callers::Callers;
+use crate::pool::LargeTaskPool;
 use crate::seal::DataKey;
 
 /// How long a request waits for the log before its outcome is reported as unknown.
@@ -45,8 +45,8 @@ pub struct Gate {
     pub(crate) engines: Engines,
     callers: Callers,
     pub(crate) waiters: Waiters,
-    pub(crate) desks: ClaimQueues,
-    beside: LargeTaskPool,
+    pub(crate) queues: ClaimQueues,
+    pool: LargeTaskPool,
     node: NodeId,
     settings: Settings,
     meters: GateMeters,
@@ -62,8 +62,8 @@ impl Gate {
             engines: Engines::default(),
             callers: Callers::default(),
             waiters: Waiters::default(),
-            desks: ClaimQueues::default(),
-            beside: LargeTaskPool::default(),
+            queues: ClaimQueues::default(),
+            pool: LargeTaskPool::default(),
             node,
             settings,
             meters: GateMeters::default(),
@@ -83,8 +83,8 @@ impl Gate {
 
     /// Runs expensive work on large bodies.
     #[must_use]
-    pub fn beside(&self) -> &LargeTaskPool {
-        &self.beside
+    pub fn pool(&self) -> &LargeTaskPool {
+        &self.pool
     }
 
     /// The log, for its status.
@@ -107,7 +107,7 @@ impl Gate {
         caller: &Caller,
         request_key: Option<RequestKey>,
         command: Command,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         self.send(Envelope {
             request: random(),
             credential: Some(caller.key),
@@ -124,7 +124,7 @@ impl Gate {
         &self,
         namespace: NamespaceId,
         command: Command,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         self.send(Envelope {
             request: random(),
             credential: None,
@@ -136,7 +136,7 @@ impl Gate {
     }
 
     /// Sends an envelope and waits for its answer.
-    pub(crate) async fn send(&self, envelope: Envelope) -> Result<Answer, GateError> {
+    pub(crate) async fn send(&self, envelope: Envelope) -> Result<CommandReply, GateError> {
         self.answer(self.queue(&envelope, || encode_command(&envelope))).await
     }
 
@@ -156,11 +156,11 @@ impl Gate {
     }
 
     /// Waits for the answer to a queued command.
-    pub(crate) async fn answer(&self, queued: Queued) -> Result<Answer, GateError> {
+    pub(crate) async fn answer(&self, queued: Queued) -> Result<CommandReply, GateError> {
         let Queued { sent, namespace, receiver, ends } = queued;
         let answer = committed(receiver, ends).await;
         self.meters.answered(&sent, &answer);
-        if let Ok(Answer { reply, .. }) = &answer {
+        if let Ok(CommandReply { reply, .. }) = &answer {
             self.note_wait(namespace, reply);
         }
         Ok(answer?)
@@ -201,12 +201,12 @@ impl Gate {
 async fn committed(
     receiver: Result<Receiver, ProposeError>,
     ends: Instant,
-) -> Result<Answer, ProposeError> {
+) -> Result<CommandReply, ProposeError> {
     let committed = match tokio::time::timeout_at(ends, receiver?).await {
         Ok(Ok(committed)) => committed?,
         Ok(Err(_)) | Err(_) => return Err(ProposeError::Unknown),
     };
-    Ok(Answer { reply: committed.reply, index: committed.index, term: committed.term })
+    Ok(CommandReply { reply: committed.reply, index: committed.index, term: committed.term })
 }
 
 /// Commands that the leader issues for itself are void after its term.

@@ -7,7 +7,6 @@
 
 mod admin;
 mod audit;
-pub mod beside;
 mod errors;
 mod execution;
 mod handle;
@@ -18,6 +17,7 @@ pub mod keys;
 pub mod log;
 mod meters;
 mod people;
+pub mod pool;
 mod read;
 pub mod seal;
 mod tick;
@@ -44,7 +44,7 @@ pub use intents::previews::{Read, count_changes};
 pub use intents::submit::{DecideRequest, note_intent};
 pub use intents::watch::Until;
 pub use ledger::{SigningKey, WitnessKey};
-pub use people::caller::{Answer, Caller};
+pub use people::caller::{Caller, CommandReply};
 pub use people::links::{IssuedLink, LINK_PREFIX, OpenedLink};
 pub use people::nonces::Nonce;
 pub use people::persons::may_approve;

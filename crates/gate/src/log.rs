@@ -146,7 +146,7 @@ pub struct Progress {
 
 /// The version of keys, principals and policies, to validate caches of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Standing {
+pub struct CacheVersion {
     /// Log index of their last change.
     pub changed: LogIndex,
     /// Log time after the last applied entry.
@@ -177,7 +177,7 @@ pub struct Status {
     /// Its disk has space for new intents.
     pub has_room: bool,
     /// This node as others see it; its round trip and clock offset are 0.
-    pub own: Option<Seen>,
+    pub own: Option<PeerStatus>,
     /// The configured profile for the distance between nodes.
     pub profile: &'static str,
     /// The last time that this node transferred leadership because of its disk.
@@ -230,12 +230,12 @@ pub struct Member {
     /// Last entry that the leader knows to be stored there; on a follower its own log.
     pub matched: Option<LogIndex>,
     /// Its last probe; `None` for this node, and for one that does not answer.
-    pub seen: Option<Seen>,
+    pub seen: Option<PeerStatus>,
 }
 
 /// The recent status of another node, or of this one.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Seen {
+pub struct PeerStatus {
     /// Network round-trip time.
     pub round_trip: Duration,
     /// Offset of its wall clock from that of this node, in microseconds; positive if it is ahead.
@@ -292,7 +292,7 @@ pub trait Log: Send + Sync + 'static {
     /// The version for caches of keys, principals and policies; cheap. It changes before the reply
     /// to a command that changes them is sent, but not before [`Self::with_state`] shows the
     /// change, so data that is read after it is at least as new.
-    fn standing(&self) -> Standing;
+    fn standing(&self) -> CacheVersion;
 
     /// Hints about the effects of applied entries, in order. A receiver that lags must read the
     /// ledger.

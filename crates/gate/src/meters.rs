@@ -5,11 +5,11 @@
 use std::time::{Duration, Instant};
 
 use ledger::{COMMANDS, Command, Fault, Read, Reply, WitnessKey, query};
-use meters::{Counter, Gauge, Histogram, number};
+use telemetry::{Counter, Gauge, Histogram, number};
 use types::{LogTime, Outcome, Phase};
 
 use crate::log::{ProposeError, Status};
-use crate::people::caller::Answer;
+use crate::people::caller::CommandReply;
 
 /// Intents in doubt that one scrape reads per namespace.
 const DOUBTS_MAX: usize = 1_000;
@@ -26,14 +26,14 @@ struct CommandMeters {
 
 impl CommandMeters {
     fn new(command: &'static str) -> Self {
-        let counter = |outcome| meters::COMMANDS.counter(&[command, outcome]);
+        let counter = |outcome| telemetry::COMMANDS.counter(&[command, outcome]);
         Self {
             done: counter("done"),
             refused: counter("refused"),
             replayed: counter("replayed"),
             again: counter("again"),
             failed: counter("failed"),
-            seconds: meters::COMMAND_SECONDS.histogram(&[command]),
+            seconds: telemetry::COMMAND_SECONDS.histogram(&[command]),
         }
     }
 }
@@ -80,7 +80,7 @@ struct WaitMeters {
 }
 
 /// A command that waits for its reply.
-pub(crate) struct Sent {
+pub(crate) struct PendingCommand {
     place: usize,
     is_submit: bool,
     at: Instant,
@@ -102,15 +102,15 @@ pub(crate) struct GateMeters {
     due_age: Gauge,
     in_doubt_age: Gauge,
     pub(crate) heads: HeadMeters,
-    standing: Standing,
+    standing: RoleGauges,
 }
 
 impl Default for GateMeters {
     fn default() -> Self {
-        let dedup = |kind| meters::DEDUP_HITS.counter(&[kind]);
-        let waited = |outcome| meters::APPROVAL_WAIT_SECONDS.histogram(&[outcome]);
-        let decision = |outcome: Outcome| meters::DECISIONS.counter(&[outcome.name()]);
-        let failed = |reason| meters::COMMANDS_FAILED.counter(&[reason]);
+        let dedup = |kind| telemetry::DEDUP_HITS.counter(&[kind]);
+        let waited = |outcome| telemetry::APPROVAL_WAIT_SECONDS.histogram(&[outcome]);
+        let decision = |outcome: Outcome| telemetry::DECISIONS.counter(&[outcome.name()]);
+        let failed = |reason| telemetry::COMMANDS_FAILED.counter(&[reason]);
         Self {
             commands: COMMANDS.map(|command| CommandMeters::new(command.name)),
             decisions: DecisionMeters {
@@ -132,25 +132,25 @@ impl Default for GateMeters {
                 stopping: failed("stopping"),
                 disk_quota: failed("disk_quota"),
             },
-            packed: ["raw", "packed"].map(|form| meters::PACKED_BYTES.counter(&[form])),
-            intents: Phase::ALL.map(|phase| (phase, meters::INTENTS.gauge(&[phase.name()]))),
-            audit_tree_size: meters::AUDIT_TREE_SIZE.gauge(&[]),
-            namespaces: meters::NAMESPACES.gauge(&[]),
-            feature_level: meters::FEATURE_LEVEL.gauge(&[]),
-            destinations_paused: meters::DESTINATIONS_PAUSED.gauge(&[]),
-            due_age: meters::DUE_AGE_SECONDS.gauge(&[]),
-            in_doubt_age: meters::IN_DOUBT_AGE_SECONDS.gauge(&[]),
+            packed: ["raw", "packed"].map(|form| telemetry::PACKED_BYTES.counter(&[form])),
+            intents: Phase::ALL.map(|phase| (phase, telemetry::INTENTS.gauge(&[phase.name()]))),
+            audit_tree_size: telemetry::AUDIT_TREE_SIZE.gauge(&[]),
+            namespaces: telemetry::NAMESPACES.gauge(&[]),
+            feature_level: telemetry::FEATURE_LEVEL.gauge(&[]),
+            destinations_paused: telemetry::DESTINATIONS_PAUSED.gauge(&[]),
+            due_age: telemetry::DUE_AGE_SECONDS.gauge(&[]),
+            in_doubt_age: telemetry::IN_DOUBT_AGE_SECONDS.gauge(&[]),
             heads: HeadMeters::default(),
-            standing: Standing::default(),
+            standing: RoleGauges::default(),
         }
     }
 }
 
 impl GateMeters {
     /// Starts to measure a command.
-    pub(crate) fn sent(&self, command: &Command) -> Sent {
+    pub(crate) fn sent(&self, command: &Command) -> PendingCommand {
         let is_submit = matches!(command, Command::Submit(_));
-        Sent { place: command.kind(), is_submit, at: Instant::now() }
+        PendingCommand { place: command.kind(), is_submit, at: Instant::now() }
     }
 
     /// Counts the bytes of a command before and after compression.
@@ -164,7 +164,11 @@ impl GateMeters {
     }
 
     /// Records the reply to a command, or its failure.
-    pub(crate) fn answered(&self, sent: &Sent, answer: &Result<Answer, ProposeError>) {
+    pub(crate) fn answered(
+        &self,
+        sent: &PendingCommand,
+        answer: &Result<CommandReply, ProposeError>,
+    ) {
         let meters = &self.commands[sent.place];
         meters.seconds.record(sent.at.elapsed().as_secs_f64());
         let answer = match answer {
@@ -286,7 +290,7 @@ impl FailedMeters {
 }
 
 /// Gauges of this node's role in the cluster.
-struct Standing {
+struct RoleGauges {
     healthy: Gauge,
     has_leader: Gauge,
     is_leader: Gauge,
@@ -298,23 +302,23 @@ struct Standing {
     apply_lag: Gauge,
 }
 
-impl Default for Standing {
+impl Default for RoleGauges {
     fn default() -> Self {
         Self {
-            healthy: meters::HEALTHY.gauge(&[]),
-            has_leader: meters::HAS_LEADER.gauge(&[]),
-            is_leader: meters::IS_LEADER.gauge(&[]),
-            term: meters::TERM.gauge(&[]),
-            voters: meters::VOTERS.gauge(&[]),
-            learners: meters::LEARNERS.gauge(&[]),
-            committed_index: meters::COMMITTED_INDEX.gauge(&[]),
-            applied_index: meters::APPLIED_INDEX.gauge(&[]),
-            apply_lag: meters::APPLY_LAG.gauge(&[]),
+            healthy: telemetry::HEALTHY.gauge(&[]),
+            has_leader: telemetry::HAS_LEADER.gauge(&[]),
+            is_leader: telemetry::IS_LEADER.gauge(&[]),
+            term: telemetry::TERM.gauge(&[]),
+            voters: telemetry::VOTERS.gauge(&[]),
+            learners: telemetry::LEARNERS.gauge(&[]),
+            committed_index: telemetry::COMMITTED_INDEX.gauge(&[]),
+            applied_index: telemetry::APPLIED_INDEX.gauge(&[]),
+            apply_lag: telemetry::APPLY_LAG.gauge(&[]),
         }
     }
 }
 
-impl Standing {
+impl RoleGauges {
     fn take(&self, status: &Status) {
         let voters = status.members.iter().filter(|member| member.voter).count();
         self.healthy.set(u32::from(status.healthy));
@@ -339,9 +343,9 @@ pub(crate) struct HeadMeters {
 impl Default for HeadMeters {
     fn default() -> Self {
         Self {
-            checkpoint_age: meters::CHECKPOINT_AGE_SECONDS.gauge(&[]),
-            cosign_age: meters::WITNESS_COSIGN_AGE_SECONDS.gauge(&[]),
-            witnesses_missing: meters::WITNESSES_MISSING.gauge(&[]),
+            checkpoint_age: telemetry::CHECKPOINT_AGE_SECONDS.gauge(&[]),
+            cosign_age: telemetry::WITNESS_COSIGN_AGE_SECONDS.gauge(&[]),
+            witnesses_missing: telemetry::WITNESSES_MISSING.gauge(&[]),
         }
     }
 }

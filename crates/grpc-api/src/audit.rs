@@ -3,14 +3,14 @@
 use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
-use serde::Deserialize;
-use serde_json::value::RawValue;
-use tonic::{Request, Response, Status};
-use wire::gate::audit_server::Audit;
-use wire::gate::{
+use proto::gate::audit_server::Audit;
+use proto::gate::{
     AuditEntry, CheckpointReply, CheckpointRequest, ConsistencyReply, ConsistencyRequest,
     InclusionReply, InclusionRequest, QueryReply, QueryRequest, SignedHead, TailReply, TailRequest,
 };
+use serde::Deserialize;
+use serde_json::value::RawValue;
+use tonic::{Request, Response, Status};
 
 use crate::http::{Http, reply};
 use crate::question::Question;
@@ -18,10 +18,10 @@ use crate::tail::replies;
 use crate::texts::{Base64, Hex, Time, iso};
 
 /// Implements it.
-pub(crate) struct AuditDoor(pub(crate) Http);
+pub(crate) struct AuditService(pub(crate) Http);
 
 #[tonic::async_trait]
-impl Audit for AuditDoor {
+impl Audit for AuditService {
     type TailStream = BoxStream<'static, Result<TailReply, Status>>;
 
     async fn query(&self, request: Request<QueryRequest>) -> Result<Response<QueryReply>, Status> {

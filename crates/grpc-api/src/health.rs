@@ -1,11 +1,11 @@
 //! The standard gRPC health check: whether this node can serve calls.
 
+use proto::gate::{audit_server, intents_server};
+use proto::health::health_check_response::ServingStatus;
+use proto::health::health_server::Health;
+use proto::health::{HealthCheckRequest, HealthCheckResponse};
 use tonic::metadata::MetadataMap;
 use tonic::{Request, Response, Status};
-use wire::gate::{audit_server, intents_server};
-use wire::health::health_check_response::ServingStatus;
-use wire::health::health_server::Health;
-use wire::health::{HealthCheckRequest, HealthCheckResponse};
 
 use crate::http::Http;
 use crate::question::Question;
@@ -14,10 +14,10 @@ use crate::question::Question;
 const SERVICES: [&str; 3] = ["", intents_server::SERVICE_NAME, audit_server::SERVICE_NAME];
 
 /// Implements it.
-pub(crate) struct HealthDoor(pub(crate) Http);
+pub(crate) struct HealthService(pub(crate) Http);
 
 #[tonic::async_trait]
-impl Health for HealthDoor {
+impl Health for HealthService {
     async fn check(
         &self,
         request: Request<HealthCheckRequest>,

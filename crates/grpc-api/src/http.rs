@@ -36,8 +36,10 @@ impl Http {
         B: hyper::body::Body<Data = Bytes> + Send + 'static,
         B::Error: Into<Box<dyn Error + Send + Sync>>,
     {
-        let boxed = |door: S| -> Routes {
-            BoxCloneSyncService::new(door.map_response(|answer: Response<B>| answer.map(Body::new)))
+        let boxed = |router: S| -> Routes {
+            BoxCloneSyncService::new(
+                router.map_response(|answer: Response<B>| answer.map(Body::new)),
+            )
         };
         Self { routes: boxed(routes), intake: boxed(intake) }
     }
@@ -50,9 +52,9 @@ impl Http {
         &self,
         question: Question,
         caller: &MetadataMap,
-    ) -> Result<Answer, Status> {
+    ) -> Result<JsonResponse, Status> {
         let (head, body) = self.begin(question, caller).await?.into_parts();
-        Ok(Answer { headers: head.headers, text: whole(body).await? })
+        Ok(JsonResponse { headers: head.headers, text: whole(body).await? })
     }
 
     /// The same for a streaming response.
@@ -77,8 +79,8 @@ impl Http {
     }
 }
 
-async fn accepted(door: &Routes, request: Request<Body>) -> Result<Response<Body>, Status> {
-    let Ok(answer) = door.clone().oneshot(request).await;
+async fn accepted(router: &Routes, request: Request<Body>) -> Result<Response<Body>, Status> {
+    let Ok(answer) = router.clone().oneshot(request).await;
     if answer.status().is_success() {
         return Ok(answer);
     }
@@ -91,12 +93,12 @@ async fn whole(body: Body) -> Result<Bytes, Status> {
 }
 
 /// A JSON document with the response's headers.
-pub(crate) struct Answer {
+pub(crate) struct JsonResponse {
     headers: HeaderMap,
     text: Bytes,
 }
 
-impl Answer {
+impl JsonResponse {
     /// Parses the document.
     ///
     /// # Errors

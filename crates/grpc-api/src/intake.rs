@@ -26,21 +26,21 @@ use crate::question::forwarded;
 pub(crate) struct Intake(pub(crate) Http);
 
 impl<S> Layer<S> for Intake {
-    type Service = Fed<S>;
+    type Service = BufferedService<S>;
 
-    fn layer(&self, inner: S) -> Fed<S> {
-        Fed { http: self.0.clone(), inner }
+    fn layer(&self, inner: S) -> BufferedService<S> {
+        BufferedService { http: self.0.clone(), inner }
     }
 }
 
 /// A service that gets complete messages.
 #[derive(Clone)]
-pub(crate) struct Fed<S> {
+pub(crate) struct BufferedService<S> {
     http: Http,
     inner: S,
 }
 
-impl<S> Service<Request<Body>> for Fed<S>
+impl<S> Service<Request<Body>> for BufferedService<S>
 where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
     S: Clone + Send + 'static,
@@ -74,8 +74,8 @@ async fn take_in(http: &Http, request: Request<Body>) -> Result<Request<Body>, S
     let begun = tokio::time::timeout(limit, begin(&mut body)).await;
     let late = |_| Status::deadline_exceeded("the message did not arrive in time");
     let message = match begun.map_err(late)?? {
-        Begun::Whole(message) => message,
-        Begun::Large(start) => {
+        MessageStart::Whole(message) => message,
+        MessageStart::Large(start) => {
             let start = stream::once(async move { Ok::<_, Status>(Frame::data(start)) });
             let whole = StreamBody::new(start.chain(BodyStream::new(body)));
             let mut request = Request::new(Body::new(whole));
@@ -88,13 +88,13 @@ async fn take_in(http: &Http, request: Request<Body>) -> Result<Request<Body>, S
     Ok(Request::from_parts(head, Body::new(Full::new(message))))
 }
 
-enum Begun {
+enum MessageStart {
     Whole(Bytes),
     /// More follows.
     Large(Bytes),
 }
 
-async fn begin(body: &mut Body) -> Result<Begun, Status> {
+async fn begin(body: &mut Body) -> Result<MessageStart, Status> {
     let mut start = BytesMut::new();
     while let Some(frame) = body.frame().await {
         // Trailers are ignored.
@@ -102,8 +102,8 @@ async fn begin(body: &mut Body) -> Result<Begun, Status> {
             start.extend_from_slice(&bytes);
         }
         if start.len() > INLINE_BYTES_MAX {
-            return Ok(Begun::Large(start.freeze()));
+            return Ok(MessageStart::Large(start.freeze()));
         }
     }
-    Ok(Begun::Whole(start.freeze()))
+    Ok(MessageStart::Whole(start.freeze()))
 }

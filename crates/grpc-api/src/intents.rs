@@ -1,21 +1,21 @@
 //! The service `Intents`: submitting, reading, executing and reporting.
 
+use proto::gate::intents_server::Intents;
+use proto::gate::{ExecuteRequest, GetRequest, Intent, Order, ReportRequest, SubmitRequest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
 use tonic::{Request, Response, Status};
-use wire::gate::intents_server::Intents;
-use wire::gate::{ExecuteRequest, GetRequest, Intent, Order, ReportRequest, SubmitRequest};
 
-use crate::http::{Answer, Http};
+use crate::http::{Http, JsonResponse};
 use crate::question::Question;
 use crate::texts::{Time, iso, raw_json, said};
 
 /// Implements it.
-pub(crate) struct IntentsDoor(pub(crate) Http);
+pub(crate) struct IntentsService(pub(crate) Http);
 
 #[tonic::async_trait]
-impl Intents for IntentsDoor {
+impl Intents for IntentsService {
     async fn submit(&self, request: Request<SubmitRequest>) -> Result<Response<Intent>, Status> {
         let (caller, _, message) = request.into_parts();
         let body = Proposal::of(&message)?;
@@ -116,7 +116,7 @@ struct IntentView {
     expires_at: Time,
 }
 
-fn intent(answer: &Answer) -> Result<Response<Intent>, Status> {
+fn intent(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
     let view: IntentView = answer.read()?;
     Ok(answer.reply(Intent {
         id: view.id,
@@ -145,7 +145,7 @@ struct OrderView {
     expires_at: Time,
 }
 
-fn order(answer: &Answer) -> Result<Response<Order>, Status> {
+fn order(answer: &JsonResponse) -> Result<Response<Order>, Status> {
     let view: OrderView = answer.read()?;
     Ok(answer.reply(Order {
         execution_id: view.execution_id,

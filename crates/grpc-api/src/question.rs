@@ -8,10 +8,10 @@ use http_body_util::Full;
 use hyper::header::HeaderName;
 use hyper::{HeaderMap, Method, Request};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use proto::gate::{Freshness, LeafFilter, ReadConsistency};
 use serde::Serialize;
 use tonic::Status;
 use tonic::body::Body;
-use wire::gate::{Freshness, LeafFilter, ReadConsistency};
 
 use crate::refusal::unreadable;
 

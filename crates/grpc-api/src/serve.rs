@@ -6,20 +6,20 @@
 use std::io;
 use std::time::Duration;
 
+use proto::gate::audit_server::AuditServer;
+use proto::gate::intents_server::IntentsServer;
+use proto::health::health_server::HealthServer;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tonic::transport::Server;
 use types::limits::{BODY_BYTES_MAX, DRAIN_MS_MAX, GRPC_STREAMS_MAX};
-use wire::gate::audit_server::AuditServer;
-use wire::gate::intents_server::IntentsServer;
-use wire::health::health_server::HealthServer;
 
 use crate::arrivals::arrivals;
-use crate::audit::AuditDoor;
-use crate::health::HealthDoor;
+use crate::audit::AuditService;
+use crate::health::HealthService;
 use crate::http::Http;
 use crate::intake::Intake;
-use crate::intents::IntentsDoor;
+use crate::intents::IntentsService;
 
 /// Interval of HTTP/2 keep-alive pings.
 const ALIVE_EVERY: Duration = Duration::from_secs(30);
@@ -41,15 +41,15 @@ pub async fn serve(
         // The receiver is gone if the server has ended already.
         let _ = stop.send(());
     };
-    let intents = IntentsServer::new(IntentsDoor(http.clone()));
+    let intents = IntentsServer::new(IntentsService(http.clone()));
     let served = Server::builder()
         .http2_keepalive_interval(Some(ALIVE_EVERY))
         .http2_keepalive_timeout(Some(SILENCE_MAX))
         .max_concurrent_streams(GRPC_STREAMS_MAX)
         .layer(Intake(http.clone()))
         .add_service(intents.max_decoding_message_size(BODY_BYTES_MAX))
-        .add_service(AuditServer::new(AuditDoor(http.clone())))
-        .add_service(HealthServer::new(HealthDoor(http)))
+        .add_service(AuditServer::new(AuditService(http.clone())))
+        .add_service(HealthServer::new(HealthService(http)))
         .serve_with_incoming_shutdown(arrivals(listener), told);
     let drained = async {
         if stopped.await.is_err() {

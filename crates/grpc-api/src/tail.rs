@@ -4,11 +4,11 @@
 
 use futures::{Stream, stream};
 use http_body_util::BodyExt as _;
+use proto::gate::tail_reply::News;
+use proto::gate::{SignOfLife, TailReply};
 use serde::Deserialize;
 use tonic::Status;
 use tonic::body::Body;
-use wire::gate::tail_reply::News;
-use wire::gate::{SignOfLife, TailReply};
 
 use crate::audit::Entry;
 use crate::refusal::broken;

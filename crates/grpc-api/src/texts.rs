@@ -5,11 +5,11 @@ use std::fmt::Display;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
+use proto::Timestamp;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 use tonic::Status;
-use wire::Timestamp;
 
 use crate::refusal::unreadable;
 

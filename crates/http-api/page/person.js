@@ -45,7 +45,7 @@ export function signIn(root, why, signedIn) {
             key.select();
         }
     };
-    fill(root, el("form", { class: "door", onsubmit: submit },
+    fill(root, el("form", { class: "sign-in", onsubmit: submit },
         el("h1", { tabindex: "-1" }, "Sign in"),
         el("label", { for: "key" }, "API key"),
         key, button, trouble,

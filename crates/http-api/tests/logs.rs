@@ -18,7 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 use tracing_subscriber::fmt::MakeWriter;
 
-use support::{BASIC, Door, basic};
+use support::{BASIC, TestApi, basic};
 
 /// Everything that was logged.
 #[derive(Clone, Default)]
@@ -75,9 +75,9 @@ async fn call(
 
 /// Sends requests of every kind, with secrets in every possible place. Returns the secrets, and an
 /// intent that was submitted and executed.
-async fn drive(door: &Door, address: std::net::SocketAddr) -> (Vec<String>, String) {
+async fn drive(api: &TestApi, address: std::net::SocketAddr) -> (Vec<String>, String) {
     let bearer = |key: &str| format!("Bearer {key}");
-    let (admin, agent) = (bearer(&door.admin), bearer(&door.agent));
+    let (admin, agent) = (bearer(&api.admin), bearer(&api.agent));
     let stranger = format!("gate_sk_{}", "5ec2e7".repeat(8));
     let none = Value::Null;
     let said = "pay-5ec2e7-load";
@@ -111,14 +111,14 @@ async fn drive(door: &Door, address: std::net::SocketAddr) -> (Vec<String>, Stri
     assert_eq!(call(address, &query, &agent, "r-query", &none).await.0, 400);
     let path = format!("GET /v1/{stranger}");
     assert_eq!(call(address, &path, &agent, "r-path", &none).await.0, 404);
-    door.log.broken.store(true, std::sync::atomic::Ordering::SeqCst);
+    api.log.broken.store(true, std::sync::atomic::Ordering::SeqCst);
     assert_eq!(call(address, "POST /v1/intents", &agent, "r-broken", &asked).await.0, 500);
-    door.log.broken.store(false, std::sync::atomic::Ordering::SeqCst);
+    api.log.broken.store(false, std::sync::atomic::Ordering::SeqCst);
     let keys = [&made["apiKey"], &rotated["apiKey"]].map(|key| key.as_str().unwrap().to_owned());
     let mut secrets = vec![
-        door.admin.clone(),
-        door.agent.clone(),
-        door.reviewer.clone(),
+        api.admin.clone(),
+        api.agent.clone(),
+        api.reviewer.clone(),
         token,
         stranger,
         "5ec2e7".to_owned(),
@@ -141,17 +141,16 @@ async fn requests_are_found_by_their_id_and_secrets_never() {
         .with_ansi(false)
         .finish();
     tracing::subscriber::set_global_default(subscriber).expect("this is the only test");
-    let door = Door::policed(&[("basic", BASIC)]).await;
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();
     let config = HttpConfig { version: "0.0.0-test", audit_is_public: false };
-    let serving =
-        http_api::HttpServer::new(door.gate.clone(), config).serve(listener, async move {
-            let _ = stopped.await;
-        });
+    let serving = http_api::HttpServer::new(api.gate.clone(), config).serve(listener, async move {
+        let _ = stopped.await;
+    });
     let serving = tokio::spawn(serving);
-    let (secrets, intent) = drive(&door, address).await;
+    let (secrets, intent) = drive(&api, address).await;
     stop.send(()).unwrap();
     serving.await.unwrap().unwrap();
 

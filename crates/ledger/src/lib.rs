@@ -15,6 +15,7 @@ mod credential;
 mod dispatch;
 mod event;
 mod execution;
+mod identities;
 mod intents;
 pub mod query;
 mod read;
@@ -26,7 +27,6 @@ mod rows;
 mod session;
 pub mod table;
 mod transition;
-mod who;
 mod write_hash;
 mod writes;
 
@@ -75,7 +75,9 @@ pub use event::Event;
 pub use event::audit::SinkEvent;
 pub use event::audit::TreeEvent;
 pub use event::parts::{FreezeEnd, Judgement, RefusedBy};
-pub use event::retention::{RetentionEvent, Said};
+pub use event::retention::{Justification, RetentionEvent};
+pub use identities::Identities;
+pub use identities::Vote;
 pub use policy::PolicySet;
 pub use query::tree::TreeFault;
 pub use read::{Direction, Fault, MapState, Overlay, Read, Visit};
@@ -104,7 +106,5 @@ pub use tlog::{
     VerifierKey, WitnessKey, leaf_hash,
 };
 pub use transition::Transition;
-pub use who::Vote;
-pub use who::Who;
 pub use write_hash::WriteHash;
 pub use writes::Writes;

@@ -10,13 +10,13 @@ use types::{
 };
 
 use crate::command::retention::Redacted;
+use crate::identities::Vote;
 pub use crate::refusal::Refusal;
 use crate::rows::freeze::FreezeRow;
 use crate::rows::link::LinkRow;
 use crate::rows::order::OrderRow;
 use crate::rows::retention::LegalHold;
 use crate::rows::{AgentRow, Content, Head};
-use crate::who::Vote;
 
 /// Every reply. Numbers are never reused: replies are kept ten minutes and travel between nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -32,7 +32,7 @@ pub(crate) mod tests {
             rule: "require_approval_over".into(),
             outcome: Outcome::Hold,
             message: "Record count 847 exceeds auto-approve threshold (100)".into(),
-            place: Place::default(),
+            place: SourceLocation::default(),
             hits: vec![],
             hits_total: 0,
         };

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ledger::Receiver;
-use meters::{Counter, Gauge, Histogram, number};
+use telemetry::{Counter, Gauge, Histogram, number};
 use types::limits::DELIVERY_ATTEMPTS_MAX;
 
 /// All of the notifier's metrics.
@@ -25,10 +25,10 @@ struct ReceiverMeters {
 impl ReceiverMeters {
     fn new(receiver: &'static str) -> Self {
         Self {
-            delivered: meters::DELIVERY_ATTEMPTS.counter(&[receiver, "delivered"]),
-            failed: meters::DELIVERY_ATTEMPTS.counter(&[receiver, "failed"]),
-            given_up: meters::DELIVERIES_GIVEN_UP.counter(&[receiver]),
-            seconds: meters::DELIVERY_SECONDS.histogram(&[receiver]),
+            delivered: telemetry::DELIVERY_ATTEMPTS.counter(&[receiver, "delivered"]),
+            failed: telemetry::DELIVERY_ATTEMPTS.counter(&[receiver, "failed"]),
+            given_up: telemetry::DELIVERIES_GIVEN_UP.counter(&[receiver]),
+            seconds: telemetry::DELIVERY_SECONDS.histogram(&[receiver]),
         }
     }
 }
@@ -38,8 +38,8 @@ impl Default for NotifierMeters {
         Self {
             channel: ReceiverMeters::new("channel"),
             webhook: ReceiverMeters::new("webhook"),
-            running: meters::DELIVERIES_RUNNING.gauge(&[]),
-            secrets_unavailable: meters::SECRETS_UNAVAILABLE.counter(&["notifier"]),
+            running: telemetry::DELIVERIES_RUNNING.gauge(&[]),
+            secrets_unavailable: telemetry::SECRETS_UNAVAILABLE.counter(&["notifier"]),
         }
     }
 }
@@ -85,10 +85,10 @@ pub(crate) struct SinkMeters {
 
 impl Default for SinkMeters {
     fn default() -> Self {
-        let parts = |kind, outcome| meters::SINK_PARTS.counter(&[kind, outcome]);
+        let parts = |kind, outcome| telemetry::SINK_PARTS.counter(&[kind, outcome]);
         Self {
             parts: SINKS.map(|kind| (parts(kind, "delivered"), parts(kind, "failed"))),
-            secrets_unavailable: meters::SECRETS_UNAVAILABLE.counter(&["notifier"]),
+            secrets_unavailable: telemetry::SECRETS_UNAVAILABLE.counter(&["notifier"]),
         }
     }
 }

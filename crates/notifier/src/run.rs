@@ -94,12 +94,12 @@ async fn drain<T: 'static>(mut tasks: JoinSet<T>) {
 }
 
 /// A receiver by its namespace and its name.
-type To = (NamespaceId, String);
+type ReceiverKey = (NamespaceId, String);
 
 /// The result of a message: the deliveries in it, and how long its receiver asks to wait.
-struct Ended {
+struct DeliveryResult {
     ids: Vec<DeliveryId>,
-    to: To,
+    to: ReceiverKey,
     wait: Option<Duration>,
 }
 
@@ -108,10 +108,10 @@ struct Round {
     gate: Arc<Gate>,
     means: Arc<Context>,
     meters: Arc<NotifierMeters>,
-    on_its_way: HashMap<DeliveryId, To>,
+    on_its_way: HashMap<DeliveryId, ReceiverKey>,
     /// Receivers that are sent nothing before a time.
-    rests: HashMap<To, Instant>,
-    tasks: JoinSet<Ended>,
+    rests: HashMap<ReceiverKey, Instant>,
+    tasks: JoinSet<DeliveryResult>,
     /// Nothing is due before: a scan can skip what is older.
     since: LogTime,
 }
@@ -131,9 +131,9 @@ impl Round {
     fn try_begin_due(&mut self) -> Result<Duration, GateError> {
         let Some(now) = self.gate.leader_time() else { return Ok(REST_MAX) };
         self.rests.retain(|_, until| *until > Instant::now());
-        let mut full: HashSet<To> = HashSet::new();
+        let mut full: HashSet<ReceiverKey> = HashSet::new();
         // The events of one message, by channel and event.
-        let mut together: Vec<(To, Notice, Vec<Dispatch>)> = Vec::new();
+        let mut together: Vec<(ReceiverKey, Notice, Vec<Dispatch>)> = Vec::new();
         let mut rest = REST_MAX;
         let due = self.gate.deliveries_due(self.since, ROUND_ROWS_MAX)?;
         let first = due.first().map_or(now, |(at, ..)| *at);
@@ -188,20 +188,20 @@ impl Round {
     }
 
     /// Sends one message, which may contain several events.
-    fn begin(&mut self, to: To, all: Vec<Dispatch>) {
+    fn begin(&mut self, to: ReceiverKey, all: Vec<Dispatch>) {
         let ids: Vec<DeliveryId> = all.iter().map(|dispatch| dispatch.row.id).collect();
         self.on_its_way.extend(ids.iter().map(|id| (*id, to.clone())));
         let (gate, means) = (self.gate.clone(), self.means.clone());
         let meters = self.meters.clone();
         self.tasks.spawn(async move {
             let wait = deliver(&gate, &means, &meters, all).await;
-            Ended { ids, to, wait }
+            DeliveryResult { ids, to, wait }
         });
     }
 
-    fn ended(&mut self, ended: Result<Ended, tokio::task::JoinError>) {
+    fn ended(&mut self, ended: Result<DeliveryResult, tokio::task::JoinError>) {
         match ended {
-            Ok(Ended { ids, to, wait }) => {
+            Ok(DeliveryResult { ids, to, wait }) => {
                 ids.iter().for_each(|id| drop(self.on_its_way.remove(id)));
                 if let Some(wait) = wait {
                     self.rests.insert(to, Instant::now() + wait.min(ASKED_MAX));

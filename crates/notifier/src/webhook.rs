@@ -5,9 +5,9 @@
 //! HMAC-SHA-256 with the secret over the text `<t>.<body>`. Each attempt has a new signature, so a
 //! receiver can refuse old ones. The secret itself is never sent.
 
+use audit_json::times::iso;
 use gate::Dispatch;
 use hmac::{Hmac, KeyInit, Mac};
-use leaves::times::iso;
 use serde_json::{Map, Value};
 use sha2::Sha256;
 use types::{Notice, Phase};

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use machine::net::TcpStream;
+use platform::net::TcpStream;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
@@ -162,7 +162,7 @@ async fn addresses_of(target: &Target, deadline: Instant) -> Result<Vec<SocketAd
     if let Some(address) = target.address {
         return Ok(vec![SocketAddr::new(address, target.port)]);
     }
-    let looked_up = machine::net::lookup_host((target.host.as_str(), target.port));
+    let looked_up = platform::net::lookup_host((target.host.as_str(), target.port));
     match timeout_at(deadline, looked_up).await {
         Ok(Ok(found)) => {
             let found: Vec<_> = found.collect();

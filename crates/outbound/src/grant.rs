@@ -36,7 +36,7 @@ const STATEMENT_LIVES: Duration = Duration::from_secs(180);
 const WORDS_MAX: usize = 300;
 
 /// A token response.
-pub(crate) struct Given {
+pub(crate) struct IssuedToken {
     pub(crate) value: Zeroizing<String>,
     /// `None` if it does not say.
     pub(crate) lives: Option<Duration>,
@@ -45,13 +45,13 @@ pub(crate) struct Given {
 }
 
 /// Why there is no token.
-pub(crate) struct NotGiven {
+pub(crate) struct TokenError {
     pub(crate) why: String,
     /// The server answered with an error.
     pub(crate) is_refused: bool,
 }
 
-impl From<String> for NotGiven {
+impl From<String> for TokenError {
     fn from(why: String) -> Self {
         Self { why, is_refused: false }
     }
@@ -62,7 +62,7 @@ pub(crate) async fn ask(
     client: &Client,
     from: &TokenSource,
     newer: Option<&Zeroizing<String>>,
-) -> Result<Given, NotGiven> {
+) -> Result<IssuedToken, TokenError> {
     let mut redactor = Redactor::new();
     let secret = match &from.client_secret {
         Some(source) => Some(read("client_secret", source, &mut redactor).await?),
@@ -83,12 +83,12 @@ pub(crate) async fn ask(
             by_statement(client, from, (subject, audience), (&key, secret.as_ref())).await
         }
     };
-    let answer = answered.map_err(|error| NotGiven {
+    let answer = answered.map_err(|error| TokenError {
         is_refused: matches!(error, RequestTokenError::ServerResponse(_)),
         why: redactor.text(&told(&error)),
     })?;
     let kept = |text: &String| Zeroizing::new(text.clone());
-    Ok(Given {
+    Ok(IssuedToken {
         value: kept(answer.access_token().secret()),
         lives: answer.expires_in(),
         refresh_token: answer.refresh_token().map(|token| kept(token.secret())),

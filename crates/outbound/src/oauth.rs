@@ -15,7 +15,7 @@ use types::limits::{TOKEN_PAUSE_MS_MAX, TOKEN_PAUSE_MS_MIN};
 use zeroize::Zeroizing;
 
 use crate::client::Client;
-use crate::grant::{self, Given, NotGiven};
+use crate::grant::{self, IssuedToken, TokenError};
 use crate::source::SecretSource;
 use crate::target::Target;
 
@@ -89,12 +89,12 @@ impl TokenSource {
 #[derive(Clone, Default)]
 pub(crate) struct Tokens {
     client: Option<Arc<Client>>,
-    kept: BTreeMap<String, Arc<Mutex<Kept>>>,
+    kept: BTreeMap<String, Arc<Mutex<TokenCache>>>,
 }
 
 /// The state of one secret.
 #[derive(Default)]
-struct Kept {
+struct TokenCache {
     token: Option<Token>,
     /// Servers may replace the refresh token with each use; the newest counts.
     refresh_token: Option<Zeroizing<String>>,
@@ -144,7 +144,7 @@ impl Tokens {
             return Err(why.clone());
         }
         match grant::ask(client, source, kept.refresh_token.as_ref()).await {
-            Ok(Given { value, lives, refresh_token }) => {
+            Ok(IssuedToken { value, lives, refresh_token }) => {
                 let since = Instant::now();
                 let until = lives.map(|lives| since + lives.saturating_sub(margin(lives)));
                 let is_replacement = std::mem::take(&mut kept.was_refused);
@@ -155,7 +155,7 @@ impl Tokens {
                 (kept.failures, kept.failed) = (0, None);
                 Ok(value)
             }
-            Err(NotGiven { why, is_refused }) => {
+            Err(TokenError { why, is_refused }) => {
                 kept.token = None;
                 if is_refused {
                     // Whoever repairs it writes a new one into the configuration.

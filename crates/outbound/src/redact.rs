@@ -13,7 +13,7 @@ use serde_json::Value;
 use zeroize::{Zeroize as _, Zeroizing};
 
 use crate::secrets::Revealed;
-use crate::spelling::{Found, Spelled};
+use crate::spelling::{PrefixMatch, Spelled};
 
 /// What replaces a secret.
 pub(crate) const MASK: &str = "[secret]";
@@ -96,15 +96,15 @@ impl Redactor {
         let mut rest = text;
         while let Some(first) = rest.first() {
             match self.longest(rest) {
-                Found::Whole(length) => {
+                PrefixMatch::Whole(length) => {
                     clean.extend_from_slice(MASK.as_bytes());
                     rest = &rest[length..];
                 }
-                Found::Cut if cut && rest.len() >= BEGINNING_BYTES_MIN => {
+                PrefixMatch::Cut if cut && rest.len() >= BEGINNING_BYTES_MIN => {
                     clean.extend_from_slice(MASK.as_bytes());
                     break;
                 }
-                Found::Cut | Found::No => {
+                PrefixMatch::Cut | PrefixMatch::No => {
                     clean.push(*first);
                     rest = &rest[1..];
                 }
@@ -114,19 +114,19 @@ impl Redactor {
     }
 
     /// The longest of the values that a text begins with, so that none hides a part of another.
-    fn longest(&self, rest: &[u8]) -> Found {
+    fn longest(&self, rest: &[u8]) -> PrefixMatch {
         let (mut longest, mut may_go_on) = (0, false);
         for spelled in &self.spelled {
             match spelled.at(rest) {
-                Found::Whole(length) => longest = longest.max(length),
-                Found::Cut => may_go_on = true,
-                Found::No => {}
+                PrefixMatch::Whole(length) => longest = longest.max(length),
+                PrefixMatch::Cut => may_go_on = true,
+                PrefixMatch::No => {}
             }
         }
         match longest {
-            0 if may_go_on => Found::Cut,
-            0 => Found::No,
-            length => Found::Whole(length),
+            0 if may_go_on => PrefixMatch::Cut,
+            0 => PrefixMatch::No,
+            length => PrefixMatch::Whole(length),
         }
     }
 }

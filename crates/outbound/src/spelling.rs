@@ -12,7 +12,7 @@ pub(crate) struct Spelled(Vec<Letter>);
 
 /// What a text begins with.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Found {
+pub(crate) enum PrefixMatch {
     /// The text does not occur here.
     No,
     /// It occurs here, in so many bytes.
@@ -42,7 +42,7 @@ impl Spelled {
     }
 
     /// Whether a text begins with this one.
-    pub(crate) fn at(&self, text: &[u8]) -> Found {
+    pub(crate) fn at(&self, text: &[u8]) -> PrefixMatch {
         let (mut ends, mut cut) = (vec![0], false);
         for letter in &self.0 {
             let mut next = Vec::new();
@@ -55,10 +55,10 @@ impl Spelled {
             next.dedup();
             ends = next;
             if ends.is_empty() {
-                return if cut { Found::Cut } else { Found::No };
+                return if cut { PrefixMatch::Cut } else { PrefixMatch::No };
             }
         }
-        ends.last().map_or(Found::No, |end| Found::Whole(*end))
+        ends.last().map_or(PrefixMatch::No, |end| PrefixMatch::Whole(*end))
     }
 }
 
@@ -222,16 +222,16 @@ mod tests {
         ];
         let spelled = Spelled::new(secret);
         for text in whole {
-            assert_eq!(spelled.at(text.as_bytes()), Found::Whole(text.len()), "{text}");
+            assert_eq!(spelled.at(text.as_bytes()), PrefixMatch::Whole(text.len()), "{text}");
             for end in (1..text.len()).filter(|end| text.is_char_boundary(*end)) {
-                assert_eq!(spelled.at(&text.as_bytes()[..end]), Found::Cut, "{}", &text[..end]);
+                assert_eq!(spelled.at(&text.as_bytes()[..end]), PrefixMatch::Cut, "{}", &text[..end]);
             }
         }
         for other in ["", "b", "a/b-c", "A/b+c", "a%2Gb", "a\\b+c", "a&amp;b", "a%"] {
-            assert_ne!(spelled.at(other.as_bytes()), Found::Whole(other.len()), "{other}");
+            assert_ne!(spelled.at(other.as_bytes()), PrefixMatch::Whole(other.len()), "{other}");
         }
         for no in ["b", "a/b-c", "A/b+c", "a%2Gb", "a\\b+c", "a&amp;b"] {
-            assert_eq!(spelled.at(no.as_bytes()), Found::No, "{no}");
+            assert_eq!(spelled.at(no.as_bytes()), PrefixMatch::No, "{no}");
         }
     }
 
@@ -239,11 +239,11 @@ mod tests {
     fn what_reads_in_two_ways_is_found_in_both() {
         let spelled = Spelled::new("%25x");
         for text in ["%25x", "%2525x", "%25%32%35x"] {
-            assert_eq!(spelled.at(text.as_bytes()), Found::Whole(text.len()), "{text}");
+            assert_eq!(spelled.at(text.as_bytes()), PrefixMatch::Whole(text.len()), "{text}");
         }
         let slashes = Spelled::new("\\\\x");
         for text in ["\\\\x", "\\\\\\\\x", "%5C\\x"] {
-            assert_eq!(slashes.at(text.as_bytes()), Found::Whole(text.len()), "{text}");
+            assert_eq!(slashes.at(text.as_bytes()), PrefixMatch::Whole(text.len()), "{text}");
         }
     }
 }

@@ -20,11 +20,11 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 /// What the server was asked, in the order in which it was.
-type Asked = Arc<Mutex<Vec<String>>>;
+type RequestLog = Arc<Mutex<Vec<String>>>;
 
 /// Answers each request for a token with the next of these, and repeats the last one.
-async fn server(answers: Vec<(u16, Value)>) -> (String, Asked) {
-    let asked = Asked::default();
+async fn server(answers: Vec<(u16, Value)>) -> (String, RequestLog) {
+    let asked = RequestLog::default();
     let seen = asked.clone();
     let base = http::serve(move |request| {
         let mut seen = seen.lock().unwrap();

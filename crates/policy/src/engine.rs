@@ -11,11 +11,11 @@ use types::{Digest, NamespaceId, Proposal, codec};
 
 use crate::coverage::{Coverage, coverage};
 use crate::facts::{Facts, Finding, ScopeFacts, ScopeRef};
-use crate::near::{self, Near, WatchedNames};
+use crate::near::{self, NearMatch, WatchedNames};
 use crate::payload::{Payload, View};
 use crate::profiles;
 use crate::risk;
-use crate::rules::{Place, Prepared, RuleKind};
+use crate::rules::{Prepared, RuleKind, RuleScope};
 use crate::set::{PolicySet, Rule, RuleList};
 
 /// An intent as the edge knows it.
@@ -195,7 +195,7 @@ impl Engine {
         view: &View<'_>,
     ) -> Option<(ScopeFacts, Digest)> {
         let in_force = self.in_force(scope, environment)?;
-        let place = Place { scope, name: self.set.name(scope)? };
+        let place = RuleScope { scope, name: self.set.name(scope)? };
         let rules = in_force.rules.iter().zip(&in_force.ready.rules);
         let findings = rules.map(|(rule, ready)| ready.facts(&rule.kind, view, place)).collect();
         let environment = in_force.environment;
@@ -204,7 +204,11 @@ impl Engine {
 
     /// Facts by which judgement holds in the name of a gate that the resource nearly matches. Its
     /// first rule says why; the others are evaluated only for an intent with the exact name.
-    fn near_facts(&self, near: &Near, environment: Option<&str>) -> Option<(ScopeFacts, Digest)> {
+    fn near_facts(
+        &self,
+        near: &NearMatch,
+        environment: Option<&str>,
+    ) -> Option<(ScopeFacts, Digest)> {
         let in_force = self.in_force(near.scope, environment)?;
         let mut findings: Vec<Finding> =
             in_force.rules.iter().map(|rule| near::nothing(&rule.kind)).collect();

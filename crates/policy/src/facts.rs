@@ -155,7 +155,7 @@ pub enum Finding {
     Failed(#[n(0)] String),
     /// The rule objects.
     #[n(2)]
-    Found(#[n(0)] Found),
+    Found(#[n(0)] Objection),
     /// The count at the rule's own path.
     #[n(3)]
     Count(#[n(0)] u64),
@@ -164,12 +164,12 @@ pub enum Finding {
     Keys(#[n(0)] Vec<KeyFact>, #[n(1)] Option<String>),
     /// Fields that would be cleared.
     #[n(5)]
-    Cleared(#[n(0)] Found),
+    Cleared(#[n(0)] Objection),
 }
 
 /// An objection and where it applies.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Found {
+pub struct Objection {
     /// For people; empty where judgement words it.
     #[n(0)]
     pub message: String,

@@ -9,7 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::{AgentId, Digest, IntentId, LogTime, Outcome, Place, Reason, RuleSource};
+use types::{AgentId, Digest, IntentId, LogTime, Outcome, Reason, RuleSource, SourceLocation};
 
 use crate::facts::{Facts, Finding, ScopeFacts, ScopeRef};
 use crate::rules::{ExpiresAfter, RuleKind, RuleResult, environments};
@@ -362,7 +362,7 @@ impl<'a, W: LedgerView> Bench<'a, W> {
             rule: rule.into(),
             outcome,
             message,
-            place: Place::default(),
+            place: SourceLocation::default(),
             hits: Vec::new(),
             hits_total: 0,
         };

@@ -19,14 +19,14 @@ pub mod rules;
 pub mod set;
 
 pub use coverage::{Coverage, coverage};
-pub use facts::{Facts, Finding, Found, KeyFact, ProfileFault, ScopeFacts, ScopeRef};
+pub use facts::{Facts, Finding, KeyFact, Objection, ProfileFault, ScopeFacts, ScopeRef};
 pub use judge::{
     ApprovalRule, Context, DuplicateOf, GroupNeed, Judgement, LedgerView, OpenWindow, WindowToOpen,
     judge,
 };
 pub use rules::RuleKind;
 pub use set::{
-    Document, DocumentKind, Environment, Gate, NamedPolicy, PolicySet, ResourceEntry, Rule,
+    Document, DocumentKind, Environment, GateRules, NamedPolicy, PolicySet, ResourceEntry, Rule,
     RuleList,
 };
 

@@ -33,7 +33,7 @@ struct Watched {
 }
 
 /// A gate or an entry that the intent's resource nearly matches.
-pub(crate) struct Near {
+pub(crate) struct NearMatch {
     pub(crate) scope: ScopeRef,
     /// The reason that people read.
     pub(crate) message: String,
@@ -66,7 +66,7 @@ impl WatchedNames {
     }
 
     /// The gates and entries that this name nearly matches.
-    pub(crate) fn near(&self, set: &PolicySet, resource: &str) -> Vec<Near> {
+    pub(crate) fn near(&self, set: &PolicySet, resource: &str) -> Vec<NearMatch> {
         if self.exact.contains(resource) || (self.folded.is_empty() && self.patterns.is_empty()) {
             return Vec::new();
         }
@@ -77,8 +77,11 @@ impl WatchedNames {
                 && !self.is_matched_as_spelled(pattern, resource)
         });
         let near = names.chain(patterns.map(|(_, watched)| watched));
-        near.map(|watched| Near { scope: watched.scope, message: message(set, resource, watched) })
-            .collect()
+        near.map(|watched| NearMatch {
+            scope: watched.scope,
+            message: message(set, resource, watched),
+        })
+        .collect()
     }
 
     /// True if a spelling of the pattern that the set has matches the name as it is.

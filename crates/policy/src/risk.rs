@@ -120,7 +120,7 @@ fn mentioned_in(value: &Value, before: Option<&Value>) -> bool {
             items.iter().any(|item| mentioned_in(item, before.replace(item)))
         }
         Value::Object(members) => {
-            walk::beside(members, before.and_then(Value::as_object)).any(|(key, value, before)| {
+            walk::paired(members, before.and_then(Value::as_object)).any(|(key, value, before)| {
                 before.is_none() && is_sensitive(key)
                     || !walk::is_text_of(before, value) && mentioned_in(value, before)
             })

@@ -8,7 +8,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::{Digest, Place, RuleSource};
+use types::{Digest, RuleSource, SourceLocation};
 
 use crate::facts::ScopeRef;
 use crate::rules::RuleKind;
@@ -24,7 +24,7 @@ pub struct PolicySet {
     pub documents: Vec<Document>,
     /// Every gate, in order of files and lines.
     #[n(2)]
-    pub gates: Vec<Gate>,
+    pub gates: Vec<GateRules>,
     /// Every `resources` entry, in order of files and lines.
     #[n(3)]
     pub resources: Vec<ResourceEntry>,
@@ -73,7 +73,7 @@ pub enum DocumentKind {
 
 /// A gate: a trigger and a resource, and the rules for both.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Gate {
+pub struct GateRules {
     /// Unique in the set.
     #[n(0)]
     pub name: String,
@@ -238,8 +238,8 @@ impl PolicySet {
 
     /// File and line as reasons name them.
     #[must_use]
-    pub fn place(&self, document: u32, line: u32) -> Place {
+    pub fn place(&self, document: u32, line: u32) -> SourceLocation {
         let file = self.documents.get(document as usize).map(|document| document.file.clone());
-        Place { file: file.unwrap_or_default(), line }
+        SourceLocation { file: file.unwrap_or_default(), line }
     }
 }

@@ -9,7 +9,7 @@ use crate::commands::{
     agent, audit, bench, channel, cluster, demo, destination, dev, execution, freeze, health,
     inspect, intent, legal_hold, namespace, policy, serve, sink, witness,
 };
-use crate::global::Global;
+use crate::terminal::global::Global;
 
 /// Quorum Gate: stands between "the agent decides to write" and "the write happens".
 #[derive(Debug, Parser)]

@@ -4,40 +4,26 @@
 //! that says which kind of error it was.
 #![forbid(unsafe_code)]
 
-mod audit_key;
-mod authority_dir;
 mod bench;
 mod cli;
 mod commands;
 mod config;
-mod data_key;
 mod demo;
 mod dev;
-mod disk_limits;
-mod failure;
 mod files;
-mod first_key;
-mod global;
-mod key_file;
-mod listeners;
-mod logging;
-mod metrics_listener;
-mod output;
-mod outward;
+mod keys;
+mod node;
 mod policy_files;
-mod secret_sources;
-mod service_manager;
-mod signals;
-mod sink_files;
 mod small_server;
-mod witness_list;
+mod terminal;
 
 use std::process::ExitCode;
 
 use clap::Parser;
 
 use cli::{Cli, Command};
-use failure::{Failure, Outcome};
+use terminal::failure::{Failure, Outcome};
+use terminal::output;
 
 /// A node allocates and frees many small objects per intent, across threads.
 #[global_allocator]

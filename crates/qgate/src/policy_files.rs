@@ -12,9 +12,9 @@ use serde_json::{Value, json};
 use types::limits::POLICY_BYTES_MAX;
 use types::text;
 
-use crate::failure::Failure;
 use crate::files;
-use crate::output::harmless;
+use crate::terminal::failure::Failure;
+use crate::terminal::output::harmless;
 
 mod walk;
 
@@ -45,11 +45,11 @@ impl Sources {
             sources.read(path)?;
         }
         if sources.files.is_empty() {
-            let beside = sources.left_out.first().map(|problem| format!("; {problem}"));
+            let left_out = sources.left_out.first().map(|problem| format!("; {problem}"));
             let what = format!(
                 "{}: no policy files (*.yaml or *.yml){}",
                 directory.display(),
-                beside.unwrap_or_default()
+                left_out.unwrap_or_default()
             );
             return Err(Failure::usage(what).next("name the directory that holds your policies"));
         }

@@ -6,7 +6,7 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use bugs::Bug;
+use failpoints::Bug;
 use rustix::time::{ClockId, clock_gettime};
 use types::LogTime;
 
@@ -54,9 +54,9 @@ pub(crate) const CLOCK_OFF_MAX_US: u64 = 500_000;
 /// gives the expected time: a clock that has jumped since is wrong, even if no node is there to say
 /// so.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Agreed(Option<Reading>);
+pub(crate) struct ClockAnchor(Option<Reading>);
 
-impl Agreed {
+impl ClockAnchor {
     /// The clock should show this now.
     pub(crate) fn on(now: Reading) -> Self {
         Self(Some(now))
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn a_clock_that_jumps_is_seen_by_the_steady_one() {
-        let agreed = Agreed::on(reading(1_000_000, 500));
+        let agreed = ClockAnchor::on(reading(1_000_000, 500));
         for (now, jumped, shown) in [
             (reading(1_002_000, 2_500), false, 1_002_000),
             (reading(1_002_500, 2_500), false, 1_002_500),
@@ -140,7 +140,7 @@ mod tests {
         ] {
             assert_eq!(agreed.has_jumped(now), Some(jumped), "{now:?}");
             assert_eq!(agreed.corrected(now).wall_us, shown * 1_000, "{now:?}");
-            let new = Agreed::default();
+            let new = ClockAnchor::default();
             assert!(
                 new.has_jumped(now).is_none() && new.corrected(now) == now,
                 "nothing is known yet"

@@ -5,8 +5,8 @@ use std::sync::atomic::Ordering;
 
 use futures::future::BoxFuture;
 use gate::log::{
-    Backup, Change, ChangeError, Consistency, Log, Progress, ProposeError, Reach, ReadPoint,
-    Standing, Status,
+    Backup, CacheVersion, Change, ChangeError, Consistency, Log, Progress, ProposeError, Reach,
+    ReadPoint, Status,
 };
 use ledger::{Effect, Fault, Read};
 use tokio::sync::{broadcast, watch};
@@ -57,10 +57,10 @@ impl Log for Replica {
         outcome.map_err(Fault::from)?
     }
 
-    fn standing(&self) -> Standing {
+    fn standing(&self) -> CacheVersion {
         let Listeners { changed, progress, .. } = &self.core.listeners;
         let changed = LogIndex(changed.load(Ordering::Acquire));
-        Standing { changed, time: progress.borrow().time }
+        CacheVersion { changed, time: progress.borrow().time }
     }
 
     fn effects(&self) -> broadcast::Receiver<Arc<Vec<Effect>>> {

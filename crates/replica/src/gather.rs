@@ -6,11 +6,11 @@ use std::sync::Arc;
 
 use gate::log::{Committed, ProposeError};
 use parking_lot::Mutex;
+use proto::peer;
+use proto::peer::command_reply::Result as Outcome;
+use proto::peer::{CommandReply, ForwardError, ForwardReply};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use types::codec::encode;
-use wire::peer;
-use wire::peer::command_reply::Result as Outcome;
-use wire::peer::{CommandReply, ForwardError, ForwardReply};
 
 /// The stream of answers. Bounded by the number of open batches.
 pub(crate) type Replies = mpsc::UnboundedSender<Result<ForwardReply, tonic::Status>>;
@@ -29,7 +29,7 @@ struct Open {
 }
 
 /// Where the answer to one command of a batch goes.
-pub(crate) struct Place {
+pub(crate) struct ReplySlot {
     batch: Arc<Gathering>,
     at: usize,
     is_filled: bool,
@@ -41,13 +41,13 @@ pub(crate) fn places(
     commands: usize,
     replies: Replies,
     room: OwnedSemaphorePermit,
-) -> impl Iterator<Item = Place> {
+) -> impl Iterator<Item = ReplySlot> {
     let open = Open { filled: vec![CommandReply::default(); commands], missing: commands };
     let batch = Arc::new(Gathering { number, open: Mutex::new(open), replies, _room: room });
-    (0..commands).map(move |at| Place { batch: batch.clone(), at, is_filled: false })
+    (0..commands).map(move |at| ReplySlot { batch: batch.clone(), at, is_filled: false })
 }
 
-impl Place {
+impl ReplySlot {
     /// Stores the answer. Called on Raft's own tasks, so it must not block.
     pub(crate) fn fill(mut self, result: Result<Committed, ProposeError>) {
         self.put(match result {
@@ -86,7 +86,7 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for ReplySlot {
     fn drop(&mut self) {
         if !self.is_filled {
             self.put(Outcome::Error(ForwardError::Unknown as i32));

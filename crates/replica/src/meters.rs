@@ -6,9 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use meters::{Counter, Gauge, Histogram, number};
 use openraft::Instant as _;
 use openraft::async_runtime::watch::WatchReceiver as _;
+use telemetry::{Counter, Gauge, Histogram, number};
 
 use crate::health::unfit::StateFault;
 use crate::shared::Core;
@@ -22,8 +22,8 @@ pub(crate) struct ApplyMeters {
 impl Default for ApplyMeters {
     fn default() -> Self {
         Self {
-            seconds: meters::APPLY_SECONDS.histogram(&[]),
-            entries: meters::APPLY_ENTRIES.histogram(&[]),
+            seconds: telemetry::APPLY_SECONDS.histogram(&[]),
+            entries: telemetry::APPLY_ENTRIES.histogram(&[]),
         }
     }
 }
@@ -64,27 +64,27 @@ pub(crate) struct ReplicaMeters {
 impl Default for ReplicaMeters {
     fn default() -> Self {
         Self {
-            batch_commands: meters::BATCH_COMMANDS.histogram(&[]),
-            batch_bytes: meters::BATCH_BYTES.histogram(&[]),
-            read_seconds: meters::READ_INDEX_SECONDS.histogram(&[]),
-            read_round: meters::READ_ROUND_READS.histogram(&[]),
-            leader_changes: meters::LEADER_CHANGES.counter(&[]),
-            queue_commands: meters::QUEUE_COMMANDS.gauge(&[]),
-            queue_bytes: meters::QUEUE_BYTES.gauge(&[]),
-            held_bytes: meters::REPLICATION_HELD_BYTES.gauge(&[]),
-            last_log_index: meters::LAST_LOG_INDEX.gauge(&[]),
-            snapshot_index: meters::SNAPSHOT_INDEX.gauge(&[]),
-            purged_index: meters::PURGED_INDEX.gauge(&[]),
-            quorum_ack_age: meters::QUORUM_ACK_AGE_SECONDS.gauge(&[]),
-            clock_offset: meters::CLOCK_OFFSET_SECONDS.gauge(&[]),
-            clock_median_offset: meters::CLOCK_MEDIAN_OFFSET_SECONDS.gauge(&[]),
-            is_voter: meters::IS_VOTER.gauge(&[]),
-            transfers_done: meters::LEADER_TRANSFERS.counter(&["done"]),
-            transfers_failed: meters::LEADER_TRANSFERS.counter(&["failed"]),
-            hash_mismatches: meters::STATE_HASH_MISMATCHES.counter(&[]),
-            damages: meters::STATE_DAMAGED.counter(&[]),
-            scrub_rounds: meters::SCRUB_ROUNDS.counter(&[]),
-            scrubbed_leaves: meters::SCRUBBED_LEAVES.gauge(&[]),
+            batch_commands: telemetry::BATCH_COMMANDS.histogram(&[]),
+            batch_bytes: telemetry::BATCH_BYTES.histogram(&[]),
+            read_seconds: telemetry::READ_INDEX_SECONDS.histogram(&[]),
+            read_round: telemetry::READ_ROUND_READS.histogram(&[]),
+            leader_changes: telemetry::LEADER_CHANGES.counter(&[]),
+            queue_commands: telemetry::QUEUE_COMMANDS.gauge(&[]),
+            queue_bytes: telemetry::QUEUE_BYTES.gauge(&[]),
+            held_bytes: telemetry::REPLICATION_HELD_BYTES.gauge(&[]),
+            last_log_index: telemetry::LAST_LOG_INDEX.gauge(&[]),
+            snapshot_index: telemetry::SNAPSHOT_INDEX.gauge(&[]),
+            purged_index: telemetry::PURGED_INDEX.gauge(&[]),
+            quorum_ack_age: telemetry::QUORUM_ACK_AGE_SECONDS.gauge(&[]),
+            clock_offset: telemetry::CLOCK_OFFSET_SECONDS.gauge(&[]),
+            clock_median_offset: telemetry::CLOCK_MEDIAN_OFFSET_SECONDS.gauge(&[]),
+            is_voter: telemetry::IS_VOTER.gauge(&[]),
+            transfers_done: telemetry::LEADER_TRANSFERS.counter(&["done"]),
+            transfers_failed: telemetry::LEADER_TRANSFERS.counter(&["failed"]),
+            hash_mismatches: telemetry::STATE_HASH_MISMATCHES.counter(&[]),
+            damages: telemetry::STATE_DAMAGED.counter(&[]),
+            scrub_rounds: telemetry::SCRUB_ROUNDS.counter(&[]),
+            scrubbed_leaves: telemetry::SCRUBBED_LEAVES.gauge(&[]),
         }
     }
 }

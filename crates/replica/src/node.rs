@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use std::time::Duration;
 
-use bugs::Bug;
+use failpoints::Bug;
 use gate::log::ProposeError;
-use machine::net::TcpListener;
 use openraft::Raft;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use parking_lot::Mutex;
+use platform::net::TcpListener;
 use store::log::{LogStats, LogStore};
 use store::state::StateStore;
 use tokio::sync::watch;
@@ -22,19 +22,19 @@ use tokio::task::JoinHandle;
 use types::NodeId;
 
 use crate::config::{Begin, Config};
+use crate::health::degradation::Degradation;
 use crate::health::disk;
 use crate::health::disk::DiskWatch;
 use crate::health::scrub;
 use crate::health::service;
 use crate::health::strain;
-use crate::health::strained::Strain;
 use crate::membership::begin::{StartError, check_state, identify, must_be_first};
 use crate::membership::join;
 use crate::membership::members;
 use crate::membership::restore::is_unfinished;
 use crate::meters;
 use crate::meters::ReplicaMeters;
-use crate::peers::connections::{Own, Peers};
+use crate::peers::connections::{LocalNode, Peers};
 use crate::peers::held::HeldBytes;
 use crate::peers::look::PeerView;
 use crate::peers::peer_meters;
@@ -63,7 +63,7 @@ pub struct Replica {
     pub(crate) core: Arc<Core>,
     tasks: Mutex<Vec<JoinHandle<()>>>,
     /// The server for other nodes.
-    door: Mutex<Option<JoinHandle<()>>>,
+    peer_server: Mutex<Option<JoinHandle<()>>>,
 }
 
 impl Replica {
@@ -103,7 +103,7 @@ impl Replica {
         let machine = StateMachine::open(state.clone(), ahead.clone(), listeners.clone());
         let peers = Arc::new(Peers::new(
             cluster_id.clone(),
-            Own { node: config.node, data: identity.incarnation },
+            LocalNode { node: config.node, data: identity.incarnation },
             config.identity.clone(),
             config.connect_wait(),
         ));
@@ -163,7 +163,7 @@ impl Replica {
             meters,
             disk,
             look: PeerView::default(),
-            strain: Strain::default(),
+            strain: Degradation::default(),
             held,
         });
         if must_wait && !Bug::LeaseWithoutWait.is_planted() {
@@ -187,11 +187,11 @@ impl Replica {
         if let Begin::Join(plan) = core.config.begin.clone() {
             tasks.push(tokio::spawn(join::run(core.clone(), plan, is_known)));
         }
-        let door = Mutex::new(None);
+        let peer_server = Mutex::new(None);
         if let Some(listener) = listener {
-            *door.lock() = Some(server::open(core.clone(), listener));
+            *peer_server.lock() = Some(server::open(core.clone(), listener));
         }
-        Ok(Arc::new(Self { core, tasks: Mutex::new(tasks), door }))
+        Ok(Arc::new(Self { core, tasks: Mutex::new(tasks), peer_server }))
     }
 
     /// Waits until a leader is known, at most this long.
@@ -231,9 +231,9 @@ impl Replica {
             tracing::warn!("raft had already stopped");
         }
         // Its streams have ended with Raft, and so do its connections.
-        let door = self.door.lock().take();
-        if let Some(door) = door {
-            _ = door.await;
+        let peer_server = self.peer_server.lock().take();
+        if let Some(peer_server) = peer_server {
+            _ = peer_server.await;
         }
         let tasks = std::mem::take(&mut *self.tasks.lock());
         for task in tasks {
@@ -242,7 +242,7 @@ impl Replica {
             _ = task.await;
         }
         let state = self.core.state.clone();
-        if let Ok(Err(error)) = machine::blocking(move || state.flush()).await {
+        if let Ok(Err(error)) = platform::blocking(move || state.flush()).await {
             tracing::warn!(%error, "the last flush failed; the next start replays more");
         }
         until_released(&self.core.log, &self.core.state).await;
@@ -321,7 +321,7 @@ impl Drop for Replica {
     fn drop(&mut self) {
         self.core.queue.close();
         self.tasks.lock().iter().for_each(JoinHandle::abort);
-        self.door.lock().iter().for_each(JoinHandle::abort);
+        self.peer_server.lock().iter().for_each(JoinHandle::abort);
     }
 }
 

@@ -265,7 +265,7 @@ impl Overdue {
 /// Keeps this thread from sleeping until the batch is answered or the next one waits. Its other
 /// tasks continue.
 async fn stay_awake(core: &Core, proposed: &Proposed) {
-    if machine::IS_SIMULATED {
+    if platform::IS_SIMULATED {
         // Simulated time stands still until all tasks are idle.
         return;
     }

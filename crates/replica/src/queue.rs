@@ -7,8 +7,8 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use bugs::Bug;
 use bytes::Bytes;
+use failpoints::Bug;
 use gate::log::{Committed, ProposeError, Reach};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
@@ -16,24 +16,24 @@ use types::limits::{
     BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, LOG_COMMAND_BYTES_MAX, QUEUE_BYTES_MAX, QUEUE_COMMANDS_MAX,
 };
 
-use crate::gather::Place;
+use crate::gather::ReplySlot;
 
 /// Waits for the answer.
 pub(crate) type Receiver = oneshot::Receiver<Result<Committed, ProposeError>>;
 
 /// Who waits for an answer.
-pub(crate) enum Answer {
+pub(crate) enum ReplySender {
     /// A caller on this node.
     Here(oneshot::Sender<Result<Committed, ProposeError>>),
     /// Another node, which forwarded the command in a batch.
-    There(Place),
+    There(ReplySlot),
 }
 
 /// A command and who waits for it.
 pub(crate) struct Item {
     pub(crate) command: Bytes,
     reach: Reach,
-    answer: Answer,
+    answer: ReplySender,
     queued_at: Instant,
     /// It may be in the log already.
     was_sent: bool,
@@ -43,8 +43,8 @@ impl Item {
     /// Answers it. A caller that is gone is ignored.
     pub(crate) fn end(self, result: Result<Committed, ProposeError>) {
         match self.answer {
-            Answer::Here(answer) => _ = answer.send(result),
-            Answer::There(place) => place.fill(result),
+            ReplySender::Here(answer) => _ = answer.send(result),
+            ReplySender::There(place) => place.fill(result),
         }
     }
 
@@ -67,7 +67,7 @@ impl Item {
 
     /// Whether it may go to another leader than this node.
     fn is_for_any_leader(&self) -> bool {
-        matches!(self.answer, Answer::Here(_)) && self.reach == Reach::Cluster
+        matches!(self.answer, ReplySender::Here(_)) && self.reach == Reach::Cluster
     }
 
     /// Those that may go to another leader than this node; the others are answered with an error.
@@ -80,8 +80,8 @@ impl Item {
     /// Whether nobody waits for it any more.
     fn is_given_up(&self) -> bool {
         match &self.answer {
-            Answer::Here(answer) => answer.is_closed(),
-            Answer::There(_) => false,
+            ReplySender::Here(answer) => answer.is_closed(),
+            ReplySender::There(_) => false,
         }
     }
 
@@ -125,16 +125,16 @@ impl Queue {
     /// Queues a command of this node.
     pub(crate) fn push(&self, command: Vec<u8>, reach: Reach) -> Result<Receiver, ProposeError> {
         let (answer, receiver) = oneshot::channel();
-        match self.add(command.into(), reach, Answer::Here(answer)) {
+        match self.add(command.into(), reach, ReplySender::Here(answer)) {
             Ok(()) => Ok(receiver),
             Err((error, _)) => Err(error),
         }
     }
 
     /// Queues a command that another node forwarded to its leader.
-    pub(crate) fn push_brought(&self, command: Bytes, place: Place) {
-        if let Err((error, answer)) = self.add(command, Reach::Leader, Answer::There(place))
-            && let Answer::There(place) = answer
+    pub(crate) fn push_brought(&self, command: Bytes, place: ReplySlot) {
+        if let Err((error, answer)) = self.add(command, Reach::Leader, ReplySender::There(place))
+            && let ReplySender::There(place) = answer
         {
             place.fill(Err(error));
         }
@@ -144,8 +144,8 @@ impl Queue {
         &self,
         command: Bytes,
         reach: Reach,
-        answer: Answer,
-    ) -> Result<(), (ProposeError, Answer)> {
+        answer: ReplySender,
+    ) -> Result<(), (ProposeError, ReplySender)> {
         // The leader would append it, but could never send the entry to a follower.
         if command.len() > LOG_COMMAND_BYTES_MAX {
             return Err((ProposeError::TooLarge, answer));

@@ -7,14 +7,14 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bugs::Bug;
+use failpoints::Bug;
 use gate::log::{Consistency, ProposeError, ReadPoint};
 use openraft::ReadPolicy;
 use openraft::errors::RaftError;
+use proto::peer::ReadIndexRequest;
 use tokio::sync::{mpsc, oneshot};
 use types::LogIndex;
 use types::limits::READS_WAITING_MAX;
-use wire::peer::ReadIndexRequest;
 
 use crate::peers::connections::{At, Purpose};
 use crate::route::Route;

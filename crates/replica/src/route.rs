@@ -66,7 +66,7 @@ mod tests {
     use crate::raft::types::Vote;
 
     #[test]
-    fn a_reign_is_one_route_before_its_vote_is_on_the_disk_and_after() {
+    fn a_leader_term_is_one_route_before_its_vote_is_on_the_disk_and_after() {
         let vote = |term, node_id| Vote { leader_id: LeaderId { term, node_id }, committed: true };
         let mut metrics = RaftMetrics::new_initial(1);
         assert_eq!(Route::of(&metrics), None);

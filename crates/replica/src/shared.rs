@@ -17,8 +17,8 @@ use types::LogTime;
 
 use crate::clock::LeaderClock;
 use crate::config::Config;
+use crate::health::degradation::Degradation;
 use crate::health::disk::DiskWatch;
-use crate::health::strained::Strain;
 use crate::meters::ReplicaMeters;
 use crate::peers::connections::Peers;
 use crate::peers::held::HeldBytes;
@@ -62,7 +62,7 @@ pub(crate) struct Core {
     pub(crate) meters: ReplicaMeters,
     pub(crate) disk: DiskWatch,
     pub(crate) look: PeerView,
-    pub(crate) strain: Strain,
+    pub(crate) strain: Degradation,
     pub(crate) held: HeldBytes,
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gate::log::{Member, Seen, Status};
+use gate::log::{Member, PeerStatus, Status};
 use openraft::async_runtime::watch::WatchReceiver as _;
 use types::{LogIndex, NodeId};
 
@@ -57,9 +57,9 @@ pub(crate) fn of(core: &Core) -> Status {
 }
 
 /// What this node would answer to another node's probe.
-fn own_of(core: &Core, applied: LogIndex) -> Seen {
+fn own_of(core: &Core, applied: LogIndex) -> PeerStatus {
     let disk = core.disk.space();
-    Seen {
+    PeerStatus {
         round_trip: Duration::ZERO,
         clock_offset_us: 0,
         applied,

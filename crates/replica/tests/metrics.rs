@@ -33,10 +33,10 @@ async fn a_node_counts_what_it_proposes_and_applies() {
     };
     assert_eq!(value("gate_batch_commands_sum"), 101.0);
     assert!(value("gate_batch_commands_count") <= 101.0);
-    assert_eq!(value("gate_last_log_index"), meters::number(last.0));
-    assert_eq!(value("gate_apply_entries_sum"), meters::number(last.0 + 1), "from entry 0 on");
+    assert_eq!(value("gate_last_log_index"), telemetry::number(last.0));
+    assert_eq!(value("gate_apply_entries_sum"), telemetry::number(last.0 + 1), "from entry 0 on");
     assert_eq!(value("gate_apply_seconds_count"), value("gate_apply_entries_count"));
-    assert_eq!(value("gate_wal_entries_total"), meters::number(last.0 + 1));
+    assert_eq!(value("gate_wal_entries_total"), telemetry::number(last.0 + 1));
     assert_eq!(value("gate_read_round_reads_sum"), 1.0);
     assert_eq!(value("gate_leader_changes_total"), 1.0);
     assert_eq!((value("gate_queue_commands"), value("gate_queue_bytes")), (0.0, 0.0));

@@ -37,14 +37,14 @@ const FULL: DiskLimits = DiskLimits {
 };
 
 /// A network link to a node that can be stalled: its data is then not read from the connection.
-struct Way {
+struct StallableLink {
     address: String,
     held: Arc<AtomicBool>,
     task: JoinHandle<()>,
 }
 
-impl Way {
-    async fn to(door: String) -> Self {
+impl StallableLink {
+    async fn to(endpoint: String) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("bound").to_string();
         let held = Arc::new(AtomicBool::new(false));
@@ -52,9 +52,9 @@ impl Way {
         let task = tokio::spawn(async move {
             let mut connections = tokio::task::JoinSet::new();
             while let Ok((near, _)) = listener.accept().await {
-                let (door, is_held) = (door.clone(), is_held.clone());
+                let (endpoint, is_held) = (endpoint.clone(), is_held.clone());
                 connections.spawn(async move {
-                    let Ok(far) = TcpStream::connect(door).await else { return };
+                    let Ok(far) = TcpStream::connect(endpoint).await else { return };
                     let ((near_in, near_out), (far_in, far_out)) =
                         (near.into_split(), far.into_split());
                     tokio::join!(
@@ -68,7 +68,7 @@ impl Way {
     }
 }
 
-impl Drop for Way {
+impl Drop for StallableLink {
     fn drop(&mut self) {
         self.task.abort();
     }
@@ -93,7 +93,7 @@ async fn carry(
 
 struct Nodes {
     running: BTreeMap<u64, Arc<Replica>>,
-    ways: BTreeMap<u64, Way>,
+    ways: BTreeMap<u64, StallableLink>,
     _dirs: Vec<TempDir>,
 }
 
@@ -109,8 +109,8 @@ impl Nodes {
         let mut nodes = Self { running: BTreeMap::new(), ways: BTreeMap::new(), _dirs: Vec::new() };
         for node in 1..=3 {
             let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-            let door = listener.local_addr().expect("bound").to_string();
-            let way = Way::to(door).await;
+            let endpoint = listener.local_addr().expect("bound").to_string();
+            let way = StallableLink::to(endpoint).await;
             let dir = tempfile::tempdir().expect("dir");
             let address = NodeAddress {
                 http: format!("h:{node}"),

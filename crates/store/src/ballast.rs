@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_only_promises_its_bytes_is_made_anew() {
+    fn a_file_that_only_promises_its_bytes_is_recreated() {
         let dir = tempfile::tempdir().expect("a directory");
         File::create(path(dir.path())).and_then(|file| file.set_len(MIB)).expect("a hole");
         assert_eq!(size(dir.path()), 0);

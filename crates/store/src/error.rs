@@ -128,7 +128,7 @@ impl StoreError {
 
 /// Counts data that was read back with a wrong checksum.
 pub(crate) fn checksum_failed() {
-    meters::CHECKSUM_FAILURES.counter(&[]).increment(1);
+    telemetry::CHECKSUM_FAILURES.counter(&[]).increment(1);
 }
 
 /// Adds the name of the operation to an error of the database.

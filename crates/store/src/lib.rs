@@ -9,7 +9,6 @@ pub mod ballast;
 pub mod disk;
 mod engine;
 mod error;
-pub mod failpoint;
 mod files;
 pub mod log;
 mod meters;

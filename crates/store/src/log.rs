@@ -23,27 +23,26 @@ use std::path::Path;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use bugs::Bug;
 use bytes::Bytes;
+use failpoints::{Bug, crash_point};
 use parking_lot::RwLock;
 
 use crate::engine::{
     ColumnFamily, DB, Direction, IteratorMode, ReadOptions, WriteBatch, WriteOptions, family,
 };
 use crate::error::{Context as _, StoreError};
-use crate::failpoint;
 use crate::meters::{Caches, LogMeters};
 
 pub use queue::BeforeSync;
 #[cfg(feature = "simulated")]
-pub use queue::SyncTakes;
+pub use queue::SyncDelay;
 use queue::{Durable, Operation, Queue};
 pub use stats::LogStats;
 use tail::Tail;
 use worker::Worker;
 
 /// Called once an operation is on the disk, or has failed.
-pub type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
+pub type SyncCallback = Box<dyn FnOnce(io::Result<()>) + Send>;
 
 /// Column family of the entries; key: index, 8 bytes big-endian.
 const LOG: &str = "log";
@@ -86,7 +85,7 @@ pub struct LogOptions {
     pub before_sync: Option<BeforeSync>,
     /// Duration of each sync of a simulated disk.
     #[cfg(feature = "simulated")]
-    pub sync_takes: Option<SyncTakes>,
+    pub sync_takes: Option<SyncDelay>,
 }
 
 impl Default for LogOptions {
@@ -151,7 +150,11 @@ impl LogStore {
     /// # Errors
     /// [`StoreError::Hole`] if they do not follow the last entry; otherwise the store is poisoned.
     /// `done` is not called then.
-    pub fn append(&self, entries: Vec<(u64, Vec<u8>)>, done: Done) -> Result<(), StoreError> {
+    pub fn append(
+        &self,
+        entries: Vec<(u64, Vec<u8>)>,
+        done: SyncCallback,
+    ) -> Result<(), StoreError> {
         self.queue.healthy()?;
         let mut window = self.window.write();
         let mut next = match entries.first() {
@@ -176,9 +179,9 @@ impl LogStore {
             return Ok(());
         };
         window.put_lazy(&mut batch, family(&self.db, META));
-        failpoint::hit("log.append.before");
+        crash_point("log.append.before");
         self.write(batch)?;
-        failpoint::hit("log.append.after");
+        crash_point("log.append.after");
         let bytes = framed.iter().map(Bytes::len).sum();
         self.queue.counters.appended(framed.len(), bytes);
         if window.first == window.next {
@@ -197,14 +200,19 @@ impl LogStore {
     ///
     /// # Errors
     /// If the write fails; the store is poisoned then and `done` is not called.
-    pub fn save_meta(&self, kind: MetaKind, bytes: &[u8], done: Done) -> Result<(), StoreError> {
+    pub fn save_meta(
+        &self,
+        kind: MetaKind,
+        bytes: &[u8],
+        done: SyncCallback,
+    ) -> Result<(), StoreError> {
         self.queue.healthy()?;
         let mut window = self.window.write();
         let meta = family(&self.db, META);
         window.lazy.retain(|(other, _)| *other != kind);
         let mut batch = WriteBatch::default();
         batch.put_cf(meta, [kind as u8], bytes);
-        failpoint::hit("log.vote.before");
+        crash_point("log.vote.before");
         let durable = if kind == MetaKind::Vote {
             batch.put_cf(meta, [META_VOTES], (window.votes + 1).to_be_bytes());
             Durable::Voted
@@ -212,7 +220,7 @@ impl LogStore {
             Durable::Other
         };
         self.write(batch)?;
-        failpoint::hit("log.vote.after");
+        crash_point("log.vote.after");
         if kind == MetaKind::Vote {
             window.votes += 1;
         }
@@ -274,14 +282,14 @@ impl LogStore {
         if next >= window.next {
             return Ok(());
         }
-        failpoint::hit("log.truncate.before");
+        crash_point("log.truncate.before");
         let lowered = self.queue.marks.lock().lower(next);
         lowered.inspect_err(|error| self.queue.poison(error))?;
-        failpoint::hit("log.truncate.marked");
+        crash_point("log.truncate.marked");
         let mut batch = WriteBatch::default();
         delete(&mut batch, &self.db, next..window.next);
         self.write(batch)?;
-        failpoint::hit("log.truncate.after");
+        crash_point("log.truncate.after");
         window.next = next;
         window.tail.truncate_after(next.checked_sub(1));
         self.queue.push(Operation { durable: Durable::Truncated { next }, done: Box::new(|_| {}) });
@@ -306,12 +314,12 @@ impl LogStore {
         let mut batch = WriteBatch::default();
         batch.put_cf(meta, [MetaKind::LastPurged as u8], last_purged);
         batch.put_cf(meta, [META_PURGED], index.to_be_bytes());
-        failpoint::hit("log.purge.before");
+        crash_point("log.purge.before");
         self.write(batch)?;
         if Bug::FilesBeforePurge.is_planted() {
             drop_files(&self.db, index)?;
         }
-        failpoint::hit("log.purge.after");
+        crash_point("log.purge.after");
         window.purged = Some(index);
         window.first = window.first.max(index + 1);
         window.next = window.next.max(index + 1);
@@ -334,7 +342,7 @@ impl LogStore {
         self.queue.healthy()?;
         let window = self.window.read();
         let range = range.start.max(window.first)..range.end.min(window.next);
-        let mut found = Found { entries: Vec::new(), bytes: 0, bytes_max };
+        let mut found = EntryBuffer { entries: Vec::new(), bytes: 0, bytes_max };
         let mut at = range.start;
         while at < range.end
             && let Some(value) = window.tail.get(at)
@@ -439,13 +447,13 @@ impl Drop for LogStore {
 }
 
 /// Entries found so far, up to a number of bytes.
-struct Found {
+struct EntryBuffer {
     entries: Vec<(u64, Bytes)>,
     bytes: usize,
     bytes_max: usize,
 }
 
-impl Found {
+impl EntryBuffer {
     /// Adds an entry; returns whether there is room for more.
     fn take(&mut self, index: u64, value: &Bytes) -> Result<bool, StoreError> {
         let payload = entry::decode(index, value)?;
@@ -471,7 +479,7 @@ fn delete(batch: &mut WriteBatch, db: &DB, range: Range<u64>) {
 /// Only after the purge is durable: a crash does not restore deleted files, and the log would begin
 /// with a gap.
 fn drop_files(db: &DB, through: u64) -> Result<(), StoreError> {
-    failpoint::hit("log.purge.files");
+    crash_point("log.purge.files");
     db.delete_file_in_range_cf(family(db, LOG), 0u64.to_be_bytes(), through.to_be_bytes())
         .context("delete purged log files")
 }

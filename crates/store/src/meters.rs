@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-use meters::{Counter, Gauge, Histogram, number};
+use telemetry::{Counter, Gauge, Histogram, number};
 
 use crate::engine::{DB, family, properties};
 use crate::log::LogStats;
@@ -32,12 +32,12 @@ pub(crate) struct Database {
 impl Database {
     pub(crate) fn new(name: &'static str) -> Self {
         Self {
-            keys: meters::ROCKSDB_KEYS.gauge(&[name]),
-            sst_bytes: meters::ROCKSDB_SST_BYTES.gauge(&[name]),
-            memtable_bytes: meters::ROCKSDB_MEMTABLE_BYTES.gauge(&[name]),
-            immutable_memtables: meters::ROCKSDB_IMMUTABLE_MEMTABLES.gauge(&[name]),
-            block_cache_bytes: meters::ROCKSDB_BLOCK_CACHE_BYTES.gauge(&[name]),
-            pending_compaction_bytes: meters::ROCKSDB_PENDING_COMPACTION_BYTES.gauge(&[name]),
+            keys: telemetry::ROCKSDB_KEYS.gauge(&[name]),
+            sst_bytes: telemetry::ROCKSDB_SST_BYTES.gauge(&[name]),
+            memtable_bytes: telemetry::ROCKSDB_MEMTABLE_BYTES.gauge(&[name]),
+            immutable_memtables: telemetry::ROCKSDB_IMMUTABLE_MEMTABLES.gauge(&[name]),
+            block_cache_bytes: telemetry::ROCKSDB_BLOCK_CACHE_BYTES.gauge(&[name]),
+            pending_compaction_bytes: telemetry::ROCKSDB_PENDING_COMPACTION_BYTES.gauge(&[name]),
         }
     }
 
@@ -75,14 +75,14 @@ pub(crate) struct LogMeters {
 impl Default for LogMeters {
     fn default() -> Self {
         // Damage is counted where it is found; until then this shows that there was none.
-        meters::CHECKSUM_FAILURES.counter(&[]).increment(0);
+        telemetry::CHECKSUM_FAILURES.counter(&[]).increment(0);
         Self {
             database: Database::new("raft"),
-            entries: meters::WAL_ENTRIES.counter(&[]),
-            bytes: meters::WAL_BYTES.counter(&[]),
-            marks: meters::WAL_MARKS.counter(&[]),
-            stall: meters::WAL_STALL_SECONDS.gauge(&[]),
-            poisoned: meters::POISONED.gauge(&[]),
+            entries: telemetry::WAL_ENTRIES.counter(&[]),
+            bytes: telemetry::WAL_BYTES.counter(&[]),
+            marks: telemetry::WAL_MARKS.counter(&[]),
+            stall: telemetry::WAL_STALL_SECONDS.gauge(&[]),
+            poisoned: telemetry::POISONED.gauge(&[]),
         }
     }
 }
@@ -111,19 +111,19 @@ impl Default for StateMeters {
     fn default() -> Self {
         Self {
             database: Database::new("state"),
-            write_seconds: meters::STATE_WRITE_SECONDS.histogram(&[]),
-            flush_seconds: meters::STATE_FLUSH_SECONDS.histogram(&[]),
-            snapshot_seconds: meters::SNAPSHOT_BUILD_SECONDS.histogram(&[]),
-            install_seconds: meters::SNAPSHOT_INSTALL_SECONDS.histogram(&[]),
-            snapshot_bytes: meters::SNAPSHOT_BYTES.gauge(&[]),
+            write_seconds: telemetry::STATE_WRITE_SECONDS.histogram(&[]),
+            flush_seconds: telemetry::STATE_FLUSH_SECONDS.histogram(&[]),
+            snapshot_seconds: telemetry::SNAPSHOT_BUILD_SECONDS.histogram(&[]),
+            install_seconds: telemetry::SNAPSHOT_INSTALL_SECONDS.histogram(&[]),
+            snapshot_bytes: telemetry::SNAPSHOT_BYTES.gauge(&[]),
         }
     }
 }
 
-/// Records the duration from here to [`Taking::done`]; a failed operation is not recorded.
-pub(crate) struct Taking<'h>(&'h Histogram, Instant);
+/// Records the duration from here to [`Timer::done`]; a failed operation is not recorded.
+pub(crate) struct Timer<'h>(&'h Histogram, Instant);
 
-impl<'h> Taking<'h> {
+impl<'h> Timer<'h> {
     pub(crate) fn begin(histogram: &'h Histogram) -> Self {
         Self(histogram, Instant::now())
     }

@@ -19,7 +19,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use bugs::Bug;
+use failpoints::{Bug, crash_point};
 use ledger::table::Table;
 use ledger::{Direction, Read, Writes};
 use parking_lot::{Mutex, RwLock};
@@ -28,14 +28,13 @@ use types::Digest;
 
 use crate::engine::{WriteBatch, WriteOptions, family};
 use crate::error::{Context as _, StoreError};
-use crate::failpoint;
 use crate::files;
-use crate::meters::{Caches, StateMeters, Taking};
+use crate::meters::{Caches, StateMeters, Timer};
 
 pub use backup::{Backup, BackupManifest};
 pub use damage::Damage;
 use generation::{Generation, ROW_FAMILIES, family_of};
-pub use incoming::{Incoming, Wanted};
+pub use incoming::{Incoming, MissingFile};
 use reader::Reader;
 pub use snapshot::{Held, Manifest, Snapshot, SnapshotFile};
 
@@ -126,14 +125,14 @@ impl StateStore {
         let bytes = batch.size_in_bytes() as u64;
         let mut options = WriteOptions::default();
         options.disable_wal(true);
-        failpoint::hit("state.write.before");
-        let writing = Taking::begin(&self.meters.write_seconds);
+        crash_point("state.write.before");
+        let writing = Timer::begin(&self.meters.write_seconds);
         db.write_opt(batch, &options).context("write the state")?;
         writing.done();
         if !Bug::HotRowsStale.is_planted() {
             generation.hot.written(hot_rows);
         }
-        failpoint::hit("state.write.after");
+        crash_point("state.write.after");
         written.unflushed_bytes += bytes;
         written.applied = Some(applied.clone());
         Ok(())
@@ -169,11 +168,11 @@ impl StateStore {
             let written = self.written.lock();
             (written.applied.as_ref().map(|applied| applied.index), written.unflushed_bytes)
         };
-        failpoint::hit("state.flush.before");
-        let flushing = Taking::begin(&self.meters.flush_seconds);
+        crash_point("state.flush.before");
+        let flushing = Timer::begin(&self.meters.flush_seconds);
         generation::flush(self.generation().db())?;
         flushing.done();
-        failpoint::hit("state.flush.after");
+        crash_point("state.flush.after");
         let mut written = self.written.lock();
         written.flushed = written.flushed.max(applied);
         written.unflushed_bytes = written.unflushed_bytes.saturating_sub(bytes);
@@ -241,7 +240,7 @@ impl StateStore {
         self.meters.database.sample(self.generation().db(), &families, Caches::Shared);
         let bytes = match self.latest_snapshot() {
             Ok(Some(snapshot)) => {
-                meters::number(snapshot.manifest.files.iter().map(|file| file.bytes).sum())
+                telemetry::number(snapshot.manifest.files.iter().map(|file| file.bytes).sum())
             }
             Ok(None) => 0.0,
             Err(_) => f64::NAN,

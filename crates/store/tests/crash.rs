@@ -1,7 +1,7 @@
 //! A crash at every write boundary: the same work runs in a child process that aborts there, then
 //! the directory is opened and must hold a prefix of the work, with all that was promised.
 //!
-//! Run with `cargo test -p store --features failpoints`.
+//! Run with `cargo test -p store --features crash-points`.
 
 mod common;
 
@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::mpsc;
 
-use store::failpoint;
 use store::log::{LogOptions, LogStore, MetaKind};
 use store::state::{Snapshot, StateStore};
 
@@ -106,7 +105,7 @@ fn crash(work: &str, dir: &Path, point: &str) -> (Vec<String>, bool) {
     let mut child = Command::new(std::env::current_exe().expect("this test"))
         .args(["child", "--exact", "--nocapture"])
         .env(CHILD, format!("{work}={}", dir.display()))
-        .env(failpoint::VARIABLE, point)
+        .env(failpoints::VARIABLE, point)
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()
@@ -196,7 +195,7 @@ fn check_install(dir: &Path, promises: &[String], point: &str) {
 #[test]
 fn every_crash_leaves_a_prefix_with_all_that_was_promised() {
     let mut reached = BTreeSet::new();
-    for point in failpoint::ALL {
+    for point in failpoints::CRASH_POINTS {
         let turns: &[u32] = if point.starts_with("install") { &[1] } else { &[1, 2, 4] };
         for (work, turn) in ["log", "state", "install"]
             .into_iter()
@@ -218,6 +217,7 @@ fn every_crash_leaves_a_prefix_with_all_that_was_promised() {
             }
         }
     }
-    let missed: Vec<_> = failpoint::ALL.iter().filter(|point| !reached.contains(*point)).collect();
+    let missed: Vec<_> =
+        failpoints::CRASH_POINTS.iter().filter(|point| !reached.contains(*point)).collect();
     assert!(missed.is_empty(), "no work reaches {missed:?}");
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::mpsc::{self, Receiver};
 
 use store::StoreError;
-use store::log::{Done, LogOptions, LogStore, MetaKind};
+use store::log::{LogOptions, LogStore, MetaKind, SyncCallback};
 
 fn open(dir: &Path) -> LogStore {
     LogStore::open(dir, &LogOptions::default()).expect("open")
@@ -21,7 +21,7 @@ fn entries(range: Range<u64>) -> Vec<(u64, Vec<u8>)> {
     range.map(|index| (index, payload(index))).collect()
 }
 
-fn signal() -> (Done, Receiver<io::Result<()>>) {
+fn signal() -> (SyncCallback, Receiver<io::Result<()>>) {
     let (sender, receiver) = mpsc::channel();
     (Box::new(move |result| _ = sender.send(result)), receiver)
 }
@@ -143,7 +143,7 @@ fn votes_and_appends_are_called_back_in_their_order() {
     let (sender, receiver) = mpsc::channel();
     for turn in 0..200u64 {
         let sender = sender.clone();
-        let done: Done = Box::new(move |result| _ = sender.send((turn, result.is_ok())));
+        let done: SyncCallback = Box::new(move |result| _ = sender.send((turn, result.is_ok())));
         if turn % 3 == 0 {
             log.save_meta(MetaKind::Vote, &turn.to_be_bytes(), done).expect("vote");
         } else {
@@ -258,7 +258,7 @@ fn a_truncate_lowers_the_mark_so_that_a_restart_is_no_loss() {
 }
 
 #[test]
-fn a_lost_mark_beside_a_used_log_is_refused() {
+fn a_lost_mark_next_to_a_used_log_is_refused() {
     let dir = tempfile::tempdir().expect("dir");
     append(&open(dir.path()), 0..3);
     fs::remove_file(dir.path().join("hwm")).expect("remove");

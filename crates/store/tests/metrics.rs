@@ -41,8 +41,8 @@ fn every_durable_entry_is_counted_once() {
     let stats = log.stats();
     assert_eq!(value(&handle, "gate_wal_batch_entries_sum"), 12.0);
     assert_eq!(value(&handle, "gate_wal_entries_total"), 12.0);
-    assert_eq!(value(&handle, "gate_wal_fsync_seconds_count"), meters::number(stats.syncs));
-    assert_eq!(value(&handle, "gate_wal_bytes_total"), meters::number(stats.entry_bytes));
+    assert_eq!(value(&handle, "gate_wal_fsync_seconds_count"), telemetry::number(stats.syncs));
+    assert_eq!(value(&handle, "gate_wal_bytes_total"), telemetry::number(stats.entry_bytes));
     assert_eq!(value(&handle, "gate_poisoned"), 0.0);
     assert!(value(&handle, r#"gate_rocksdb_memtable_bytes{database="raft"}"#) > 1_000.0);
 }
@@ -65,7 +65,7 @@ fn writes_flushes_and_snapshots_are_timed_and_the_database_is_asked() {
     assert_eq!(value(&handle, "gate_state_write_seconds_count"), 31.0);
     assert_eq!(value(&handle, "gate_state_flush_seconds_count"), 2.0);
     assert_eq!(value(&handle, "gate_snapshot_build_seconds_count"), 1.0);
-    assert_eq!(value(&handle, "gate_snapshot_bytes"), meters::number(bytes));
+    assert_eq!(value(&handle, "gate_snapshot_bytes"), telemetry::number(bytes));
     let state = |name: &str| value(&handle, &format!("gate_rocksdb_{name}{{database=\"state\"}}"));
     assert!(state("keys") >= 31.0, "{}", state("keys"));
     assert!(state("sst_bytes") > 1_000.0);

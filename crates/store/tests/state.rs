@@ -11,7 +11,7 @@ use common::{applied, key, row, write};
 use ledger::table::Table;
 use ledger::{Direction, MapState, Read, Writes};
 use store::StoreError;
-use store::state::{Snapshot, StateStore, Wanted};
+use store::state::{MissingFile, Snapshot, StateStore};
 use tempfile::TempDir;
 
 fn scan(read: &dyn Read, from: &[u8], to: &[u8], direction: Direction) -> Vec<(Vec<u8>, Vec<u8>)> {
@@ -426,7 +426,8 @@ fn a_snapshot_that_is_held_stays_however_many_follow() {
 fn what_arrives_damaged_is_thrown_away_and_wanted_again() {
     let (_dirs, store, good, receiver) = snapshot_and_receiver();
     let mut incoming = receiver.receive(&good.manifest.to_bytes()).expect("receive");
-    let names = |wanted: Vec<Wanted>| wanted.into_iter().map(|file| file.name).collect::<Vec<_>>();
+    let names =
+        |wanted: Vec<MissingFile>| wanted.into_iter().map(|file| file.name).collect::<Vec<_>>();
     let all = names(incoming.wanted().expect("wanted"));
     assert_eq!(all.len(), good.manifest.files.len());
     let bad = good.manifest.files.iter().find(|file| file.bytes > 0).expect("a file").name.clone();
@@ -439,7 +440,7 @@ fn what_arrives_damaged_is_thrown_away_and_wanted_again() {
         incoming.chunk(&bytes).expect("taken");
     }
     let wanted = incoming.check().expect("checked");
-    assert_eq!(wanted, [Wanted { name: bad.clone(), offset: 0 }]);
+    assert_eq!(wanted, [MissingFile { name: bad.clone(), offset: 0 }]);
     incoming.file(&bad, 0).expect("named");
     incoming.chunk(&fs::read(good.dir.join(&bad)).expect("read")).expect("taken");
     assert_eq!(incoming.check().expect("checked"), []);

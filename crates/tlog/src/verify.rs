@@ -18,7 +18,7 @@ pub fn verify_inclusion(
     if index >= size {
         return false;
     }
-    let mut climb = Climb { node: index, last: size - 1 };
+    let mut climb = AuditPath { node: index, last: size - 1 };
     let mut hash = *leaf_hash;
     for sibling in proof {
         match climb.step() {
@@ -52,8 +52,10 @@ pub fn verify_consistency(
     // Start at the last subtree that was complete in the old tree. If that is the old tree as a
     // whole, its root is the start; else the proof begins with it.
     let complete_levels = old_size.trailing_zeros();
-    let mut climb =
-        Climb { node: (old_size - 1) >> complete_levels, last: (new_size - 1) >> complete_levels };
+    let mut climb = AuditPath {
+        node: (old_size - 1) >> complete_levels,
+        last: (new_size - 1) >> complete_levels,
+    };
     let (start, siblings) = if old_size.is_power_of_two() {
         (old_root, proof)
     } else if let Some((first, rest)) = proof.split_first() {
@@ -87,12 +89,12 @@ enum Side {
 }
 
 /// The path from a node up to the root: its index and that of the last node on the same level.
-struct Climb {
+struct AuditPath {
     node: u64,
     last: u64,
 }
 
-impl Climb {
+impl AuditPath {
     /// Goes up to the next level on which the node has a sibling, past it to the parent, and
     /// returns the sibling's side; nothing when the node is the root.
     fn step(&mut self) -> Option<Side> {

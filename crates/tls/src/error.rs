@@ -67,7 +67,7 @@ impl TlsError {
 /// Why a client certificate is refused although a CA verified it. Passed through rustls.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct NotOurs(pub(crate) String);
+pub(crate) struct ForeignCertificate(pub(crate) String);
 
 /// A problem and what to do about it, without the place.
 pub(crate) struct Fault {
@@ -141,8 +141,8 @@ impl Fault {
                 format!("is for another name: {}", plain(presented)),
                 "correct the address or the id of the node",
             ),
-            CertificateError::Other(error) => match error.0.downcast_ref::<NotOurs>() {
-                Some(NotOurs(problem)) => Self::of_name(problem.clone()),
+            CertificateError::Other(error) => match error.0.downcast_ref::<ForeignCertificate>() {
+                Some(ForeignCertificate(problem)) => Self::of_name(problem.clone()),
                 None => Self::new(format!("is refused ({})", error.0), "issue a new one"),
             },
             other => Self::new(format!("is refused ({other})"), "issue a new one"),

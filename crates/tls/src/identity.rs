@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use machine::net::TcpStream;
 use parking_lot::Mutex;
+use platform::net::TcpStream;
 use rustls::CommonState;
 use rustls::pki_types::ServerName;
 use tokio::time::timeout;

@@ -22,7 +22,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use crate::certificate::node_of;
 use crate::credentials::Credentials;
-use crate::error::{NotOurs, TlsError};
+use crate::error::{ForeignCertificate, TlsError};
 
 /// The ALPN protocol: gRPC uses HTTP/2.
 pub(crate) const ALPN: &[u8] = b"h2";
@@ -104,7 +104,7 @@ impl ClientCertVerifier for NodesOnly {
     ) -> Result<ClientCertVerified, Error> {
         let verified = self.authorities.verify_client_cert(end_entity, intermediates, now)?;
         let refused = |why| {
-            let error = OtherError(Arc::new(NotOurs(why)));
+            let error = OtherError(Arc::new(ForeignCertificate(why)));
             Error::InvalidCertificate(CertificateError::Other(error))
         };
         let name = node_of(end_entity).map_err(refused)?;

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use machine::blocking;
+use platform::blocking;
 use tokio::time::sleep;
 
 use crate::error::TlsError;
@@ -21,7 +21,7 @@ impl Identity {
     pub fn watch(self: &Arc<Self>, every: Duration) -> impl Future<Output = ()> + Send + use<> {
         let identity = Arc::clone(self);
         async move {
-            let mut told = Told::default();
+            let mut told = LastError::default();
             loop {
                 sleep(every.max(EVERY_MIN)).await;
                 let reader = Arc::clone(&identity);
@@ -48,9 +48,9 @@ enum News {
 
 /// The last error logged, while it persists.
 #[derive(Default)]
-struct Told(Option<TlsError>);
+struct LastError(Option<TlsError>);
 
-impl Told {
+impl LastError {
     fn news(&mut self, result: Result<bool, TlsError>) -> News {
         match result {
             Ok(changed) => match (changed, self.0.take()) {
@@ -102,7 +102,7 @@ mod tests {
             (Ok(true), News::Changed),
             (Err(error("a")), News::Failed(error("a"))),
         ];
-        let mut told = Told::default();
+        let mut told = LastError::default();
         for (round, (result, expected)) in rounds.into_iter().enumerate() {
             assert_eq!(told.news(result), expected, "round {round}");
         }

@@ -55,7 +55,7 @@ pub enum RuleSource {
 
 /// File and line (from 1) of a rule; line 0 and no file for the gate's own rules.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
-pub struct Place {
+pub struct SourceLocation {
     /// File name inside the policy set, such as `gates.yaml`.
     #[n(0)]
     pub file: String,
@@ -92,7 +92,7 @@ pub struct Reason {
     pub message: String,
     /// File and line of the rule.
     #[n(4)]
-    pub place: Place,
+    pub place: SourceLocation,
     /// The first hits, at most [`crate::limits::HITS_MAX`].
     #[n(5)]
     pub hits: Vec<Hit>,

@@ -28,7 +28,7 @@ pub mod time;
 
 pub use agent::{AgentStatus, Role};
 pub use channel::{Channel, ChannelKind, Notice};
-pub use decision::{Hit, Outcome, Place, Reason, RuleSource};
+pub use decision::{Hit, Outcome, Reason, RuleSource, SourceLocation};
 pub use destination::{
     AnswerCheck, AnswerSign, Connector, Destination, ExecuteWhen, HttpTarget, StatusRange,
 };

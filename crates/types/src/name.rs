@@ -14,12 +14,12 @@ pub struct NameFault {
     pub character: char,
     /// Its position in the name, from 1.
     pub number: usize,
-    place: Place,
+    place: CharPosition,
     what: &'static str,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum CharPosition {
     Start,
     Inside,
     End,
@@ -32,9 +32,9 @@ impl fmt::Display for NameFault {
             write!(f, " {}", self.character)?;
         }
         match self.place {
-            Place::Start => f.write_str(") at its start"),
-            Place::Inside => write!(f, ") as character {}", self.number),
-            Place::End => f.write_str(") at its end"),
+            CharPosition::Start => f.write_str(") at its start"),
+            CharPosition::Inside => write!(f, ") as character {}", self.number),
+            CharPosition::End => f.write_str(") at its end"),
         }
     }
 }
@@ -55,9 +55,9 @@ pub fn name_fault(name: &str) -> Option<NameFault> {
     while let Some(character) = rest.next() {
         number += 1;
         let place = match (before, rest.as_str().is_empty()) {
-            (None, _) => Place::Start,
-            (_, true) => Place::End,
-            _ => Place::Inside,
+            (None, _) => CharPosition::Start,
+            (_, true) => CharPosition::End,
+            _ => CharPosition::Inside,
         };
         let what = anywhere(character, before).or_else(|| at_an_end(character, place, name));
         if let Some(what) = what {
@@ -96,18 +96,18 @@ fn anywhere(character: char, before: Option<char>) -> Option<&'static str> {
 }
 
 /// Describes a character that no name may begin or end with.
-fn at_an_end(character: char, place: Place, name: &str) -> Option<&'static str> {
-    let ends = place != Place::Inside;
+fn at_an_end(character: char, place: CharPosition, name: &str) -> Option<&'static str> {
+    let ends = place != CharPosition::Inside;
     match character {
         _ if ends && character.is_whitespace() => Some("a space"),
-        '"' | '\'' | '`' if place == Place::Start && name.len() > 1 => {
+        '"' | '\'' | '`' if place == CharPosition::Start && name.len() > 1 => {
             name.ends_with(character).then_some("a quote")
         }
         // A name of one character ends where it starts.
-        ',' | '，' | '、' | '،' if place == Place::End || name.chars().nth(1).is_none() => {
+        ',' | '，' | '、' | '،' if place == CharPosition::End || name.chars().nth(1).is_none() => {
             Some("a comma")
         }
-        ';' | '；' if place == Place::End => Some("a semicolon"),
+        ';' | '；' if place == CharPosition::End => Some("a semicolon"),
         _ => None,
     }
 }

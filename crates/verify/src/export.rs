@@ -11,7 +11,7 @@ use types::codec::decode;
 
 use crate::fault::{self, Fault};
 use crate::keys::Keys;
-use crate::meaning::Meaning;
+use crate::meaning::LogChecker;
 use crate::trusted::Trusted;
 
 /// Checks an export whose first line was read.
@@ -28,7 +28,7 @@ pub(crate) fn check(
     let believed = trusted.and_then(Trusted::head);
     let mut believed_is_met =
         believed.is_none_or(|old| old.size == from && old.root == edge.root());
-    let (mut meaning, mut broken) = (Meaning::new(from), None);
+    let (mut meaning, mut broken) = (LogChecker::new(from), None);
     let (mut foreign, mut restored) = (0_u64, String::new());
     loop {
         let expected = edge.size();

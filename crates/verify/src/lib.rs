@@ -7,7 +7,7 @@
 mod export;
 mod fault;
 mod keys;
-mod life;
+mod lifecycle;
 mod meaning;
 mod quorum;
 mod receipt;
@@ -44,7 +44,7 @@ pub struct Files {
 
 /// The arguments of the command line.
 #[derive(Debug, Clone, Args)]
-pub struct Asked {
+pub struct VerifyOptions {
     #[command(flatten)]
     files: Files,
     /// The file is the stream of a sink
@@ -55,7 +55,7 @@ pub struct Asked {
     more: Vec<PathBuf>,
 }
 
-impl Asked {
+impl VerifyOptions {
     /// Verifies the files; returns a summary for people.
     ///
     /// # Errors

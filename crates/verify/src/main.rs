@@ -28,7 +28,7 @@ const UNREADABLE: u8 = 5;
 )]
 struct Args {
     #[command(flatten)]
-    asked: verify::Asked,
+    asked: verify::VerifyOptions,
 }
 
 fn main() -> ExitCode {

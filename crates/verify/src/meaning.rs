@@ -5,7 +5,7 @@ use ledger::Leaf;
 use types::{LogIndex, LogTime};
 
 use crate::fault::Fault;
-use crate::life::Lives;
+use crate::lifecycle::Lifecycles;
 
 /// Log position and time of the last leaf.
 #[derive(Default)]
@@ -31,15 +31,16 @@ impl Order {
 
 /// The state after the leaves so far.
 #[derive(Default)]
-pub(crate) struct Meaning {
+pub(crate) struct LogChecker {
     order: Order,
-    lives: Lives,
+    lives: Lifecycles,
 }
 
-impl Meaning {
+impl LogChecker {
     /// For a log from its first leaf on, or for a later part of it.
     pub(crate) fn new(from: u64) -> Self {
-        let lives = if from == 0 { Lives::from_the_beginning() } else { Lives::default() };
+        let lives =
+            if from == 0 { Lifecycles::from_the_beginning() } else { Lifecycles::default() };
         Self { lives, ..Self::default() }
     }
 

@@ -25,12 +25,12 @@ pub(crate) struct Quorum {
 #[derive(Debug)]
 struct Member {
     name: String,
-    who: Who,
+    who: QuorumMember,
     is_counted: bool,
 }
 
 #[derive(Debug)]
-enum Who {
+enum QuorumMember {
     Witness(WitnessKey),
     /// At least so many of these, by their indexes.
     Group(usize, Vec<usize>),
@@ -47,12 +47,12 @@ impl Quorum {
         let mut silent = Vec::new();
         for Member { name, who, .. } in &self.members {
             let has = match who {
-                Who::Witness(key) => key.cosignature(note).is_some(),
-                Who::Group(least, of) => {
+                QuorumMember::Witness(key) => key.cosignature(note).is_some(),
+                QuorumMember::Group(least, of) => {
                     of.iter().filter(|place| cosigned[**place]).count() >= *least
                 }
             };
-            if !has && matches!(who, Who::Witness(_)) {
+            if !has && matches!(who, QuorumMember::Witness(_)) {
                 silent.push(name.as_str());
             }
             cosigned.push(has);
@@ -69,8 +69,11 @@ impl FromStr for Quorum {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let nobody =
-            Member { name: NOBODY.into(), who: Who::Group(0, Vec::new()), is_counted: true };
+        let nobody = Member {
+            name: NOBODY.into(),
+            who: QuorumMember::Group(0, Vec::new()),
+            is_counted: true,
+        };
         let mut read = Reader { logs: Vec::new(), members: vec![nobody], needed: None };
         for (number, line) in (1..).zip(text.split('\n')) {
             let words: Vec<&str> =
@@ -105,12 +108,11 @@ impl Reader {
             }
             ["witness", name, key] | ["witness", name, key, _] => {
                 let key = key.parse::<WitnessKey>().map_err(|error| error.to_string())?;
-                let is_same =
-                    |who: &Who| matches!(who, Who::Witness(one) if one.public == key.public);
+                let is_same = |who: &QuorumMember| matches!(who, QuorumMember::Witness(one) if one.public == key.public);
                 if self.members.iter().any(|one| is_same(&one.who)) {
                     return Err("this witness is defined twice".into());
                 }
-                self.add(name, Who::Witness(key))
+                self.add(name, QuorumMember::Witness(key))
             }
             ["group", name, least, of @ ..] if !of.is_empty() => {
                 let of = of.iter().map(|name| self.count(name)).collect::<Result<Vec<_>, _>>()?;
@@ -124,7 +126,7 @@ impl Reader {
                 let least = least.ok_or_else(|| {
                     format!("expected `any`, `all` or a number from 1 to {}", of.len())
                 })?;
-                self.add(name, Who::Group(least, of))
+                self.add(name, QuorumMember::Group(least, of))
             }
             ["quorum", name] if self.needed.is_none() => {
                 self.needed = Some(self.place(name)?);
@@ -134,7 +136,7 @@ impl Reader {
         }
     }
 
-    fn add(&mut self, name: &str, who: Who) -> Result<(), String> {
+    fn add(&mut self, name: &str, who: QuorumMember) -> Result<(), String> {
         if self.place(name).is_ok() {
             return Err(format!("`{name}` is defined twice"));
         }

@@ -9,7 +9,7 @@ use types::codec::decode;
 
 use crate::fault::{self, Fault};
 use crate::keys::Keys;
-use crate::meaning::Meaning;
+use crate::meaning::LogChecker;
 
 /// Checks a receipt whose first line was read.
 pub(crate) fn check(first: &str, file: &mut impl BufRead, keys: &Keys) -> Result<String, Fault> {
@@ -17,7 +17,7 @@ pub(crate) fn check(first: &str, file: &mut impl BufRead, keys: &Keys) -> Result
     let receipt: Receipt =
         text.parse().map_err(|error: ReceiptError| Fault::unreadable(error.to_string()))?;
     let head = keys.open(&receipt.note)?;
-    let mut told = Meaning::new(0);
+    let mut told = LogChecker::new(0);
     let (mut intent, mut last) = (None, None);
     for proven in &receipt.leaves {
         let sequence = proven.sequence;

@@ -97,11 +97,11 @@ impl LeafLine {
 
     /// Whether the fields of the line match the leaf, except those that can be erased.
     fn shows(&self, entry: &LeafEntry) -> bool {
-        let Value::Object(whole) = leaves::show(entry) else { return false };
+        let Value::Object(whole) = audit_json::show(entry) else { return false };
         // The line also has the hash of the leaf.
         whole.len() + 1 == self.row.len()
             && whole.iter().all(|(name, whole)| match self.row.get(name) {
-                Some(said) => leaves::ERASABLE.contains(&name.as_str()) || is_part(said, whole),
+                Some(said) => audit_json::ERASABLE.contains(&name.as_str()) || is_part(said, whole),
                 None => false,
             })
     }

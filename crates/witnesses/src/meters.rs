@@ -1,6 +1,6 @@
 //! Metrics of what witnesses answer.
 
-use meters::Counter;
+use telemetry::Counter;
 
 /// One counter for each outcome.
 pub(crate) struct WitnessMeters {
@@ -12,7 +12,7 @@ pub(crate) struct WitnessMeters {
 impl Default for WitnessMeters {
     fn default() -> Self {
         let [cosigned, refused, failed] = ["cosigned", "refused", "failed"]
-            .map(|outcome| meters::WITNESS_REQUESTS.counter(&[outcome]));
+            .map(|outcome| telemetry::WITNESS_REQUESTS.counter(&[outcome]));
         Self { cosigned, refused, failed }
     }
 }

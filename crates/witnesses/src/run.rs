@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
-use gate::{Answer, Gate, NewestHead};
+use gate::{CommandReply, Gate, NewestHead};
 use ledger::{CosignedRow, Reply, WitnessRow};
 use outbound::Client;
 use tlog::{Cosignature, WitnessKey};
@@ -66,15 +66,15 @@ pub async fn run(gate: Arc<Gate>, means: Arc<Context>, mut stopping: watch::Rece
 }
 
 /// The answer of one witness, by its place, about a head.
-type Ended = (usize, Arc<NewestHead>, Result<Cosignature, WitnessError>);
+type CosignResult = (usize, Arc<NewestHead>, Result<Cosignature, WitnessError>);
 
 /// The head that witnesses are asked about now.
 struct Round {
     gate: Arc<Gate>,
     means: Arc<Context>,
     meters: WitnessMeters,
-    places: Vec<Place>,
-    asked: FuturesUnordered<BoxFuture<'static, Ended>>,
+    places: Vec<WitnessState>,
+    asked: FuturesUnordered<BoxFuture<'static, CosignResult>>,
     head: Option<Arc<NewestHead>>,
     next_at: Instant,
     /// Answers about it that are not stored yet.
@@ -82,7 +82,7 @@ struct Round {
 }
 
 /// The state of one witness.
-struct Place {
+struct WitnessState {
     /// Leaves of the head that it cosigned last; 0 if unknown.
     last: u64,
     /// Leaves of the last head that it need not be asked about again.
@@ -93,7 +93,7 @@ struct Place {
     again_at: Instant,
 }
 
-impl Place {
+impl WitnessState {
     fn new(now: Instant) -> Self {
         Self { last: 0, said: 0, is_asked: false, faults: 0, again_at: now }
     }
@@ -110,7 +110,7 @@ impl Round {
         Self {
             gate,
             meters: WitnessMeters::default(),
-            places: means.witnesses.iter().map(|_| Place::new(now)).collect(),
+            places: means.witnesses.iter().map(|_| WitnessState::new(now)).collect(),
             means,
             asked: FuturesUnordered::new(),
             head: None,
@@ -121,7 +121,7 @@ impl Round {
 
     /// Asks all that have not cosigned the newest head yet, once the previous round is over.
     fn look(&mut self) {
-        if self.places.is_empty() || self.places.iter().any(Place::is_waited_for) {
+        if self.places.is_empty() || self.places.iter().any(WitnessState::is_waited_for) {
             return;
         }
         let newest = match self.gate.newest_head() {
@@ -156,7 +156,7 @@ impl Round {
         }
     }
 
-    fn ended(&mut self, (at, head, said): Ended) {
+    fn ended(&mut self, (at, head, said): CosignResult) {
         let (witness, place) = (&self.means.witnesses[at], &mut self.places[at]);
         let (name, size) = (&witness.key.name, head.row.size);
         place.is_asked = false;
@@ -190,14 +190,14 @@ impl Round {
 
     /// Whether answers are to be stored, and no others are waited for.
     fn has_news(&self) -> bool {
-        !self.news.is_empty() && !self.places.iter().any(Place::is_waited_for)
+        !self.news.is_empty() && !self.places.iter().any(WitnessState::is_waited_for)
     }
 
     async fn keep(&mut self) {
         let Some(head) = &self.head else { return };
         let row = CosignedRow { head: head.row.clone(), witnesses: take(&mut self.news) };
         let why = match self.gate.keep_cosigned(row).await {
-            Ok(Answer { reply: Reply::Refused(refusal), .. }) => refusal.to_string(),
+            Ok(CommandReply { reply: Reply::Refused(refusal), .. }) => refusal.to_string(),
             Ok(_) => return,
             Err(error) => error.to_string(),
         };

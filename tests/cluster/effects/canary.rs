@@ -30,7 +30,7 @@ const MARKER: &str = "marker-93b0f7aa-4711";
 const NAME: &str = "phone_token";
 
 /// A place that shows or stores something. `INTENT` and `ORDER` stand for every one of them.
-enum Place {
+enum Surface {
     /// What the gate answers to its admin.
     Answer(&'static str),
     /// What a command writes into the file that its last argument names.
@@ -46,24 +46,24 @@ enum Place {
 }
 
 #[rustfmt::skip]
-static PLACES: [(Place, &str); 16] = [
+static PLACES: [(Surface, &str); 16] = [
     // Where it must not be,                              and what must be there
-    (Place::Answer("v1/intents"),                         "phone.calls"),
-    (Place::Answer("v1/intents/INTENT"),                  "phone.calls"),
-    (Place::Answer("v1/intents/INTENT/audit"),            "execution_in_doubt"),
-    (Place::Answer("v1/intents/INTENT/decision"),         "phone.calls"),
-    (Place::Answer("v1/executions/ORDER"),                "[secret]"),
-    (Place::Answer("v1/destinations"),                    "phone.calls"),
-    (Place::Answer("v1/destinations/phone.calls"),        NAME),
-    (Place::Answer("v1/audit/entries"),                   "execution_in_doubt"),
-    (Place::Export("intent receipt INTENT --out"),        "phone.calls"),
-    (Place::Export("audit export --out"),                 "phone.calls"),
-    (Place::Metrics,                                      "gate_executions_total"),
-    (Place::Files("serve-1.log"),                         "not succeeded"),
-    (Place::Files("data/raft"),                           MARKER),
-    (Place::Files("data/state"),                          "phone.calls"),
-    (Place::State,                                        MARKER),
-    (Place::Snapshot,                                     MARKER),
+    (Surface::Answer("v1/intents"),                         "phone.calls"),
+    (Surface::Answer("v1/intents/INTENT"),                  "phone.calls"),
+    (Surface::Answer("v1/intents/INTENT/audit"),            "execution_in_doubt"),
+    (Surface::Answer("v1/intents/INTENT/decision"),         "phone.calls"),
+    (Surface::Answer("v1/executions/ORDER"),                "[secret]"),
+    (Surface::Answer("v1/destinations"),                    "phone.calls"),
+    (Surface::Answer("v1/destinations/phone.calls"),        NAME),
+    (Surface::Answer("v1/audit/entries"),                   "execution_in_doubt"),
+    (Surface::Export("intent receipt INTENT --out"),        "phone.calls"),
+    (Surface::Export("audit export --out"),                 "phone.calls"),
+    (Surface::Metrics,                                      "gate_executions_total"),
+    (Surface::Files("serve-1.log"),                         "not succeeded"),
+    (Surface::Files("data/raft"),                           MARKER),
+    (Surface::Files("data/state"),                          "phone.calls"),
+    (Surface::State,                                        MARKER),
+    (Surface::Snapshot,                                     MARKER),
 ];
 
 /// A node that has made calls, and each intent with its order.
@@ -95,7 +95,7 @@ async fn the_value_of_a_secret_is_nowhere_but_at_its_target() {
     }
 }
 
-impl Place {
+impl Surface {
     /// Whether it can be read only while the node is stopped.
     fn is_kept(&self) -> bool {
         matches!(self, Self::Files(_) | Self::State | Self::Snapshot)
@@ -136,7 +136,7 @@ impl Scene {
     }
 
     /// Fails if the value is in a place, or the control is not.
-    async fn search(&self, place: &Place, control: &str) {
+    async fn search(&self, place: &Surface, control: &str) {
         let (mut holders, mut is_controlled) = (Vec::new(), false);
         let mut look = |name: &str, bytes: &[u8]| {
             if holds(bytes, CANARY) {
@@ -146,14 +146,14 @@ impl Scene {
         };
         let home = &self.node.home;
         match place {
-            Place::Answer(path) => {
+            Surface::Answer(path) => {
                 for path in self.each(path) {
                     let words: Vec<&str> = path.split('/').collect();
                     let answer = self.node.admin.get(&words).await.unwrap();
                     look(&path, &decoded(&answer.body.to_string()));
                 }
             }
-            Place::Export(command) => {
+            Surface::Export(command) => {
                 let file = home.join("export.txt").display().to_string();
                 for command in self.each(command) {
                     let words: Vec<&str> = command.split(' ').chain([&*file]).collect();
@@ -162,12 +162,12 @@ impl Scene {
                     look(&command, &decoded(&fs::read_to_string(&file).unwrap()));
                 }
             }
-            Place::Metrics => look("metrics", self.node.metrics().as_bytes()),
-            Place::Files(path) => look_below(&home.join(path), &mut look),
-            Place::State => {
+            Surface::Metrics => look("metrics", self.node.metrics().as_bytes()),
+            Surface::Files(path) => look_below(&home.join(path), &mut look),
+            Surface::State => {
                 look("the state", &rows(&StateStore::open(&home.join("data")).unwrap()));
             }
-            Place::Snapshot => {
+            Surface::Snapshot => {
                 let state = StateStore::open(&home.join("data")).unwrap();
                 // A snapshot as Raft creates and installs it.
                 let snapshot = state.checkpoint().unwrap();

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::postgres::{Commit, Postgres, Way};
+use crate::support::postgres::{Commit, FaultyProxy, Postgres};
 use crate::support::{fixture, incident};
 
 /// The table of the incident; it counts how often each row was written.
@@ -132,7 +132,7 @@ async fn records_are_written_once_though_leaders_are_killed_in_the_middle() {
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let (database, before) = contacts(&server).await;
-    let mut way = Way::to(server.port).await;
+    let mut way = FaultyProxy::to(server.port).await;
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let mut cluster = Cluster::start(gate, home.path(), &fixture(""), 3, base_port());
     cluster.client("/admin_key", 0).send(destination(way.port)).await.unwrap();

@@ -137,13 +137,13 @@ async fn a_later_call_that_did_nothing_ends_no_doubt_about_an_earlier_one() {
 }
 
 /// What a target does with a call.
-enum Does {
+enum TargetBehaviour {
     Answer(u16),
     Redirect,
     Reset,
 }
 
-impl Does {
+impl TargetBehaviour {
     async fn with(&self, called: Called, target: &Target) {
         match self {
             Self::Answer(status) => called.answer(*status, "").await,
@@ -166,13 +166,13 @@ async fn only_what_proves_that_nothing_happened_is_a_failure_without_effect() {
     node.put("destinations", "phone.calls", &document).await;
     let cases = [
         // The target does, the intent is, with effect, the same may be asked for again.
-        (Does::Reset,       "in_doubt",  Value::Null,   Verdict::Duplicate),
-        (Does::Answer(500), "in_doubt",  Value::Null,   Verdict::Duplicate),
-        (Does::Answer(400), "in_doubt",  Value::Null,   Verdict::Duplicate),
-        (Does::Redirect,    "in_doubt",  Value::Null,   Verdict::Duplicate),
-        (Does::Answer(409), "failed",    json!("none"), Verdict::Allowed),
-        (Does::Answer(422), "failed",    json!("none"), Verdict::Allowed),
-        (Does::Answer(204), "succeeded", Value::Null,   Verdict::Duplicate),
+        (TargetBehaviour::Reset,       "in_doubt",  Value::Null,   Verdict::Duplicate),
+        (TargetBehaviour::Answer(500), "in_doubt",  Value::Null,   Verdict::Duplicate),
+        (TargetBehaviour::Answer(400), "in_doubt",  Value::Null,   Verdict::Duplicate),
+        (TargetBehaviour::Redirect,    "in_doubt",  Value::Null,   Verdict::Duplicate),
+        (TargetBehaviour::Answer(409), "failed",    json!("none"), Verdict::Allowed),
+        (TargetBehaviour::Answer(422), "failed",    json!("none"), Verdict::Allowed),
+        (TargetBehaviour::Answer(204), "succeeded", Value::Null,   Verdict::Duplicate),
     ];
     for (number, (does, phase, effect, verdict)) in cases.into_iter().enumerate() {
         let id = node.submit("phone.calls", lead(number)).await;

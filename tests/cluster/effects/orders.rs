@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use client::{Answer, Client, Method, Request, Resolution, Verdict};
+use client::{ApiResponse, Client, Method, Request, Resolution, Verdict};
 use futures::future::join_all;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::{Value, json};
@@ -140,7 +140,7 @@ async fn start(home: &TempDir) -> Cluster {
 
 /// Sends `AT_ONCE` requests concurrently, through the clients in turn; returns the answers in the
 /// same order. Answers that ask for a retry are retried by the clients.
-async fn at_once(clients: &[Client], request: impl Fn(usize) -> Request) -> Vec<Answer> {
+async fn at_once(clients: &[Client], request: impl Fn(usize) -> Request) -> Vec<ApiResponse> {
     let sent = (0..AT_ONCE).map(|number| {
         let (client, request) = (clients[number % clients.len()].clone(), request(number));
         tokio::spawn(async move { client.send_raw(request).await.unwrap() })
@@ -174,7 +174,7 @@ async fn worker(cluster: &Cluster, name: &str) -> String {
     made.text("apiKey").unwrap().to_owned()
 }
 
-async fn claim(cluster: &Cluster, worker: &str, resource: &str, lease: &str) -> Answer {
+async fn claim(cluster: &Cluster, worker: &str, resource: &str, lease: &str) -> ApiResponse {
     let body = json!({ "destinations": [resource], "lease": lease });
     cluster.client_as(worker, 0).post(&["v1", "executions", "claim"], &body).await.unwrap()
 }

@@ -23,7 +23,7 @@ use crate::databases::{
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::postgres::{Postgres, Way};
+use crate::support::postgres::{FaultyProxy, Postgres};
 use crate::support::{fixture, incident};
 
 async fn another_leads(cluster: &Cluster, stopped: u64) {
@@ -99,7 +99,7 @@ async fn a_statement_that_comes_after_a_newer_claim_is_kept_out_by_its_fence() {
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let (database, _) = contacts(&server).await;
-    let way = Way::to(server.port).await;
+    let way = FaultyProxy::to(server.port).await;
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let mut cluster = Cluster::start(gate, home.path(), &fixture(""), 3, base_port());
     cluster.client("/admin_key", 0).send(destination(way.port)).await.unwrap();

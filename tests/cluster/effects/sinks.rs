@@ -19,11 +19,11 @@ const SECRET: &str = "whsec-4712";
 const ARCHIVE: &str = "archive.ndjson";
 
 /// What a sink has received, line by line.
-type Taken = Arc<Mutex<String>>;
+type ReceivedLines = Arc<Mutex<String>>;
 
 /// Accepts every POST; `lines` extracts the lines of a request.
-fn take_posts(mut target: Target, lines: fn(&Called) -> String) -> Taken {
-    let taken = Taken::default();
+fn take_posts(mut target: Target, lines: fn(&Called) -> String) -> ReceivedLines {
+    let taken = ReceivedLines::default();
     let into = taken.clone();
     tokio::spawn(async move {
         loop {
@@ -36,8 +36,8 @@ fn take_posts(mut target: Target, lines: fn(&Called) -> String) -> Taken {
 }
 
 /// A syslog server: it reads each connection to its end, and then closes it.
-fn take_messages(listener: TcpListener) -> Taken {
-    let taken = Taken::default();
+fn take_messages(listener: TcpListener) -> ReceivedLines {
+    let taken = ReceivedLines::default();
     let into = taken.clone();
     tokio::spawn(async move {
         loop {

@@ -6,12 +6,12 @@
 use std::time::Duration;
 
 use checker::changes::Held;
-use checker::questions::{VOTES_NEEDED, Wish};
+use checker::questions::{RequestKind, VOTES_NEEDED};
 use client::Request;
 use serde_json::json;
 use tokio::time::sleep;
 
-use crate::work::{Doors, Work};
+use crate::work::{NodeClients, Work};
 
 /// Size of the range of leads of one client.
 const STEP: u64 = 1_000_000;
@@ -19,17 +19,19 @@ const STEP: u64 = 1_000_000;
 impl Work {
     /// Makes one change after the other, each until it has ended.
     pub(crate) async fn change(&self, asker: u64) {
-        let mut doors = Doors::of(self, &self.keys().agent);
-        let people: Vec<Doors> =
-            self.keys().reviewers.iter().map(|(_, key)| Doors::of(self, key)).collect();
+        let mut clients = NodeClients::of(self, &self.keys().agent);
+        let people: Vec<NodeClients> =
+            self.keys().reviewers.iter().map(|(_, key)| NodeClients::of(self, key)).collect();
         let mut people = people.into_iter().take(VOTES_NEEDED).collect::<Vec<_>>();
         let mut turn = 0;
         while !self.is_over() {
             sleep(Duration::from_millis(rand::random_range(50..300))).await;
             turn += 1;
-            let (key, lead) =
-                (format!("r{asker}-{turn}"), Wish::Change.first_lead() + asker * STEP + turn);
-            let id = self.ask(&mut doors, key.clone(), lead, json!({}), 0).await;
+            let (key, lead) = (
+                format!("r{asker}-{turn}"),
+                RequestKind::Change.first_lead() + asker * STEP + turn,
+            );
+            let id = self.ask(&mut clients, key.clone(), lead, json!({}), 0).await;
             let id = id.unwrap_or_else(|| panic!("violation: change {key} was not accepted"));
             while self.is_open(&mut people, &id).await {
                 sleep(Duration::from_millis(rand::random_range(20..100))).await;
@@ -38,7 +40,7 @@ impl Work {
     }
 
     /// Approves a change if it is held; false once it has ended.
-    async fn is_open(&self, people: &mut [Doors], id: &str) -> bool {
+    async fn is_open(&self, people: &mut [NodeClients], id: &str) -> bool {
         let intent = people[0].insist(&Request::get(&["v1", "intents", id])).await;
         let intent = intent.unwrap_or_else(|refusal| panic!("violation: {id}: {refusal}"));
         match intent.text("phase").expect("a phase") {
@@ -69,7 +71,7 @@ impl Work {
 }
 
 /// 409: it was decided in the meantime, or has another revision.
-fn must_be_taken(told: Result<client::Answer, Box<client::Refusal>>) {
+fn must_be_taken(told: Result<client::ApiResponse, Box<client::Refusal>>) {
     if let Err(refusal) = told {
         assert_eq!(refusal.status, 409, "violation: {refusal}");
     }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use crate::now;
-use crate::work::{Doors, Work};
+use crate::work::{NodeClients, Work};
 
 /// Expiry of a freeze that nobody ends: a request that was sent twice may take effect once more
 /// after the end of its freeze.
@@ -20,7 +20,7 @@ impl Work {
     /// Makes one freeze after the other: requests it until it is answered, waits, and ends it.
     pub(crate) async fn freeze(&self) {
         let keys = self.keys().clone();
-        let mut doors = Doors::of(self, &keys.admin);
+        let mut clients = NodeClients::of(self, &keys.admin);
         let mut turn = 0_usize;
         while !self.is_over() {
             sleep(Duration::from_millis(rand::random_range(500..5_000))).await;
@@ -32,7 +32,7 @@ impl Work {
                 "until": until.to_string(),
             });
             let request = Request::put(&["v1", "freezes"], &body);
-            let Some(made) = until_told(&mut doors, &request).await else { continue };
+            let Some(made) = until_told(&mut clients, &request).await else { continue };
             let answered = now();
             let id = made["id"].as_str().expect("an id").to_owned();
             sleep(Duration::from_millis(rand::random_range(50..1_000))).await;
@@ -48,14 +48,14 @@ impl Work {
             let freeze = Freeze { id: id.clone(), index, answered, end_began, running };
             self.with_record(|record| record.freezes.push(freeze));
             let request = Request::post(&["v1", "freezes", &id, "unfreeze"], &json!({}));
-            until_told(&mut doors, &request).await;
+            until_told(&mut clients, &request).await;
         }
     }
 }
 
 /// Retries until there is a definite answer; `None` if there is no freeze to ask for any more.
-async fn until_told(doors: &mut Doors, request: &Request) -> Option<Value> {
-    match doors.insist(request).await {
+async fn until_told(clients: &mut NodeClients, request: &Request) -> Option<Value> {
+    match clients.insist(request).await {
         Ok(answer) => Some(answer.body),
         // It has expired, or the answer that it has ended was lost.
         Err(refusal) if matches!(refusal.status, 400 | 404 | 409) => None,

@@ -5,13 +5,13 @@
 use std::time::Duration;
 
 use checker::effects::{Effect, Reported};
-use checker::questions::{Fate, JOB, Wish, fate};
+use checker::questions::{JOB, RequestKind, WorkerBehaviour, fate};
 use client::Request;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use crate::now;
-use crate::work::{Doors, Work};
+use crate::work::{NodeClients, Work};
 
 /// The lease of an order without a heartbeat: the shortest that is permitted.
 const LEASE: Duration = Duration::from_secs(5);
@@ -23,19 +23,19 @@ const FRESH: Duration = Duration::from_secs(1);
 impl Work {
     /// Submits one job after the other.
     pub(crate) async fn give_jobs(&self) {
-        let mut doors = Doors::of(self, &self.keys().agent);
+        let mut clients = NodeClients::of(self, &self.keys().agent);
         let mut turn = 0;
         while !self.is_over() {
             sleep(Duration::from_millis(rand::random_range(50..300))).await;
             turn += 1;
-            let lead = Wish::Job.first_lead() + turn;
-            _ = self.ask(&mut doors, format!("j{turn}"), lead, json!({}), 0).await;
+            let lead = RequestKind::Job.first_lead() + turn;
+            _ = self.ask(&mut clients, format!("j{turn}"), lead, json!({}), 0).await;
         }
     }
 
     /// Carries out one order after the other, until none is left and no client submits any more.
     pub(crate) async fn carry_out(&self, worker: u64) {
-        let mut doors = Doors::of(self, &self.keys().worker);
+        let mut clients = NodeClients::of(self, &self.keys().worker);
         let body = json!({ "destinations": [JOB], "wait": "500ms", "lease": "5s" });
         let mut turn = 0;
         loop {
@@ -44,12 +44,12 @@ impl Work {
             let claim = Request::post(&["v1", "executions", "claim"], &body)
                 .patience(WAIT)
                 .idempotency_key(format!("w{worker}-{turn}"));
-            match doors.insist(&claim).await {
+            match clients.insist(&claim).await {
                 Ok(answer) if answer.status == 201 => {
-                    self.carry_out_one(&mut doors, &answer.body, fate(turn)).await;
+                    self.carry_out_one(&mut clients, &answer.body, fate(turn)).await;
                 }
                 // Frozen jobs still wait for a worker.
-                Ok(_) if is_last && !is_frozen(&mut doors).await => return,
+                Ok(_) if is_last && !is_frozen(&mut clients).await => return,
                 Ok(_) => {}
                 // The answer was lost for longer than the lease.
                 Err(refusal) if refusal.status == 409 => {}
@@ -58,14 +58,14 @@ impl Work {
         }
     }
 
-    async fn carry_out_one(&self, doors: &mut Doors, order: &Value, fate: Fate) {
+    async fn carry_out_one(&self, clients: &mut NodeClients, order: &Value, fate: WorkerBehaviour) {
         let text = |name: &str| order[name].as_str().expect(name).to_owned();
         let (intent, execution) = (text("intent_id"), text("execution_id"));
         let succeeded = match fate {
-            Fate::Dropped => return,
-            Fate::Refused => false,
-            Fate::Done | Fate::Unsaid | Fate::SaidLate => {
-                if !holds(doors, &execution).await {
+            WorkerBehaviour::Dropped => return,
+            WorkerBehaviour::Refused => false,
+            WorkerBehaviour::Done | WorkerBehaviour::Unsaid | WorkerBehaviour::SaidLate => {
+                if !holds(clients, &execution).await {
                     return;
                 }
                 let fence = order["fence"].as_u64().expect("a fence");
@@ -75,8 +75,8 @@ impl Work {
             }
         };
         match fate {
-            Fate::Unsaid => return,
-            Fate::SaidLate => sleep(LEASE + FRESH).await,
+            WorkerBehaviour::Unsaid => return,
+            WorkerBehaviour::SaidLate => sleep(LEASE + FRESH).await,
             _ => {}
         }
         let said = match succeeded {
@@ -84,7 +84,7 @@ impl Work {
             false => json!({ "status": "failed", "effect": "none" }),
         };
         let report = Request::post(&["v1", "executions", &execution, "report"], &said);
-        if let Err(refusal) = doors.insist(&report).await {
+        if let Err(refusal) = clients.insist(&report).await {
             panic!("violation: the report of {execution} was refused: {refusal}");
         }
         let reported = Reported { intent, execution, succeeded };
@@ -93,17 +93,17 @@ impl Work {
 }
 
 /// Whether a freeze is active: one that was requested twice may be, for a while.
-async fn is_frozen(doors: &mut Doors) -> bool {
-    let freezes = doors.insist(&Request::get(&["v1", "freezes"])).await;
+async fn is_frozen(clients: &mut NodeClients) -> bool {
+    let freezes = clients.insist(&Request::get(&["v1", "freezes"])).await;
     freezes.unwrap_or_else(|refusal| panic!("violation: {refusal}")).body["count"] != 0
 }
 
 /// Renews the lease of an order; false if it has ended.
-async fn holds(doors: &mut Doors, execution: &str) -> bool {
+async fn holds(clients: &mut NodeClients, execution: &str) -> bool {
     let sign = Request::post(&["v1", "executions", execution, "heartbeat"], &json!({}));
     loop {
         let began = now();
-        match doors.insist(&sign).await {
+        match clients.insist(&sign).await {
             Ok(_) if now() < began + FRESH => return true,
             Ok(_) => {}
             Err(refusal) if refusal.status == 409 => return false,

@@ -8,11 +8,11 @@ use std::time::{Duration, Instant};
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use checker::audit::{self, Shown};
-use checker::effects::{self, Answer, Effect};
+use checker::audit::{self, NodeAuditLog};
+use checker::effects::{self, Effect, VoteResult};
 use checker::entries::{self, Kinds};
-use checker::history::{Listed, Seen};
-use checker::life::Life;
+use checker::history::{Listed, TreeRead};
+use checker::life::Lifecycle;
 use checker::{changes, freezes};
 use client::{Client, Request};
 use faulty_target::{HANGS, Target};
@@ -51,7 +51,7 @@ pub(crate) async fn judge(
     }
     let Record { history, left, heard, saw, reported, freezes, .. } = record;
     all_listed.iter().try_for_each(|listed| history.check(listed))?;
-    let told: Vec<Seen> = history.seen.iter().chain(left).cloned().collect();
+    let told: Vec<TreeRead> = history.seen.iter().chain(left).cloned().collect();
     audit::check(&shown, &told)?;
     let lives = lives?;
     let seen = effects::check(&lives, &done, heard, &history.contents())?;
@@ -63,12 +63,12 @@ pub(crate) async fn judge(
     (tally.rejected, tally.expired) = (seen.rejected, seen.expired);
     tally.freezes = freezes::check(&entries, freezes, &target.happened())?;
     tally.accepted = all_listed[0].len() as u64;
-    let counts = heard.iter().filter(|heard| heard.answer == Answer::Counts);
+    let counts = heard.iter().filter(|heard| heard.answer == VoteResult::Counts);
     tally.votes = counts.count() as u64;
     Ok(())
 }
 
-type All = (Result<Vec<Life>, String>, Vec<Shown>, Vec<Effect>, Vec<Value>);
+type All = (Result<Vec<Lifecycle>, String>, Vec<NodeAuditLog>, Vec<Effect>, Vec<Value>);
 
 /// Waits until all nodes agree and nothing is in progress. At the deadline the state is returned as
 /// it is.
@@ -93,11 +93,11 @@ async fn look(world: &World, kinds: &Kinds, target: &Target) -> (bool, All) {
         last = entries(&world.client(id, &world.keys.admin)).await;
         // An entry may have been added in the meantime.
         is_one &= last.len() as u64 == size;
-        shown.push(Shown { node: id, root, leaves: leaves(&last) });
+        shown.push(NodeAuditLog { node: id, root, leaves: leaves(&last) });
     }
     is_one &= shown.iter().all(|one| one.leaves.len() == shown[0].leaves.len());
     let lives = entries::lives(&last, kinds);
-    let is_under_way = lives.as_ref().is_ok_and(|lives| lives.iter().any(Life::is_under_way));
+    let is_under_way = lives.as_ref().is_ok_and(|lives| lives.iter().any(Lifecycle::is_under_way));
     // What is in doubt is retried continuously where that is safe.
     let is_quiet = !is_under_way && target.effects().len() == done.len();
     (is_one && is_quiet, (lives, shown, done, last))

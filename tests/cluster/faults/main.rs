@@ -34,7 +34,7 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 
 use self::line::Line;
-use self::strike::Strike;
+use self::strike::Nemesis;
 use self::support::node::eventually;
 use self::support::{digits, shown};
 use self::tally::Fault;
@@ -126,12 +126,12 @@ async fn run(nodes: u64, faults: Vec<Fault>, rates: BTreeMap<u64, u32>) {
     let mut world = World::make(gate, home.path(), nodes, rates, &address).await;
     let fillers = fill(&world).await;
     shown(&format!("{:5.1} s: the cluster is ready", line.seconds()));
-    let crowd = Crowd::start(world.keys.clone(), world.doors(), target.clone());
+    let crowd = Crowd::start(world.keys.clone(), world.endpoints(), target.clone());
     crowd.work.answers(100).await;
     for fault in faults {
         let (name, from) = (fault.name(), crowd.work.answered());
         shown(&format!("{:5.1} s: {name}, after {from} answers", line.seconds()));
-        Strike { world: &mut world, work: &crowd.work, tally: &mut line.tally }.with(fault).await;
+        Nemesis { world: &mut world, work: &crowd.work, tally: &mut line.tally }.with(fault).await;
     }
     world.heal().await;
     let tally = &mut line.tally;

@@ -85,7 +85,7 @@ pub(crate) const PHASES: [Phase; 7] = [
 ];
 
 /// What a fault needs.
-pub(crate) struct Strike<'run> {
+pub(crate) struct Nemesis<'run> {
     pub(crate) world: &'run mut World,
     pub(crate) work: &'run Work,
     pub(crate) tally: &'run mut Tally,
@@ -95,7 +95,7 @@ fn some(range: std::ops::Range<u64>) -> u64 {
     rand::rng().random_range(range)
 }
 
-impl Strike<'_> {
+impl Nemesis<'_> {
     pub(crate) async fn with(&mut self, fault: Fault) {
         match fault {
             Fault::Kill => {
@@ -356,7 +356,7 @@ impl Strike<'_> {
                 break id;
             }
         };
-        self.work.go_to(self.world.doors());
+        self.work.go_to(self.world.endpoints());
         self.work.answers(some(1..60)).await;
         // Its audit tree is checked, too, in the end.
         self.world.ready(goes).await;
@@ -367,8 +367,8 @@ impl Strike<'_> {
         // Clients still use it for a while, without success.
         self.work.answers(some(1..30)).await;
         let gone = self.world.machine(goes).http();
-        let mut stay = self.world.doors();
-        stay.retain(|door| *door != gone);
+        let mut stay = self.world.endpoints();
+        stay.retain(|endpoint| *endpoint != gone);
         self.work.go_to(stay);
         self.world.take_away(goes);
     }
@@ -439,7 +439,7 @@ impl Strike<'_> {
         self.world.take_away(id);
         let new = self.world.join().await;
         self.world.becomes_voter(new).await;
-        self.work.go_to(self.world.doors());
+        self.work.go_to(self.world.endpoints());
     }
 
     /// A new node is killed in the middle of its first install, and joins all the same.

@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, RwLock};
 use std::time::{Duration, Instant};
 
 use checker::changes::Held;
-use checker::effects::{Answer, Heard, Reported};
+use checker::effects::{ObservedVote, Reported, VoteResult};
 use checker::freezes::Freeze;
-use checker::history::{Asked, Call, Found, History, Seen, Told};
-use checker::questions::{Wish, payload, words};
+use checker::history::{Call, History, IntentRead, KeyHistory, SubmitResult, TreeRead};
+use checker::questions::{RequestKind, payload, words};
 use client::{Client, Error, Refusal, Request, Verdict};
 use faulty_target::Target;
 use rand::RngExt as _;
@@ -50,8 +50,8 @@ const ONE_IN_IS_LEFT: u32 = 16;
 pub(crate) struct Record {
     pub(crate) history: History,
     /// The audit trees of nodes that were about to be removed.
-    pub(crate) left: Vec<Seen>,
-    pub(crate) heard: Vec<Heard>,
+    pub(crate) left: Vec<TreeRead>,
+    pub(crate) heard: Vec<ObservedVote>,
     /// What people saw of records when they approved changes.
     pub(crate) saw: Vec<Held>,
     /// Reports of workers that were accepted.
@@ -76,7 +76,7 @@ struct Shared {
     reads: AtomicU64,
     /// Answers to keys whose first request had none.
     lost_replies: AtomicU64,
-    doors: RwLock<Vec<String>>,
+    endpoints: RwLock<Vec<String>>,
     record: Mutex<Record>,
 }
 
@@ -89,7 +89,7 @@ pub(crate) struct Crowd {
 }
 
 impl Crowd {
-    pub(crate) fn start(keys: Keys, doors: Vec<String>, target: Target) -> Self {
+    pub(crate) fn start(keys: Keys, endpoints: Vec<String>, target: Target) -> Self {
         let work = Work(Arc::new(Shared {
             keys,
             target,
@@ -98,10 +98,10 @@ impl Crowd {
             answers: AtomicU64::new(0),
             reads: AtomicU64::new(0),
             lost_replies: AtomicU64::new(0),
-            doors: RwLock::default(),
+            endpoints: RwLock::default(),
             record: Mutex::default(),
         }));
-        work.go_to(doors);
+        work.go_to(endpoints);
         let (mut submitters, mut workers, mut readers) =
             (JoinSet::new(), JoinSet::new(), JoinSet::new());
         for number in 0..SUBMITTERS {
@@ -149,8 +149,8 @@ impl Crowd {
 
 impl Work {
     /// Sets the nodes that clients use.
-    pub(crate) fn go_to(&self, doors: Vec<String>) {
-        *self.0.doors.write().expect("the lock is not poisoned") = doors;
+    pub(crate) fn go_to(&self, endpoints: Vec<String>) {
+        *self.0.endpoints.write().expect("the lock is not poisoned") = endpoints;
     }
 
     /// How many definite answers there were.
@@ -169,7 +169,7 @@ impl Work {
     /// Records the audit tree of a node that is about to be removed.
     pub(crate) fn leaves(&self, leaves: u64, root: String) {
         let (began, ended) = (now(), now());
-        self.with_record(|record| record.left.push(Seen { began, ended, leaves, root }));
+        self.with_record(|record| record.left.push(TreeRead { began, ended, leaves, root }));
     }
 
     /// Waits for this many more answers.
@@ -200,14 +200,14 @@ impl Work {
     }
 
     /// The address of a random node.
-    fn door(&self) -> String {
-        let doors = self.0.doors.read().expect("the lock is not poisoned");
-        doors[rand::random_range(0..doors.len())].clone()
+    fn endpoint(&self) -> String {
+        let endpoints = self.0.endpoints.read().expect("the lock is not poisoned");
+        endpoints[rand::random_range(0..endpoints.len())].clone()
     }
 
     /// Submits one call of a lead after the other.
     async fn submit(&self, number: u64) {
-        let mut doors = Doors::of(self, &self.0.keys.agent);
+        let mut clients = NodeClients::of(self, &self.0.keys.agent);
         let mut turn = 0;
         while !self.is_over() {
             let (rest, lead, more) = {
@@ -221,7 +221,7 @@ impl Work {
             sleep(rest).await;
             turn += 1;
             let key = format!("c{number}-{turn}");
-            _ = self.ask(&mut doors, key, lead, json!({}), more).await;
+            _ = self.ask(&mut clients, key, lead, json!({}), more).await;
         }
     }
 
@@ -229,28 +229,28 @@ impl Work {
     /// intent that was accepted.
     pub(crate) async fn ask(
         &self,
-        doors: &mut Doors,
+        clients: &mut NodeClients,
         key: String,
         lead: u64,
         mut intent: Value,
         mut more: u32,
     ) -> Option<String> {
-        intent["resource"] = json!(Wish::of(lead).resource());
+        intent["resource"] = json!(RequestKind::of(lead).resource());
         intent["payload"] = serde_json::from_str(&payload(&key, lead)).expect("it is JSON");
-        let mut asked = Asked { key, lead, calls: Vec::new() };
+        let mut asked = KeyHistory { key, lead, calls: Vec::new() };
         let (mut accepted, mut is_answered) = (None, false);
         let ends = Instant::now() + DEADLINE;
         loop {
             let began = now();
-            let told = doors.submit(&intent, &asked.key).await;
+            let told = clients.submit(&intent, &asked.key).await;
             asked.calls.push(Call { began, ended: now(), told: told.clone() });
-            if told != Told::Nothing {
+            if told != SubmitResult::Nothing {
                 if !is_answered && asked.calls.len() > 1 {
                     self.0.lost_replies.fetch_add(1, Ordering::SeqCst);
                 }
                 is_answered = true;
                 self.0.answers.fetch_add(1, Ordering::SeqCst);
-                if let Told::Accepted(id) = told {
+                if let SubmitResult::Accepted(id) = told {
                     self.with_record(|record| record.newest = Some(id.clone()));
                     accepted = Some(id);
                 }
@@ -268,15 +268,15 @@ impl Work {
 
     /// Submits one note after the other, each with the votes of people.
     async fn note(&self, number: u64) {
-        let mut doors = Doors::of(self, &self.0.keys.agent);
+        let mut clients = NodeClients::of(self, &self.0.keys.agent);
         let people = &self.0.keys.reviewers;
         let mut turn = 0;
         while !self.is_over() {
             turn += 1;
-            let lead = Wish::Note.first_lead() + turn * NOTERS + number;
+            let lead = RequestKind::Note.first_lead() + turn * NOTERS + number;
             let key = format!("n{number}-{turn}");
             let intent = json!({ "expiresIn": "4s" });
-            let asked = self.ask(&mut doors, key.clone(), lead, intent, 0).await;
+            let asked = self.ask(&mut clients, key.clone(), lead, intent, 0).await;
             let id = asked.unwrap_or_else(|| panic!("violation: note {key} was not accepted"));
             let said = words(turn).iter().enumerate().map(|(word, (who, rejects))| {
                 let key = format!("{key}-{word}");
@@ -288,7 +288,7 @@ impl Work {
 
     /// Casts a person's vote, until it is accepted or too late.
     async fn decide(&self, (by, own): &(String, String), id: &str, key: String, rejects: bool) {
-        let mut doors = Doors::of(self, own);
+        let mut clients = NodeClients::of(self, own);
         // One in four comes around the time of expiry.
         let waits = match rand::random_range(0..4) {
             0 => rand::random_range(3_800..4_400),
@@ -298,58 +298,58 @@ impl Work {
         let verb = if rejects { "reject" } else { "approve" };
         let body = json!({ "reason": key });
         let request = Request::post(&["v1", "intents", id, verb], &body).idempotency_key(key);
-        let answer = match doors.insist(&request).await {
+        let answer = match clients.insist(&request).await {
             // The third approval finds the note allowed, and does not count.
-            Ok(answer) if answer.body["approvalState"].is_null() => Answer::Decided,
+            Ok(answer) if answer.body["approvalState"].is_null() => VoteResult::Decided,
             Ok(_) => {
                 self.0.answers.fetch_add(1, Ordering::SeqCst);
-                Answer::Counts
+                VoteResult::Counts
             }
-            Err(refusal) if refusal.status == 409 => Answer::Decided,
-            Err(refusal) if refusal.status == 410 => Answer::Late,
+            Err(refusal) if refusal.status == 409 => VoteResult::Decided,
+            Err(refusal) if refusal.status == 410 => VoteResult::Late,
             Err(refusal) => panic!("violation: {verb} of {id}: {refusal}"),
         };
         let (intent, by) = (id.to_owned(), by.to_owned());
-        let heard = Heard { intent, by, rejects, answer };
+        let heard = ObservedVote { intent, by, rejects, answer };
         self.with_record(|record| record.heard.push(heard));
     }
 
     /// Reads the audit tree, or the intent that was accepted last, through a random node.
     async fn read(&self) {
-        let mut doors = Doors::of(self, &self.0.keys.admin);
+        let mut clients = NodeClients::of(self, &self.0.keys.admin);
         while !self.is_over() {
             let consistency = if rand::random_bool(0.3) { "lease" } else { "linearizable" };
             let newest = self.0.record.lock().expect("the lock is not poisoned").newest.clone();
             match newest.filter(|_| rand::random_bool(0.3)) {
-                Some(intent) => self.find(&mut doors, consistency, intent).await,
-                None => self.see(&mut doors, consistency).await,
+                Some(intent) => self.find(&mut clients, consistency, intent).await,
+                None => self.see(&mut clients, consistency).await,
             }
             sleep(Duration::from_millis(10)).await;
         }
     }
 
-    async fn find(&self, doors: &mut Doors, consistency: &str, intent: String) {
+    async fn find(&self, clients: &mut NodeClients, consistency: &str, intent: String) {
         let began = now();
         let request = Request::get(&["v1", "intents", &intent]).query("consistency", consistency);
-        let shown = match doors.any().send(request).await {
+        let shown = match clients.any().send(request).await {
             Ok(answer) => Some(answer.text("payload_hash").expect("a digest").to_owned()),
             Err(Error::Refused(refusal)) if refusal.status == 404 => None,
             Err(_) => return,
         };
-        let found = Found { began, intent, shown };
+        let found = IntentRead { began, intent, shown };
         self.with_record(|record| record.history.found.push(found));
         self.0.reads.fetch_add(1, Ordering::SeqCst);
     }
 
-    async fn see(&self, doors: &mut Doors, consistency: &str) {
+    async fn see(&self, clients: &mut NodeClients, consistency: &str) {
         let began = now();
         let request = Request::get(&["v1", "audit", "checkpoint"]);
-        let answer = doors.any().send(request.query("consistency", consistency)).await;
+        let answer = clients.any().send(request.query("consistency", consistency)).await;
         let ended = now();
         if let Ok(answer) = answer {
             let leaves = answer.body["size"].as_u64().expect("a size");
             let root = answer.text("root").expect("a root").to_owned();
-            let seen = Seen { began, ended, leaves, root };
+            let seen = TreeRead { began, ended, leaves, root };
             self.with_record(|record| record.history.seen.push(seen));
             self.0.reads.fetch_add(1, Ordering::SeqCst);
         }
@@ -362,28 +362,28 @@ fn is_for_later(status: u16) -> bool {
 }
 
 /// The clients of one principal, one for each node that it has used.
-pub(crate) struct Doors {
+pub(crate) struct NodeClients {
     work: Work,
     key: String,
     known: BTreeMap<String, Client>,
 }
 
-impl Doors {
+impl NodeClients {
     pub(crate) fn of(work: &Work, key: &str) -> Self {
         Self { work: work.clone(), key: key.to_owned(), known: BTreeMap::new() }
     }
 
     pub(crate) fn any(&mut self) -> &Client {
-        let door = self.work.door();
+        let endpoint = self.work.endpoint();
         let Self { key, known, .. } = self;
-        known.entry(door.clone()).or_insert_with(|| client_of(&[door], key, PATIENCE))
+        known.entry(endpoint.clone()).or_insert_with(|| client_of(&[endpoint], key, PATIENCE))
     }
 
     /// Retries a request through random nodes until its answer is definite.
     pub(crate) async fn insist(
         &mut self,
         request: &Request,
-    ) -> Result<client::Answer, Box<Refusal>> {
+    ) -> Result<client::ApiResponse, Box<Refusal>> {
         let ends = Instant::now() + DEADLINE;
         loop {
             match self.any().send(request.clone()).await {
@@ -398,7 +398,7 @@ impl Doors {
         }
     }
 
-    async fn submit(&mut self, intent: &Value, key: &str) -> Told {
+    async fn submit(&mut self, intent: &Value, key: &str) -> SubmitResult {
         let is_left = rand::random_ratio(1, ONE_IN_IS_LEFT);
         let waits = Duration::from_millis(rand::random_range(0..8));
         let sending = self.any().submit(intent, Some(key));
@@ -406,21 +406,21 @@ impl Doors {
             // The reply is lost, before or after the commit.
             match timeout(waits, sending).await {
                 Ok(sent) => sent,
-                Err(_) => return Told::Nothing,
+                Err(_) => return SubmitResult::Nothing,
             }
         } else {
             sending.await
         };
         match sent {
             Ok(submitted) => match submitted.verdict {
-                Verdict::Allowed | Verdict::Held => Told::Accepted(submitted.id),
-                Verdict::Duplicate => Told::Duplicate(submitted.id),
-                Verdict::Blocked => Told::Refused(submitted.answer.status),
+                Verdict::Allowed | Verdict::Held => SubmitResult::Accepted(submitted.id),
+                Verdict::Duplicate => SubmitResult::Duplicate(submitted.id),
+                Verdict::Blocked => SubmitResult::Refused(submitted.answer.status),
             },
             Err(Error::Refused(refusal)) if !is_for_later(refusal.status) => {
-                Told::Refused(refusal.status)
+                SubmitResult::Refused(refusal.status)
             }
-            Err(_) => Told::Nothing,
+            Err(_) => SubmitResult::Nothing,
         }
     }
 }

@@ -174,7 +174,7 @@ impl World {
     }
 
     /// The HTTP addresses of all nodes.
-    pub(crate) fn doors(&self) -> Vec<String> {
+    pub(crate) fn endpoints(&self) -> Vec<String> {
         self.machines.values().map(Machine::http).collect()
     }
 
@@ -185,7 +185,7 @@ impl World {
 
     /// A client that fails over between all nodes.
     pub(crate) fn client_any(&self, key: &str) -> Client {
-        client_of(&self.doors(), key, PATIENCE)
+        client_of(&self.clients(), key, PATIENCE)
     }
 
     pub(crate) async fn is_ready(&self, id: u64) -> bool {
@@ -383,8 +383,8 @@ fn role(status: &Value, id: u64) -> Option<&str> {
     member(status, id)?["role"].as_str()
 }
 
-pub(crate) fn client_of(doors: &[String], key: &str, patience: Duration) -> Client {
-    let endpoints = doors.iter().map(|door| door.parse().expect("an address")).collect();
+pub(crate) fn client_of(clients: &[String], key: &str, patience: Duration) -> Client {
+    let endpoints = clients.iter().map(|endpoint| endpoint.parse().expect("an address")).collect();
     let mut settings = Settings::new(endpoints).with_key(key);
     settings.deadline = patience;
     Client::new(settings).expect("a client")

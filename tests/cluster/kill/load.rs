@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use client::{Answer, Client, Error, Method, Request};
+use client::{ApiResponse, Client, Error, Method, Request};
 use serde_json::{Value, json};
 
 use crate::support::LOOK_EVERY;
@@ -167,7 +167,7 @@ async fn agent(clients: &Clients, key: &str) -> Answered {
 }
 
 /// Retries a request until it is answered: the node may be restarting.
-async fn answer(client: &Client, request: Request) -> Answer {
+async fn answer(client: &Client, request: Request) -> ApiResponse {
     loop {
         match client.send(request.clone()).await {
             Ok(answer) => return answer,

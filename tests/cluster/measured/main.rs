@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use client::{Client, Method, Request, Verdict};
-use faulty_target::{Fare, Target};
+use faulty_target::{CallPlan, Target};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -54,7 +54,7 @@ pub(crate) async fn put(admin: &Client, name: &str, document: String) {
 
 /// A target that answers immediately, and its document.
 pub(crate) async fn quick() -> (Target, String) {
-    let target = Target::new(now).faring(|_| Fare::WELL);
+    let target = Target::new(now).faring(|_| CallPlan::WELL);
     let document = http(listen(&target).await, false, "10s");
     (target, document)
 }
@@ -84,7 +84,7 @@ async fn submit(cluster: &Cluster, resource: &'static str) -> Duration {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn executed_intents_beside_submitted_ones() {
+async fn executed_intents_compared_with_submitted_ones() {
     let home = TempDir::new().unwrap();
     let (target, document) = quick().await;
     let mut cluster = cluster(&home, 3);

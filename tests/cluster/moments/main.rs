@@ -26,7 +26,7 @@ use crate::phone::{Phone, drawn, payload};
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::postgres::{Commit, Postgres, Way};
+use crate::support::postgres::{Commit, FaultyProxy, Postgres};
 use crate::support::shown;
 use crate::targets::Leads;
 
@@ -56,7 +56,7 @@ struct Run {
     cluster: Cluster,
     leads: Leads,
     /// A proxy to the database of the leads.
-    way: Way,
+    way: FaultyProxy,
     /// It honours `Idempotency-Key`.
     keyed: Phone,
     /// It does not.
@@ -64,11 +64,11 @@ struct Run {
     kills: usize,
     commits_stopped: usize,
     /// One for each intent.
-    watches: Vec<JoinHandle<Told>>,
+    watches: Vec<JoinHandle<ReportedOutcome>>,
 }
 
 /// The reported outcome of an intent.
-struct Told {
+struct ReportedOutcome {
     resource: &'static str,
     id: String,
     phase: String,
@@ -107,7 +107,7 @@ impl Run {
         std::fs::create_dir(&policies).unwrap();
         std::fs::write(policies.join("gates.yaml"), POLICY).unwrap();
         let leads = Leads::make(server).await;
-        let way = Way::to(server.port).await;
+        let way = FaultyProxy::to(server.port).await;
         let (keyed, plain) = (Phone::start().await, Phone::start().await);
         let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
         let cluster = Cluster::start(gate, home, &policies, 3, base_port());
@@ -160,7 +160,7 @@ impl Run {
             let auditor = auditor.clone();
             tokio::spawn(async move {
                 let (id, phase) = ended(&auditor, resource, submit).await;
-                Told { resource, id, phase, befell, after: killed_at.elapsed() }
+                ReportedOutcome { resource, id, phase, befell, after: killed_at.elapsed() }
             })
         }));
         if commit != Commit::Passes {
@@ -181,7 +181,7 @@ impl Run {
     }
 
     /// The outcome of every intent, once targets have had their late effects.
-    async fn all_told(&mut self) -> Vec<Told> {
+    async fn all_told(&mut self) -> Vec<ReportedOutcome> {
         let mut all = Vec::new();
         for watch in self.watches.drain(..) {
             all.push(watch.await.unwrap());
@@ -193,11 +193,11 @@ impl Run {
         all
     }
 
-    async fn nothing_was_done_twice(&self, all: &[Told]) {
+    async fn nothing_was_done_twice(&self, all: &[ReportedOutcome]) {
         let not_once = self.leads.not_once().await;
         assert!(not_once.is_empty(), "{not_once:?}");
         let (mut calls, mut doubts, mut last) = (0, 0, Duration::ZERO);
-        for Told { resource, id, phase, befell, after } in all {
+        for ReportedOutcome { resource, id, phase, befell, after } in all {
             let is_sure = phase == "succeeded";
             match *resource {
                 "leads" => assert!(is_sure, "{befell}: {phase}"),
@@ -236,9 +236,10 @@ impl Run {
     }
 
     /// Resolves each doubt by what the target shows; then nothing is open.
-    async fn every_doubt_is_ended(&self, all: &[Told]) {
+    async fn every_doubt_is_ended(&self, all: &[ReportedOutcome]) {
         let reviewer = self.cluster.client("/reviewer_keys/0", 0);
-        for Told { id, befell, .. } in all.iter().filter(|told| told.phase == "in_doubt") {
+        for ReportedOutcome { id, befell, .. } in all.iter().filter(|told| told.phase == "in_doubt")
+        {
             let succeeded = !self.plain.done(id).is_empty();
             let effect = (!succeeded).then(|| "none".to_owned());
             let word = Resolution { succeeded, effect, reason: "the target's own list".into() };

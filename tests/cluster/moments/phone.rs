@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use checker::effects::Effect;
-use faulty_target::{Ending, Fare, HANGS, Kept, Target};
+use faulty_target::{CallPlan, EffectRecord, Ending, HANGS, Target};
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
@@ -18,14 +18,14 @@ use crate::targets::{http, listen, now};
 const TIMEOUT: &str = "1s";
 
 /// The faults of a call, by name.
-const FATES: [(&str, Fare); 7] = [
-    ("answered", Fare::WELL),
-    ("timed out, then done", Fare { before: HANGS, ..Fare::WELL }),
-    ("done, then timed out", Fare { after: HANGS, ..Fare::WELL }),
-    ("500 and not done", Fare { ends: Ending::Refused, ..Fare::WELL }),
-    ("502 and done", Fare { ends: Ending::Failed, ..Fare::WELL }),
-    ("hung and not done", Fare { ends: Ending::Ignored, ..Fare::WELL }),
-    ("done, reply lost", Fare { ends: Ending::ReplyLost, ..Fare::WELL }),
+const FATES: [(&str, CallPlan); 7] = [
+    ("answered", CallPlan::WELL),
+    ("timed out, then done", CallPlan { before: HANGS, ..CallPlan::WELL }),
+    ("done, then timed out", CallPlan { after: HANGS, ..CallPlan::WELL }),
+    ("500 and not done", CallPlan { ends: Ending::Refused, ..CallPlan::WELL }),
+    ("502 and done", CallPlan { ends: Ending::Failed, ..CallPlan::WELL }),
+    ("hung and not done", CallPlan { ends: Ending::Ignored, ..CallPlan::WELL }),
+    ("done, reply lost", CallPlan { ends: Ending::ReplyLost, ..CallPlan::WELL }),
 ];
 
 /// The faults of the first calls of this many intents: evenly distributed, in an order that follows
@@ -71,7 +71,7 @@ impl Phone {
     }
 
     /// What it did for an intent.
-    pub(crate) fn done(&self, intent: &str) -> Vec<Kept> {
+    pub(crate) fn done(&self, intent: &str) -> Vec<EffectRecord> {
         let mut log = self.target.log();
         log.retain(|kept| kept.effect.intent == intent);
         log
@@ -95,7 +95,7 @@ impl Phone {
 }
 
 impl Calls {
-    fn next(&mut self, call: &Effect) -> Fare {
+    fn next(&mut self, call: &Effect) -> CallPlan {
         let payload: Value = serde_json::from_str(&call.content).unwrap();
         let came = self.came.entry(call.intent.clone()).or_default();
         *came += 1;
@@ -106,6 +106,6 @@ impl Calls {
         // Latency that differs between intents, and is the same in each run.
         let number = payload["call"].as_u64().unwrap();
         let span = |factor: u64| Duration::from_millis(number * factor % 40);
-        Fare { before: fare.before + span(7), after: fare.after + span(11), ..fare }
+        CallPlan { before: fare.before + span(7), after: fare.after + span(11), ..fare }
     }
 }

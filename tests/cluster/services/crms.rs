@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Map, Value, json};
 
-use crate::support::http::{Answer, Asked};
+use crate::support::http::{MockRequest, MockResponse};
 
 /// How often each record was written.
 pub(crate) type Written = BTreeMap<String, u32>;
 
-/// How long reads lag behind writes at [`Late`].
+/// How long reads lag behind writes at [`LaggingCrm`].
 pub(crate) const READS_LATE: Duration = Duration::from_millis(200);
 
 fn row(id: &str) -> (String, Value) {
@@ -37,7 +37,7 @@ impl Salesforce {
         self.sessions.clear();
     }
 
-    pub(crate) fn take(&mut self, asked: &Asked) -> Answer {
+    pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
         if asked.line == "POST /services/oauth2/token" {
             self.logins += 1;
             let session = format!("session-{}", self.logins);
@@ -84,7 +84,7 @@ impl HubSpot {
         Self { phones, asked: 0, written: Written::new() }
     }
 
-    pub(crate) fn take(&mut self, asked: &Asked) -> Answer {
+    pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
         self.asked += 1;
         if self.asked.is_multiple_of(20) {
             // <https://developers.hubspot.com/docs/developer-tooling/platform/usage-guidelines>:
@@ -108,19 +108,19 @@ impl HubSpot {
 
 /// A CRM whose `ETag`s are weak, so that `If-Match` never matches them (RFC 9110, 8.8.1 and
 /// 13.1.1), and whose reads come from a replica that lags behind its writes.
-pub(crate) struct Late {
+pub(crate) struct LaggingCrm {
     /// What a read shows, what was written since, and when.
     phones: BTreeMap<String, (Value, Option<(Value, Instant)>)>,
     pub(crate) written: Written,
 }
 
-impl Late {
+impl LaggingCrm {
     pub(crate) fn holding(ids: &[String]) -> Self {
         let phones = ids.iter().map(|id| (id.clone(), (json!("555"), None))).collect();
         Self { phones, written: Written::new() }
     }
 
-    pub(crate) fn take(&mut self, asked: &Asked) -> Answer {
+    pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
         let (method, path) = asked.line.split_once(' ').unwrap();
         let id = path.rsplit('/').next().unwrap();
         let (shown, newer) = self.phones.get_mut(id).unwrap();
@@ -130,7 +130,7 @@ impl Late {
         if method == "GET" {
             let headers = "Content-Type: application/json\r\nETag: W/\"7\"\r\n";
             let body = json!({ "id": id, "phone": shown }).to_string();
-            return Answer::Said(200, headers.into(), body);
+            return MockResponse::Said(200, headers.into(), body);
         }
         if asked.headers.contains_key("if-match") {
             return (412, json!({})).into();

@@ -22,11 +22,11 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use self::crms::{HubSpot, Late, Salesforce, Written};
+use self::crms::{HubSpot, LaggingCrm, Salesforce, Written};
 use self::databases::Databases;
 use self::others::{Collector, Payments, Slack};
 use crate::support::cluster::Cluster;
-use crate::support::http::{Answer, Asked, serve};
+use crate::support::http::{MockRequest, MockResponse, serve};
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::turns;
@@ -53,7 +53,7 @@ type Shared<T> = Arc<Mutex<T>>;
 
 async fn start<T: Send + 'static>(
     service: T,
-    take: impl Fn(&mut T, &Asked) -> Answer + Send + 'static,
+    take: impl Fn(&mut T, &MockRequest) -> MockResponse + Send + 'static,
 ) -> (Shared<T>, String) {
     let shared = Arc::new(Mutex::new(service));
     let served = shared.clone();
@@ -64,7 +64,7 @@ async fn start<T: Send + 'static>(
 struct Services {
     salesforce: Shared<Salesforce>,
     hubspot: Shared<HubSpot>,
-    late: Shared<Late>,
+    late: Shared<LaggingCrm>,
     payments: Shared<Payments>,
     databases: Databases,
     slack: Shared<Slack>,
@@ -84,7 +84,7 @@ impl Services {
         let (salesforce, salesforce_url) =
             start(Salesforce::holding(&ids("salesforce")), Salesforce::take).await;
         let (hubspot, hubspot_url) = start(HubSpot::holding(&ids("hubspot")), HubSpot::take).await;
-        let (late, late_url) = start(Late::holding(&ids("late")), Late::take).await;
+        let (late, late_url) = start(LaggingCrm::holding(&ids("late")), LaggingCrm::take).await;
         let (payments, payments_url) = start(Payments::default(), Payments::take).await;
         let (slack, slack_url) = start(Slack::default(), Slack::take).await;
         let (collector, collector_url) = start(Collector::default(), Collector::take).await;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use super::crms::Written;
-use crate::support::http::{Answer, Asked};
+use crate::support::http::{MockRequest, MockResponse};
 
 /// Accepts each `Idempotency-Key` once, until it forgets them after a day:
 /// <https://docs.stripe.com/api/idempotent_requests>.
@@ -26,7 +26,7 @@ impl Payments {
         self.keys.clear();
     }
 
-    pub(crate) fn take(&mut self, asked: &Asked) -> Answer {
+    pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
         let key = asked.headers["idempotency-key"].clone();
         if let Some(made) = self.keys.get(&key) {
             return (200, made.clone()).into();
@@ -39,7 +39,7 @@ impl Payments {
         *self.written.entry(customer.clone()).or_default() += 1;
         if self.leaves_waiting.take_if(|one| *one == customer).is_some() {
             self.waiting.push(customer);
-            return Answer::Held;
+            return MockResponse::Held;
         }
         (200, made).into()
     }
@@ -59,10 +59,10 @@ pub(crate) struct Slack {
 }
 
 impl Slack {
-    pub(crate) fn take(&mut self, asked: &Asked) -> Answer {
+    pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
         let is_early = self.last.is_some_and(|last| last.elapsed() < Duration::from_millis(900));
         if self.is_busy || is_early {
-            return Answer::Said(429, "Retry-After: 1\r\n".into(), "rate_limited".into());
+            return MockResponse::Said(429, "Retry-After: 1\r\n".into(), "rate_limited".into());
         }
         self.last = Some(Instant::now());
         let body = asked.json();
@@ -70,7 +70,7 @@ impl Slack {
         let count = about.strip_suffix(" intents").map_or(1, |count| count.parse().unwrap());
         *self.told.entry(event.to_owned()).or_default() += count;
         self.texts.push(body.to_string());
-        Answer::Said(200, "Content-Type: text/html\r\n".into(), "ok".into())
+        MockResponse::Said(200, "Content-Type: text/html\r\n".into(), "ok".into())
     }
 
     pub(crate) fn told(&self, event: &str) -> u64 {
@@ -88,10 +88,10 @@ pub(crate) struct Collector {
 }
 
 impl Collector {
-    pub(crate) fn take(&mut self, asked: &Asked) -> Answer {
+    pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
         self.asked += 1;
         if self.asked % 10 == 1 {
-            return Answer::Said(503, "Retry-After: 1\r\n".into(), String::new());
+            return MockResponse::Said(503, "Retry-After: 1\r\n".into(), String::new());
         }
         let body = asked.json();
         for record in body["resourceLogs"][0]["scopeLogs"][0]["logRecords"].as_array().unwrap() {

@@ -19,7 +19,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use mutate::{BYTES_MAX, Material};
+use mutate::{BYTES_MAX, MutationSources};
 use random::Random;
 
 /// The default seed: the same run for everybody.
@@ -73,7 +73,7 @@ impl Target<'_> {
                     structure(&mut random, &mut input, &other);
                 }
                 _ => {
-                    let material = Material { words: self.words, other: &other };
+                    let material = MutationSources { words: self.words, other: &other };
                     mutate::mutate(&mut random, &mut input, &material);
                 }
             }

@@ -43,10 +43,10 @@ const NESTS: [(&[u8], &[u8]); 9] = [
 ];
 const DEPTHS: [usize; 6] = [1, 8, 63, 65, 1_000, 20_000];
 
-type Mutation = fn(&mut Random, &mut Vec<u8>, &Material<'_>);
+type Mutation = fn(&mut Random, &mut Vec<u8>, &MutationSources<'_>);
 
 /// Sources of a mutation besides the input itself.
-pub(crate) struct Material<'a> {
+pub(crate) struct MutationSources<'a> {
     /// Words of the grammar.
     pub(crate) words: &'a [&'a [u8]],
     /// Another input of the pool.
@@ -71,7 +71,7 @@ const MUTATIONS: [Mutation; 14] = [
 ];
 
 /// Several small changes, or a few large ones.
-pub(crate) fn mutate(random: &mut Random, input: &mut Vec<u8>, material: &Material<'_>) {
+pub(crate) fn mutate(random: &mut Random, input: &mut Vec<u8>, material: &MutationSources<'_>) {
     for _ in 0..=random.below(6) {
         random.pick(&MUTATIONS)(random, input, material);
         input.truncate(BYTES_MAX);
@@ -79,7 +79,7 @@ pub(crate) fn mutate(random: &mut Random, input: &mut Vec<u8>, material: &Materi
 }
 
 #[allow(clippy::ptr_arg, reason = "every mutation has one type")]
-fn flip_bit(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn flip_bit(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let at = random.below(input.len());
     if let Some(byte) = input.get_mut(at) {
         *byte ^= 1 << random.below(8);
@@ -87,32 +87,32 @@ fn flip_bit(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
 }
 
 #[allow(clippy::ptr_arg, reason = "every mutation has one type")]
-fn set_byte(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn set_byte(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let at = random.below(input.len());
     if let Some(byte) = input.get_mut(at) {
         *byte = *random.pick(&BYTES);
     }
 }
 
-fn insert_bytes(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn insert_bytes(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let at = random.below(input.len() + 1);
     let bytes: Vec<u8> = (0..=random.below(8)).map(|_| random.byte()).collect();
     input.splice(at..at, bytes);
 }
 
-fn remove_range(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn remove_range(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let range = random.range(input.len(), 64);
     input.drain(range);
 }
 
-fn repeat_range(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn repeat_range(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let range = random.range(input.len(), 64);
     let times = *random.pick(&[1, 2, 8, 100]);
     let (at, part) = (range.end, input[range].repeat(times));
     input.splice(at..at, part);
 }
 
-fn copy_range(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn copy_range(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let range = random.range(input.len(), 256);
     let part = input[range].to_vec();
     let at = random.below(input.len() + 1);
@@ -120,7 +120,7 @@ fn copy_range(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
 }
 
 /// The beginning of one input and the end of another, or a piece of it in the middle.
-fn splice(random: &mut Random, input: &mut Vec<u8>, material: &Material<'_>) {
+fn splice(random: &mut Random, input: &mut Vec<u8>, material: &MutationSources<'_>) {
     let other = material.other;
     if random.below(2) == 0 {
         input.truncate(random.below(input.len() + 1));
@@ -132,7 +132,7 @@ fn splice(random: &mut Random, input: &mut Vec<u8>, material: &Material<'_>) {
     }
 }
 
-fn replace_number(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn replace_number(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let starts: Vec<usize> = (0..input.len())
         .filter(|at| input[*at].is_ascii_digit() && (*at == 0 || !input[at - 1].is_ascii_digit()))
         .collect();
@@ -149,7 +149,7 @@ fn replace_number(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
     input.splice(start..start + digits, number);
 }
 
-fn insert_word(random: &mut Random, input: &mut Vec<u8>, material: &Material<'_>) {
+fn insert_word(random: &mut Random, input: &mut Vec<u8>, material: &MutationSources<'_>) {
     if !material.words.is_empty() {
         let word = random.pick(material.words).to_vec();
         let at = random.below(input.len() + 1);
@@ -176,7 +176,7 @@ fn tokens(input: &[u8]) -> Vec<core::ops::Range<usize>> {
     found
 }
 
-fn replace_token(random: &mut Random, input: &mut Vec<u8>, material: &Material<'_>) {
+fn replace_token(random: &mut Random, input: &mut Vec<u8>, material: &MutationSources<'_>) {
     let found = tokens(input);
     if found.is_empty() {
         return;
@@ -190,7 +190,7 @@ fn replace_token(random: &mut Random, input: &mut Vec<u8>, material: &Material<'
     input.splice(random.pick(&found).clone(), word);
 }
 
-fn swap_tokens(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn swap_tokens(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let found = tokens(input);
     if found.len() < 2 {
         return;
@@ -209,7 +209,7 @@ fn lines(input: &[u8]) -> Vec<Vec<u8>> {
 }
 
 /// A line is copied, moved or removed.
-fn move_line(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn move_line(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let mut all = lines(input);
     if all.is_empty() {
         return;
@@ -225,7 +225,7 @@ fn move_line(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
     *input = all.concat();
 }
 
-fn indent_line(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn indent_line(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let mut all = lines(input);
     let at = random.below(all.len());
     let Some(line) = all.get_mut(at) else {
@@ -244,7 +244,7 @@ fn indent_line(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
 }
 
 /// Wraps a piece into many levels; the closing half may be missing.
-fn nest(random: &mut Random, input: &mut Vec<u8>, _: &Material<'_>) {
+fn nest(random: &mut Random, input: &mut Vec<u8>, _: &MutationSources<'_>) {
     let (open, close) = *random.pick(&NESTS);
     let depth = *random.pick(&DEPTHS);
     let range = random.range(input.len(), 32);

@@ -12,11 +12,11 @@ use types::limits::CAPTURE_BYTES_MAX;
 use types::{Effect, HttpTarget, StatusRange};
 
 use crate::connectors::answer::{denial, is_over_quota, over_quota, says};
-use crate::connectors::patience::{Steps, Wanted, pause_after};
-use crate::connectors::request::{self, Rendered, Unanswered, Way, own_headers, shown};
+use crate::connectors::request::{self, Rendered, Transport, Unanswered, own_headers, shown};
+use crate::connectors::retry::{CallGuard, Steps, pause_after};
 use crate::connectors::{Connector, Order, Outcome, failed, short};
 use crate::context::Context;
-use crate::material::{VARIABLES, context};
+use crate::render::data::{self, VARIABLES};
 
 /// The document's key that holds the request.
 const REQUEST: &str = "request";
@@ -40,11 +40,11 @@ impl Connector for HttpTarget {
 
     fn execute<'a>(
         &'a self,
-        means: &'a Context,
+        context: &'a Context,
         order: &'a Order<'a>,
-        wanted: &'a dyn Wanted,
+        wanted: &'a dyn CallGuard,
     ) -> BoxFuture<'a, Outcome> {
-        Box::pin(execute(self, means, order, wanted))
+        Box::pin(execute(self, context, order, wanted))
     }
 }
 
@@ -53,13 +53,13 @@ impl Connector for HttpTarget {
 /// a retry, are retried with back-off.
 async fn execute(
     target: &HttpTarget,
-    means: &Context,
+    context: &Context,
     order: &Order<'_>,
-    wanted: &dyn Wanted,
+    wanted: &dyn CallGuard,
 ) -> Outcome {
-    let Context { client, secrets, patience, .. } = means;
+    let Context { client, secrets, retries, .. } = context;
     let Order { namespace, intent, fence, attempt, material, .. } = *order;
-    let rendered = match Rendered::of(REQUEST, target, &context(material)) {
+    let rendered = match Rendered::of(REQUEST, target, &data::context(material)) {
         Ok(rendered) => rendered,
         Err(why) => return failed(why),
     };
@@ -68,7 +68,7 @@ async fn execute(
     let own = own_headers(intent, fence, key);
     let steps = Steps::of(wanted);
     let keeps = CAPTURE_BYTES_MAX;
-    let way = Way { client, secrets, namespace, patience: Some((*patience, &steps)), keeps };
+    let way = Transport { client, secrets, namespace, retries: Some((*retries, &steps)), keeps };
     let (begun, mut tries) = (Instant::now(), 0);
     let result = loop {
         let result = match rendered.send(&own, &way, &mut redactor).await {
@@ -85,11 +85,11 @@ async fn execute(
                 return Outcome::Unavailable { why: over_quota(answer) };
             }
             Ok(answer) if StatusRange::any_holds(&target.retry, answer.status) => {
-                pause_after(answer, patience.first_pause, tries)
+                pause_after(answer, retries.first_pause, tries)
             }
             _ => break result,
         };
-        if tries >= patience.tries_max || begun.elapsed() + pause > patience.within {
+        if tries >= retries.tries_max || begun.elapsed() + pause > retries.within {
             break result;
         }
         tries += 1;

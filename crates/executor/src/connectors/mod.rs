@@ -5,7 +5,7 @@
 pub mod postgres;
 pub mod records;
 
-pub(crate) mod patience;
+pub(crate) mod retry;
 
 mod answer;
 mod http;
@@ -25,11 +25,11 @@ use outbound::{SecretError, Secrets};
 use serde_json::Value;
 use types::{Effect, IntentId, LogIndex, limits};
 
-use crate::connectors::patience::Wanted;
 use crate::connectors::records::{Current, Fault, Record, refused};
+use crate::connectors::retry::CallGuard;
 use crate::context::Context;
 use crate::expected::Expected;
-use crate::material::Material;
+use crate::render::data::TemplateData;
 
 /// What the gate does with one kind of destination; implemented for what a document says of it.
 ///
@@ -64,8 +64,8 @@ pub trait Connector: Sync {
     /// default a target has no rows.
     fn preview<'a>(
         &'a self,
-        _means: &'a Context,
-        (_namespace, _intent, _material): (&'a str, IntentId, &'a Material),
+        _context: &'a Context,
+        (_namespace, _intent, _material): (&'a str, IntentId, &'a TemplateData),
         _records: &'a [Record],
     ) -> BoxFuture<'a, Result<Box<dyn Rows + 'a>, Fault>> {
         // The document changed: there is nothing to read any more.
@@ -75,9 +75,9 @@ pub trait Connector: Sync {
     /// Makes one attempt, if it is still wanted right before it is written.
     fn execute<'a>(
         &'a self,
-        means: &'a Context,
+        context: &'a Context,
         order: &'a Order<'a>,
-        wanted: &'a dyn Wanted,
+        wanted: &'a dyn CallGuard,
     ) -> BoxFuture<'a, Outcome>;
 
     /// Finds out the outcome of earlier attempts, or makes them impossible, after this one has
@@ -85,7 +85,7 @@ pub trait Connector: Sync {
     /// nothing that would tell, and the doubt remains.
     fn probe<'a>(
         &'a self,
-        _means: &'a Context,
+        _context: &'a Context,
         _order: &'a Order<'a>,
         (why, answer): (String, Option<Value>),
     ) -> BoxFuture<'a, Outcome> {
@@ -192,7 +192,7 @@ pub struct Order<'a> {
     /// Which claim of the intent this is, from 1: one after the first follows a doubt.
     pub attempt: u32,
     /// What was approved, and what templates are filled from.
-    pub material: &'a Material,
+    pub material: &'a TemplateData,
     /// What the target must still hold.
     pub expected: &'a Expected,
     /// What an earlier claim reported of what it did, if there was one.
@@ -202,14 +202,14 @@ pub struct Order<'a> {
 /// Carries out an order if that is still wanted right before it is written.
 pub async fn call(
     connector: &dyn Connector,
-    means: &Context,
+    context: &Context,
     order: &Order<'_>,
-    wanted: &dyn Wanted,
+    wanted: &dyn CallGuard,
 ) -> Outcome {
-    match connector.execute(means, order, wanted).await {
+    match connector.execute(context, order, wanted).await {
         // That this attempt did nothing proves nothing of those before it.
         Outcome::Failed { effect: Effect::None, why, answer } if order.attempt > 1 => {
-            connector.probe(means, order, (why, answer)).await
+            connector.probe(context, order, (why, answer)).await
         }
         outcome => outcome,
     }

@@ -15,12 +15,12 @@ use serde_json::{Value as Json, json};
 use tokio::time::{Instant, sleep};
 use types::{HttpTarget, IntentId, LogIndex, destination, limits};
 
-use crate::body::{Body, Quotes, escaped};
-use crate::connectors::patience::{RetryPolicy, Wanted, pause};
+use crate::connectors::retry::{CallGuard, RetryPolicy, pause};
 use crate::connectors::url::{Origin, encoding_after};
-use crate::form;
-use crate::marks::{Marks, Piece};
-use crate::template::{self, Place};
+use crate::render::body::{Body, Quotes, escaped};
+use crate::render::form;
+use crate::render::secret_marks::{Marks, Piece};
+use crate::render::template::{self, TemplateKind};
 
 /// The `User-Agent` of every request, unless its document sets another one.
 const USER_AGENT: &str = concat!("quorum-gate/", env!("CARGO_PKG_VERSION"));
@@ -61,11 +61,11 @@ impl<'a> Rendered<'a> {
         };
         let in_url = |why| format!("{key}.url: {why}");
         let origin = Origin::of(&target.url).map_err(in_url)?;
-        let url = part("url", &target.url, Place::Url)?;
+        let url = part("url", &target.url, TemplateKind::Url)?;
         origin.check(&url).map_err(in_url)?;
         let mut headers = Vec::with_capacity(target.headers.len());
         for (name, value) in target.headers.iter().filter(|(name, _)| !is_own(name)) {
-            let value = part(&format!("headers.{name}"), value, Place::Header)?;
+            let value = part(&format!("headers.{name}"), value, TemplateKind::Header)?;
             headers.push((name.clone(), value));
         }
         let hidden = marks.hide(target.body.as_deref().unwrap_or_default());
@@ -86,15 +86,15 @@ impl<'a> Rendered<'a> {
     pub(super) async fn send(
         &self,
         own_headers: &[(String, String)],
-        way: &Way<'_>,
+        way: &Transport<'_>,
         redactor: &mut Redactor,
     ) -> Result<OutboundAnswer, Unanswered> {
         let mut is_last = false;
         loop {
             let sent = Instant::now();
             let request = self.reveal(own_headers.to_vec(), way, redactor).await?;
-            let answer = match way.patience {
-                Some((patience, wanted)) => send(way.client, &request, patience, wanted).await,
+            let answer = match way.retries {
+                Some((retries, wanted)) => send(way.client, &request, retries, wanted).await,
                 None => way.client.send(request).await,
             };
             let is_refused = matches!(&answer, Ok(answer) if answer.status == UNAUTHORIZED);
@@ -109,24 +109,24 @@ impl<'a> Rendered<'a> {
     async fn reveal(
         &self,
         own_headers: Vec<(String, String)>,
-        Way { secrets, namespace, keeps, .. }: &Way<'_>,
+        Transport { secrets, namespace, keeps, .. }: &Transport<'_>,
         redactor: &mut Redactor,
     ) -> Result<OutboundRequest, Unanswered> {
         let host = self.origin.host();
         let mut filling = Filling { marks: &self.marks, secrets, namespace, host, redactor };
-        let url = filling.fill(&self.url, In::Url).await?;
+        let url = filling.fill(&self.url, Escaping::Url).await?;
         let mut headers = own_headers;
         if self.headers.iter().all(|(name, _)| !name.eq_ignore_ascii_case("user-agent")) {
             headers.push(("User-Agent".into(), USER_AGENT.into()));
         }
         for (name, value) in &self.headers {
-            let value = filling.fill(value, In::Text).await?;
+            let value = filling.fill(value, Escaping::Text).await?;
             headers.push((name.clone(), value));
         }
         let place = match &self.body {
-            Body { is_json: true, .. } => In::Json,
-            Body { is_form: true, .. } => In::Form,
-            _ => In::Text,
+            Body { is_json: true, .. } => Escaping::Json,
+            Body { is_form: true, .. } => Escaping::Form,
+            _ => Escaping::Text,
         };
         let body = filling.fill(&self.body.text, place).await?;
         if let Err(why) = self.origin.check(&url) {
@@ -148,12 +148,12 @@ impl<'a> Rendered<'a> {
 }
 
 /// How a request is sent.
-pub(super) struct Way<'a> {
+pub(super) struct Transport<'a> {
     pub(super) client: &'a Client,
     pub(super) secrets: &'a Secrets,
     pub(super) namespace: &'a str,
     /// Connections are retried while it is wanted.
-    pub(super) patience: Option<(RetryPolicy, &'a dyn Wanted)>,
+    pub(super) retries: Option<(RetryPolicy, &'a dyn CallGuard)>,
     /// Bytes of the answer that are kept.
     pub(super) keeps: usize,
 }
@@ -181,7 +181,7 @@ impl From<SendError> for Unanswered {
 
 /// Where a secret goes, which decides how it is escaped.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum In {
+enum Escaping {
     Url,
     Text,
     /// Between quotes it is escaped.
@@ -199,7 +199,7 @@ struct Filling<'a> {
 }
 
 impl Filling<'_> {
-    async fn fill(&mut self, rendered: &str, place: In) -> Result<String, SecretError> {
+    async fn fill(&mut self, rendered: &str, place: Escaping) -> Result<String, SecretError> {
         let (mut text, mut quotes) = (String::with_capacity(rendered.len()), Quotes::default());
         for piece in self.marks.split(rendered) {
             let name = match piece {
@@ -213,21 +213,21 @@ impl Filling<'_> {
             let secret = self.secrets.reveal(name, self.namespace, self.host).await?;
             self.redactor.learn(&secret);
             match place {
-                In::Url => {
+                Escaping::Url => {
                     let encoded = utf8_percent_encode(secret.expose(), encoding_after(&text));
                     let encoded = encoded.to_string();
                     text.push_str(&encoded);
                 }
-                In::Form => {
+                Escaping::Form => {
                     let written = utf8_percent_encode(secret.expose(), QUERY).to_string();
                     text.push_str(&written);
                 }
-                In::Json if quotes.are_open => {
+                Escaping::Json if quotes.are_open => {
                     let written = escaped(secret.expose());
                     self.redactor.learn_text(&written);
                     text.push_str(&written);
                 }
-                In::Json | In::Text => text.push_str(secret.expose()),
+                Escaping::Json | Escaping::Text => text.push_str(secret.expose()),
             }
         }
         Ok(text)
@@ -238,8 +238,8 @@ impl Filling<'_> {
 async fn send(
     client: &Client,
     request: &OutboundRequest,
-    patience: RetryPolicy,
-    wanted: &dyn Wanted,
+    retries: RetryPolicy,
+    wanted: &dyn CallGuard,
 ) -> Result<OutboundAnswer, SendError> {
     let begun = Instant::now();
     let mut tries = 0;
@@ -250,8 +250,8 @@ async fn send(
             // It was never written, so it is cancelled rather than failed.
             return Err(NotSent::Cancelled.into());
         }
-        let pause = pause(patience.first_pause, tries);
-        if tries >= patience.tries_max || begun.elapsed() + pause > patience.within {
+        let pause = pause(retries.first_pause, tries);
+        if tries >= retries.tries_max || begun.elapsed() + pause > retries.within {
             return result;
         }
         tries += 1;
@@ -345,12 +345,12 @@ pub(super) fn check(key: &str, target: &HttpTarget, known: &[&str]) -> Result<()
         let checked = hidden.and_then(|hidden| template::check(&hidden, place, known));
         checked.map_err(|why| format!("{key}.{name}: {why}"))
     };
-    part("url", &target.url, Place::Url)?;
+    part("url", &target.url, TemplateKind::Url)?;
     for (name, value) in &target.headers {
-        part(&format!("headers.{name}"), value, Place::Header)?;
+        part(&format!("headers.{name}"), value, TemplateKind::Header)?;
     }
     if let Some(body) = &target.body {
-        part("body", body, Place::Text)?;
+        part("body", body, TemplateKind::Text)?;
     }
     Origin::of(&target.url).map(|_| ()).map_err(|why| format!("{key}.url: {why}"))
 }

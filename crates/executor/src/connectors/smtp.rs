@@ -15,7 +15,7 @@ use outbound::{
 use tokio::time::{Instant, sleep};
 use types::{IntentId, SmtpTarget, destination, limits};
 
-use crate::connectors::patience::{RetryPolicy, Steps, Wanted, pause};
+use crate::connectors::retry::{CallGuard, RetryPolicy, Steps, pause};
 use crate::connectors::smtp_mails as mails;
 use crate::connectors::smtp_tally::Tally;
 use crate::connectors::{Connector, Order, Outcome, failed};
@@ -46,11 +46,11 @@ impl Connector for SmtpTarget {
 
     fn execute<'a>(
         &'a self,
-        means: &'a Context,
+        context: &'a Context,
         order: &'a Order<'a>,
-        wanted: &'a dyn Wanted,
+        wanted: &'a dyn CallGuard,
     ) -> BoxFuture<'a, Outcome> {
-        Box::pin(execute(self, means, order, wanted))
+        Box::pin(execute(self, context, order, wanted))
     }
 }
 
@@ -58,11 +58,11 @@ impl Connector for SmtpTarget {
 /// written, and again before each other one. Failed sessions are retried.
 async fn execute(
     target: &SmtpTarget,
-    means: &Context,
+    context: &Context,
     order: &Order<'_>,
-    wanted: &dyn Wanted,
+    wanted: &dyn CallGuard,
 ) -> Outcome {
-    let Context { client, secrets, patience, .. } = means;
+    let Context { client, secrets, retries, .. } = context;
     let Order { namespace, intent, .. } = *order;
     let made = mails::made(target, order).await;
     let made = made.and_then(|made| Ok((made, mails::domain_of(&target.from)?)));
@@ -90,7 +90,7 @@ async fn execute(
         login: login.as_ref().map(|(user, password)| (user, password)),
         timeout: Duration::from_millis(u64::from(target.timeout_ms)),
     };
-    let sending = Sending { client, server, patience: *patience, steps: Steps::of(wanted) };
+    let sending = Sending { client, server, retries: *retries, steps: Steps::of(wanted) };
     let mut tally = Tally::new(mails.len(), redactor);
     sending.send_all(intent, &mails, &mut tally).await;
     tally.outcome(sending.steps.have_started())
@@ -111,7 +111,7 @@ async fn reveal(
 struct Sending<'a> {
     client: &'a Client,
     server: MailServer<'a>,
-    patience: RetryPolicy,
+    retries: RetryPolicy,
     steps: Steps<'a>,
 }
 
@@ -150,11 +150,11 @@ impl Sending<'_> {
     /// it did not accept then is sent in a new one.
     async fn send(
         &self,
-        standing: &mut Option<MailSession>,
+        remaining: &mut Option<MailSession>,
         mail: &Mail,
     ) -> Result<MailAnswer, MailError> {
         loop {
-            let earlier = standing.take();
+            let earlier = remaining.take();
             let is_new = earlier.is_none();
             let mut session = match earlier {
                 Some(session) => session,
@@ -169,7 +169,7 @@ impl Sending<'_> {
                     }
                 }
                 _ => {
-                    *standing = Some(session);
+                    *remaining = Some(session);
                     return result;
                 }
             }
@@ -189,8 +189,8 @@ impl Sending<'_> {
             if !self.steps.still() {
                 return Err(MailError::Cancelled);
             }
-            let pause = pause(self.patience.first_pause, tries);
-            if tries >= self.patience.tries_max || begun.elapsed() + pause > self.patience.within {
+            let pause = pause(self.retries.first_pause, tries);
+            if tries >= self.retries.tries_max || begun.elapsed() + pause > self.retries.within {
                 return result;
             }
             tries += 1;

@@ -13,8 +13,8 @@ use types::{SmtpTarget, limits};
 use url::Host;
 
 use crate::connectors::Order;
-use crate::material::{VARIABLES, variables};
-use crate::template::{self, Place};
+use crate::render::data::{VARIABLES, variables};
+use crate::render::template::{self, TemplateKind};
 
 /// The variable of one item of the list.
 const ITEM: &str = "message";
@@ -76,10 +76,10 @@ pub(super) fn check(target: &SmtpTarget) -> Result<(), String> {
     let part = |name: &str, text: &str, place| {
         template::check(text, place, &known).map_err(|why| format!("{name}: {why}"))
     };
-    part("to", &target.to, Place::Header)?;
-    part("subject", &target.subject, Place::Header)?;
-    target.text.as_ref().map_or(Ok(()), |text| part("text", text, Place::Text))?;
-    target.html.as_ref().map_or(Ok(()), |html| part("html", html, Place::Html))
+    part("to", &target.to, TemplateKind::Header)?;
+    part("subject", &target.subject, TemplateKind::Header)?;
+    target.text.as_ref().map_or(Ok(()), |text| part("text", text, TemplateKind::Text))?;
+    target.html.as_ref().map_or(Ok(()), |html| part("html", html, TemplateKind::Html))
 }
 
 /// The list at a dot path of the payload.
@@ -121,8 +121,8 @@ impl Parts {
             let text = text.as_ref().map(|text| part(name, text, place)).transpose()?;
             text.map(|text| lines(&text).map_err(|why| format!("{name}: {why}"))).transpose()
         };
-        let to = part("to", &target.to, Place::Header)?;
-        let subject = part("subject", &target.subject, Place::Header)?;
+        let to = part("to", &target.to, TemplateKind::Header)?;
+        let subject = part("subject", &target.subject, TemplateKind::Header)?;
         if subject.chars().any(char::is_control) {
             return Err("subject: it is not one line without control characters".into());
         }
@@ -132,8 +132,8 @@ impl Parts {
         Ok(Self {
             to: mailbox(&to).map_err(|why| format!("to: {why}"))?,
             subject,
-            text: body("text", &target.text, Place::Text)?,
-            html: body("html", &target.html, Place::Html)?,
+            text: body("text", &target.text, TemplateKind::Text)?,
+            html: body("html", &target.html, TemplateKind::Html)?,
         })
     }
 

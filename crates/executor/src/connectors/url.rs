@@ -9,7 +9,7 @@ use outbound::{PATH, QUERY};
 use percent_encoding::{AsciiSet, percent_decode_str};
 use url::Url;
 
-use crate::marks::{OPENING, pieces};
+use crate::render::secret_marks::{OPENING, pieces};
 
 /// The literal beginning of a URL template.
 #[derive(Debug, Clone, PartialEq, Eq)]

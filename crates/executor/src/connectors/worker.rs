@@ -5,7 +5,7 @@ use std::future;
 use futures::future::BoxFuture;
 use outbound::{SecretError, Secrets};
 
-use crate::connectors::patience::Wanted;
+use crate::connectors::retry::CallGuard;
 use crate::connectors::{Connector, Order, Outcome};
 use crate::context::Context;
 
@@ -25,7 +25,7 @@ impl Connector for Worker {
         &'a self,
         _: &'a Context,
         _: &'a Order<'a>,
-        _: &'a dyn Wanted,
+        _: &'a dyn CallGuard,
     ) -> BoxFuture<'a, Outcome> {
         let why = "its destination has no connector".into();
         Box::pin(future::ready(Outcome::NotReady { why }))

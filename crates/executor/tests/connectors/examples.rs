@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use self::http::{Asked, serve};
+use self::http::{MockRequest, serve};
 use executor::connectors::{self, Order, call};
-use executor::{Context, Expected, Material, Outcome, Payload, RetryPolicy};
+use executor::{Context, Expected, Outcome, Payload, RetryPolicy, TemplateData};
 use outbound::{
     AddressRule, Client, Grant, Roots, SecretDeclaration, SecretSource, Secrets, TokenSource,
 };
@@ -58,15 +58,15 @@ fn declared(name: &str, source: SecretSource) -> SecretDeclaration {
     SecretDeclaration { name: name.into(), source, namespaces: Vec::new(), hosts }
 }
 
-fn means(secrets: Secrets) -> Context {
-    let patience =
+fn context(secrets: Secrets) -> Context {
+    let retries =
         RetryPolicy { tries_max: 2, within: Duration::from_secs(60), first_pause: Duration::ZERO };
-    Context { client: client(), secrets, patience, drain: Duration::ZERO }
+    Context { client: client(), secrets, retries, drain: Duration::ZERO }
 }
 
 async fn carry_out(destination: &Destination, secrets: Secrets, payload: Value) -> Outcome {
     let payload = Payload::Json(payload.to_string());
-    let material = Material { payload, metadata: Value::Null, intent: Value::Null };
+    let material = TemplateData { payload, metadata: Value::Null, intent: Value::Null };
     let order = Order {
         namespace: "default",
         intent: IntentId(7),
@@ -76,7 +76,7 @@ async fn carry_out(destination: &Destination, secrets: Secrets, payload: Value) 
         expected: &Expected::Anything,
         account: None,
     };
-    call(connectors::of(&destination.connector), &means(secrets), &order, &|| true).await
+    call(connectors::of(&destination.connector), &context(secrets), &order, &|| true).await
 }
 
 fn fixed(name: &str) -> Secrets {
@@ -99,7 +99,7 @@ async fn hubspot_writes_what_it_lists() {
     let rows = ["1", "2", "3"].map(|id| (id.to_owned(), row("555")));
     let rows = Arc::new(Mutex::new(BTreeMap::from(rows)));
     let kept = rows.clone();
-    let base = serve(move |asked: Asked| {
+    let base = serve(move |asked: MockRequest| {
         assert_eq!(asked.headers["authorization"], "Bearer t0k3n");
         let mut rows = kept.lock().unwrap();
         let body = asked.json();
@@ -146,8 +146,8 @@ async fn hubspot_writes_what_it_lists() {
 /// <https://developers.hubspot.com/docs/developer-tooling/platform/usage-guidelines>
 #[tokio::test]
 async fn a_day_without_calls_is_waited_for() {
-    let said = json!({ "status": "error", "errorType": "RATE_LIMIT", "policyName": "DAILY" });
-    let base = serve(move |_| (429, said.clone())).await;
+    let reported = json!({ "status": "error", "errorType": "RATE_LIMIT", "policyName": "DAILY" });
+    let base = serve(move |_| (429, reported.clone())).await;
     let records = json!({ "records": [{ "id": "1", "set": { "phone": "7" } }] });
     let outcome = carry_out(&example("hubspot", &base), fixed("hubspot"), records).await;
     assert!(
@@ -163,7 +163,7 @@ async fn a_day_without_calls_is_waited_for() {
 async fn twilio_calls_once() {
     let forms = Arc::new(Mutex::new(Vec::new()));
     let kept = forms.clone();
-    let base = serve(move |asked: Asked| {
+    let base = serve(move |asked: MockRequest| {
         assert_eq!(asked.headers["authorization"], "Basic t0k3n");
         let mut forms = kept.lock().unwrap();
         forms.push(asked.body);
@@ -185,7 +185,7 @@ async fn twilio_calls_once() {
 /// <https://postmarkapp.com/developer/user-guide/send-email-with-api/batch-emails>.
 #[tokio::test]
 async fn postmark_says_of_each_mail_whether_it_goes_out() {
-    let base = serve(|asked: Asked| {
+    let base = serve(|asked: MockRequest| {
         let result = |mail: &Value| {
             let is_known = mail["To"] != "gone@crm.example";
             json!({ "ErrorCode": if is_known { 0 } else { 406 }, "To": mail["To"] })
@@ -214,7 +214,7 @@ async fn a_call_goes_on_with_another_token() {
     });
     let lines = Arc::new(Mutex::new(Vec::new()));
     let kept = lines.clone();
-    let base = serve(move |asked: Asked| {
+    let base = serve(move |asked: MockRequest| {
         let shown = asked.headers["x-postmark-server-token"].clone();
         kept.lock().unwrap().push(shown.clone());
         if shown == "t1" { (401, json!({})) } else { (200, json!([{ "ErrorCode": 0 }])) }

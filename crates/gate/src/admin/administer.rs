@@ -12,7 +12,7 @@ use types::{AgentId, AgentStatus, KeyId, NamespaceId, Role};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::keys::ApiKey;
-use crate::people::caller::{Answer, Caller};
+use crate::people::caller::{Caller, CommandReply};
 
 /// Attempts to change one policy on top of a newer version, or to generate an unused id.
 const TRIES_MAX: usize = 8;
@@ -46,7 +46,7 @@ pub struct NewKey {
     /// Show it once, do not store it.
     pub key: ApiKey,
     /// The ledger's answer.
-    pub answer: Answer,
+    pub answer: CommandReply,
 }
 
 /// A namespace with its first admin's key.
@@ -57,14 +57,14 @@ pub struct NewNamespace {
     /// The admin.
     pub admin: AgentId,
     /// The ledger's answer.
-    pub answer: Answer,
+    pub answer: CommandReply,
 }
 
 /// Policies that were activated.
 #[derive(Debug, Clone)]
 pub struct NewPolicies {
     /// The ledger's answer.
-    pub answer: Answer,
+    pub answer: CommandReply,
     /// Warnings: rules that have no effect yet, or are probably a mistake.
     pub warnings: Vec<Problem>,
     /// Names of the gates in force.
@@ -148,7 +148,7 @@ impl Gate {
         agent: AgentId,
         status: AgentStatus,
         request_key: Option<RequestKey>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let command = Command::SetAgentStatus(SetAgentStatus { agent, status });
         self.command(caller, request_key, command).await
     }
@@ -163,7 +163,7 @@ impl Gate {
         agent: AgentId,
         role: Role,
         request_key: Option<RequestKey>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         self.command(caller, request_key, Command::SetRole(SetRole { agent, role })).await
     }
 
@@ -235,7 +235,7 @@ impl Gate {
             .map(|file| policy::SourceFile { name: file.name.clone(), bytes: file.bytes.clone() })
             .collect();
         // A hostile document can take long to compile, so this never runs on a request thread.
-        let compiled = self.beside().large(move || policy::compile(&sources)).await?;
+        let compiled = self.pool().large(move || policy::compile(&sources)).await?;
         let mut compiled = compiled.map_err(GateError::InvalidPolicy)?;
         let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
         let too_new = policy::beyond_level(&compiled.set, level);

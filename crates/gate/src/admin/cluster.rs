@@ -14,13 +14,13 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::join_token;
 use crate::log::{Backup, Change, ChangeError};
-use crate::people::caller::{Answer, Caller};
+use crate::people::caller::{Caller, CommandReply};
 
 /// A change that was applied, or that the ledger refused.
 #[derive(Debug, Clone)]
 pub struct ChangedCluster {
     /// The ledger's answer.
-    pub answer: Answer,
+    pub answer: CommandReply,
     /// The last log entry of the change, or that of the refusal.
     pub index: LogIndex,
 }
@@ -29,7 +29,7 @@ pub struct ChangedCluster {
 #[derive(Debug, Clone)]
 pub struct NewBackup {
     /// The ledger's answer.
-    pub answer: Answer,
+    pub answer: CommandReply,
     /// `None` if it was refused.
     pub backup: Option<Backup>,
 }
@@ -49,7 +49,7 @@ pub struct JoinToken {
 #[derive(Debug, Clone)]
 pub struct NewJoinToken {
     /// The ledger's answer.
-    pub answer: Answer,
+    pub answer: CommandReply,
     /// `None` if it was refused.
     pub token: Option<JoinToken>,
 }
@@ -102,7 +102,7 @@ impl Gate {
         caller: &Caller,
         level: u32,
         request_key: Option<RequestKey>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         self.command(caller, request_key, Command::RaiseFeatureLevel(level)).await
     }
 

@@ -18,7 +18,7 @@ use crate::errors::GateError;
 use crate::execution::run::woken;
 use crate::handle::Gate;
 use crate::ids::salt;
-use crate::people::caller::{Answer, Caller};
+use crate::people::caller::{Caller, CommandReply};
 
 /// Poll interval for a freeze, since hints may be lost.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
@@ -38,7 +38,7 @@ pub struct FreezeRequest {
 #[derive(Debug, Clone)]
 pub struct NewFreeze {
     /// The ledger's answer.
-    pub answer: Answer,
+    pub answer: CommandReply,
     /// Its state when it was settled; `None` if the ledger refused it.
     pub row: Option<Box<FreezeRow>>,
 }
@@ -111,7 +111,7 @@ impl Gate {
         freeze: FreezeId,
         reason: Option<String>,
         request_key: Option<RequestKey>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let who = self.who(caller.namespace, caller.agent.id, caller.key, None).await?;
         let command = Command::Unfreeze(Unfreeze { freeze, reason, salt: salt(), who });
         self.command(caller, request_key, command).await

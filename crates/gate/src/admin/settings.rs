@@ -15,7 +15,7 @@ use types::{Channel, Destination, NamespaceId, Notice, Role, destination};
 use crate::admin::checks::DocumentChecks;
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::people::caller::{Answer, Caller};
+use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 
 /// Attempts to change one document on top of a newer version.
@@ -36,7 +36,7 @@ pub struct SettingChange {
 #[derive(Debug, Clone)]
 pub struct NewSetting<T> {
     /// The ledger's answer, about the set.
-    pub answer: Answer,
+    pub answer: CommandReply,
     /// As compiled; `None` if it was deleted.
     pub document: Option<T>,
     /// Whether the document is new.
@@ -47,7 +47,7 @@ pub struct NewSetting<T> {
 #[derive(Debug, Clone)]
 pub struct NewSettings {
     /// The ledger's answer.
-    pub answer: Answer,
+    pub answer: CommandReply,
     /// The names of its documents, sorted.
     pub names: Vec<String>,
 }
@@ -174,7 +174,7 @@ impl Gate {
         let checks = self.settings().documents.clone();
         let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
         // A hostile document can take long to parse, so this never runs on a request thread.
-        let reading = self.beside().large(move || {
+        let reading = self.pool().large(move || {
             let (mut set, mut problems) = (Vec::new(), Vec::new());
             for (name, source) in documents {
                 match T::read(&name, &source) {

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bugs::Bug;
+use failpoints::Bug;
 use ledger::{
     Checkpoint, Command, EndorseKey, KeepCheckpoint, Refusal, Reply, SigningKey, origin, query,
 };

@@ -5,7 +5,7 @@ use types::NamespaceId;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::people::caller::Answer;
+use crate::people::caller::CommandReply;
 
 /// The newest signed head.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -49,7 +49,7 @@ impl Gate {
     ///
     /// # Errors
     /// [`GateError`]: it is unknown whether they were stored.
-    pub async fn keep_cosigned(&self, row: CosignedRow) -> Result<Answer, GateError> {
+    pub async fn keep_cosigned(&self, row: CosignedRow) -> Result<CommandReply, GateError> {
         self.without_key(NamespaceId::CLUSTER, Command::KeepCosigned(Box::new(row))).await
     }
 }

@@ -6,7 +6,7 @@ use types::{IntentId, LegalHoldId};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::ids::salt;
-use crate::people::caller::{Answer, Caller};
+use crate::people::caller::{Caller, CommandReply};
 
 impl Gate {
     /// Erases the payload of an intent and all texts about it.
@@ -19,7 +19,7 @@ impl Gate {
         intent: IntentId,
         reason: String,
         request_key: Option<RequestKey>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let command = Command::Redact(Redact { intent, reason, salt: salt() });
         self.command(caller, request_key, command).await
     }
@@ -33,7 +33,7 @@ impl Gate {
         caller: &Caller,
         scope: LegalScope,
         reason: String,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let hold = Box::new(PlaceLegalHold { scope, reason, salt: salt() });
         self.command(caller, None, Command::PlaceLegalHold(hold)).await
     }
@@ -48,7 +48,7 @@ impl Gate {
         hold: LegalHoldId,
         reason: String,
         request_key: Option<RequestKey>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let command = Command::LiftLegalHold(LiftLegalHold { hold, reason, salt: salt() });
         self.command(caller, request_key, command).await
     }

@@ -10,8 +10,8 @@ use std::time::Duration;
 use ledger::{
     ApplySinks, Command, Fault, Read, ReportSink, SetHead, SinkRow, StreamedLeaf, TreeFault, query,
 };
-use meters::number;
 use policy::{Problem, documents};
+use telemetry::number;
 use types::limits::{SINK_BYTES_MAX, SINK_LEAVES_MAX};
 use types::{LogTime, NamespaceId, Sink};
 
@@ -163,9 +163,9 @@ struct Lag {
 impl Lag {
     fn show(self) {
         let sink = [self.name];
-        meters::SINK_LAG_LEAVES.passing_gauge(&sink).set(number(self.leaves));
+        telemetry::SINK_LAG_LEAVES.passing_gauge(&sink).set(number(self.leaves));
         let waited = Duration::from_millis(self.waited_ms);
-        meters::SINK_LAG_SECONDS.passing_gauge(&sink).set(waited.as_secs_f64());
+        telemetry::SINK_LAG_SECONDS.passing_gauge(&sink).set(waited.as_secs_f64());
     }
 }
 

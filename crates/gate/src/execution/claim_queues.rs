@@ -10,10 +10,10 @@ use ledger::query::ClaimFilter;
 use parking_lot::Mutex;
 use tokio::sync::{Mutex as Turn, Notify};
 use types::IntentId;
-use types::limits::DESKS_KEPT_MAX;
+use types::limits::QUEUES_MAX;
 
 use crate::errors::GateError;
-use crate::execution::workers::{AGAIN_AFTER, Found, Place, hinted};
+use crate::execution::workers::{AGAIN_AFTER, ReservedIntent, ScanCursor, hinted};
 use crate::handle::Gate;
 
 /// Queues by the claim filter of their workers.
@@ -21,27 +21,27 @@ use crate::handle::Gate;
 pub(crate) struct ClaimQueues(Mutex<HashMap<ClaimFilter, Arc<ClaimQueue>>>);
 
 impl ClaimQueues {
-    pub(crate) fn at(&self, sought: ClaimFilter) -> Arc<ClaimQueue> {
-        let mut desks = self.0.lock();
-        if let Some(desk) = desks.get(&sought) {
-            return desk.clone();
+    pub(crate) fn at(&self, filter: ClaimFilter) -> Arc<ClaimQueue> {
+        let mut queues = self.0.lock();
+        if let Some(queue) = queues.get(&filter) {
+            return queue.clone();
         }
-        if desks.len() >= DESKS_KEPT_MAX {
-            desks.retain(|_, desk| Arc::strong_count(desk) > 1);
+        if queues.len() >= QUEUES_MAX {
+            queues.retain(|_, queue| Arc::strong_count(queue) > 1);
         }
-        let desk = Arc::new(ClaimQueue::new(sought.clone()));
-        if desks.len() < DESKS_KEPT_MAX {
-            desks.insert(sought, desk.clone());
+        let queue = Arc::new(ClaimQueue::new(filter.clone()));
+        if queues.len() < QUEUES_MAX {
+            queues.insert(filter, queue.clone());
         }
-        desk
+        queue
     }
 }
 
 /// Workers that wait with the same claim filter.
 pub(crate) struct ClaimQueue {
-    pub(crate) sought: ClaimFilter,
+    pub(crate) filter: ClaimFilter,
     /// The scan position; its lock admits one scanner at a time.
-    pub(crate) place: Turn<Place>,
+    pub(crate) place: Turn<ScanCursor>,
     /// Held by the one worker that waits for hints; the others queue for it.
     pub(crate) line: Turn<()>,
     /// The oldest intent that was found but not claimed.
@@ -50,10 +50,10 @@ pub(crate) struct ClaimQueue {
 }
 
 impl ClaimQueue {
-    pub(crate) fn new(sought: ClaimFilter) -> Self {
-        let place = Place { effects: None, next: IntentId(0), again: None };
+    pub(crate) fn new(filter: ClaimFilter) -> Self {
+        let place = ScanCursor { effects: None, next: IntentId(0), again: None };
         Self {
-            sought,
+            filter,
             place: Turn::new(place),
             line: Turn::default(),
             returned: Mutex::default(),
@@ -66,7 +66,7 @@ impl ClaimQueue {
         &self,
         gate: &Gate,
         mut over: Pin<&mut impl Future<Output = ()>>,
-    ) -> Result<Option<Found<'_>>, GateError> {
+    ) -> Result<Option<ReservedIntent<'_>>, GateError> {
         // If the worker's wait ends during a scan, the next worker's scan continues from there.
         let found = tokio::select! {
             biased;
@@ -100,20 +100,20 @@ impl ClaimQueue {
     }
 
     /// Scans from the last position on, in batches of bounded size.
-    pub(crate) async fn look(&self, gate: &Gate) -> Result<Option<Found<'_>>, GateError> {
+    pub(crate) async fn look(&self, gate: &Gate) -> Result<Option<ReservedIntent<'_>>, GateError> {
         let mut place = self.place.lock().await;
         let returned = self.returned.lock().take();
         place.catch_up(gate, returned);
         loop {
             let (offer, _) = gate.look(|state, progress| {
-                Ok(query::offer(state, &self.sought, place.next, progress.time)?)
+                Ok(query::offer(state, &self.filter, place.next, progress.time)?)
             })?;
             place.next = offer.next;
             if let Some(held_back) = offer.held_back {
                 place.look_again(held_back);
             }
             if let Some(intent) = offer.intent {
-                return Ok(Some(Found { desk: self, intent, is_kept: false }));
+                return Ok(Some(ReservedIntent { queue: self, intent, is_kept: false }));
             }
             if !offer.more {
                 return Ok(None);

@@ -9,7 +9,7 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::submit::TRIES_MAX;
 use crate::keys;
-use crate::people::caller::{Answer, Caller};
+use crate::people::caller::{Caller, CommandReply};
 
 /// Prefix of every execution token.
 pub const TOKEN_PREFIX: &str = "gex_";
@@ -18,7 +18,7 @@ pub const TOKEN_PREFIX: &str = "gex_";
 #[derive(Debug, Clone)]
 pub struct IssuedOrder {
     /// The ledger's answer.
-    pub answer: Answer,
+    pub answer: CommandReply,
     /// The token, if an order was issued; decrypted for a replayed answer.
     pub token: Option<String>,
 }
@@ -117,7 +117,7 @@ impl Gate {
         &self,
         token: &str,
         report: ReportRequest,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let command = report_command(report, Some(keys::hash(token)));
         self.without_key(NamespaceId::CLUSTER, command).await
     }
@@ -131,7 +131,7 @@ impl Gate {
         caller: &Caller,
         report: ReportRequest,
         request_key: Option<RequestKey>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         self.command(caller, request_key, report_command(report, None)).await
     }
 
@@ -143,7 +143,7 @@ impl Gate {
         &self,
         token: &str,
         execution: ExecutionId,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let token = Some(keys::hash(token));
         let command = Command::Heartbeat(Heartbeat { execution, token });
         self.without_key(NamespaceId::CLUSTER, command).await
@@ -157,7 +157,7 @@ impl Gate {
         &self,
         caller: &Caller,
         execution: ExecutionId,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let command = Command::Heartbeat(Heartbeat { execution, token: None });
         self.command(caller, None, command).await
     }
@@ -171,7 +171,7 @@ impl Gate {
         caller: &Caller,
         resolve: Resolve,
         request_key: Option<RequestKey>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         self.command(caller, request_key, Command::Resolve(resolve)).await
     }
 }

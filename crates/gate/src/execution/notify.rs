@@ -10,7 +10,7 @@ use types::{Channel, DeliveryId, IntentId, LogTime, NamespaceId, Reason, Webhook
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::people::caller::{Answer, Caller};
+use crate::people::caller::{Caller, CommandReply};
 
 /// A webhook to register.
 #[derive(Debug, Clone)]
@@ -74,7 +74,7 @@ impl Gate {
         &self,
         caller: &Caller,
         request: WebhookRequest,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let standing = self.look(|state, _| {
             Ok(query::webhook(state, caller.namespace, request.intent)?.map(|row| row.id))
         })?;
@@ -152,7 +152,7 @@ impl Gate {
         delivery: DeliveryId,
         attempt: u32,
         error: Option<String>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let report = ReportDelivery { delivery, attempt, error };
         self.without_key(namespace, Command::ReportDelivery(report)).await
     }

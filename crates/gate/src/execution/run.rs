@@ -17,7 +17,7 @@ use types::{
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::submit::TRIES_MAX;
-use crate::people::caller::Answer;
+use crate::people::caller::CommandReply;
 
 /// An intent as a connector needs it.
 #[derive(Debug, Clone)]
@@ -353,7 +353,7 @@ impl Gate {
         ended: AttemptEnd,
         result: Option<String>,
         why: Option<String>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let report = ReportAttempt { execution, ended, result, why };
         self.without_key(namespace, Command::ReportAttempt(Box::new(report))).await
     }

@@ -66,13 +66,13 @@ impl Gate {
                 return Ok(Some(first));
             }
         }
-        let desk = self.desks.at(ClaimFilter {
+        let queue = self.queues.at(ClaimFilter {
             namespace: caller.namespace,
             destinations: request.destinations,
             allowed: caller.agent.allowed_destinations.clone(),
         });
         let mut over = pin!(over);
-        while let Some(found) = desk.next(self, over.as_mut()).await? {
+        while let Some(found) = queue.next(self, over.as_mut()).await? {
             let claimed = claim(found.intent).await?;
             let (reply, replayed) = claimed.answer.unwrapped();
             if replayed || is_about_the_caller(&claimed) {
@@ -107,7 +107,7 @@ fn is_about_the_caller(claimed: &IssuedOrder) -> bool {
 }
 
 /// The scan position of a queue.
-pub(crate) struct Place {
+pub(crate) struct ScanCursor {
     /// Hints since the last scan.
     pub(crate) effects: Option<Effects>,
     pub(crate) next: IntentId,
@@ -115,7 +115,7 @@ pub(crate) struct Place {
     pub(crate) again: Option<(Instant, IntentId)>,
 }
 
-impl Place {
+impl ScanCursor {
     /// Moves back to the oldest intent that may have become claimable since.
     pub(crate) fn catch_up(&mut self, gate: &Gate, returned: Option<IntentId>) {
         let mut from = returned.unwrap_or(self.next).min(self.next);
@@ -167,15 +167,15 @@ pub(crate) async fn hinted(effects: &mut Effects) {
     }
 }
 
-/// An intent that a queue has found. If it is dropped without [`Found::keep`], for example because
+/// An intent that a queue has found. If it is dropped without [`ReservedIntent::keep`], for example because
 /// its worker disconnected, it is found again.
-pub(crate) struct Found<'d> {
-    pub(crate) desk: &'d ClaimQueue,
+pub(crate) struct ReservedIntent<'d> {
+    pub(crate) queue: &'d ClaimQueue,
     pub(crate) intent: IntentId,
     pub(crate) is_kept: bool,
 }
 
-impl Found<'_> {
+impl ReservedIntent<'_> {
     /// It was claimed, or cannot be claimed now.
     pub(crate) fn keep(mut self) {
         self.is_kept = true;
@@ -183,18 +183,18 @@ impl Found<'_> {
 
     /// It may become claimable later without a hint.
     pub(crate) async fn put_off(self) {
-        self.desk.place.lock().await.look_again(self.intent);
+        self.queue.place.lock().await.look_again(self.intent);
         self.keep();
     }
 }
 
-impl Drop for Found<'_> {
+impl Drop for ReservedIntent<'_> {
     fn drop(&mut self) {
         if !self.is_kept {
-            let mut returned = self.desk.returned.lock();
+            let mut returned = self.queue.returned.lock();
             *returned = Some(returned.map_or(self.intent, |other| other.min(self.intent)));
             drop(returned);
-            self.desk.wakes.notify_one();
+            self.queue.wakes.notify_one();
         }
     }
 }

@@ -17,7 +17,7 @@ use crate::handle::Gate;
 use crate::intents::candidate::{Candidate, SubmitRequest};
 use crate::intents::engines::InForce;
 use crate::intents::submit::{TRIES_MAX, Turn};
-use crate::people::caller::{Answer, Caller, Queued};
+use crate::people::caller::{Caller, CommandReply, Queued};
 
 /// Items that are parsed and prepared together.
 #[derive(Debug, Clone)]
@@ -40,7 +40,7 @@ pub enum NotJudged<E> {
 }
 
 /// The result of an item.
-pub type Judged<E> = Result<Answer, NotJudged<E>>;
+pub type Judged<E> = Result<CommandReply, NotJudged<E>>;
 
 /// An item that is ready for the queue, with its encoded command; or its error.
 type Ready<E> = Result<(Box<Candidate>, Vec<u8>), NotJudged<E>>;
@@ -49,7 +49,7 @@ type Ready<E> = Result<(Box<Candidate>, Vec<u8>), NotJudged<E>>;
 type Waiting<E> = Result<(Box<Candidate>, Queued), NotJudged<E>>;
 
 /// The caller of the batch has disconnected.
-struct Left;
+struct Disconnected;
 
 /// Sends answers in order: later ones wait for the first that is missing.
 struct InOrder<'a, E> {
@@ -58,10 +58,10 @@ struct InOrder<'a, E> {
 }
 
 impl<E> InOrder<'_, E> {
-    async fn take(&mut self, turn: Turn<Judged<E>>) -> Result<(), Left> {
+    async fn take(&mut self, turn: Turn<Judged<E>>) -> Result<(), Disconnected> {
         match turn {
             Turn::Done(judged) if self.parked.is_empty() => {
-                self.out.send(judged).await.map_err(|_| Left)
+                self.out.send(judged).await.map_err(|_| Disconnected)
             }
             turn => {
                 self.parked.push(turn);
@@ -112,7 +112,7 @@ impl Gate {
             self.again(caller, order, cost).await
         };
         // After a disconnect nothing more is queued; commands in the queue are still committed.
-        let (_, Ok(()) | Err(Left)) = tokio::join!(queueing, answering);
+        let (_, Ok(()) | Err(Disconnected)) = tokio::join!(queueing, answering);
     }
 
     /// Parses the items of a piece and builds their commands.
@@ -142,7 +142,7 @@ impl Gate {
             };
             read(piece.content).into_iter().map(ready).collect()
         };
-        match self.beside().run(cost, work).await {
+        match self.pool().run(cost, work).await {
             Ok(ready) => ready,
             Err(panicked) => all_failed(items, &panicked.into()),
         }
@@ -173,7 +173,7 @@ impl Gate {
         caller: &Caller,
         mut order: InOrder<'_, E>,
         cost: usize,
-    ) -> Result<(), Left>
+    ) -> Result<(), Disconnected>
     where
         E: Send + 'static,
     {
@@ -194,7 +194,7 @@ impl Gate {
             }
             let items = open.len();
             let ready = match self.engines.in_force(self.log.as_ref(), caller.namespace) {
-                Ok(in_force) => match self.beside().run(cost, made_again(open, in_force)).await {
+                Ok(in_force) => match self.pool().run(cost, made_again(open, in_force)).await {
                     Ok(ready) => ready,
                     Err(panicked) => all_failed(items, &panicked.into()),
                 },

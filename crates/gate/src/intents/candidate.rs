@@ -18,7 +18,7 @@ use crate::intents::engines::InForce;
 use crate::people::caller::Caller;
 
 /// The input for facts.
-pub(crate) struct Material<'a> {
+pub(crate) struct FactsInput<'a> {
     pub(crate) namespace: NamespaceId,
     pub(crate) proposal: &'a Proposal,
     pub(crate) payload: &'a Payload,
@@ -27,7 +27,7 @@ pub(crate) struct Material<'a> {
     pub(crate) has_rows: bool,
 }
 
-impl Material<'_> {
+impl FactsInput<'_> {
     pub(crate) fn facts(&self, in_force: &InForce) -> Facts {
         in_force.facts(&Subject {
             namespace: self.namespace,
@@ -68,7 +68,7 @@ impl Candidate {
         proposal.payload_type = payload.payload_type();
         proposal.payload_digest = bytes.as_deref().map(Digest::of);
         proposal.metadata = metadata.as_ref().map(policy::json::canonical);
-        let material = Material {
+        let material = FactsInput {
             namespace,
             proposal: &proposal,
             payload: &payload,
@@ -139,7 +139,7 @@ impl Candidate {
     pub(crate) fn made_again(mut self: Box<Self>, in_force: &InForce) -> Box<Self> {
         self.envelope.request = random();
         if self.is_behind(in_force) {
-            let material = Material {
+            let material = FactsInput {
                 namespace: self.envelope.namespace,
                 proposal: &self.submit().proposal,
                 payload: &self.payload,
@@ -156,7 +156,7 @@ impl Candidate {
     /// Drops it, in the background if it is large, since that takes time.
     pub(crate) fn end(self) {
         if self.bytes > INLINE_BYTES_MAX {
-            drop(machine::blocking(move || drop(self)));
+            drop(platform::blocking(move || drop(self)));
         }
     }
 

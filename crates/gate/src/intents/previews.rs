@@ -15,7 +15,7 @@ use types::{Digest, IntentId, LogIndex, NamespaceId};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::submit::TRIES_MAX;
-use crate::people::caller::{Answer, Caller};
+use crate::people::caller::{Caller, CommandReply};
 
 /// The result of reporting a reading.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -146,7 +146,7 @@ impl Gate {
         caller: &Caller,
         intent: IntentId,
         request_key: Option<RequestKey>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         self.command(caller, request_key, Command::AskForRows(intent)).await
     }
 }

@@ -15,7 +15,7 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::candidate::SubmitRequest;
 use crate::log::ReadPoint;
-use crate::people::caller::{Answer, Caller};
+use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 
 /// An executed intent, with the target's rows from before.
@@ -40,11 +40,15 @@ impl Gate {
         first: IntentId,
         reason: Option<String>,
         request_key: Option<RequestKey>,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         // The written and the earlier values never change once the intent has ended.
         let (written, point) = self.written(caller.namespace, first).await?;
         let refused = |refusal| {
-            Ok(Answer { reply: Reply::Refused(refusal), index: point.index, term: point.term })
+            Ok(CommandReply {
+                reply: Reply::Refused(refusal),
+                index: point.index,
+                term: point.term,
+            })
         };
         let Some(written) = written else { return refused(Refusal::UnknownIntent { id: first }) };
         // Checked first, so that others do not learn the intent's phase.
@@ -58,7 +62,7 @@ impl Gate {
         let has_rows = !written.rows.is_empty();
         let bytes = written.payload.as_ref().map_or(0, Vec::len);
         let destination = written.content.proposal.destination.clone();
-        let payload = self.beside().run(bytes, move || written.put_back()).await?;
+        let payload = self.pool().run(bytes, move || written.put_back()).await?;
         // All records had their new values already.
         if has_rows && payload["records"] == json!([]) {
             return refused(nothing);

@@ -1,7 +1,7 @@
 //! Submitting and deciding. Facts are extracted for the active policy version; if it changes, or an
 //! id is in use, the command is retried, unseen by the caller.
 
-use bugs::Bug;
+use failpoints::Bug;
 use ledger::{
     Approve, Cancel, Command, Content, Refusal, Reject, ReplayGuard, Reply, RequestKey, TargetRow,
     encode_command, query,
@@ -12,10 +12,10 @@ use types::{Digest, IntentId, NamespaceId, PayloadKind};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::intents::candidate::{Candidate, Material, SubmitRequest};
+use crate::intents::candidate::{Candidate, FactsInput, SubmitRequest};
 use crate::intents::engines::InForce;
 use crate::intents::previews::{Chunks, with_rows};
-use crate::people::caller::{Answer, Caller, Queued};
+use crate::people::caller::{Caller, CommandReply, Queued};
 
 /// Attempts per request before it fails.
 pub(crate) const TRIES_MAX: usize = 8;
@@ -59,14 +59,14 @@ impl Gate {
         &self,
         caller: &Caller,
         mut request: SubmitRequest,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         if Bug::RequestKeyDropped.is_planted() {
             request.request_key = None;
         }
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
         let (id, from, bytes) = (IntentId(self.ids.next()), caller.clone(), request.body_bytes);
         let make = move || encoded(Candidate::new(id, &from, request, &in_force).into());
-        let (mut candidate, mut command) = self.beside().run(bytes, make).await?;
+        let (mut candidate, mut command) = self.pool().run(bytes, make).await?;
         for _ in 0..TRIES_MAX {
             note_intent(candidate.intent());
             candidate.check()?;
@@ -77,7 +77,7 @@ impl Gate {
             };
             let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
             let again = move || encoded(again.made_again(&in_force));
-            (candidate, command) = self.beside().run(bytes, again).await?;
+            (candidate, command) = self.pool().run(bytes, again).await?;
         }
         candidate.end();
         Err(GateError::PolicyMoving)
@@ -88,14 +88,14 @@ impl Gate {
         &self,
         mut candidate: Box<Candidate>,
         queued: Queued,
-    ) -> Turn<Result<Answer, GateError>> {
+    ) -> Turn<Result<CommandReply, GateError>> {
         match self.answer(queued).await {
-            Ok(Answer { reply: Reply::IdTaken, .. }) => {
+            Ok(CommandReply { reply: Reply::IdTaken, .. }) => {
                 candidate.take_id(IntentId(self.ids.next()));
                 Turn::Again(candidate)
             }
-            Ok(Answer { reply: Reply::FactsNeeded { .. }, .. }) => Turn::Again(candidate),
-            Ok(Answer { reply: Reply::Refused(Refusal::RequestKeyReused), .. })
+            Ok(CommandReply { reply: Reply::FactsNeeded { .. }, .. }) => Turn::Again(candidate),
+            Ok(CommandReply { reply: Reply::Refused(Refusal::RequestKeyReused), .. })
                 if candidate.takes_body_as_sent() =>
             {
                 Turn::Again(candidate)
@@ -116,7 +116,7 @@ impl Gate {
         caller: &Caller,
         intent: IntentId,
         request: DecideRequest,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let who = self.who(caller.namespace, caller.agent.id, caller.key, Some(intent)).await?;
         let mut facts = None;
         for _ in 0..TRIES_MAX {
@@ -149,7 +149,7 @@ impl Gate {
         caller: &Caller,
         intent: IntentId,
         request: DecideRequest,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let DecideRequest { digest, reason, guard, request_key, .. } = request;
         let command = Command::Reject(Reject { intent, digest, reason, guard });
         self.command(caller, request_key, command).await
@@ -166,7 +166,7 @@ impl Gate {
         intent: IntentId,
         withdraws: bool,
         request: DecideRequest,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let DecideRequest { reason, guard, request_key, .. } = request;
         let withdraws = withdraws.then_some(true);
         let command = Command::Cancel(Cancel { intent, reason, guard, withdraws });
@@ -209,7 +209,7 @@ impl Gate {
         let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
         let bytes = payload.as_ref().map_or(0, Vec::len);
         let make = move || restored(namespace, content, payload.as_deref(), rows, &in_force);
-        Ok(Some(self.beside().run(bytes, make).await?))
+        Ok(Some(self.pool().run(bytes, make).await?))
     }
 }
 
@@ -237,7 +237,7 @@ fn restored(
         proposal.metadata.as_deref().and_then(|text| serde_json::from_str(text).ok());
     let metadata = metadata.as_ref();
     let material =
-        Material { namespace, proposal: &proposal, payload: &payload, metadata, has_rows };
+        FactsInput { namespace, proposal: &proposal, payload: &payload, metadata, has_rows };
     material.facts(in_force)
 }
 

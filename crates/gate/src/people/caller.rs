@@ -9,7 +9,7 @@ use types::{KeyId, LogIndex, NamespaceId, Role};
 
 use crate::errors::GateError;
 use crate::log::{Committed, ProposeError};
-use crate::meters::Sent;
+use crate::meters::PendingCommand;
 
 /// A caller with a valid key.
 #[derive(Debug, Clone)]
@@ -38,7 +38,7 @@ impl Caller {
 
 /// The ledger's answer and its position in the log.
 #[derive(Debug, Clone)]
-pub struct Answer {
+pub struct CommandReply {
     /// The ledger's reply.
     pub reply: Reply,
     /// Log index of the entry.
@@ -47,7 +47,7 @@ pub struct Answer {
     pub term: u64,
 }
 
-impl Answer {
+impl CommandReply {
     /// The ledger's reply, and whether it was replayed for an `Idempotency-Key`.
     #[must_use]
     pub fn unwrapped(&self) -> (&Reply, bool) {
@@ -62,7 +62,7 @@ pub(crate) type Receiver = oneshot::Receiver<Result<Committed, ProposeError>>;
 
 /// A command in the log's queue, or the error that kept it out.
 pub(crate) struct Queued {
-    pub(crate) sent: Sent,
+    pub(crate) sent: PendingCommand,
     pub(crate) namespace: NamespaceId,
     pub(crate) receiver: Result<Receiver, ProposeError>,
     /// The deadline after which its outcome is reported as unknown.

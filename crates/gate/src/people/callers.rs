@@ -20,22 +20,22 @@ use crate::people::caller::Caller;
 /// Cached callers by the hash of their key, valid for one version of the state.
 #[derive(Default)]
 pub(crate) struct Callers {
-    kept: Mutex<Kept>,
+    kept: Mutex<CallerCache>,
 }
 
 #[derive(Default)]
-struct Kept {
+struct CallerCache {
     changed: LogIndex,
-    by_hash: HashMap<Digest, Known>,
+    by_hash: HashMap<Digest, CachedCaller>,
 }
 
 #[derive(Clone)]
-struct Known {
+struct CachedCaller {
     caller: Caller,
     expires_at: Option<LogTime>,
 }
 
-impl Known {
+impl CachedCaller {
     fn at(self, time: LogTime) -> Result<Caller, GateError> {
         let now = time.0.max(unix_ms());
         if self.expires_at.is_some_and(|ends| now >= ends.0) {
@@ -63,7 +63,7 @@ impl Callers {
                 }
                 let caller =
                     Caller { namespace: row.namespace, agent: Arc::new(agent), key: row.id };
-                let known = Known { caller, expires_at: row.expires_at };
+                let known = CachedCaller { caller, expires_at: row.expires_at };
                 known.clone().at(progress.time)?;
                 Ok(known)
             })();
@@ -73,7 +73,7 @@ impl Callers {
         Ok(known.caller)
     }
 
-    fn known(&self, changed: LogIndex, hash: &Digest) -> Option<Known> {
+    fn known(&self, changed: LogIndex, hash: &Digest) -> Option<CachedCaller> {
         let mut kept = self.kept.lock();
         if kept.changed < changed {
             kept.changed = changed;
@@ -83,7 +83,7 @@ impl Callers {
     }
 
     /// Caches a caller, unless something has changed since it was read.
-    fn keep(&self, changed: LogIndex, hash: &Digest, known: &Known) {
+    fn keep(&self, changed: LogIndex, hash: &Digest, known: &CachedCaller) {
         let mut kept = self.kept.lock();
         if kept.changed != changed {
             return;

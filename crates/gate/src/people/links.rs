@@ -12,7 +12,7 @@ use crate::handle::Gate;
 use crate::intents::submit::{DecideRequest, TRIES_MAX};
 use crate::keys;
 use crate::log::ReadPoint;
-use crate::people::caller::{Answer, Caller};
+use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 
 /// Prefix of every approval link's token.
@@ -25,7 +25,7 @@ const LINK_CHARS: usize = LINK_PREFIX.len() + 48;
 #[derive(Debug, Clone)]
 pub struct IssuedLink {
     /// The ledger's answer.
-    pub answer: Answer,
+    pub answer: CommandReply,
     /// The token; `None` if none was issued, or this node cannot decrypt it.
     pub token: Option<String>,
 }
@@ -113,7 +113,7 @@ impl Gate {
         link: &LinkRow,
         approves: bool,
         request: DecideRequest,
-    ) -> Result<Answer, GateError> {
+    ) -> Result<CommandReply, GateError> {
         let who =
             self.who(link.namespace, link.reviewer, link.credential, Some(link.intent)).await?;
         let mut facts = None;

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ledger::{AgentRow, Content, Head, Read, Who, query};
+use ledger::{AgentRow, Content, Head, Identities, Read, query};
 use types::limits::READ_WAIT_MS_MAX;
 use types::{AgentId, AgentStatus, IntentId, KeyId, NamespaceId};
 
@@ -30,7 +30,7 @@ impl Gate {
         person: AgentId,
         key: KeyId,
         intent: Option<IntentId>,
-    ) -> Result<Option<Who>, GateError> {
+    ) -> Result<Option<Identities>, GateError> {
         // Linearizable: this node may not have applied the intent or its requester yet.
         let read = self.read(Freshness::default(), |state, _| {
             if query::feature_level(state)? < 2 {
@@ -45,7 +45,7 @@ impl Gate {
                 Some(intent) => asked(state, namespace, &persons, person, key, intent)?,
                 None => false,
             };
-            Ok(Some(Who { same: same.iter().map(|other| other.id).collect(), asked }))
+            Ok(Some(Identities { same: same.iter().map(|other| other.id).collect(), asked }))
         });
         match tokio::time::timeout(Duration::from_millis(READ_WAIT_MS_MAX), read).await {
             Ok(Ok((who, _))) => Ok(who),

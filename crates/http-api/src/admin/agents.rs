@@ -17,7 +17,7 @@ use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call};
 use crate::request::fields::{Fields, path};
 use crate::request::request_key::request_key;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
@@ -32,7 +32,7 @@ pub(crate) async fn register(
     State(app): State<App>,
     call: Call,
     body: Request,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let mut authed = None;
     if call.has_authorization() || !app.gate.settings().open_registration {
         authed = Some(call.authenticate().await?);
@@ -55,7 +55,7 @@ pub(crate) async fn register(
             // The first response showed the key; it is not stored and cannot be shown again.
             let key = (!replayed).then(|| made.key.reveal());
             let body = registered(row, key);
-            Ok(Answer::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
+            Ok(Success::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&made.answer)),
         other => Err(unexpected(other)),
@@ -122,7 +122,7 @@ fn registered(row: &AgentRow, key: Option<&str>) -> Value {
 }
 
 /// `GET /v1/agents`.
-pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
     let limit = call.limit(PAGE_ROWS_MAX)?;
     let after = call.query_id("after")?;
     let namespace = call.namespace();
@@ -142,11 +142,11 @@ pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
             Ok(json!({ "agents": agents, "count": agents.len(), "next": next }))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 /// `GET /v1/agents/{id}`.
-pub(crate) async fn one(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
     let is_own = call.path("id") == SELF;
     let named: Option<AgentId> = call.path("id").parse().ok();
     let namespace = call.namespace();
@@ -169,7 +169,7 @@ pub(crate) async fn one(call: Authed) -> Result<Answer, Problem> {
             Ok(view)
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 fn agent_view(row: &AgentRow) -> Value {
@@ -188,21 +188,21 @@ fn agent_view(row: &AgentRow) -> Value {
 }
 
 /// `POST /v1/agents/{id}/suspend`.
-pub(crate) async fn suspend(State(app): State<App>, call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn suspend(State(app): State<App>, call: Authed) -> Result<Success, Problem> {
     set_status(app, call, AgentStatus::Suspended).await
 }
 
 /// `POST /v1/agents/{id}/resume`.
-pub(crate) async fn resume(State(app): State<App>, call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn resume(State(app): State<App>, call: Authed) -> Result<Success, Problem> {
     set_status(app, call, AgentStatus::Active).await
 }
 
 /// `POST /v1/agents/{id}/revoke`.
-pub(crate) async fn revoke(State(app): State<App>, call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn revoke(State(app): State<App>, call: Authed) -> Result<Success, Problem> {
     set_status(app, call, AgentStatus::Revoked).await
 }
 
-async fn set_status(app: App, mut call: Authed, status: AgentStatus) -> Result<Answer, Problem> {
+async fn set_status(app: App, mut call: Authed, status: AgentStatus) -> Result<Success, Problem> {
     call.need(Role::may_decide, "this needs a key of role reviewer or admin").await?;
     let id = named(&call)?;
     // The body is ignored: retries with another body are the same request.
@@ -216,7 +216,7 @@ pub(crate) async fn role(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, "giving roles needs a key of role admin").await?;
     let id = named(&call)?;
     let request_key = request_key(&call, &body)?;
@@ -228,7 +228,7 @@ pub(crate) async fn role(
     changed(&answer)
 }
 
-fn changed(answer: &gate::Answer) -> Result<Answer, Problem> {
+fn changed(answer: &gate::CommandReply) -> Result<Success, Problem> {
     let (reply, replayed) = answer.unwrapped();
     match reply {
         Reply::Agent(row) => {
@@ -237,7 +237,7 @@ fn changed(answer: &gate::Answer) -> Result<Answer, Problem> {
                 "status": row.status.name(),
                 "role": row.role.name(),
             });
-            Ok(Answer::ok(&body).committed(answer).replayed(replayed))
+            Ok(Success::ok(&body).committed(answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(answer)),
         other => Err(unexpected(other)),
@@ -249,7 +249,7 @@ pub(crate) async fn rotate_key(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let id = named(&call)?;
     let request_key = request_key(&call, &body)?;
     let seconds_max = KEY_OVERLAP_MS_MAX / 1_000;
@@ -270,7 +270,7 @@ pub(crate) async fn rotate_key(
                 "apiKey": (!replayed).then(|| made.key.reveal()),
                 "overlap_seconds": overlap,
             });
-            Ok(Answer::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
+            Ok(Success::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
         }
         Reply::Refused(Refusal::Role { .. }) => {
             let message = "rotating another agent's key needs a key of role admin";

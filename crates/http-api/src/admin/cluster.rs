@@ -1,17 +1,17 @@
 //! The cluster as this node knows it; works without a quorum.
 
 use gate::Freshness;
-use gate::log::{Consistency, HandOver, Member, ReadPoint, Seen, Status, Warning};
+use gate::log::{Consistency, HandOver, Member, PeerStatus, ReadPoint, Status, Warning};
 use ledger::query;
 use serde_json::{Value, json};
 use types::{LogIndex, NamespaceId, NodeId, Role};
 
 use crate::request::call::{Authed, bounded};
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 
 /// `GET /v1/cluster`.
-pub(crate) async fn show(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn show(call: Authed) -> Result<Success, Problem> {
     let role = call.caller.agent.role;
     // No linearizable read here: this route must work without a quorum.
     let may = matches!(role, Role::Operator | Role::Admin | Role::Auditor);
@@ -37,7 +37,7 @@ pub(crate) async fn show(call: Authed) -> Result<Answer, Problem> {
         let (code, is_only_advice) = ("feature_level_behind", true);
         warnings.push(warning(&Warning { code, is_only_advice, node: None, message }));
     }
-    Ok(Answer::ok(&json!({
+    Ok(Success::ok(&json!({
         "cluster_id": status.cluster_id,
         "node_id": status.node.0,
         "leader_id": status.leader.map(|NodeId(leader)| leader),
@@ -60,7 +60,7 @@ fn node(status: &Status, member: &Member) -> Value {
     // The values of a node that does not answer are null.
     let seen = if is_own { status.own.as_ref() } else { far };
     let healthy = if is_own { Some(status.healthy) } else { far.map(|seen| seen.healthy) };
-    let micros = |seen: &Seen| u64::try_from(seen.round_trip.as_micros()).ok();
+    let micros = |seen: &PeerStatus| u64::try_from(seen.round_trip.as_micros()).ok();
     json!({
         "id": member.node.0,
         "role": if member.voter { "voter" } else { "learner" },

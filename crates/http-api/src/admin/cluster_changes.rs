@@ -18,7 +18,7 @@ use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path};
 use crate::request::request_key::request_key;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
@@ -32,7 +32,7 @@ pub(crate) async fn promote(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     of_a_node(&app, call, body, "promote", Change::Promote).await
 }
 
@@ -41,7 +41,7 @@ pub(crate) async fn demote(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     of_a_node(&app, call, body, "demote", Change::Demote).await
 }
 
@@ -50,7 +50,7 @@ pub(crate) async fn remove(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     of_a_node(&app, call, body, "remove", Change::Remove).await
 }
 
@@ -60,7 +60,7 @@ async fn of_a_node(
     body: JsonBody,
     word: &str,
     change: impl Fn(NodeId) -> Change,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let (call, key, mut fields) = opened(call, body).await?;
     let node = node(&mut fields)?;
     fields.nothing_else(&[])?;
@@ -73,7 +73,7 @@ pub(crate) async fn transfer_leader(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let (call, key, mut fields) = opened(call, body).await?;
     let node = node(&mut fields)?;
     fields.nothing_else(&[])?;
@@ -85,7 +85,7 @@ pub(crate) async fn raise_level(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let (call, key, mut fields) = opened(call, body).await?;
     let wanted = fields.whole("level", u64::from(u32::MAX))?;
     fields.nothing_else(&[])?;
@@ -109,7 +109,7 @@ pub(crate) async fn raise_level(
             let body = json!({
                 "change": "raise_level", "feature_level": level, "index": answer.index.0,
             });
-            Ok(Answer::ok(&body).committed(&answer).replayed(replayed))
+            Ok(Success::ok(&body).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
         other => Err(unexpected(other)),
@@ -121,7 +121,7 @@ pub(crate) async fn join_token(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let (call, key, mut fields) = opened(call, body).await?;
     let seconds = fields.whole("valid_seconds", JOIN_TOKEN_MS_MAX / 1_000)?;
     fields.nothing_else(&[])?;
@@ -139,7 +139,7 @@ pub(crate) async fn join_token(
                 "cluster_id": token.cluster_id,
                 "index": made.answer.index.0,
             });
-            Ok(Answer::ok(&body).committed(&made.answer).replayed(replayed))
+            Ok(Success::ok(&body).committed(&made.answer).replayed(replayed))
         }
         (None, Reply::Refused(refusal)) => Err(refused(refusal).committed(&made.answer)),
         (None, other) => Err(unexpected(other)),
@@ -151,7 +151,7 @@ pub(crate) async fn backup(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let (call, key, fields) = opened(call, body).await?;
     fields.nothing_else(&[])?;
     let made = app.gate.back_up(&call.caller, key).await?;
@@ -167,7 +167,7 @@ pub(crate) async fn backup(
                 "tree_root": backup.tree_root.to_string(),
                 "checkpoint": backup.head,
             });
-            Ok(Answer::ok(&body).committed(&made.answer).replayed(replayed))
+            Ok(Success::ok(&body).committed(&made.answer).replayed(replayed))
         }
         (None, Reply::Refused(refusal)) => Err(refused(refusal).committed(&made.answer)),
         (None, other) => Err(unexpected(other)),
@@ -205,7 +205,7 @@ async fn made(
     node: Option<NodeId>,
     change: Change,
     key: Option<RequestKey>,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let made = app.gate.change_cluster(&call.caller, change, key).await?;
     let (reply, replayed) = made.answer.unwrapped();
     match reply {
@@ -218,7 +218,7 @@ async fn made(
                 "index": made.index.0,
             });
             let point = ReadPoint { index: made.index, term: made.answer.term };
-            Ok(Answer::ok(&body).at(point).replayed(replayed))
+            Ok(Success::ok(&body).at(point).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&made.answer)),
         other => Err(unexpected(other)),

@@ -7,13 +7,13 @@ use types::limits::PAGE_ROWS_DEFAULT;
 
 use crate::admin::settings::{channel_in_force, may_read, unknown_channel};
 use crate::request::call::Authed;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::times::iso;
 
 /// `GET /v1/channels/{name}/deliveries`: newest first. The list of a deleted channel remains until
 /// its last entry expires.
-pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
     let limit = call.limit(PAGE_ROWS_DEFAULT)?;
     let before = call.query_id::<DeliveryId>("before")?;
     let namespace = call.namespace();
@@ -36,7 +36,7 @@ pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
     let next = (rows.len() == limit).then(|| rows.last().map(|row| row.id.to_string())).flatten();
     let shown: Vec<Value> = rows.iter().map(view).collect();
     let body = json!({ "deliveries": shown, "count": shown.len(), "next": next });
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 fn view(row: &DeliveryRow) -> Value {

@@ -18,7 +18,7 @@ use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, nearest, path};
 use crate::request::request_key::request_key;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::{iso, read_ms};
@@ -32,7 +32,7 @@ pub(crate) async fn put(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_freeze, PEOPLE).await?;
     let now = app.gate.log().standing().time;
     let request = read_freeze(Fields::of(body.value), now)?;
@@ -48,7 +48,7 @@ pub(crate) async fn put(
             let body = with_running(row, &found);
             let is_new = row.index == made.answer.index;
             let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
-            Ok(Answer::new(status, &body).committed(&made.answer))
+            Ok(Success::new(status, &body).committed(&made.answer))
         }
         (None, Reply::Refused(refusal @ Refusal::FreezeOver)) => {
             Err(Problem::field(path("until"), refusal.to_string()).committed(&made.answer))
@@ -135,7 +135,7 @@ fn read_until(value: &Value, now: LogTime) -> Result<LogTime, Problem> {
 }
 
 /// `GET /v1/freezes`.
-pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let (body, point) = call
         .read(|state, _, progress| {
@@ -144,11 +144,11 @@ pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
             Ok(json!({ "freezes": freezes, "count": freezes.len() }))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 /// `GET /v1/freezes/{id}`.
-pub(crate) async fn one(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let id = freeze_id(&call)?;
     let (body, point) = call
@@ -164,7 +164,7 @@ pub(crate) async fn one(call: Authed) -> Result<Answer, Problem> {
             Ok(with_running(&row, &running(state, &row, only)?))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 /// `POST /v1/freezes/{id}/unfreeze`.
@@ -172,7 +172,7 @@ pub(crate) async fn unfreeze(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_freeze, PEOPLE).await?;
     let id = freeze_id(&call)?;
     let request_key = request_key(&call, &body)?;
@@ -187,7 +187,7 @@ pub(crate) async fn unfreeze(
             body.insert("persons_to_unfreeze".into(), (*needed).into());
             body.insert("ended".into(), (*ended).into());
             let status = if *ended { StatusCode::OK } else { StatusCode::ACCEPTED };
-            Ok(Answer::new(status, &Value::Object(body)).committed(&answer).replayed(replayed))
+            Ok(Success::new(status, &Value::Object(body)).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
         other => Err(unexpected(other)),

@@ -13,14 +13,14 @@ use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path};
 use crate::request::request_key::request_key;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
 use crate::server::state::App;
 
 /// `GET /v1/namespaces`: all of them for admins of `default`, their own for others.
-pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
     let own = call.namespace();
     let (body, point) = call
         .read(|state, reader, _| {
@@ -31,7 +31,7 @@ pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
             Ok(json!({ "namespaces": namespaces, "count": namespaces.len() }))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 fn view(row: &NamespaceRow) -> Value {
@@ -43,7 +43,7 @@ pub(crate) async fn create(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     const FORBIDDEN: &str = "creating namespaces needs a key of role admin of namespace default";
     call.need(Role::may_administer, FORBIDDEN).await?;
     let request_key = request_key(&call, &body)?;
@@ -74,7 +74,7 @@ pub(crate) async fn create(
                     "apiKey": (!replayed).then(|| made.key.reveal()),
                 },
             });
-            Ok(Answer::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
+            Ok(Success::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&made.answer)),
         other => Err(unexpected(other)),

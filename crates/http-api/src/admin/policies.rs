@@ -10,12 +10,12 @@ use types::limits::{PAGE_ROWS_DEFAULT, POLICY_VERSIONS_PAGE_MAX};
 use types::{Digest, NamespaceId, Role};
 
 use crate::request::call::Authed;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::times::iso;
 
 /// `GET /v1/policies`.
-pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let (body, point) = call
         .read(|state, _, _| {
@@ -39,11 +39,11 @@ pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
         })
         .await?;
     let version = body["version"].as_u64().unwrap_or(0);
-    Ok(Answer::ok(&body).at(point).header(ETAG, etag(version)))
+    Ok(Success::ok(&body).at(point).header(ETAG, etag(version)))
 }
 
 /// `GET /v1/policies/{id}`.
-pub(crate) async fn one(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let ((body, version), point) = call
         .read(|state, reader, _| {
@@ -61,12 +61,12 @@ pub(crate) async fn one(call: Authed) -> Result<Answer, Problem> {
             Ok((body, row.head.version))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point).header(ETAG, etag(version)))
+    Ok(Success::ok(&body).at(point).header(ETAG, etag(version)))
 }
 
 /// `GET /v1/policies/{id}/versions`: versions of the set in which this document changed, newest
 /// first. One page searches a bounded number of versions; `next` continues from there.
-pub(crate) async fn versions(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn versions(call: Authed) -> Result<Success, Problem> {
     let limit = call.limit(PAGE_ROWS_DEFAULT)?.min(POLICY_VERSIONS_PAGE_MAX);
     let before = call.query_number("before")?;
     let namespace = call.namespace();
@@ -83,7 +83,7 @@ pub(crate) async fn versions(call: Authed) -> Result<Answer, Problem> {
             if is_unknown { Err(unknown()) } else { Ok(page) }
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 fn history(

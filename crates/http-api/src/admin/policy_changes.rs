@@ -14,7 +14,7 @@ use crate::admin::policies::{etag, unknown};
 use crate::request::body::{JsonBody, RawBody};
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path, wrong_type};
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::{Problem, places};
 use crate::response::refusals::{refused, unexpected};
 use crate::server::state::App;
@@ -26,7 +26,7 @@ pub(crate) async fn put_all(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let if_version = if_match(&call)?;
     let mut fields = Fields::of(body.value);
@@ -62,7 +62,7 @@ pub(crate) async fn put_one(
     State(app): State<App>,
     mut call: Authed,
     body: RawBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let id = call.path("id").to_owned();
     let change =
@@ -76,7 +76,7 @@ pub(crate) async fn put_one(
 pub(crate) async fn delete_one(
     State(app): State<App>,
     mut call: Authed,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let id = call.path("id").to_owned();
     let change = PolicyChange { id: id.clone(), yaml: None, if_version: if_match(&call)? };
@@ -87,7 +87,7 @@ pub(crate) async fn delete_one(
     answer(&applied, StatusCode::OK, json!({ "id": id, "deleted": true }))
 }
 
-fn answer(applied: &NewPolicies, status: StatusCode, mut body: Value) -> Result<Answer, Problem> {
+fn answer(applied: &NewPolicies, status: StatusCode, mut body: Value) -> Result<Success, Problem> {
     let committed = &applied.answer;
     match &committed.reply {
         Reply::Policies { version, digest, changed } => {
@@ -96,7 +96,7 @@ fn answer(applied: &NewPolicies, status: StatusCode, mut body: Value) -> Result<
             body["changed"] = json!(changed);
             body["gates"] = json!(applied.gates);
             body["warnings"] = places(&applied.warnings).into();
-            Ok(Answer::new(status, &body).committed(committed).header(ETAG, etag(*version)))
+            Ok(Success::new(status, &body).committed(committed).header(ETAG, etag(*version)))
         }
         Reply::Refused(Refusal::Role { .. }) => {
             Err(Problem::forbidden(FORBIDDEN).committed(committed))

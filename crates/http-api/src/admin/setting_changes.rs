@@ -18,7 +18,7 @@ use crate::admin::settings::{unknown_channel, unknown_destination};
 use crate::request::body::{JsonBody, RawBody};
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path, wrong_type};
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::server::state::App;
@@ -30,7 +30,7 @@ pub(crate) async fn put_destinations(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let (if_version, set) = (if_match(&call)?, documents(body, "destinations")?);
     let applied = app.gate.apply_destinations(&call.caller, set, if_version).await?;
@@ -42,7 +42,7 @@ pub(crate) async fn put_channels(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let (if_version, set) = (if_match(&call)?, documents(body, "channels")?);
     let applied = app.gate.apply_channels(&call.caller, set, if_version).await?;
@@ -54,7 +54,7 @@ pub(crate) async fn put_destination(
     State(app): State<App>,
     mut call: Authed,
     body: RawBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let change = change(&call, Some(body))?;
     let applied = app.gate.change_destination(&call.caller, change).await?;
@@ -71,7 +71,7 @@ pub(crate) async fn put_channel(
     State(app): State<App>,
     mut call: Authed,
     body: RawBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let change = change(&call, Some(body))?;
     let applied = app.gate.change_channel(&call.caller, change).await?;
@@ -86,7 +86,7 @@ pub(crate) async fn put_channel(
 pub(crate) async fn delete_destination(
     State(app): State<App>,
     mut call: Authed,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     match app.gate.change_destination(&call.caller, change(&call, None)?).await {
         Err(GateError::NotFound(_)) => Err(unknown_destination()),
@@ -98,7 +98,7 @@ pub(crate) async fn delete_destination(
 pub(crate) async fn delete_channel(
     State(app): State<App>,
     mut call: Authed,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     match app.gate.change_channel(&call.caller, change(&call, None)?).await {
         Err(GateError::NotFound(_)) => Err(unknown_channel()),
@@ -133,40 +133,40 @@ pub(crate) fn change(call: &Authed, body: Option<RawBody>) -> Result<SettingChan
 
 /// The response to a put document.
 pub(crate) fn one(
-    committed: &gate::Answer,
+    committed: &gate::CommandReply,
     created: bool,
     digest: Option<Digest>,
     mut body: Value,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let status = if created { StatusCode::CREATED } else { StatusCode::OK };
     body["digest"] = json!(digest.map(|digest| digest.to_string()));
     answer(committed, status, body, "set_digest")
 }
 
 /// The response to a deleted document.
-pub(crate) fn deleted(call: &Authed, committed: &gate::Answer) -> Result<Answer, Problem> {
+pub(crate) fn deleted(call: &Authed, committed: &gate::CommandReply) -> Result<Success, Problem> {
     let body = json!({ "name": call.path("name"), "deleted": true });
     answer(committed, StatusCode::OK, body, "set_digest")
 }
 
 /// The response to a replaced set.
-pub(crate) fn whole(what: &str, applied: &NewSettings) -> Result<Answer, Problem> {
+pub(crate) fn whole(what: &str, applied: &NewSettings) -> Result<Success, Problem> {
     answer(&applied.answer, StatusCode::OK, json!({ what: applied.names }), "digest")
 }
 
 /// The set's version and digest, the latter under the route's name for it, and further members.
 fn answer(
-    committed: &gate::Answer,
+    committed: &gate::CommandReply,
     status: StatusCode,
     mut body: Value,
     digest_name: &str,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     match &committed.reply {
         Reply::Policies { version, digest, changed } => {
             body["version"] = json!(version);
             body[digest_name] = json!(digest.to_string());
             body["changed"] = json!(changed);
-            Ok(Answer::new(status, &body).committed(committed).header(ETAG, etag(*version)))
+            Ok(Success::new(status, &body).committed(committed).header(ETAG, etag(*version)))
         }
         Reply::Refused(Refusal::Role { .. }) => {
             Err(Problem::forbidden(FORBIDDEN).committed(committed))

@@ -11,12 +11,12 @@ use crate::admin::setting_view::{
     channel_compiled, channel_row, destination_compiled, destination_row, paused, promise,
 };
 use crate::request::call::Authed;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::times::iso;
 
 /// `GET /v1/destinations`.
-pub(crate) async fn destinations(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn destinations(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let found = call
         .read(|state, reader, _| {
@@ -37,7 +37,7 @@ pub(crate) async fn destinations(call: Authed) -> Result<Answer, Problem> {
 }
 
 /// `GET /v1/destinations/{name}`.
-pub(crate) async fn destination(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn destination(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let ((body, head), point) = call
         .read(|state, reader, _| {
@@ -52,11 +52,11 @@ pub(crate) async fn destination(call: Authed) -> Result<Answer, Problem> {
             Ok((body, head))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point).header(ETAG, etag(head.version)))
+    Ok(Success::ok(&body).at(point).header(ETAG, etag(head.version)))
 }
 
 /// `GET /v1/channels`.
-pub(crate) async fn channels(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn channels(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let found = call
         .read(|state, reader, _| {
@@ -73,7 +73,7 @@ pub(crate) async fn channels(call: Authed) -> Result<Answer, Problem> {
 }
 
 /// `GET /v1/channels/{name}`.
-pub(crate) async fn channel(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn channel(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let ((body, head), point) = call
         .read(|state, reader, _| {
@@ -86,7 +86,7 @@ pub(crate) async fn channel(call: Authed) -> Result<Answer, Problem> {
             Ok((body, head))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point).header(ETAG, etag(head.version)))
+    Ok(Success::ok(&body).at(point).header(ETAG, etag(head.version)))
 }
 
 fn destination_in_force(
@@ -122,7 +122,7 @@ pub(crate) fn document(head: &SetHead, name: &str, source: &[u8], digest: &str) 
 }
 
 /// An active set.
-pub(crate) fn list(what: &str, found: ((Vec<Value>, Option<SetHead>), ReadPoint)) -> Answer {
+pub(crate) fn list(what: &str, found: ((Vec<Value>, Option<SetHead>), ReadPoint)) -> Success {
     let ((rows, head), point) = found;
     let version = head.map_or(0, |head| head.version);
     let body = json!({
@@ -133,7 +133,7 @@ pub(crate) fn list(what: &str, found: ((Vec<Value>, Option<SetHead>), ReadPoint)
         "applied_at": head.map(|head| iso(head.applied_at)),
         "applied_by": head.map(|head| head.by.to_string()),
     });
-    Answer::ok(&body).at(point).header(ETAG, etag(version))
+    Success::ok(&body).at(point).header(ETAG, etag(version))
 }
 
 pub(crate) fn may_read(reader: &AgentRow) -> Result<(), Problem> {

@@ -13,13 +13,13 @@ use crate::admin::setting_changes::{self, FORBIDDEN, change, deleted, whole};
 use crate::admin::settings::{self, document, may_read};
 use crate::request::body::{JsonBody, RawBody};
 use crate::request::call::Authed;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::times::iso;
 use crate::server::state::App;
 
 /// `GET /v1/sinks`.
-pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let found = call
         .read(|state, reader, _| {
@@ -36,7 +36,7 @@ pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
 }
 
 /// `GET /v1/sinks/{name}`.
-pub(crate) async fn one(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let ((body, head), point) = call
         .read(|state, reader, _| {
@@ -53,7 +53,7 @@ pub(crate) async fn one(call: Authed) -> Result<Answer, Problem> {
             Ok((body, head))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point).header(ETAG, etag(head.version)))
+    Ok(Success::ok(&body).at(point).header(ETAG, etag(head.version)))
 }
 
 /// `PUT /v1/sinks`.
@@ -61,7 +61,7 @@ pub(crate) async fn put_all(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let (if_version, set) = (if_match(&call)?, setting_changes::documents(body, "sinks")?);
     whole("sinks", &app.gate.apply_sinks(&call.caller, set, if_version).await?)
@@ -72,7 +72,7 @@ pub(crate) async fn put_one(
     State(app): State<App>,
     mut call: Authed,
     body: RawBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let applied = app.gate.change_sink(&call.caller, change(&call, Some(body))?).await?;
     let mut more = json!({ "name": call.path("name") });
@@ -84,7 +84,7 @@ pub(crate) async fn put_one(
 }
 
 /// `DELETE /v1/sinks/{name}`.
-pub(crate) async fn delete(State(app): State<App>, mut call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn delete(State(app): State<App>, mut call: Authed) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     match app.gate.change_sink(&call.caller, change(&call, None)?).await {
         Err(GateError::NotFound(_)) => Err(unknown()),

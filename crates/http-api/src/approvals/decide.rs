@@ -19,7 +19,7 @@ use crate::request::body::JsonBody;
 use crate::request::call::{Authed, bounded};
 use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
@@ -55,7 +55,7 @@ pub(crate) async fn approve(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     decide(app, call, body, Verb::Approve).await
 }
 
@@ -64,7 +64,7 @@ pub(crate) async fn reject(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     decide(app, call, body, Verb::Reject).await
 }
 
@@ -73,7 +73,7 @@ pub(crate) async fn cancel(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     decide(app, call, body, Verb::Cancel).await
 }
 
@@ -82,11 +82,16 @@ pub(crate) async fn withdraw(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     decide(app, call, body, Verb::Withdraw).await
 }
 
-async fn decide(app: App, mut call: Authed, body: JsonBody, verb: Verb) -> Result<Answer, Problem> {
+async fn decide(
+    app: App,
+    mut call: Authed,
+    body: JsonBody,
+    verb: Verb,
+) -> Result<Success, Problem> {
     // An agent may withdraw its own intents; the ledger checks whose it is.
     if verb != Verb::Withdraw {
         call.need(Role::may_decide, FORBIDDEN).await?;
@@ -128,9 +133,9 @@ pub(crate) fn repeats(fields: &mut Fields, verb: Verb) -> Result<bool, Problem> 
 pub(crate) async fn answered(
     app: &App,
     namespace: NamespaceId,
-    answer: &gate::Answer,
+    answer: &gate::CommandReply,
     verb: Verb,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let (reply, replayed) = answer.unwrapped();
     let body = match reply {
         Reply::Refused(refusal) => return Err(refusal_of(refusal, verb).committed(answer)),
@@ -147,7 +152,7 @@ pub(crate) async fn answered(
             decided(reply, evidence).ok_or_else(|| unexpected(reply))?
         }
     };
-    Ok(Answer::ok(&body).committed(answer).replayed(replayed))
+    Ok(Success::ok(&body).committed(answer).replayed(replayed))
 }
 
 /// The legacy routes name the intent in the body.

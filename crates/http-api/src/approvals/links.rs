@@ -18,14 +18,14 @@ use crate::intents::view::{approval_state, explanation, message_id, score};
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call, bounded};
 use crate::request::fields::Fields;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
 use crate::server::state::App;
 
 /// `GET /v1/intents/{id}/approval-link`.
-pub(crate) async fn issue(State(app): State<App>, mut call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn issue(State(app): State<App>, mut call: Authed) -> Result<Success, Problem> {
     call.need(Role::may_decide, "Reviewer API key required for approval links").await?;
     let id = intent_id(&call, "Intent not found")?;
     let issued = app.gate.approval_link(&call.caller, id).await?;
@@ -49,7 +49,7 @@ pub(crate) async fn issue(State(app): State<App>, mut call: Authed) -> Result<An
         // Browsers do not send the part after `#` to servers.
         "page": format!("/#/link/{token}"),
     });
-    Ok(Answer::ok(&body).committed(&issued.answer))
+    Ok(Success::ok(&body).committed(&issued.answer))
 }
 
 /// A valid link, looked up before the body is read.
@@ -84,7 +84,7 @@ impl GoodLink {
 }
 
 /// `GET /v1/approval-links/{token}`.
-pub(crate) async fn show(good: GoodLink) -> Answer {
+pub(crate) async fn show(good: GoodLink) -> Success {
     let OpenedLink { head, content, .. } = &good.link;
     let proposal = &content.proposal;
     let body = json!({
@@ -103,7 +103,7 @@ pub(crate) async fn show(good: GoodLink) -> Answer {
         "estimated_records": proposal.record_count_claim.max(content.record_count),
         "reason_detail": explanation(&content.decision),
     });
-    Answer::ok(&body).at(good.point)
+    Success::ok(&body).at(good.point)
 }
 
 /// `POST /v1/approval-links/{token}/approve`.
@@ -111,7 +111,7 @@ pub(crate) async fn approve(
     State(app): State<App>,
     good: GoodLink,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     decide(app, good, body, Verb::Approve).await
 }
 
@@ -120,11 +120,11 @@ pub(crate) async fn reject(
     State(app): State<App>,
     good: GoodLink,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     decide(app, good, body, Verb::Reject).await
 }
 
-async fn decide(app: App, good: GoodLink, body: JsonBody, verb: Verb) -> Result<Answer, Problem> {
+async fn decide(app: App, good: GoodLink, body: JsonBody, verb: Verb) -> Result<Success, Problem> {
     let mut fields = Fields::of(body.value);
     let repeats = repeats(&mut fields, verb)?;
     let request = read(&app.gate, &mut fields, verb)?;

@@ -8,16 +8,16 @@ use serde_json::{Value, json};
 
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, wrong_type};
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::times::{iso, read_ms};
 
 /// `GET /v1/nonce`.
-pub(crate) async fn nonce(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn nonce(call: Authed) -> Result<Success, Problem> {
     let nonce = call.app.gate.issue_nonce()?;
     let expires_at = iso(nonce.expires_at);
     let body = json!({ "nonce": nonce.text, "expiresAt": expires_at, "expires_at": expires_at });
-    Ok(Answer::ok(&body))
+    Ok(Success::ok(&body))
 }
 
 /// `nonce` and `decided_at` of a decision; `None` if it has neither. A null nonce counts as an

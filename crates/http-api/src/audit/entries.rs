@@ -11,7 +11,7 @@ pub(crate) fn entry_rows(entries: &[LeafEntry]) -> Vec<Value> {
 }
 
 fn entry(entry: &LeafEntry) -> Value {
-    let mut view = leaves::show(entry);
+    let mut view = audit_json::show(entry);
     if let Some(redaction) = &entry.detail.redacted {
         view["redacted"] = redaction_view(redaction);
     }

@@ -12,11 +12,11 @@ use types::{NamespaceId, Role};
 use crate::audit::log::{FORBIDDEN, shown_to};
 use crate::audit::proofs::{cluster, once_cosigned, signed, witnesses};
 use crate::request::call::Authed;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 
 /// `GET /v1/audit/export`.
-pub(crate) async fn export(mut call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn export(mut call: Authed) -> Result<Success, Problem> {
     call.need(Role::may_read_all, FORBIDDEN).await?;
     let (from, to) = (call.query_number("from")?.unwrap_or(0), call.query_number("to")?);
     let limit = call.limit(PAGE_ROWS_DEFAULT)? as u64;
@@ -41,7 +41,7 @@ pub(crate) async fn export(mut call: Authed) -> Result<Answer, Problem> {
         page(state, &namespaces, (from, to), limit).map(Some)
     })
     .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 fn page(

@@ -1,8 +1,8 @@
 //! Legal holds protect possible evidence from redaction.
 
+use audit_json::legal_scope;
 use axum::extract::State;
 use axum::http::StatusCode;
-use leaves::legal_scope;
 use ledger::{LegalHold, LegalScope, Refusal, Reply, query};
 use serde_json::{Value, json};
 use types::limits::DESTINATION_NAME_CHARS_MAX;
@@ -12,7 +12,7 @@ use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path};
 use crate::request::request_key::request_key;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::{iso, read_ms};
@@ -26,7 +26,7 @@ pub(crate) async fn put(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, ADMINS).await?;
     let mut fields = Fields::of(body.value);
     let scope = read_scope(&mut fields)?;
@@ -41,7 +41,7 @@ pub(crate) async fn put(
         Reply::LegalHold(hold) => {
             let is_new = hold.index == answer.index;
             let status = if is_new { StatusCode::CREATED } else { StatusCode::OK };
-            Ok(Answer::new(status, &view(hold)).committed(&answer))
+            Ok(Success::new(status, &view(hold)).committed(&answer))
         }
         Reply::Refused(refusal @ Refusal::UnknownIntent { .. }) => {
             Err(refused(refusal).instead_of_unknown("Intent not found").committed(&answer))
@@ -88,7 +88,7 @@ fn read_reason(mut fields: Fields) -> Result<String, Problem> {
 }
 
 /// `GET /v1/legal-holds`.
-pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let (body, point) = call
         .read(|state, reader, _| {
@@ -101,7 +101,7 @@ pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
             Ok(json!({ "legal_holds": holds, "count": holds.len() }))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 /// `POST /v1/legal-holds/{id}/lift`.
@@ -109,7 +109,7 @@ pub(crate) async fn lift(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, ADMINS).await?;
     let id: LegalHoldId = call.path("id").parse().map_err(|_| {
         let message = "no such active legal hold; `GET /v1/legal-holds` lists them";
@@ -120,7 +120,9 @@ pub(crate) async fn lift(
     let answer = app.gate.lift_legal_hold(&call.caller, id, reason, request_key).await?;
     let (reply, replayed) = answer.unwrapped();
     match reply {
-        Reply::LegalHold(hold) => Ok(Answer::ok(&view(hold)).committed(&answer).replayed(replayed)),
+        Reply::LegalHold(hold) => {
+            Ok(Success::ok(&view(hold)).committed(&answer).replayed(replayed))
+        }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
         other => Err(unexpected(other)),
     }

@@ -13,7 +13,7 @@ use crate::audit::query::{Page, Question};
 use crate::compat::trail::audit_rows;
 use crate::intents::read::{intent_id, visible};
 use crate::request::call::Authed;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
@@ -23,7 +23,7 @@ pub(crate) const FORBIDDEN: &str =
     "reading the audit log needs a key of role reviewer, auditor or admin";
 
 /// `GET /v1/intents/{id}/audit` and `GET /v1/audit/{id}`.
-pub(crate) async fn trail(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn trail(call: Authed) -> Result<Success, Problem> {
     if !call.path("id").starts_with(IntentId::PREFIX) {
         return Err(no_such_route(&call.uri));
     }
@@ -56,11 +56,11 @@ pub(crate) async fn trail(call: Authed) -> Result<Answer, Problem> {
             Ok(view)
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 /// `GET /v1/audit/entries`: all entries of the caller's namespace, also those without an intent.
-pub(crate) async fn entries(mut call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn entries(mut call: Authed) -> Result<Success, Problem> {
     call.need(Role::may_read_all, FORBIDDEN).await?;
     let limit = call.limit(PAGE_ROWS_DEFAULT)?;
     let question = Question::of(&call)?;
@@ -81,11 +81,11 @@ pub(crate) async fn entries(mut call: Authed) -> Result<Answer, Problem> {
             }))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 /// `GET /v1/audit/checkpoint`: the current tree, its newest signed and its newest cosigned head.
-pub(crate) async fn checkpoint(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn checkpoint(call: Authed) -> Result<Success, Problem> {
     let (body, point) = call
         .read(|state, _, progress| {
             let (size, root) = query::tree(state)?;
@@ -100,7 +100,7 @@ pub(crate) async fn checkpoint(call: Authed) -> Result<Answer, Problem> {
             }))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 fn head(state: &dyn Read, row: &CosignedRow) -> Result<Value, Problem> {

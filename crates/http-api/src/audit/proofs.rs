@@ -21,7 +21,7 @@ use types::{Digest, IntentId, NamespaceId};
 
 use crate::intents::read::{intent_id, visible};
 use crate::request::call::Authed;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::times::iso;
 
@@ -30,7 +30,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 pub(crate) const NONE_SIGNED: &str = "no head of the tree is signed yet; retry in a moment";
 
 /// `GET /v1/audit/keys`.
-pub(crate) async fn keys(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn keys(call: Authed) -> Result<Success, Problem> {
     // There are none before the first signature.
     let (body, point) = once_signed(&call, |state, _| {
         let rows = query::audit_keys(state)?;
@@ -46,11 +46,11 @@ pub(crate) async fn keys(call: Authed) -> Result<Answer, Problem> {
         Ok((!rows.is_empty()).then_some(body))
     })
     .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 /// `GET /v1/audit/proof/inclusion`: proves that a leaf is in a tree.
-pub(crate) async fn inclusion(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn inclusion(call: Authed) -> Result<Success, Problem> {
     let leaf = call.query_number("leaf")?;
     let leaf = leaf.ok_or_else(|| Problem::field("leaf", "required: the leaf's sequence"))?;
     let size = call.query_number("size")?;
@@ -60,7 +60,7 @@ pub(crate) async fn inclusion(call: Authed) -> Result<Answer, Problem> {
             proof(state, leaf, (size, root(state, size, &head)?))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 fn proof(state: &dyn Read, leaf: u64, (size, root): (u64, Digest)) -> Result<Value, Problem> {
@@ -86,7 +86,7 @@ pub(crate) async fn proof_of(call: &Authed, leaf: u64) -> Option<Value> {
 }
 
 /// `GET /v1/audit/proof/consistency`: proves that a tree extends an earlier one.
-pub(crate) async fn consistency(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn consistency(call: Authed) -> Result<Success, Problem> {
     let from = call.query_number("from")?;
     let from = from.ok_or_else(|| Problem::field("from", "required: the earlier size"))?;
     let to = call.query_number("to")?;
@@ -104,11 +104,11 @@ pub(crate) async fn consistency(call: Authed) -> Result<Answer, Problem> {
             }))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 /// `GET /v1/intents/{id}/receipt`: every leaf of an intent with its proof.
-pub(crate) async fn receipt(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn receipt(call: Authed) -> Result<Success, Problem> {
     let id = intent_id(&call, "Proposal not found")?;
     let (namespace, witnesses) = (call.namespace(), witnesses(&call)?);
     let (receipt, point) = once_cosigned(&call, witnesses, |state, reader| {
@@ -117,7 +117,7 @@ pub(crate) async fn receipt(call: Authed) -> Result<Answer, Problem> {
     })
     .await?;
     let body = json!({ "intent_id": id.to_string(), "receipt": receipt.to_string() });
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 /// How many cosignatures the caller requires.

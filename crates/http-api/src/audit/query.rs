@@ -72,14 +72,14 @@ pub(crate) struct Question {
     since: Option<LogTime>,
     until: Option<LogTime>,
     order: Direction,
-    place: Place,
+    place: PageStart,
     /// Digest of the query without its position: a cursor is valid for this query only.
     digest: String,
 }
 
 /// Start of a page.
 #[derive(Clone, Copy)]
-enum Place {
+enum PageStart {
     Begin,
     /// After this leaf, in the current tree.
     After(u64),
@@ -112,11 +112,11 @@ impl Question {
         let digest: String = Digest::of(asked.as_bytes()).to_string();
         let digest = digest.trim_start_matches("sha256:")[..DIGEST_CHARS].to_owned();
         let place = match (call.query_number("after")?, text(call, "cursor")?) {
-            (None, None) => Place::Begin,
+            (None, None) => PageStart::Begin,
             (Some(_), None) if order == Direction::Descending => {
                 return Err(Problem::field("after", "requires `order=oldest`; use `cursor`"));
             }
-            (Some(after), None) => Place::After(after),
+            (Some(after), None) => PageStart::After(after),
             (None, Some(cursor)) => read_cursor(cursor, &digest)?,
             (Some(_), Some(_)) => {
                 return Err(Problem::field("cursor", "cannot be combined with `after`"));
@@ -133,9 +133,9 @@ impl Question {
     ) -> Result<Page, Problem> {
         let now = query::tree_size(state)?;
         let (size, last) = match self.place {
-            Place::Begin => (now, None),
-            Place::After(last) => (now, Some(last)),
-            Place::Cursor { size, last } => (size, Some(last)),
+            PageStart::Begin => (now, None),
+            PageStart::After(last) => (now, Some(last)),
+            PageStart::Cursor { size, last } => (size, Some(last)),
         };
         if size > now {
             return Err(Problem::field("cursor", "refers to leaves that do not exist"));
@@ -173,7 +173,7 @@ fn time(call: &Call, name: &'static str) -> Result<Option<LogTime>, Problem> {
     ms.map(|ms| Some(LogTime(ms))).ok_or_else(|| Problem::field(name, message))
 }
 
-fn read_cursor(text: &str, digest: &str) -> Result<Place, Problem> {
+fn read_cursor(text: &str, digest: &str) -> Result<PageStart, Problem> {
     let parts: Vec<&str> = text.split('.').collect();
     let number = |text: &str| text.parse::<u64>().ok().filter(|number| number.to_string() == text);
     let [size, last, of] = parts.as_slice() else { return Err(no_cursor()) };
@@ -185,7 +185,7 @@ fn read_cursor(text: &str, digest: &str) -> Result<Place, Problem> {
         let message = "belongs to another query; use the same filters and order";
         return Err(Problem::field("cursor", message));
     }
-    Ok(Place::Cursor { size, last })
+    Ok(PageStart::Cursor { size, last })
 }
 
 fn no_cursor() -> Problem {

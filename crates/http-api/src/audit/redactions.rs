@@ -13,7 +13,7 @@ use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path};
 use crate::request::request_key::request_key;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::redaction::redaction_view;
 use crate::response::refusals::{refused, unexpected};
@@ -24,7 +24,7 @@ pub(crate) async fn redact(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_administer, "redacting an intent needs a key of role admin").await?;
     let id = intent_id(&call, "Intent not found")?;
     let request_key = request_key(&call, &body)?;
@@ -42,7 +42,7 @@ pub(crate) async fn redact(
                 "redacted": redaction_view(&found.redaction),
                 "still_in": still_in(found),
             });
-            Ok(Answer::ok(&view).committed(&answer).replayed(replayed))
+            Ok(Success::ok(&view).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => {
             Err(refused(refusal).instead_of_unknown("Intent not found").committed(&answer))

@@ -26,7 +26,7 @@ use crate::audit::log::{FORBIDDEN, shown_to};
 use crate::audit::query::Filter;
 use crate::request::call::Authed;
 use crate::response::problem::Problem;
-use crate::server::finish::StillMade;
+use crate::server::finish::Streaming;
 use crate::server::state::App;
 
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
@@ -69,7 +69,7 @@ pub(crate) async fn stream(
         Some((stream::iter(events.into_iter().map(Ok::<_, Infallible>)), tail))
     });
     let mut response = Sse::new(events.flatten()).into_response();
-    response.extensions_mut().insert(StillMade);
+    response.extensions_mut().insert(Streaming);
     Ok(response)
 }
 

@@ -5,13 +5,15 @@ use crate::approvals::decide;
 use crate::audit::log;
 use crate::compat::webhooks;
 use crate::intents::{listing, read, submit};
-use crate::routes::route::{DECIDED, DECIDER, LIST, OWN, PROPOSED, Route, TRAIL, Who, get, post};
+use crate::routes::route::{
+    Access, DECIDED, DECIDER, LIST, OWN, PROPOSED, Route, TRAIL, get, post,
+};
 
 pub(crate) fn routes() -> Vec<Route> {
     let decision = |route: Route| route.who(DECIDER).body("Decide").answers(DECIDED);
     vec![
         post("/v1/propose", submit::propose, "Submit an intent (legacy route)")
-            .who(Who::Key("agent or admin"))
+            .who(Access::Key("agent or admin"))
             .query(&["proof"])
             .body("Propose")
             .answers(PROPOSED),
@@ -29,7 +31,7 @@ pub(crate) fn routes() -> Vec<Route> {
         decision(post("/v1/approve", decide::approve, "Approve (legacy route)")),
         decision(post("/v1/reject", decide::reject, "Reject (legacy route)")),
         post("/v1/webhooks/register", webhooks::register, "Register a webhook for a decision")
-            .who(Who::Key("the intent's own agent, or reviewer or admin"))
+            .who(Access::Key("the intent's own agent, or reviewer or admin"))
             .body("Webhook"),
     ]
 }

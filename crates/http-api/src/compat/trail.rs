@@ -2,7 +2,7 @@
 //!
 //! New events get new names; every row has the hash of the leaf that it comes from.
 
-use leaves::{of_a_preview, of_retention};
+use audit_json::{of_a_preview, of_retention};
 use ledger::{Content, Leaf, LeafBody, LeafDetail};
 use serde::Serialize;
 use serde_json::{Value, json};

@@ -15,7 +15,7 @@ use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path};
 use crate::request::request_key::request_key;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::server::state::App;
@@ -27,7 +27,7 @@ pub(crate) async fn register(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
     respell_by(&mut fields, &OF_WEBHOOKS)?;
@@ -63,7 +63,7 @@ pub(crate) async fn register(
         "intentId": intent.to_string(),
         "url": url,
     });
-    Ok(Answer::ok(&body).committed(&answer).replayed(replayed))
+    Ok(Success::ok(&body).committed(&answer).replayed(replayed))
 }
 
 fn unknown() -> Problem {

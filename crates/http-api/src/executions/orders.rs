@@ -19,7 +19,7 @@ use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call, bounded};
 use crate::request::fields::{Fields, path};
 use crate::request::request_key::request_key;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::redaction::redaction_view;
 use crate::response::refusals::{refused, unexpected};
@@ -38,7 +38,7 @@ pub(crate) async fn execute(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let intent = intent_id(&call, UNKNOWN_INTENT)?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
@@ -74,11 +74,11 @@ pub(crate) async fn execute(
         .await?;
     let evidence = evidence(&EvidenceKey::of(&app.gate), &head, &content, Some(order));
     let view = order_view(order, &content, issued.token.as_deref(), evidence.as_ref());
-    Ok(Answer::new(StatusCode::CREATED, &view).committed(&issued.answer).replayed(replayed))
+    Ok(Success::new(StatusCode::CREATED, &view).committed(&issued.answer).replayed(replayed))
 }
 
 /// `GET /v1/executions/{id}`.
-pub(crate) async fn order(State(app): State<App>, call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn order(State(app): State<App>, call: Authed) -> Result<Success, Problem> {
     let id = execution_id(&call)?;
     let namespace = call.namespace();
     let key = EvidenceKey::of(&app.gate);
@@ -100,7 +100,7 @@ pub(crate) async fn order(State(app): State<App>, call: Authed) -> Result<Answer
     // A used token is no longer valid, and is not shown.
     let is_open = order.report.is_none();
     let token = if may_report && is_open { app.gate.token_of(&order) } else { None };
-    Ok(Answer::ok(&order_view(&order, &content, token.as_deref(), evidence.as_ref())).at(point))
+    Ok(Success::ok(&order_view(&order, &content, token.as_deref(), evidence.as_ref())).at(point))
 }
 
 /// The authenticated reporter, determined before the body is read.
@@ -141,7 +141,7 @@ pub(crate) async fn report(
     State(app): State<App>,
     reporter: Reporter,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let answer = match reporter {
         Reporter::Token { call, token } => {
             let request = read_report(execution_id(&call)?, body.value)?;
@@ -161,7 +161,7 @@ pub(crate) async fn resolve(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_decide, "Reviewer API key required to resolve a doubt").await?;
     let intent = intent_id(&call, UNKNOWN_INTENT)?;
     let request_key = request_key(&call, &body)?;
@@ -191,7 +191,7 @@ pub(crate) async fn resolve(
                 "intentId": intent.to_string(), "status": phase.status(), "phase": phase.name(),
                 "effect": effect.map(Effect::name), "reason": reason,
             });
-            Ok(Answer::ok(&view).committed(&answer).replayed(replayed))
+            Ok(Success::ok(&view).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
         reply => Err(unexpected(reply)),
@@ -243,7 +243,7 @@ fn read_report(execution: ExecutionId, body: Value) -> Result<ReportRequest, Pro
     Ok(ReportRequest { execution, succeeded, effect, result, executed_at })
 }
 
-async fn reported(app: &App, answer: &gate::Answer) -> Result<Answer, Problem> {
+async fn reported(app: &App, answer: &gate::CommandReply) -> Result<Success, Problem> {
     let (reply, replayed) = answer.unwrapped();
     let order = match reply {
         Reply::Order(order) => order,
@@ -268,7 +268,7 @@ async fn reported(app: &App, answer: &gate::Answer) -> Result<Answer, Problem> {
     let (head, content) = found.ok_or_else(Problem::internal)?;
     let evidence = evidence(&EvidenceKey::of(&app.gate), &head, &content, Some(order));
     let view = order_view(order, &content, None, evidence.as_ref());
-    Ok(Answer::ok(&view).committed(answer).replayed(replayed))
+    Ok(Success::ok(&view).committed(answer).replayed(replayed))
 }
 
 fn not_issued(refusal: &Refusal) -> Problem {

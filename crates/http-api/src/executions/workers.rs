@@ -18,13 +18,13 @@ use types::{Role, glob};
 
 use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::executions::orders::{Reporter, execution_id, order_view, unauthorized};
-use crate::intents::whole::{payload_value, raw};
+use crate::intents::detail::{payload_value, raw};
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
 use crate::request::spans::{lease_ms, wait_ms};
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
@@ -35,7 +35,7 @@ pub(crate) async fn claim(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_work, "Worker API key required to claim").await?;
     let request_key = request_key(&call, &body)?;
     let (request, wait) = read_claim(body.value)?;
@@ -50,7 +50,7 @@ pub(crate) async fn claim(
     };
     let claimed = app.gate.claim_order(&call.caller, request, request_key, over).await?;
     let Some(issued) = claimed else {
-        return Ok(Answer::bytes(StatusCode::NO_CONTENT, Vec::new()).at(point));
+        return Ok(Success::bytes(StatusCode::NO_CONTENT, Vec::new()).at(point));
     };
     let (reply, replayed) = issued.answer.unwrapped();
     let order = match reply {
@@ -79,8 +79,8 @@ pub(crate) async fn claim(
         })
         .await?;
     let bytes = work.payload.as_ref().map_or(0, Vec::len);
-    let body = app.gate.beside().run(bytes, move || work.print()).await?;
-    let answer = Answer::bytes(StatusCode::CREATED, body);
+    let body = app.gate.pool().run(bytes, move || work.print()).await?;
+    let answer = Success::bytes(StatusCode::CREATED, body);
     Ok(answer.committed(&issued.answer).replayed(replayed))
 }
 
@@ -102,7 +102,7 @@ pub(crate) async fn heartbeat(
     State(app): State<App>,
     reporter: Reporter,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     Fields::of(body.value).nothing_else(&[])?;
     let answer = match reporter {
         Reporter::Token { call, token } => {
@@ -113,7 +113,7 @@ pub(crate) async fn heartbeat(
         }
     };
     match &answer.reply {
-        Reply::Order(order) => Ok(Answer::ok(&signs_of_life(order)).committed(&answer)),
+        Reply::Order(order) => Ok(Success::ok(&signs_of_life(order)).committed(&answer)),
         Reply::Refused(Refusal::InvalidKey) => Err(unauthorized().committed(&answer)),
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
         reply => Err(unexpected(reply)),

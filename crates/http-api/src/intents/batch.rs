@@ -23,11 +23,11 @@ use types::limits::{INLINE_BYTES_MAX, INTENT_BATCH_LINES_MAX, INTENT_PIECE_LINES
 use types::{KeyId, Role};
 
 use crate::intents::submit::{NEEDS, Spelling, read_named, told};
-use crate::intents::submitted::Place;
+use crate::intents::submitted::Embedding;
 use crate::request::body::{JsonBody, LinesBody, NDJSON, malformed, plain};
 use crate::request::call::Authed;
 use crate::response::problem::Problem;
-use crate::server::finish::{RequestId, StillMade};
+use crate::server::finish::{RequestId, Streaming};
 use crate::server::state::App;
 
 type Judged = gate::Judged<Problem>;
@@ -52,7 +52,7 @@ pub(crate) async fn batch(
     }
     let LinesBody { bytes, room, request_id } = body;
     let length = bytes.len();
-    let pieces = app.gate.beside().run(length, move || cut(&bytes)).await??;
+    let pieces = app.gate.pool().run(length, move || cut(&bytes)).await??;
     let lines = pieces.iter().map(|piece| piece.items).sum();
     call.counts_as(lines)?;
     // Buffers answers for slow readers, so that they hold no other resources.
@@ -72,7 +72,7 @@ pub(crate) async fn batch(
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(NDJSON));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    response.extensions_mut().insert(StillMade);
+    response.extensions_mut().insert(Streaming);
     Ok(response)
 }
 
@@ -190,7 +190,7 @@ impl Answers {
             && let Some(judged) = self.buffer.pop_front()
         {
             let problem = match judged {
-                Ok(answer) => told(&answer, Place::Line).map(|told| told.write_line(&mut text)),
+                Ok(answer) => told(&answer, Embedding::Line).map(|told| told.write_line(&mut text)),
                 Err(NotJudged::Unread(problem)) => Err(problem),
                 Err(NotJudged::Failed(error)) => Err(error.into()),
             };

@@ -8,13 +8,13 @@ use crate::approvals::evidence::{EvidenceKey, read_evidence};
 use crate::intents::read::{intent_id, visible};
 use crate::intents::view::{ReasonView, decision_id, explanation, reason_code, score};
 use crate::request::call::Authed;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
 
 /// `GET /v1/intents/{id}/decision`.
-pub(crate) async fn decision(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn decision(call: Authed) -> Result<Success, Problem> {
     const UNKNOWN: &str = "No decision found for this intent";
     let id = intent_id(&call, UNKNOWN)?;
     let namespace = call.namespace();
@@ -28,7 +28,7 @@ pub(crate) async fn decision(call: Authed) -> Result<Answer, Problem> {
             Ok(decision_view(&head, &content, evidence.as_ref()))
         })
         .await?;
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 fn decision_view(head: &Head, content: &Content, evidence: Option<&Value>) -> Value {

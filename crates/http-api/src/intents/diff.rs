@@ -3,9 +3,9 @@
 //! Promise: `observed` values were read from the target and are in the log; all others are marked
 //! as claims of the agent.
 
+use audit_json::diff_counts;
 use axum::extract::State;
 use axum::http::StatusCode;
-use leaves::diff_counts;
 use ledger::{Head, PreviewRow, Read, Redaction, Reply, TargetRow, query};
 use policy::diff::put_back;
 use serde::Deserialize;
@@ -16,12 +16,12 @@ use types::{IntentId, NamespaceId, Role};
 
 use crate::intents::read::{intent_id, visible};
 use crate::intents::submit::told;
-use crate::intents::submitted::Place;
+use crate::intents::submitted::Embedding;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::redaction::redaction_view;
 use crate::response::refusals::{refused, unexpected};
@@ -54,7 +54,7 @@ struct Records<'p> {
 }
 
 /// `GET /v1/intents/{id}/diff`.
-pub(crate) async fn diff(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn diff(call: Authed) -> Result<Success, Problem> {
     let id = intent_id(&call, UNKNOWN)?;
     let limit = call.limit(PAGE_ROWS_DEFAULT)?;
     let first = match call.query("after")? {
@@ -80,8 +80,8 @@ pub(crate) async fn diff(call: Authed) -> Result<Answer, Problem> {
         })
         .await?;
     let bytes = page.payload.as_ref().map_or(0, Vec::len);
-    let body = call.app.gate.beside().run(bytes, move || page.print()).await?;
-    Ok(Answer::ok(&body).at(point))
+    let body = call.app.gate.pool().run(bytes, move || page.print()).await?;
+    Ok(Success::ok(&body).at(point))
 }
 
 /// The target's rows for some records, from the newest reading.
@@ -181,14 +181,14 @@ pub(crate) async fn roll_back(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let id = intent_id(&call, UNKNOWN)?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
     let reason = fields.words("reason")?;
     fields.nothing_else(&[])?;
     let answer = app.gate.roll_back(&call.caller, id, reason, request_key).await?;
-    told(&answer, Place::Body)
+    told(&answer, Embedding::Body)
 }
 
 /// `POST /v1/intents/{id}/preview`.
@@ -196,7 +196,7 @@ pub(crate) async fn refresh(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     call.need(Role::may_decide, FORBIDDEN).await?;
     let id = intent_id(&call, UNKNOWN)?;
     let request_key = request_key(&call, &body)?;
@@ -206,7 +206,7 @@ pub(crate) async fn refresh(
     match reply {
         Reply::Done => {
             let body = json!({ "intent_id": id.to_string(), "state": "pending" });
-            Ok(Answer::new(StatusCode::ACCEPTED, &body).committed(&answer).replayed(replayed))
+            Ok(Success::new(StatusCode::ACCEPTED, &body).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
         other => Err(unexpected(other)),

@@ -13,10 +13,10 @@ use serde_json::{Map, Value, json};
 use types::limits::PAGE_ROWS_DEFAULT;
 use types::{AgentId, IntentId, PayloadKind, Phase};
 
+use crate::intents::detail::reference;
 use crate::intents::view::Row;
-use crate::intents::whole::reference;
 use crate::request::call::Authed;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 
 /// Every phase, as a static list for filters.
@@ -45,16 +45,16 @@ struct ListedRow<'a> {
 }
 
 /// `GET /v1/intents`.
-pub(crate) async fn list(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
     listed(&call, "intents").await
 }
 
 /// `GET /v1/proposals`.
-pub(crate) async fn proposals(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn proposals(call: Authed) -> Result<Success, Problem> {
     listed(&call, "proposals").await
 }
 
-async fn listed(call: &Authed, name: &'static str) -> Result<Answer, Problem> {
+async fn listed(call: &Authed, name: &'static str) -> Result<Success, Problem> {
     let limit = call.limit(PAGE_ROWS_DEFAULT)?;
     let phases = phases(call)?;
     let agent: Option<AgentId> = call.query_id("agent")?;
@@ -98,7 +98,7 @@ async fn listed(call: &Authed, name: &'static str) -> Result<Answer, Problem> {
     body.insert("count".into(), json!(shown.len()));
     body.insert("next".into(), json!(next.map(|next| next.to_string())));
     body.insert(name.into(), Value::Array(shown));
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }
 
 fn show(listed: &Listed, list: &str, names: &HashMap<AgentId, Option<String>>) -> Value {

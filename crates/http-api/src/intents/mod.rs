@@ -2,6 +2,7 @@
 
 pub(crate) mod batch;
 pub(crate) mod decision;
+pub(crate) mod detail;
 pub(crate) mod diff;
 pub(crate) mod equals;
 pub(crate) mod listing;
@@ -11,4 +12,3 @@ pub(crate) mod simulate;
 pub(crate) mod submit;
 pub(crate) mod submitted;
 pub(crate) mod view;
-pub(crate) mod whole;

@@ -15,16 +15,16 @@ use types::{IntentId, NamespaceId, Phase};
 
 use crate::admin::setting_view::carried_out_by;
 use crate::approvals::evidence::{EvidenceKey, read_evidence};
+use crate::intents::detail::Rows;
 use crate::intents::diff;
 use crate::intents::equals;
-use crate::intents::whole::Rows;
 use crate::request::call::{Authed, bounded, read_problem};
 use crate::request::spans::wait_ms;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 
 /// `GET /v1/intents/{id}`.
-pub(crate) async fn one(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
     let id = intent_id(&call, "Proposal not found")?;
     let until = match call.query("until")? {
         None | Some("decided") => Until::Decided,
@@ -58,7 +58,7 @@ pub(crate) async fn one(call: Authed) -> Result<Answer, Problem> {
     show(&call, id, Freshness { consistency, min_index: point.index }).await
 }
 
-async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Answer, Problem> {
+async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let key = EvidenceKey::of(&call.app.gate);
     let (rows, point) = call
@@ -113,8 +113,8 @@ async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Answe
         })
         .await?;
     let bytes = rows.payload.as_ref().map_or(0, Vec::len);
-    let body = call.app.gate.beside().run(bytes, move || rows.print()).await?;
-    Ok(Answer::bytes(StatusCode::OK, body).at(point))
+    let body = call.app.gate.pool().run(bytes, move || rows.print()).await?;
+    Ok(Success::bytes(StatusCode::OK, body).at(point))
 }
 
 /// Whether its execution has started, so that nothing holds it back any more.

@@ -19,7 +19,7 @@ use crate::intents::submitted::reason_views;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, misspelled, nearest};
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::{Problem, places};
 use crate::response::refusals::refused;
 use crate::server::state::App;
@@ -45,7 +45,7 @@ pub(crate) async fn simulate(
     State(app): State<App>,
     mut call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let may_simulate = |role: Role| role.may_submit() || role.may_read_all();
     call.need(may_simulate, "simulating needs a key that may submit or read all").await?;
     let (body, candidate) = split(body)?;
@@ -54,7 +54,7 @@ pub(crate) async fn simulate(
         call.need(Role::may_read_all, message).await?;
     }
     let bytes = body.bytes;
-    let reading = app.gate.beside().run(bytes, move || read(body, Spelling::Intents));
+    let reading = app.gate.pool().run(bytes, move || read(body, Spelling::Intents));
     let request = reading.await??;
     let namespace = call.namespace();
     let resource = request.proposal.destination.clone();
@@ -79,8 +79,8 @@ pub(crate) async fn simulate(
     let trial = Trial { namespace, agent, now, request, environment, carried_out };
     // Documents and payloads come from the caller and may be large.
     let work = move || run(trial, candidate, version, set);
-    let body = app.gate.beside().large(work).await??;
-    Ok(Answer::ok(&body).at(point))
+    let body = app.gate.pool().large(work).await??;
+    Ok(Success::ok(&body).at(point))
 }
 
 /// The intent, without the documents to evaluate.

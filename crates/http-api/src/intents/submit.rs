@@ -14,14 +14,14 @@ use crate::audit::proofs::proof_of;
 use crate::compat::approval_asks::refuse_unmet;
 use crate::compat::spellings::{refuse_misspelled, respell};
 use crate::intents::equals::notes_at;
-use crate::intents::submitted::{Place, accepted, duplicate};
+use crate::intents::submitted::{Embedding, accepted, duplicate};
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, check_name};
 use crate::request::money::micros;
 use crate::request::request_key::{check, submit_key};
 use crate::request::spans::expires_in_ms;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::{Problem, uncovered};
 use crate::response::refusals::{refused, unexpected};
 use crate::server::state::App;
@@ -53,7 +53,7 @@ pub(crate) async fn intents(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     submit(app, call, body, Spelling::Intents).await
 }
 
@@ -62,7 +62,7 @@ pub(crate) async fn propose(
     State(app): State<App>,
     call: Authed,
     body: JsonBody,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     submit(app, call, body, Spelling::Propose).await
 }
 
@@ -71,7 +71,7 @@ async fn submit(
     mut call: Authed,
     body: JsonBody,
     spelling: Spelling,
-) -> Result<Answer, Problem> {
+) -> Result<Success, Problem> {
     let bytes = body.bytes;
     let wants_proof = match call.query("proof")? {
         None | Some("" | "0") => false,
@@ -85,9 +85,9 @@ async fn submit(
     }
     let header = header.map(|header| header.as_bytes().to_vec());
     let reading = move || read_named(key, header.as_deref(), body, spelling);
-    let request = app.gate.beside().run(bytes, reading).await??;
+    let request = app.gate.pool().run(bytes, reading).await??;
     let answer = app.gate.submit(&call.caller, request).await?;
-    let said = told(&answer, Place::Body)?;
+    let said = told(&answer, Embedding::Body)?;
     let (Reply::Submitted(head, content), replayed) = answer.unwrapped() else { return Ok(said) };
     let notes = match replayed {
         true => Vec::new(),
@@ -104,7 +104,7 @@ async fn submit(
 ///
 /// # Errors
 /// Its refusals.
-pub(crate) fn told(answer: &gate::Answer, place: Place) -> Result<Answer, Problem> {
+pub(crate) fn told(answer: &gate::CommandReply, place: Embedding) -> Result<Success, Problem> {
     let (reply, replayed) = answer.unwrapped();
     match reply {
         Reply::Submitted(head, content) => {

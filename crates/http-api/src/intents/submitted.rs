@@ -12,13 +12,13 @@ use crate::intents::view::{
     ReasonView, approval_interaction_id, explanation, message_id, profile_metadata, reason_code,
     score,
 };
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
 
 /// Where the response is embedded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum Embedding {
     /// As the body.
     Body,
     /// As a line of a batch's response, where `status` is the HTTP status and its own is renamed.
@@ -35,10 +35,10 @@ struct Word {
 }
 
 impl Word {
-    fn at(place: Place, word: &'static str) -> Self {
+    fn at(place: Embedding, word: &'static str) -> Self {
         let (status, answer_status) = match place {
-            Place::Body => (Some(word), None),
-            Place::Line => (None, Some(word)),
+            Embedding::Body => (Some(word), None),
+            Embedding::Line => (None, Some(word)),
         };
         Self { status, answer_status }
     }
@@ -69,12 +69,12 @@ struct Accepted<'a> {
     risk_level: &'static str,
     risk_factors: &'a [String],
     #[serde(flatten)]
-    ours: Ours<'a>,
+    ours: NativeFields<'a>,
 }
 
 /// The same in snake case, and members that existing clients do not know.
 #[derive(Serialize)]
-struct Ours<'a> {
+struct NativeFields<'a> {
     intent_id: &'a str,
     message_id: &'a str,
     required_approvals: u32,
@@ -97,14 +97,14 @@ struct Ours<'a> {
 }
 
 /// 200: the intent was created, whatever was decided.
-pub(crate) fn accepted(head: &Head, content: &Content, place: Place) -> Answer {
+pub(crate) fn accepted(head: &Head, content: &Content, place: Embedding) -> Success {
     let (id, message_id) = (head.id.to_string(), message_id(head.id));
     let decision = &content.decision;
     let held = head.phase == Phase::Held;
     let explained = explanation(decision);
     let objection = explained.filter(|_| head.phase != Phase::Allowed);
     let expires_at = iso(head.expires_at);
-    let answer = Answer::ok(&Accepted {
+    let answer = Success::ok(&Accepted {
         proposal_id: &id,
         intent_id: &id,
         message_id: &message_id,
@@ -125,7 +125,7 @@ pub(crate) fn accepted(head: &Head, content: &Content, place: Place) -> Answer {
         risk_score: score(&content.risk),
         risk_level: content.risk.level.name(),
         risk_factors: &content.risk.factors,
-        ours: Ours {
+        ours: NativeFields {
             intent_id: &id,
             message_id: &message_id,
             required_approvals: head.approval.rule.count.max(1),
@@ -180,9 +180,9 @@ struct Repeated<'a> {
 }
 
 /// 409: a duplicate; the ids are those of the first intent.
-pub(crate) fn duplicate(found: &Duplicate, place: Place) -> Answer {
+pub(crate) fn duplicate(found: &Duplicate, place: Embedding) -> Success {
     let id = found.first.to_string();
-    Answer::new(
+    Success::new(
         StatusCode::CONFLICT,
         &Repeated {
             proposal_id: &id,

@@ -303,7 +303,7 @@ pub(crate) fn factor(factor: Option<Factor>) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use types::{Hit, Place};
+    use types::{Hit, SourceLocation};
 
     use super::*;
 
@@ -315,7 +315,7 @@ mod tests {
             rule: rule.into(),
             outcome: Outcome::Duplicate,
             message: String::new(),
-            place: Place::default(),
+            place: SourceLocation::default(),
             hits: ["$[0]", "$[1]", "$[0]"].map(hit).into(),
             hits_total: 3,
         };

@@ -17,7 +17,7 @@ use types::limits::{BODY_BYTES_MAX, BODY_WAIT_MS_MAX, INTENT_BATCH_BYTES_MAX};
 use types::text;
 
 use crate::response::problem::Problem;
-use crate::server::bodies::Room;
+use crate::server::bodies::BodyReservation;
 use crate::server::finish::RequestId;
 use crate::server::state::App;
 
@@ -58,7 +58,7 @@ impl JsonBody {
 pub(crate) struct LinesBody {
     pub(crate) bytes: Bytes,
     /// The reserved buffer space.
-    pub(crate) room: Room,
+    pub(crate) room: BodyReservation,
     /// The response's `X-Request-Id`.
     pub(crate) request_id: RequestId,
 }
@@ -93,7 +93,7 @@ impl FromRequest<App> for JsonBody {
         }
         let length = bytes.len();
         let work = move || parse(&bytes, once);
-        let (value, digest) = app.gate.beside().run(length, work).await??;
+        let (value, digest) = app.gate.pool().run(length, work).await??;
         Ok(Self { value, bytes: length, digest })
     }
 }
@@ -115,7 +115,7 @@ impl FromRequest<App> for LinesBody {
             let message = "send NDJSON, with `Content-Type: application/x-ndjson` or none";
             return Err(unsupported("Content-Type", message));
         }
-        let room = request.extensions().get::<Room>().cloned().unwrap_or_default();
+        let room = request.extensions().get::<BodyReservation>().cloned().unwrap_or_default();
         let request_id = request.extensions().get::<RequestId>().cloned().unwrap_or_default();
         let bytes = read(request, app, INTENT_BATCH_BYTES_MAX).await?;
         Ok(Self { bytes, room, request_id })
@@ -169,7 +169,7 @@ async fn read(request: Request, app: &App, bytes_max: usize) -> Result<Bytes, Pr
         return Err(too_large(bytes_max));
     }
     app.bodies.expect(declared.unwrap_or(0))?;
-    let room = request.extensions().get::<Room>().cloned().unwrap_or_default();
+    let room = request.extensions().get::<BodyReservation>().cloned().unwrap_or_default();
     let limit = Duration::from_millis(BODY_WAIT_MS_MAX);
     let collecting = collect(request.into_body(), app, &room, bytes_max);
     let collected = tokio::time::timeout(limit, collecting).await;
@@ -183,7 +183,12 @@ async fn read(request: Request, app: &App, bytes_max: usize) -> Result<Bytes, Pr
 }
 
 /// Reads the complete body, reserving buffer space as it arrives.
-async fn collect(body: Body, app: &App, room: &Room, bytes_max: usize) -> Result<Bytes, Problem> {
+async fn collect(
+    body: Body,
+    app: &App,
+    room: &BodyReservation,
+    bytes_max: usize,
+) -> Result<Bytes, Problem> {
     let mut chunks = body.into_data_stream();
     let (mut first, mut rest) = (Bytes::new(), BytesMut::new());
     while let Some(chunk) = chunks.next().await {

@@ -14,7 +14,7 @@ pub(crate) const GATE_TERM: HeaderName = HeaderName::from_static("gate-term");
 const REPLAYED: HeaderName = HeaderName::from_static("idempotency-replayed");
 
 /// A success response.
-pub(crate) struct Answer {
+pub(crate) struct Success {
     status: StatusCode,
     body: Vec<u8>,
     at: Option<ReadPoint>,
@@ -22,7 +22,7 @@ pub(crate) struct Answer {
     headers: Vec<(HeaderName, HeaderValue)>,
 }
 
-impl Answer {
+impl Success {
     /// 200 with this body.
     pub(crate) fn ok(body: &impl Serialize) -> Self {
         Self::new(StatusCode::OK, body)
@@ -57,7 +57,7 @@ impl Answer {
     }
 
     /// Adds the log position of a command.
-    pub(crate) fn committed(self, answer: &gate::Answer) -> Self {
+    pub(crate) fn committed(self, answer: &gate::CommandReply) -> Self {
         self.at(ReadPoint { index: answer.index, term: answer.term })
     }
 
@@ -93,7 +93,7 @@ impl Answer {
     }
 }
 
-impl IntoResponse for Answer {
+impl IntoResponse for Success {
     fn into_response(self) -> Response {
         let mut response = (self.status, self.body).into_response();
         let headers = response.headers_mut();

@@ -79,7 +79,7 @@ impl Problem {
     }
 
     /// Adds the log position of the refusal.
-    pub(crate) fn committed(self, answer: &gate::Answer) -> Self {
+    pub(crate) fn committed(self, answer: &gate::CommandReply) -> Self {
         self.at(ReadPoint { index: answer.index, term: answer.term })
     }
 
@@ -264,8 +264,8 @@ impl IntoResponse for Problem {
     }
 }
 
-impl From<gate::beside::Panicked> for Problem {
-    fn from(panicked: gate::beside::Panicked) -> Self {
+impl From<gate::pool::Panicked> for Problem {
+    fn from(panicked: gate::pool::Panicked) -> Self {
         GateError::from(panicked).into()
     }
 }

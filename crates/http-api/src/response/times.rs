@@ -5,7 +5,7 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use serde_json::Value;
 
-pub(crate) use leaves::times::iso;
+pub(crate) use audit_json::times::iso;
 
 /// Unix milliseconds of a time that a client sent: a number of them, a time with its zone, or a
 /// date, which is its midnight in UTC.

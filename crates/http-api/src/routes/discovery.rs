@@ -18,7 +18,7 @@ use types::{LogIndex, NamespaceId};
 
 use crate::compat::approval_asks::PROVIDER;
 use crate::intents::view::factor;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::server::state::App;
 
@@ -44,7 +44,7 @@ const FEATURES: &[(&str, &str)] = &[
 ];
 
 /// `GET /.well-known/gate`: for the active policies of namespace `default` on this node.
-pub(crate) async fn well_known(State(app): State<App>) -> Result<Answer, Problem> {
+pub(crate) async fn well_known(State(app): State<App>) -> Result<Success, Problem> {
     let freshness = Freshness { consistency: Consistency::Stale, min_index: LogIndex(0) };
     let read = app.gate.read(freshness, |state, _| {
         match query::policy_head(state, NamespaceId::DEFAULT)? {
@@ -82,7 +82,7 @@ pub(crate) async fn well_known(State(app): State<App>) -> Result<Answer, Problem
         "action_profiles": policy::profiles::IDS,
     });
     let anyone = HeaderValue::from_static("*");
-    Ok(Answer::ok(&body).header(ACCESS_CONTROL_ALLOW_ORIGIN, anyone))
+    Ok(Success::ok(&body).header(ACCESS_CONTROL_ALLOW_ORIGIN, anyone))
 }
 
 /// The features that the documents of a set use.

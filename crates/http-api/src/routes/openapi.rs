@@ -3,7 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::request::body::NDJSON;
-use crate::routes::route::{Route, Who};
+use crate::routes::route::{Access, Route};
 use crate::routes::schemas::schemas;
 
 /// The document as bytes.
@@ -48,12 +48,12 @@ fn operation(route: &Route) -> Value {
         "responses": responses,
     });
     match route.who {
-        Who::Open => operation["security"] = json!([]),
-        Who::Token(which) => {
+        Access::Open => operation["security"] = json!([]),
+        Access::Token(which) => {
             operation["security"] = json!([]);
             operation["description"] = format!("Needs {which}.").into();
         }
-        Who::Key(roles) => {
+        Access::Key(roles) => {
             operation["security"] = json!([{ "key": [] }]);
             operation["description"] = format!("Needs a key: {roles}.").into();
         }

@@ -16,13 +16,13 @@ pub(crate) const PROPOSED: &[(u16, &str)] = &[(200, "ProposeAnswer"), (409, "Dup
 /// Answers to a decision.
 pub(crate) const DECIDED: &[(u16, &str)] = &[(200, "DecideAnswer")];
 /// Who reads one intent.
-pub(crate) const OWN: Who = Who::Key("the intent's own agent, or reviewer, auditor or admin");
+pub(crate) const OWN: Access = Access::Key("the intent's own agent, or reviewer, auditor or admin");
 /// Who decides an intent.
-pub(crate) const DECIDER: Who = Who::Key("reviewer or admin, except the submitter");
+pub(crate) const DECIDER: Access = Access::Key("reviewer or admin, except the submitter");
 
 /// Who may call a route.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Who {
+pub(crate) enum Access {
     /// Anybody, without a key.
     Open,
     /// A token instead of an API key; the text says which.
@@ -36,7 +36,7 @@ pub(crate) struct Route {
     pub(crate) method: Method,
     pub(crate) path: &'static str,
     pub(crate) summary: &'static str,
-    pub(crate) who: Who,
+    pub(crate) who: Access,
     /// Name of the request body's schema.
     pub(crate) body: Option<&'static str>,
     /// Status and schema of success responses.
@@ -63,7 +63,7 @@ impl Route {
             method,
             path,
             summary,
-            who: Who::Key("any"),
+            who: Access::Key("any"),
             body: None,
             answers: &[(200, "Object")],
             query: &[],
@@ -71,7 +71,7 @@ impl Route {
         }
     }
 
-    pub(crate) fn who(mut self, who: Who) -> Self {
+    pub(crate) fn who(mut self, who: Access) -> Self {
         self.who = who;
         self
     }
@@ -91,7 +91,7 @@ impl Route {
     /// batch have their own keys.
     pub(crate) fn remembers_requests(&self) -> bool {
         self.method == Method::POST
-            && matches!(self.who, Who::Key(_))
+            && matches!(self.who, Access::Key(_))
             && !matches!(
                 self.path,
                 "/v1/policies/simulate" | "/v1/intents/batch" | "/v1/executions/{id}/heartbeat"

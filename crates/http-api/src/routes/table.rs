@@ -21,9 +21,9 @@ use crate::compat;
 use crate::executions::{orders, workers};
 use crate::intents::{batch, decision, diff, listing, read, simulate, submit};
 use crate::request::query_names::QueryNames;
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::routes::route::{
-    DECIDED, DECIDER, LIST, OWN, PROPOSED, Route, TRAIL, Who, delete, get, post, put,
+    Access, DECIDED, DECIDER, LIST, OWN, PROPOSED, Route, TRAIL, delete, get, post, put,
 };
 use crate::routes::{discovery, openapi};
 use crate::server::finish::{finish, unknown_method, unknown_route};
@@ -50,11 +50,12 @@ const STREAM: [&str; 10] = [
     "actor",
     "intent",
 ];
-const LINK: Who = Who::Token("the approval link's token in the path");
-const REPORTER: Who =
-    Who::Key("the order's token, or a key of its worker, of the intent's own agent or of an admin");
-const ADMIN: Who = Who::Key("admin");
-const TREE: Who = Who::Key("any; none if the node is configured with `audit.public`");
+const LINK: Access = Access::Token("the approval link's token in the path");
+const REPORTER: Access = Access::Key(
+    "the order's token, or a key of its worker, of the intent's own agent or of an admin",
+);
+const ADMIN: Access = Access::Key("admin");
+const TREE: Access = Access::Key("any; none if the node is configured with `audit.public`");
 
 /// All routes.
 pub(crate) fn routes() -> Vec<Route> {
@@ -76,7 +77,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 fn intent_routes() -> Vec<Route> {
-    let submit = Who::Key("agent or admin");
+    let submit = Access::Key("agent or admin");
     vec![
         post("/v1/intents", submit::intents, "Submit an intent")
             .who(submit)
@@ -111,7 +112,7 @@ fn intent_routes() -> Vec<Route> {
             .query(&["witnesses", "consistency", "min_index"])
             .answers(&[(200, "IntentReceipt")]),
         post("/v1/intents/{id}/rollback", diff::roll_back, "Submit a rollback of an intent")
-            .who(Who::Key("the intent's own agent, or reviewer or admin"))
+            .who(Access::Key("the intent's own agent, or reviewer or admin"))
             .answers(PROPOSED),
         post("/v1/intents/{id}/preview", diff::refresh, "Refresh the preview of an intent")
             .who(DECIDER)
@@ -147,12 +148,12 @@ fn decision_routes() -> Vec<Route> {
             "Cancel the approval request of a held intent",
         )),
         decision(post("/v1/intents/{id}/cancel", decide::withdraw, "Withdraw an unstarted intent"))
-            .who(Who::Key("the intent's own agent, or reviewer or admin")),
+            .who(Access::Key("the intent's own agent, or reviewer or admin")),
     ]
 }
 
 fn execution_routes() -> Vec<Route> {
-    let executor = Who::Key("the intent's own agent, or admin");
+    let executor = Access::Key("the intent's own agent, or admin");
     vec![
         post("/v1/intents/{id}/execute", orders::execute, "Issue an intent's execution order")
             .who(executor)
@@ -163,7 +164,7 @@ fn execution_routes() -> Vec<Route> {
             .query(READ)
             .answers(&[(200, "Order")]),
         post("/v1/executions/claim", workers::claim, "Claim an allowed intent (long poll)")
-            .who(Who::Key("worker or admin"))
+            .who(Access::Key("worker or admin"))
             .body("Claim")
             .answers(&[(201, "ClaimedOrder"), (204, "Object")]),
         post("/v1/executions/{id}/heartbeat", workers::heartbeat, "Extend the lease of an order")
@@ -183,24 +184,24 @@ fn execution_routes() -> Vec<Route> {
 fn notice_routes() -> Vec<Route> {
     vec![
         get("/v1/channels/{name}/deliveries", deliveries::list, "List a channel's deliveries")
-            .who(Who::Key("reviewer, auditor, operator or admin"))
+            .who(Access::Key("reviewer, auditor, operator or admin"))
             .query(&["limit", "before", "consistency", "min_index"]),
     ]
 }
 
 fn agent_routes() -> Vec<Route> {
-    let stopper = Who::Key("reviewer or admin");
+    let stopper = Access::Key("reviewer or admin");
     vec![
         post("/v1/agents/register", agents::register, "Register an agent; shows its key once")
             .who(ADMIN)
             .body("Register")
             .answers(&[(201, "Registered")]),
         get("/v1/agents", agents::list, "List agents")
-            .who(Who::Key("reviewer, auditor or admin"))
+            .who(Access::Key("reviewer, auditor or admin"))
             .query(&["limit", "after", "consistency", "min_index"])
             .answers(&[(200, "AgentList")]),
         get("/v1/agents/{id}", agents::one, "Read an agent; `self` is the caller")
-            .who(Who::Key("the agent itself, or reviewer, auditor or admin"))
+            .who(Access::Key("the agent itself, or reviewer, auditor or admin"))
             .query(READ)
             .answers(&[(200, "Agent")]),
         post("/v1/agents/{id}/suspend", agents::suspend, "Suspend an agent").who(stopper),
@@ -210,14 +211,14 @@ fn agent_routes() -> Vec<Route> {
             .who(ADMIN)
             .body("GiveRole"),
         post("/v1/agents/{id}/rotate-key", agents::rotate_key, "Rotate an agent's key")
-            .who(Who::Key("the agent itself, or admin"))
+            .who(Access::Key("the agent itself, or admin"))
             .body("RotateKey")
             .answers(&[(201, "Object")]),
     ]
 }
 
 fn policy_routes() -> Vec<Route> {
-    let readers = Who::Key("reviewer, auditor, operator or admin");
+    let readers = Access::Key("reviewer, auditor, operator or admin");
     vec![
         get("/v1/policies", policies::list, "List ids of active policies").query(READ),
         Route::new(Method::PUT, "/v1/policies", policy_changes::put_all, "Replace all policies")
@@ -241,13 +242,13 @@ fn policy_routes() -> Vec<Route> {
             .who(readers)
             .query(&["limit", "before", "consistency", "min_index"]),
         post("/v1/policies/simulate", simulate::simulate, "Evaluate policy without storing")
-            .who(Who::Key("agent, reviewer, auditor or admin"))
+            .who(Access::Key("agent, reviewer, auditor or admin"))
             .body("Propose"),
     ]
 }
 
 fn setting_routes() -> Vec<Route> {
-    let readers = Who::Key("reviewer, auditor, operator or admin");
+    let readers = Access::Key("reviewer, auditor, operator or admin");
     let read = |route: Route| route.who(readers).query(READ);
     let put_one = |route: Route, answers| route.who(ADMIN).body("Yaml").answers(answers);
     vec![
@@ -285,7 +286,7 @@ fn setting_routes() -> Vec<Route> {
 }
 
 fn sink_routes() -> Vec<Route> {
-    let readers = Who::Key("reviewer, auditor, operator or admin");
+    let readers = Access::Key("reviewer, auditor, operator or admin");
     vec![
         get("/v1/sinks", sinks::list, "List sinks of the audit log with their cursors")
             .who(readers)
@@ -305,7 +306,7 @@ fn sink_routes() -> Vec<Route> {
 }
 
 fn freeze_routes() -> Vec<Route> {
-    let people = Who::Key("reviewer, operator or admin");
+    let people = Access::Key("reviewer, operator or admin");
     vec![
         get("/v1/freezes", freezes::list, "List active freezes")
             .query(READ)
@@ -327,7 +328,7 @@ fn freeze_routes() -> Vec<Route> {
 fn legal_hold_routes() -> Vec<Route> {
     vec![
         get("/v1/legal-holds", legal_holds::list, "List active legal holds")
-            .who(Who::Key("reviewer, auditor or admin"))
+            .who(Access::Key("reviewer, auditor or admin"))
             .query(READ)
             .answers(&[(200, "LegalHoldList")]),
         put("/v1/legal-holds", legal_holds::put, "Place a legal hold")
@@ -342,12 +343,12 @@ fn legal_hold_routes() -> Vec<Route> {
 }
 
 fn cluster_routes() -> Vec<Route> {
-    let operator = Who::Key("operator or admin of namespace default");
+    let operator = Access::Key("operator or admin of namespace default");
     let change =
         |route: Route| route.who(operator).body("NodeRef").answers(&[(200, "ChangedCluster")]);
     vec![
         get("/v1/cluster", cluster::show, "The cluster as this node knows it")
-            .who(Who::Key("operator, auditor or admin"))
+            .who(Access::Key("operator, auditor or admin"))
             .answers(&[(200, "Cluster")]),
         change(post("/v1/cluster/promote", cluster_changes::promote, "Make a learner a voter")),
         change(post("/v1/cluster/demote", cluster_changes::demote, "Make a voter a learner")),
@@ -359,7 +360,7 @@ fn cluster_routes() -> Vec<Route> {
         ))
         .body("TransferLeader"),
         post("/v1/cluster/raise-level", cluster_changes::raise_level, "Raise the feature level")
-            .who(Who::Key("admin of namespace default"))
+            .who(Access::Key("admin of namespace default"))
             .body("RaiseLevel")
             .answers(&[(200, "RaisedLevel")]),
         post("/v1/cluster/backup", cluster_changes::backup, "Write a backup on this node")
@@ -376,15 +377,15 @@ fn cluster_routes() -> Vec<Route> {
 fn audit_routes() -> Vec<Route> {
     vec![
         get("/v1/audit/entries", log::entries, "Search audit leaves of the namespace")
-            .who(Who::Key("reviewer, auditor or admin"))
+            .who(Access::Key("reviewer, auditor or admin"))
             .query(&ENTRIES)
             .answers(&[(200, "AuditEntries")]),
         get("/v1/audit/stream", stream::stream, "Stream audit leaves as they are recorded")
-            .who(Who::Key("reviewer, auditor or admin"))
+            .who(Access::Key("reviewer, auditor or admin"))
             .query(&STREAM),
         get("/v1/audit/checkpoint", log::checkpoint, "Size and root of the audit tree").query(READ),
         get("/v1/audit/export", exports::export, "Export audit leaves")
-            .who(Who::Key("reviewer, auditor or admin"))
+            .who(Access::Key("reviewer, auditor or admin"))
             .query(&["from", "to", "limit", "witnesses", "consistency", "min_index"])
             .answers(&[(200, "AuditExport")]),
         get("/v1/audit/keys", proofs::keys, "List the nodes' signing keys").query(READ),
@@ -400,37 +401,37 @@ fn audit_routes() -> Vec<Route> {
 }
 
 fn other_routes() -> Vec<Route> {
-    let file = |route: Route| route.who(Who::Open).answers(&[(200, "File")]);
+    let file = |route: Route| route.who(Access::Open).answers(&[(200, "File")]);
     vec![
         file(get("/", page::page, "The review page")),
         file(get("/ui/{file}", page::file, "Files of the review page")),
         get("/v1/namespaces", namespaces::list, "List namespaces").query(READ),
         post("/v1/namespaces", namespaces::create, "Create a namespace with its first admin")
-            .who(Who::Key("admin of namespace default"))
+            .who(Access::Key("admin of namespace default"))
             .body("NewNamespace")
             .answers(&[(201, "Object")]),
         get("/v1/metrics", health::metrics, "Count intents by status").query(READ),
-        get("/health", health::health, "Health check with the build's version").who(Who::Open),
-        get("/livez", health::live, "Liveness check").who(Who::Open),
+        get("/health", health::health, "Health check with the build's version").who(Access::Open),
+        get("/livez", health::live, "Liveness check").who(Access::Open),
         get("/readyz", health::ready, "Readiness check")
-            .who(Who::Open)
+            .who(Access::Open)
             .query(&["verbose"])
             .answers(&[(200, "Object"), (503, "Object")]),
-        get("/.well-known/gate", discovery::well_known, "Supported features").who(Who::Open),
-        get("/openapi.json", document, "This document").who(Who::Open),
+        get("/.well-known/gate", discovery::well_known, "Supported features").who(Access::Open),
+        get("/openapi.json", document, "This document").who(Access::Open),
     ]
 }
 
 /// `GET /openapi.json`.
-async fn document(State(app): State<App>) -> Answer {
-    Answer::bytes(StatusCode::OK, openapi::document(routes(), app.config.version))
+async fn document(State(app): State<App>) -> Success {
+    Success::bytes(StatusCode::OK, openapi::document(routes(), app.config.version))
 }
 
 /// The shared state of all requests.
 pub(crate) fn app(gate: Arc<Gate>, config: HttpConfig) -> App {
     let meters = Meters::new(routes().into_iter().map(|route| (route.method, route.path)));
     // Routes without authentication ignore unknown parameters, for probes of all kinds.
-    let closed = routes().into_iter().filter(|route| route.who != Who::Open);
+    let closed = routes().into_iter().filter(|route| route.who != Access::Open);
     let names = closed.map(|route| (route.path, route.method, route.query));
     App::new(gate, config, meters, QueryNames::new(names))
 }

@@ -21,10 +21,10 @@ pub(crate) struct Bodies {
 /// The space that one request has reserved. The outermost layer holds it until the response is
 /// complete.
 #[derive(Clone, Default)]
-pub(crate) struct Room(Arc<Mutex<Taken>>);
+pub(crate) struct BodyReservation(Arc<Mutex<ReservedBytes>>);
 
 #[derive(Default)]
-struct Taken {
+struct ReservedBytes {
     bytes: usize,
     permit: Option<OwnedSemaphorePermit>,
 }
@@ -51,7 +51,7 @@ impl Bodies {
     ///
     /// # Errors
     /// 503; earlier reservations remain.
-    pub(crate) fn take(&self, room: &Room, bytes: usize) -> Result<(), Problem> {
+    pub(crate) fn take(&self, room: &BodyReservation, bytes: usize) -> Result<(), Problem> {
         let mut taken = room.0.lock();
         let stays = taken.bytes > INLINE_BYTES_MAX || bytes <= INLINE_BYTES_MAX;
         let more = if stays { bytes.saturating_sub(taken.bytes) } else { bytes };
@@ -86,17 +86,20 @@ mod tests {
         let free =
             |bodies: &Bodies| (bodies.small.available_permits(), bodies.large.available_permits());
         let empty = free(&bodies);
-        let room = Room::default();
+        let room = BodyReservation::default();
         assert!(bodies.take(&room, 1_000).is_ok() && bodies.take(&room, INLINE_BYTES_MAX).is_ok());
         assert_eq!(free(&bodies), (empty.0 - INLINE_BYTES_MAX, empty.1));
         assert!(bodies.take(&room, 5 * MIB).is_ok() && bodies.take(&room, 6 * MIB).is_ok());
         assert_eq!(free(&bodies), (empty.0, empty.1 - 6 * MIB));
 
-        let other = Room::default();
+        let other = BodyReservation::default();
         assert!(bodies.expect(58 * MIB).is_ok() && bodies.expect(59 * MIB).is_err());
         assert!(bodies.take(&other, 58 * MIB).is_ok());
         assert!(bodies.take(&other, 58 * MIB + 1).is_err(), "the large limit is reached");
-        assert!(bodies.take(&Room::default(), 10).is_ok(), "small bodies have their own limit");
+        assert!(
+            bodies.take(&BodyReservation::default(), 10).is_ok(),
+            "small bodies have their own limit"
+        );
         drop(other);
         assert!(bodies.take(&room, 64 * MIB).is_ok());
         drop(room);

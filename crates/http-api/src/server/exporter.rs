@@ -14,11 +14,11 @@ use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use machine::net::TcpListener;
-use meters::Kind;
 use metrics_exporter_prometheus::{
     BuildError, Matcher, PrometheusBuilder, PrometheusHandle, PrometheusRecorder,
 };
+use platform::net::TcpListener;
+use telemetry::Kind;
 use tokio::sync::Mutex;
 
 use crate::response::problem::Problem;
@@ -58,12 +58,12 @@ impl Exporter {
     /// If a histogram of the table has no buckets.
     pub fn new() -> Result<Self, BuildError> {
         let mut builder = PrometheusBuilder::new();
-        for metric in meters::ALL.iter().filter(|metric| metric.kind == Kind::Histogram) {
+        for metric in telemetry::ALL.iter().filter(|metric| metric.kind == Kind::Histogram) {
             let matcher = Matcher::Full(metric.name.to_owned());
             builder = builder.set_buckets_for_metric(matcher, metric.buckets)?;
         }
         let recorder = Arc::new(builder.build_recorder());
-        meters::describe(&recorder);
+        telemetry::describe(&recorder);
         let handle = recorder.handle();
         Ok(Self { recorder, handle })
     }
@@ -125,7 +125,7 @@ struct Scrape {
 
 async fn show(State(scrape): State<Scrape>) -> Result<Response, Problem> {
     let one = scrape.one.clone().lock_owned().await;
-    let rendered = machine::blocking(move || {
+    let rendered = platform::blocking(move || {
         scrape.samplers.kept.iter().for_each(|sample| sample());
         let text = scrape.handle.render() + &passing(&scrape.samplers.passing);
         drop(one);
@@ -145,7 +145,7 @@ fn passing(samplers: &[Sampler]) -> String {
         return String::new();
     }
     let recorder = PrometheusBuilder::new().build_recorder();
-    meters::describe(&recorder);
+    telemetry::describe(&recorder);
     metrics::with_local_recorder(&recorder, || samplers.iter().for_each(|sample| sample()));
     recorder.handle().render()
 }

@@ -18,7 +18,7 @@ use tracing::field::Empty;
 use types::limits::REQUEST_ID_CHARS_MAX;
 
 use crate::response::problem::Problem;
-use crate::server::bodies::Room;
+use crate::server::bodies::BodyReservation;
 use crate::server::meters::Meters;
 
 const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -29,7 +29,7 @@ pub(crate) async fn finish(
     mut request: Request,
     next: Next,
 ) -> Response {
-    let room = Room::default();
+    let room = BodyReservation::default();
     request.extensions_mut().insert(room.clone());
     let id = request_id(&request);
     request.extensions_mut().insert(id.clone());
@@ -56,7 +56,7 @@ pub(crate) async fn finish(
         }
     }
     tracing::debug!(status = response.status().as_u16(), "answered");
-    if response.extensions_mut().remove::<StillMade>().is_some() {
+    if response.extensions_mut().remove::<Streaming>().is_some() {
         response = response.map(|body| watched.until_end(body));
     } else {
         watched.answered(response.status());
@@ -98,7 +98,7 @@ impl Default for RequestId {
 
 /// Extension that marks a streaming response.
 #[derive(Clone, Copy)]
-pub(crate) struct StillMade;
+pub(crate) struct Streaming;
 
 impl RequestId {
     pub(crate) fn text(&self) -> &str {

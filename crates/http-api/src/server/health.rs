@@ -12,13 +12,13 @@ use types::limits::READY_WAIT_MS_MAX;
 use types::{LogIndex, Phase};
 
 use crate::request::call::{Authed, Call};
-use crate::response::answer::Answer;
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::server::state::App;
 
 /// `GET /health`, in the format of existing clients.
-pub(crate) async fn health(State(app): State<App>) -> Answer {
-    Answer::ok(&json!({
+pub(crate) async fn health(State(app): State<App>) -> Success {
+    Success::ok(&json!({
         "status": "ok",
         "service": "quorum-gate",
         "version": app.config.version,
@@ -28,12 +28,12 @@ pub(crate) async fn health(State(app): State<App>) -> Answer {
 }
 
 /// `GET /livez`: liveness.
-pub(crate) async fn live() -> Answer {
-    Answer::ok(&json!({ "status": "ok" }))
+pub(crate) async fn live() -> Success {
+    Success::ok(&json!({ "status": "ok" }))
 }
 
 /// `GET /readyz`: whether this node can serve requests. `?verbose` lists the checks.
-pub(crate) async fn ready(call: Call) -> Result<Answer, Problem> {
+pub(crate) async fn ready(call: Call) -> Result<Success, Problem> {
     let verbose = match call.query("verbose")? {
         None | Some("false" | "0") => false,
         Some(_) => true,
@@ -70,12 +70,12 @@ pub(crate) async fn ready(call: Call) -> Result<Answer, Problem> {
         body["checks"] = listed.collect();
     }
     let status = if passed { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-    Ok(Answer::new(status, &body))
+    Ok(Success::new(status, &body))
 }
 
 /// `GET /v1/metrics`: intents of the caller's namespace by status and phase, and the average time
 /// to approval.
-pub(crate) async fn metrics(call: Authed) -> Result<Answer, Problem> {
+pub(crate) async fn metrics(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let read = call.read(|state, _, _| {
         let duplicates = query::duplicate_count(state, namespace)?;
@@ -109,5 +109,5 @@ pub(crate) async fn metrics(call: Authed) -> Result<Answer, Problem> {
         "period": "all_time",
         "phases": phases,
     });
-    Ok(Answer::ok(&body).at(point))
+    Ok(Success::ok(&body).at(point))
 }

@@ -58,17 +58,17 @@ impl Service<Request<Incoming>> for TrackedService {
     fn call(&self, request: Request<Incoming>) -> Self::Future {
         self.is_unread.0.store(false, Ordering::Relaxed);
         let is_unread = self.is_unread.clone();
-        self.router.call(request.map(|body| Body::new(Noted { body, is_unread })))
+        self.router.call(request.map(|body| Body::new(TrackedBody { body, is_unread })))
     }
 }
 
 /// A body that records if it is dropped before its end.
-struct Noted {
+struct TrackedBody {
     body: Incoming,
     is_unread: IsUnread,
 }
 
-impl HttpBody for Noted {
+impl HttpBody for TrackedBody {
     type Data = Bytes;
     type Error = hyper::Error;
 
@@ -88,7 +88,7 @@ impl HttpBody for Noted {
     }
 }
 
-impl Drop for Noted {
+impl Drop for TrackedBody {
     fn drop(&mut self) {
         if !self.body.is_end_stream() {
             self.is_unread.0.store(true, Ordering::Relaxed);
@@ -168,7 +168,7 @@ mod tests {
     use std::net::{Shutdown, TcpStream};
 
     use axum::http::StatusCode;
-    use machine::net::TcpListener;
+    use platform::net::TcpListener;
     use tokio::sync::oneshot;
 
     use super::*;

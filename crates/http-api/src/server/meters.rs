@@ -11,7 +11,7 @@ use axum::body::Body;
 use axum::extract::{MatchedPath, Request};
 use axum::http::{Method, StatusCode};
 use futures::{StreamExt, stream};
-use meters::{Counter, Gauge, Histogram};
+use telemetry::{Counter, Gauge, Histogram};
 
 /// The label of unknown routes and methods.
 const OTHER: &str = "other";
@@ -31,7 +31,7 @@ struct RouteMeters {
 impl RouteMeters {
     fn new(path: &'static str, method: Method) -> Self {
         let word = word_of(&method);
-        let counter = |class| meters::HTTP_REQUESTS.counter(&[path, word, class]);
+        let counter = |class| telemetry::HTTP_REQUESTS.counter(&[path, word, class]);
         Self {
             path,
             method,
@@ -40,7 +40,7 @@ impl RouteMeters {
             refused: counter("4xx"),
             failed: counter("5xx"),
             gone: counter("gone"),
-            seconds: meters::HTTP_REQUEST_SECONDS.histogram(&[path, word]),
+            seconds: telemetry::HTTP_REQUEST_SECONDS.histogram(&[path, word]),
         }
     }
 
@@ -84,9 +84,9 @@ impl Meters {
         Arc::new(Self {
             routes,
             other: Arc::new(RouteMeters::new(OTHER, Method::OPTIONS)),
-            in_flight: meters::HTTP_REQUESTS_IN_FLIGHT.gauge(&[]),
-            too_many: meters::HTTP_REFUSED.counter(&["429"]),
-            unavailable: meters::HTTP_REFUSED.counter(&["503"]),
+            in_flight: telemetry::HTTP_REQUESTS_IN_FLIGHT.gauge(&[]),
+            too_many: telemetry::HTTP_REFUSED.counter(&["429"]),
+            unavailable: telemetry::HTTP_REFUSED.counter(&["503"]),
         })
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use hyper::server::conn::http1;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
-use machine::net::{TcpListener, TcpStream};
+use platform::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use types::limits::{CONNECTIONS_MAX, DRAIN_MS_MAX, HEAD_WAIT_MS_MAX};

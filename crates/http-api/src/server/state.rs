@@ -47,7 +47,7 @@ impl App {
         queries: QueryNames,
     ) -> Self {
         let (stopping, _) = watch::channel(false);
-        meters::BUILD_INFO.gauge(&[config.version]).set(1.0);
+        telemetry::BUILD_INFO.gauge(&[config.version]).set(1.0);
         let (bodies, in_flight) = (Bodies::default(), Mutex::default());
         Self(Arc::new(Shared { gate, config, meters, queries, bodies, in_flight, stopping }))
     }

@@ -14,8 +14,8 @@ use axum::http::{HeaderMap, Request, StatusCode};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use gate::log::{
-    Change, ChangeError, Committed, Consistency, HandOver, Log, Member, Progress, ProposeError,
-    Reach, ReadPoint, Seen, Standing, Status, Warning,
+    CacheVersion, Change, ChangeError, Committed, Consistency, HandOver, Log, Member, PeerStatus,
+    Progress, ProposeError, Reach, ReadPoint, Status, Warning,
 };
 use gate::seal::DataKey;
 use gate::{DocumentChecks, Gate, Settings};
@@ -58,11 +58,11 @@ pub(crate) struct MemoryLog {
     /// The results of the next changes.
     pub(crate) change_answer: Mutex<Result<u64, ChangeError>>,
     /// Pending commands, while applying is paused.
-    kept: Mutex<Option<VecDeque<Kept>>>,
+    kept: Mutex<Option<VecDeque<PendingCommand>>>,
 }
 
 /// A command that is not applied yet, and who waits for it.
-type Kept = (Vec<u8>, oneshot::Sender<Result<Committed, ProposeError>>);
+type PendingCommand = (Vec<u8>, oneshot::Sender<Result<Committed, ProposeError>>);
 
 impl MemoryLog {
     fn new() -> Arc<Self> {
@@ -214,10 +214,10 @@ impl Log for MemoryLog {
         Ok(())
     }
 
-    fn standing(&self) -> Standing {
+    fn standing(&self) -> CacheVersion {
         let shown = self.old.lock().as_ref().map(|(_, progress)| *progress);
         let Progress { index, time } = shown.unwrap_or_else(|| self.state.lock().1);
-        Standing { changed: index, time }
+        CacheVersion { changed: index, time }
     }
 
     fn effects(&self) -> broadcast::Receiver<Arc<Vec<Effect>>> {
@@ -292,8 +292,8 @@ impl Log for MemoryLog {
 }
 
 /// A node with a full disk.
-fn own(applied: LogIndex) -> Seen {
-    Seen {
+fn own(applied: LogIndex) -> PeerStatus {
+    PeerStatus {
         round_trip: Duration::ZERO,
         clock_offset_us: 0,
         applied,
@@ -310,7 +310,7 @@ fn own(applied: LogIndex) -> Seen {
 }
 
 /// The API with keys of an admin and the other roles.
-pub(crate) struct Door {
+pub(crate) struct TestApi {
     pub(crate) log: Arc<MemoryLog>,
     pub(crate) router: Router,
     pub(crate) gate: Arc<Gate>,
@@ -324,13 +324,13 @@ pub(crate) struct Door {
 
 /// A request and its answer.
 #[derive(Debug, Clone)]
-pub(crate) struct Got {
+pub(crate) struct TestResponse {
     pub(crate) status: u16,
     pub(crate) headers: HeaderMap,
     pub(crate) body: Value,
 }
 
-impl Got {
+impl TestResponse {
     /// A member of the body as text, empty if it is none.
     pub(crate) fn text(&self, name: &str) -> &str {
         self.body[name].as_str().unwrap_or_default()
@@ -349,7 +349,7 @@ impl Got {
     }
 }
 
-impl Door {
+impl TestApi {
     /// A cluster with one of each, without policies.
     pub(crate) async fn open() -> Self {
         Self::with(false).await
@@ -382,7 +382,7 @@ impl Door {
         assert!(made.expect("bootstrap is answered"), "the first admin gets a key");
         let config = HttpConfig { version: "0.0.0-test", audit_is_public: false };
         let router = exporter.within(|| http_api::HttpServer::new(gate.clone(), config).routes());
-        let mut door = Self {
+        let mut api = Self {
             log,
             router,
             gate,
@@ -392,19 +392,19 @@ impl Door {
             reviewer: String::new(),
             auditor: String::new(),
         };
-        door.agent = door.register("crm-bot", "agent").await.1;
-        door.reviewer = door.register("rita", "reviewer").await.1;
-        door.auditor = door.register("otto", "auditor").await.1;
-        door
+        api.agent = api.register("crm-bot", "agent").await.1;
+        api.reviewer = api.register("rita", "reviewer").await.1;
+        api.auditor = api.register("otto", "auditor").await.1;
+        api
     }
 
-    /// As [`Door::open`], with these documents in force.
+    /// As [`TestApi::open`], with these documents in force.
     pub(crate) async fn policed(documents: &[(&str, &str)]) -> Self {
-        let door = Self::open().await;
+        let api = Self::open().await;
         let set: serde_json::Map<String, Value> =
             documents.iter().map(|(id, yaml)| ((*id).to_owned(), json!(yaml))).collect();
-        door.put("/v1/policies", &door.admin, json!({ "policies": set })).await.is(200);
-        door
+        api.put("/v1/policies", &api.admin, json!({ "policies": set })).await.is(200);
+        api
     }
 
     /// Processes what is due, as the leader does.
@@ -428,29 +428,38 @@ impl Door {
         (got.text("agent_id").to_owned(), got.text("apiKey").to_owned())
     }
 
-    pub(crate) async fn get(&self, path: &str, key: &str) -> Got {
+    pub(crate) async fn get(&self, path: &str, key: &str) -> TestResponse {
         self.send(bearer(Request::get(path), key).body(Body::empty())).await
     }
 
-    pub(crate) async fn post(&self, path: &str, key: &str, body: Value) -> Got {
+    pub(crate) async fn post(&self, path: &str, key: &str, body: Value) -> TestResponse {
         let request = bearer(Request::post(path), key).header("Content-Type", "application/json");
         self.send(request.body(Body::from(body.to_string()))).await
     }
 
-    pub(crate) async fn put(&self, path: &str, key: &str, body: Value) -> Got {
+    pub(crate) async fn put(&self, path: &str, key: &str, body: Value) -> TestResponse {
         let request = bearer(Request::put(path), key).header("Content-Type", "application/json");
         self.send(request.body(Body::from(body.to_string()))).await
     }
 
     /// A POST with an `Idempotency-Key`.
-    pub(crate) async fn post_once(&self, path: &str, key: &str, once: &str, body: &Value) -> Got {
+    pub(crate) async fn post_once(
+        &self,
+        path: &str,
+        key: &str,
+        once: &str,
+        body: &Value,
+    ) -> TestResponse {
         let request = bearer(Request::post(path), key)
             .header("Content-Type", "application/json")
             .header("Idempotency-Key", once);
         self.send(request.body(Body::from(body.to_string()))).await
     }
 
-    pub(crate) async fn send(&self, request: Result<Request<Body>, axum::http::Error>) -> Got {
+    pub(crate) async fn send(
+        &self,
+        request: Result<Request<Body>, axum::http::Error>,
+    ) -> TestResponse {
         let request = request.expect("the request is well formed");
         let response = self.router.clone().oneshot(request).await.expect("the router answers");
         let (status, headers) = (response.status(), response.headers().clone());
@@ -467,7 +476,7 @@ impl Door {
             Some(text) if text.starts_with(b"text/") => String::from_utf8_lossy(&bytes).into(),
             other => panic!("{status}: {other:?}"),
         };
-        Got { status: StatusCode::as_u16(&status), headers, body }
+        TestResponse { status: StatusCode::as_u16(&status), headers, body }
     }
 
     /// Submits an intent and returns its id.

@@ -11,7 +11,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use bugs::Bug;
+use failpoints::Bug;
 use types::codec::decode;
 use types::limits::{APPROVALS_MAX, FREEZES_MAX};
 use types::{
@@ -27,6 +27,7 @@ use crate::credential::{agent, current, principal_who};
 use crate::event::Event;
 use crate::event::parts::{FreezeEnd, elsewhere};
 use crate::execution::claim;
+use crate::identities::Vote;
 use crate::intents::approve::is_same_person;
 use crate::intents::judge::policy_in_force;
 use crate::query::{outward, state};
@@ -37,7 +38,6 @@ use crate::rows::{AgentRow, Content, Head, KeyRow};
 use crate::table;
 use crate::table::Table;
 use crate::transition::{Stop, Transition};
-use crate::who::Vote;
 
 const PEOPLE: &str = "reviewer, operator or admin";
 

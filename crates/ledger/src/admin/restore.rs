@@ -27,7 +27,8 @@ use crate::table;
 use crate::transition::{Stop, Transition};
 
 /// Why an intent is in doubt that was allowed or claimed.
-const LOST_SIGHT: &str = "the cluster began anew from a copy, which does not say what became of it";
+const OUTCOME_UNKNOWN: &str =
+    "the cluster began anew from a copy, which does not say what became of it";
 
 /// Another cluster continues with this state, frozen.
 ///
@@ -61,7 +62,7 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
     if !begins {
         return Ok(done);
     }
-    let mut open = let_out(ledger)?;
+    let mut open = released(ledger)?;
     done.reply = Reply::Ticked { more: open.len() > TAKE_OVER_ROWS_MAX };
     open.truncate(TAKE_OVER_ROWS_MAX);
     for (namespace, intent) in open {
@@ -70,7 +71,7 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
             Some(execution) => state::order(ledger, namespace, execution)?,
             None => None,
         };
-        let why = String::from(LOST_SIGHT);
+        let why = String::from(OUTCOME_UNKNOWN);
         done.events.push(match order {
             Some(order) => claim::doubt(ledger, namespace, &order, (Some(why), None))?,
             None => elsewhere(namespace, Event::OutcomeUnknown { intent, why }),
@@ -82,7 +83,7 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
 
 /// Allowed and claimed intents, one more than one batch handles, from where the last batch stopped:
 /// a disk scans deleted rows as slowly as others.
-fn let_out(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
+fn released(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
     let seen = last_in_doubt(ledger)?;
     let mut open = Vec::new();
     for namespace in state::namespaces(ledger)? {

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{
     AgentId, Digest, ExecutionId, FreezeId, FreezeScope, IntentId, LegalHoldId, LogIndex, LogTime,
-    NamespaceId, NodeId, Outcome, Place, RuleSource, Salt,
+    NamespaceId, NodeId, Outcome, RuleSource, Salt, SourceLocation,
 };
 
 use crate::audit::LeafBody;
@@ -78,7 +78,7 @@ pub struct LeafReason {
     pub outcome: Outcome,
     /// Its file and line.
     #[n(3)]
-    pub place: Place,
+    pub place: SourceLocation,
 }
 
 /// The result of reading an intent's target.

@@ -20,7 +20,7 @@ use crate::read::Fault;
 /// | level | since then |
 /// |---|---|
 /// | 1 | |
-/// | 2 | an approval counts only while who gave it may decide ([`crate::Who`]) |
+/// | 2 | an approval counts only while who gave it may decide ([`crate::Identities`]) |
 /// | 3 | people are reminded before a held intent expires; the rule `expires_after` |
 pub const FEATURE_LEVEL: u32 = 3;
 

@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{ExecutionId, FreezeId, FreezeScope, LogIndex, LogTime, NamespaceId, Salt};
 
+use crate::identities::Identities;
 use crate::rows::freeze::Running;
-use crate::who::Who;
 
 /// See [`crate::Command::Freeze`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -40,7 +40,7 @@ pub struct Unfreeze {
     pub salt: Salt,
     /// Which principals are the same person; from feature level 2 on.
     #[n(3)]
-    pub who: Option<Who>,
+    pub who: Option<Identities>,
 }
 
 /// See [`crate::Command::SettleFreezes`].

@@ -8,7 +8,7 @@ use policy::Facts;
 use types::{Digest, IntentId};
 
 use crate::command::guard::ReplayGuard;
-use crate::who::Who;
+use crate::identities::Identities;
 
 /// See [`crate::Command::IssueLink`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -24,7 +24,7 @@ pub struct IssueLink {
     pub token_sealed: Vec<u8>,
     /// Which principals are the same person; from feature level 2 on.
     #[n(3)]
-    pub who: Option<Who>,
+    pub who: Option<Identities>,
 }
 
 /// See [`crate::Command::DecideByLink`].
@@ -50,5 +50,5 @@ pub struct DecideByLink {
     pub guard: Option<ReplayGuard>,
     /// Which principals are the same person; from feature level 2 on.
     #[n(6)]
-    pub who: Option<Who>,
+    pub who: Option<Identities>,
 }

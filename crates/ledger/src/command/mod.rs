@@ -41,9 +41,9 @@ use crate::command::preview::{EndReading, KeepRows};
 use crate::command::restore::RestoreCluster;
 use crate::command::retention::{LiftLegalHold, PlaceLegalHold, Redact};
 use crate::command::worker::{ClaimOrder, Heartbeat, IssueOrder};
+use crate::identities::Identities;
 use crate::rows::SourceFile;
 use crate::rows::audit::CosignedRow;
-use crate::who::Who;
 
 /// A command with its sender and the keys that recognise a repeat.
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
@@ -337,7 +337,7 @@ pub struct Approve {
     pub on_behalf_of: Option<String>,
     /// Which principals are the same person; from feature level 2 on.
     #[n(6)]
-    pub who: Option<Who>,
+    pub who: Option<Identities>,
 }
 
 /// See [`Command::Reject`].

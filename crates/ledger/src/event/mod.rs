@@ -19,6 +19,7 @@ use crate::command::outward::AttemptEnd;
 use crate::event::audit::{SinkEvent, TreeEvent};
 use crate::event::parts::{FreezeEnd, Judgement, RefusedBy};
 use crate::event::retention::RetentionEvent;
+use crate::identities::Vote;
 use crate::rows::breaker::BreakerRow;
 use crate::rows::freeze::FreezeRow;
 use crate::rows::link::LinkRow;
@@ -29,7 +30,6 @@ use crate::rows::{
     AgentRow, ApprovalState, Content, Decided, Decision, Head, KeyRow, NamespaceRow, PolicyHead,
     SourceFile,
 };
-use crate::who::Vote;
 
 /// Everything that can happen. Each is one audit leaf, except heartbeats and the deletion of
 /// expired rows.

@@ -6,8 +6,8 @@ use alloc::string::String;
 use types::{Digest, NamespaceId, Salt};
 
 use crate::event::Event;
+use crate::identities::Vote;
 use crate::rows::{ApprovalState, Decision};
-use crate::who::Vote;
 
 /// What refused a duplicate.
 #[derive(Debug, Clone, PartialEq, Eq)]

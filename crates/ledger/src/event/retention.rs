@@ -16,7 +16,7 @@ pub enum RetentionEvent {
         /// Which.
         intent: IntentId,
         /// Who asked for it, and why; `None` for policy.
-        by: Option<Box<Said>>,
+        by: Option<Box<Justification>>,
     },
     /// Remaining or later texts of a redacted intent are erased. No leaf.
     WordsErased {
@@ -50,13 +50,13 @@ pub enum RetentionEvent {
         /// The hold as it was.
         hold: Box<LegalHold>,
         /// Who asked for it, and why.
-        by: Box<Said>,
+        by: Box<Justification>,
     },
 }
 
 /// A person's request, with the reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Said {
+pub struct Justification {
     /// Whose.
     pub agent: AgentId,
     /// Under which name.

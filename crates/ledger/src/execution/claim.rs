@@ -11,7 +11,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use bugs::Bug;
+use failpoints::Bug;
 use types::limits::{
     CONNECTOR_TIMEOUT_MS_MAX, EXECUTOR_ATTEMPTS_MAX, ORDER_MS, TAKE_OVER_ROWS_MAX,
 };

@@ -107,12 +107,12 @@ pub(crate) fn of_leaf(leaf: u64) -> (DeliveryId, DeliveryId) {
 }
 
 /// The actor, and the reason.
-pub(crate) struct Told<'t> {
+pub(crate) struct Attribution<'t> {
     pub(crate) actor: &'t str,
     pub(crate) reason: Option<&'t String>,
 }
 
-impl<'t> Told<'t> {
+impl<'t> Attribution<'t> {
     pub(crate) fn by(decided: &'t Decided) -> Self {
         Self { actor: &decided.name, reason: decided.reason.as_ref() }
     }
@@ -132,7 +132,7 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         head: &Head,
         phase: Phase,
-        told: &Told<'_>,
+        told: &Attribution<'_>,
     ) -> Result<(), Fault> {
         let Some(notice) = notice_of(phase) else { return Ok(()) };
         self.notify(stamp, namespace, head, notice, told)
@@ -145,7 +145,7 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         head: &Head,
         notice: Notice,
-        told: &Told<'_>,
+        told: &Attribution<'_>,
     ) -> Result<(), Fault> {
         let intent = head.id;
         let mut receivers = Vec::new();

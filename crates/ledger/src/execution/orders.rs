@@ -7,7 +7,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use bugs::Bug;
+use failpoints::Bug;
 use types::codec::encode;
 use types::limits::ORDER_MS;
 use types::{Digest, Effect as Done, LogTime, NamespaceId, Phase, Role, Stamp};

@@ -8,7 +8,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use bugs::Bug;
+use failpoints::Bug;
 use policy::{ApprovalRule, Facts};
 use types::{
     AgentId, AgentStatus, Digest, KeyId, NamespaceId, Outcome, Phase, Reason, Role, Stamp,
@@ -18,6 +18,7 @@ use crate::admin::settings;
 use crate::command::{Approve, Envelope};
 use crate::credential::{agent, principal_who, submitter_acts};
 use crate::event::Event;
+use crate::identities::{Identities, Vote};
 use crate::intents::expired::too_late;
 use crate::intents::guard;
 use crate::intents::judge::{approval_digest, judge_again, policy_in_force};
@@ -29,7 +30,6 @@ use crate::rows::link::{Factor, LINK_NAME};
 use crate::rows::preview::RowsWanted;
 use crate::rows::{AgentRow, ApprovalState, Decided, Decision, Head};
 use crate::transition::{Stop, Transition};
-use crate::who::{Vote, Who};
 
 /// Records one approval. The last one needed allows the intent.
 ///
@@ -171,18 +171,18 @@ pub(crate) fn asked_for_it(
         return Ok(true);
     }
     let Some(submitter) = agent(ledger, namespace, head.agent)? else { return Ok(false) };
-    Ok(same_person(Known::of(&submitter), Known::of(person)))
+    Ok(same_person(PersonIdentity::of(&submitter), PersonIdentity::of(person)))
 }
 
 /// What is known of a person's identity.
 #[derive(Clone, Copy)]
-struct Known<'a> {
+struct PersonIdentity<'a> {
     id: AgentId,
     name: &'a str,
     owner: Option<&'a str>,
 }
 
-impl<'a> Known<'a> {
+impl<'a> PersonIdentity<'a> {
     fn of(agent: &'a AgentRow) -> Self {
         Self { id: agent.id, name: &agent.name, owner: agent.owner.as_deref() }
     }
@@ -197,7 +197,7 @@ impl<'a> Known<'a> {
 /// Whether two principals are one person, as far as the rows can tell: the same principal, one that
 /// owns the other by id or name, or two with the same owner. Names are not unique; a coincidence
 /// may cost an approval, but never adds one.
-fn same_person(one: Known<'_>, other: Known<'_>) -> bool {
+fn same_person(one: PersonIdentity<'_>, other: PersonIdentity<'_>) -> bool {
     one.id == other.id
         || one.answers_for(other)
         || other.answers_for(one)
@@ -354,12 +354,12 @@ fn vote(
     }
 }
 
-pub(crate) fn is_same_person(vote: &Vote, person: &AgentRow, who: Option<&Who>) -> bool {
+pub(crate) fn is_same_person(vote: &Vote, person: &AgentRow, who: Option<&Identities>) -> bool {
     if who.is_some_and(|who| who.same.contains(&vote.agent)) {
         return true;
     }
-    let voter = Known { id: vote.agent, name: &vote.name, owner: vote.owner.as_deref() };
-    same_person(voter, Known::of(person))
+    let voter = PersonIdentity { id: vote.agent, name: &vote.name, owner: vote.owner.as_deref() };
+    same_person(voter, PersonIdentity::of(person))
 }
 
 fn recorded(head: &Head, votes: &[Vote], required: u32) -> Reply {

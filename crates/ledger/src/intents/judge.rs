@@ -73,7 +73,7 @@ pub(crate) fn judge(
     policy: &PolicyInForce,
     facts: &Facts,
 ) -> Result<Judged, Fault> {
-    let world = Standing { ledger, namespace, agent: agent.id, now };
+    let world = LedgerWorld { ledger, namespace, agent: agent.id, now };
     run(&world, agent.id, now, policy, facts)
 }
 
@@ -109,14 +109,14 @@ fn run<W: LedgerView<Error = Fault>>(
     })
 }
 
-struct Standing<'l, R> {
+struct LedgerWorld<'l, R> {
     ledger: &'l R,
     namespace: NamespaceId,
     agent: AgentId,
     now: LogTime,
 }
 
-impl<R: Read> LedgerView for Standing<'_, R> {
+impl<R: Read> LedgerView for LedgerWorld<'_, R> {
     type Error = Fault;
 
     fn nth_last_submit(&self, n: u64) -> Result<Option<LogTime>, Fault> {

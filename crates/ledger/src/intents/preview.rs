@@ -12,7 +12,8 @@ use alloc::vec::Vec;
 
 use types::codec::decode;
 use types::{
-    Destination, IntentId, NamespaceId, Outcome, Phase, Place, Reason, Role, RuleSource, Stamp,
+    Destination, IntentId, NamespaceId, Outcome, Phase, Reason, Role, RuleSource, SourceLocation,
+    Stamp,
 };
 
 use crate::admin::settings;
@@ -65,7 +66,7 @@ pub(crate) fn reason(rule: &str, message: String) -> Reason {
         rule: rule.into(),
         outcome: Outcome::Hold,
         message,
-        place: Place::default(),
+        place: SourceLocation::default(),
         hits: Vec::new(),
         hits_total: 0,
     }

@@ -10,8 +10,8 @@ use alloc::vec::Vec;
 use policy::ApprovalRule;
 use types::codec::decode;
 use types::{
-    AgentId, Destination, Digest, NamespaceId, Outcome, Phase, Place, Reason, Role, RuleSource,
-    Stamp,
+    AgentId, Destination, Digest, NamespaceId, Outcome, Phase, Reason, Role, RuleSource,
+    SourceLocation, Stamp,
 };
 
 use crate::admin::settings;
@@ -210,7 +210,7 @@ fn scope_reasons(agent: &AgentRow, command: &Submit) -> Vec<Reason> {
             rule: rule.into(),
             outcome: Outcome::Block,
             message,
-            place: Place::default(),
+            place: SourceLocation::default(),
             hits: Vec::new(),
             hits_total: 0,
         });

@@ -5,7 +5,7 @@
 //! first intent is blocked, rejected or failed without effect; by expiry or cancellation only if
 //! the intent never was allowed, since an agent that was told "approved" may have acted.
 
-use bugs::Bug;
+use failpoints::Bug;
 use types::{IntentId, LogTime, Phase};
 
 use crate::rows::{Head, WindowRow};

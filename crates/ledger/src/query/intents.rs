@@ -52,7 +52,7 @@ pub fn intents(
     // So that the scan of one phase never stops with fewer than a page and its cursor needs.
     let limit = filter.limit.min(PAGE_LOOKS_MAX.saturating_sub(1));
     let filter = IntentFilter { limit, ..filter };
-    let mut found = Found::default();
+    let mut found = ScanResult::default();
     match filter.agent {
         // Every row by phase is part of the list, so no row is read in vain.
         None if !filter.phases.is_empty() => {
@@ -70,7 +70,7 @@ pub fn intents(
             found.add_of(ledger, namespace, agent, filter)?;
         }
     }
-    let Found { mut heads, stopped_at } = found;
+    let ScanResult { mut heads, stopped_at } = found;
     if filter.agent.is_none() {
         heads.sort_by_key(|head| core::cmp::Reverse(head.id));
     }
@@ -130,13 +130,13 @@ fn first_not_older(
 
 /// What scans found so far.
 #[derive(Default)]
-struct Found {
+struct ScanResult {
     heads: Vec<Head>,
     /// The row at which the last scan stopped, with nothing before it left out.
     stopped_at: Option<IntentId>,
 }
 
-impl Found {
+impl ScanResult {
     /// Adds up to one more than the limit, to see whether there is a next page.
     fn add(
         &mut self,

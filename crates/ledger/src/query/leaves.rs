@@ -147,10 +147,10 @@ fn sort(order: Direction, leaves: &mut [u64]) {
 }
 
 /// The matches, and the last leaf that was examined if there may be more after it.
-type Found = (Vec<u64>, Option<u64>);
+type LeafMatches = (Vec<u64>, Option<u64>);
 
 /// Without a term every leaf is examined: other namespaces may have any number in between.
-fn in_order(ledger: &(impl Read + ?Sized), search: LeafSearch<'_>) -> Result<Found, Fault> {
+fn in_order(ledger: &(impl Read + ?Sized), search: LeafSearch<'_>) -> Result<LeafMatches, Fault> {
     let LeafSearch { namespaces, from, to, order, limit, .. } = search;
     let (mut found, mut looks, mut last, mut broken) = (Vec::new(), 0_usize, None, None);
     let (from, to) = (table::leaf(from), table::leaf(to));
@@ -181,7 +181,7 @@ fn in_lists(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     search: LeafSearch<'_>,
-) -> Result<Found, Fault> {
+) -> Result<LeafMatches, Fault> {
     let LeafSearch { from, to, order, limit, .. } = search;
     let terms = search.terms.iter().map(|term| Source::Term(namespace, *term));
     let intent = search.intent.map(|intent| Source::Trail(namespace, intent));

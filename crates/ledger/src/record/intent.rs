@@ -12,7 +12,7 @@ use crate::audit::leaf::{LeafDetail, LeafLists, LeafReason};
 use crate::audit::terms;
 use crate::event::Event;
 use crate::event::parts::RefusedBy;
-use crate::execution::deliveries::Told;
+use crate::execution::deliveries::Attribution;
 use crate::intents::windows;
 use crate::intents::windows::Change;
 use crate::query::intents;
@@ -106,7 +106,7 @@ impl<R: Read> Recorder<R> {
         head.allowed_at = Some(decided.at);
         head.decided = Some(decided.clone());
         head.runs_by = *runs_by;
-        self.tell(stamp, namespace, &head, Phase::Allowed, &Told::by(decided))?;
+        self.tell(stamp, namespace, &head, Phase::Allowed, &Attribution::by(decided))?;
         self.change_phase(stamp, namespace, head, Phase::Allowed)?;
         let detail = LeafDetail { reason: None, ..detail_of(decided) };
         self.leaf(stamp, namespace, decided.by, Some(*intent), LeafBody::Allowed, &detail)
@@ -117,7 +117,7 @@ impl<R: Read> Recorder<R> {
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = self.content(namespace, &head)?;
         head.decided = Some(decided.clone());
-        self.tell(stamp, namespace, &head, *phase, &Told::by(decided))?;
+        self.tell(stamp, namespace, &head, *phase, &Attribution::by(decided))?;
         self.change_phase(stamp, namespace, head, *phase)?;
         let reason = commit_reason(&content.salt, decided.reason.as_ref());
         let body = LeafBody::Ended { phase: *phase, reason };
@@ -137,7 +137,7 @@ impl<R: Read> Recorder<R> {
         row.content.decision = decision.as_ref().clone();
         head.approval = approval.clone();
         self.ledger.put(table::content(namespace, head.id, head.revision), encode(&row));
-        self.tell(stamp, namespace, &head, Phase::Held, &Told::by_policy(&row.content))?;
+        self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(&row.content))?;
         if head.phase == Phase::Held {
             mark(&mut head, stamp, Phase::Held);
             self.ledger.put(table::intent(namespace, head.id), encode(&head));
@@ -182,7 +182,7 @@ impl<R: Read> Recorder<R> {
             // People are asked once they can see what it would change.
             Some(wanted) => self.want_rows(namespace, id, *wanted)?,
             None if head.phase == Phase::Held => {
-                self.tell(stamp, namespace, &head, Phase::Held, &Told::by_policy(content))?;
+                self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(content))?;
             }
             None => {}
         }

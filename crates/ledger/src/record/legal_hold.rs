@@ -8,7 +8,7 @@ use types::{LegalHoldId, NamespaceId, Salt, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafRetention};
-use crate::event::retention::Said;
+use crate::event::retention::Justification;
 use crate::read::{Fault, Read};
 use crate::record::Recorder;
 use crate::record::retention::said;
@@ -45,7 +45,7 @@ impl<R: Read> Recorder<R> {
         stamp: Stamp,
         namespace: NamespaceId,
         hold: &LegalHold,
-        by: &Said,
+        by: &Justification,
     ) -> Result<(), Fault> {
         self.ledger.delete(table::legal_hold(namespace, hold.id));
         let reason = by.salt.commit(by.reason.as_bytes());

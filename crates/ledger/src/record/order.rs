@@ -10,7 +10,7 @@ use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafLate};
 use crate::event::Event;
 use crate::execution::claim::EXECUTOR;
-use crate::execution::deliveries::Told;
+use crate::execution::deliveries::Attribution;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::{Recorder, commit_reason, detail_of};
@@ -144,7 +144,7 @@ impl<R: Read> Recorder<R> {
         head.effect = *effect;
         let by_gate = order.executor.is_some();
         let actor = if by_gate { EXECUTOR } else { "runner" };
-        self.tell(stamp, namespace, &head, *phase, &Told { actor, reason: None })?;
+        self.tell(stamp, namespace, &head, *phase, &Attribution { actor, reason: None })?;
         self.change_phase(stamp, namespace, head, *phase)?;
         self.put_order(namespace, order);
         self.ledger.delete(table::executor_claim(order.id));
@@ -198,7 +198,7 @@ impl<R: Read> Recorder<R> {
         let content = self.content(namespace, &head)?;
         head.effect = *effect;
         head.decided = Some(decided.clone());
-        self.tell(stamp, namespace, &head, *phase, &Told::by(decided))?;
+        self.tell(stamp, namespace, &head, *phase, &Attribution::by(decided))?;
         self.change_phase(stamp, namespace, head, *phase)?;
         let reason = commit_reason(&content.salt, decided.reason.as_ref());
         let body = LeafBody::Resolved { phase: *phase, effect: *effect, reason };
@@ -216,7 +216,7 @@ impl<R: Read> Recorder<R> {
         };
         let head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = self.content(namespace, &head)?;
-        let told = Told { actor: "system", reason: why.as_ref() };
+        let told = Attribution { actor: "system", reason: why.as_ref() };
         self.tell(stamp, namespace, &head, Phase::InDoubt, &told)?;
         self.change_phase(stamp, namespace, head, Phase::InDoubt)?;
         if *repeats {

@@ -8,7 +8,7 @@ use types::{NamespaceId, Notice, Phase, Stamp};
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
 use crate::event::Event;
-use crate::execution::deliveries::Told;
+use crate::execution::deliveries::Attribution;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::Recorder;
@@ -61,7 +61,13 @@ impl<R: Read> Recorder<R> {
             Event::Expiring { intent } => {
                 let head = state::expect_head(&self.ledger, namespace, *intent)?;
                 let content = self.content(namespace, &head)?;
-                self.notify(stamp, namespace, &head, Notice::Expiring, &Told::by_policy(&content))?;
+                self.notify(
+                    stamp,
+                    namespace,
+                    &head,
+                    Notice::Expiring,
+                    &Attribution::by_policy(&content),
+                )?;
                 self.leaf(stamp, namespace, None, Some(*intent), LeafBody::Expiring, &nothing)?;
             }
             Event::WebhookRegistered { intent, row, name } => {

@@ -12,7 +12,7 @@ use crate::audit::leaf::{LeafDetail, LeafRows};
 use crate::event::Event;
 use crate::event::parts::Judgement;
 use crate::execution::claim::EXECUTOR;
-use crate::execution::deliveries::Told;
+use crate::execution::deliveries::Attribution;
 use crate::intents::preview;
 use crate::query::state;
 use crate::read::{Direction, Fault, Read};
@@ -166,7 +166,7 @@ impl<R: Read> Recorder<R> {
         mark(head, stamp, Phase::Held);
         self.ledger.put(table::intent(namespace, id), encode(&*head));
         if judgement.decision.outcome > types::Outcome::Allow {
-            self.tell(stamp, namespace, head, Phase::Held, &Told::by_policy(&row.content))?;
+            self.tell(stamp, namespace, head, Phase::Held, &Attribution::by_policy(&row.content))?;
         }
         Ok(())
     }

@@ -15,7 +15,7 @@ use crate::audit::leaf::LeafDetail;
 use crate::audit::restore::{LeafRestore, Lineage};
 use crate::command::restore::RestoreCluster;
 use crate::event::Event;
-use crate::execution::deliveries::Told;
+use crate::execution::deliveries::Attribution;
 use crate::query::state;
 use crate::read::{Direction, Fault, Read, missing};
 use crate::record::Recorder;
@@ -110,7 +110,7 @@ impl<R: Read> Recorder<R> {
         let Event::OutcomeUnknown { intent, why } = event else { return Ok(()) };
         let head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = self.content(namespace, &head)?;
-        let told = Told { actor: "system", reason: Some(why) };
+        let told = Attribution { actor: "system", reason: Some(why) };
         self.tell(stamp, namespace, &head, Phase::InDoubt, &told)?;
         self.change_phase(stamp, namespace, head, Phase::InDoubt)?;
         let body = LeafRestore::OutcomeUnknown(content.salt.commit(why.as_bytes()));

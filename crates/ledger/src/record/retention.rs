@@ -11,7 +11,7 @@ use types::{ExecutionId, IntentId, LogTime, NamespaceId, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{Leaf, LeafDetail, LeafRetention};
-use crate::event::retention::{RetentionEvent, Said};
+use crate::event::retention::{Justification, RetentionEvent};
 use crate::execution::deliveries;
 use crate::intents::preview;
 use crate::query::audit;
@@ -99,7 +99,7 @@ impl<R: Read> Recorder<R> {
         stamp: Stamp,
         namespace: NamespaceId,
         intent: IntentId,
-        by: Option<&Said>,
+        by: Option<&Justification>,
     ) -> Result<(), Fault> {
         let mut head = state::expect_head(&self.ledger, namespace, intent)?;
         if self.content(namespace, &head)?.redacted.is_some() {
@@ -248,7 +248,7 @@ impl<R: Read> Recorder<R> {
 }
 
 /// Who requested it, and why; that stays.
-pub(crate) fn said(by: Option<&Said>) -> LeafDetail {
+pub(crate) fn said(by: Option<&Justification>) -> LeafDetail {
     let Some(by) = by else { return LeafDetail::default() };
     LeafDetail {
         actor_name: Some(by.name.clone()),

@@ -16,7 +16,7 @@ use crate::command::Envelope;
 use crate::command::retention::{LiftLegalHold, PlaceLegalHold, RetentionRefusal};
 use crate::credential::agent;
 use crate::event::Event;
-use crate::event::retention::{RetentionEvent, Said};
+use crate::event::retention::{Justification, RetentionEvent};
 use crate::query::state;
 use crate::read::{Direction, Fault, Read};
 use crate::reply::{Refusal, Reply};
@@ -97,7 +97,7 @@ pub(crate) fn lift(
     let (namespace, id) = (envelope.namespace, command.hold);
     let hold = find(ledger, namespace, id)?.ok_or(RetentionRefusal::UnknownHold { id })?;
     let hold = Box::new(hold);
-    let by = Box::new(Said {
+    let by = Box::new(Justification {
         agent: person.id,
         name: person.name,
         reason: command.reason.clone(),

@@ -18,7 +18,7 @@ use crate::command::Envelope;
 use crate::command::retention::{Redact, Redacted, RetentionRefusal};
 use crate::event::Event;
 use crate::event::parts::elsewhere;
-use crate::event::retention::{RetentionEvent, Said};
+use crate::event::retention::{Justification, RetentionEvent};
 use crate::intents::rollback;
 use crate::query::{audit, state};
 use crate::read::{Fault, Read, missing};
@@ -68,7 +68,7 @@ pub(crate) fn redact(
         (Some(first), Some(_)) => (first, None),
         (None, Some(refusal)) => return Err(refusal.into()),
         (None, None) => {
-            let by = Said {
+            let by = Justification {
                 agent: person.id,
                 name: person.name,
                 reason: command.reason.clone(),

@@ -8,7 +8,7 @@ use types::{
     AgentId, ExecutionId, FreezeId, FreezeScope, IntentId, LogIndex, LogTime, NamespaceId,
 };
 
-use crate::who::Vote;
+use crate::identities::Vote;
 
 /// An active freeze, or one that has just ended.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -22,9 +22,9 @@ use types::{
     Phase, Proposal, Reason, Risk, Role, Salt,
 };
 
+use crate::identities::{Vote, is_zero};
 use crate::rows::link::LinkMark;
 use crate::rows::retention::Redaction;
-use crate::who::{Vote, is_zero};
 
 /// The cluster's own row.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -9,7 +9,7 @@ mod file;
 mod lines;
 mod otlp;
 mod send;
-mod standing;
+mod state;
 mod syslog;
 
 use std::collections::BTreeMap;
@@ -27,7 +27,7 @@ use types::limits::{ERROR_CHARS_MAX, SINKS_AT_A_TIME_MAX};
 use types::{LogIndex, NamespaceId};
 
 use send::Part;
-use standing::Standing;
+use state::SinkState;
 
 use crate::message::cut;
 use crate::meters::SinkMeters;
@@ -81,7 +81,7 @@ pub async fn run_sinks(
 }
 
 /// The result of a task.
-enum Ended {
+enum SinkTaskResult {
     /// A part was accepted up to a leaf, or there was none.
     Sent { sink: Key, since: LogIndex, taken: Result<Option<(&'static str, u64)>, Failure> },
     /// The cursor was stored, or that is unknown.
@@ -99,12 +99,12 @@ struct Round {
     gate: Arc<Gate>,
     means: Arc<SinkContext>,
     meters: SinkMeters,
-    sinks: BTreeMap<Key, Standing>,
+    sinks: BTreeMap<Key, SinkState>,
     /// They are the same as in the ledger.
     is_listed: bool,
     /// Another node may have led since they were listed.
     other_led: bool,
-    tasks: JoinSet<Ended>,
+    tasks: JoinSet<SinkTaskResult>,
 }
 
 impl Round {
@@ -151,7 +151,7 @@ impl Round {
             let (gate, means, sink) = (self.gate.clone(), self.means.clone(), key.clone());
             self.tasks.spawn(async move {
                 let taken = attempt(&gate, &means, &sink, span).await;
-                Ended::Sent { sink, since, taken }
+                SinkTaskResult::Sent { sink, since, taken }
             });
         }
     }
@@ -167,7 +167,7 @@ impl Round {
                     standing.renew(row, self.other_led, now);
                     standing
                 }
-                None => Standing::new(row, now),
+                None => SinkState::new(row, now),
             };
             self.sinks.insert(key, standing);
         }
@@ -184,15 +184,15 @@ impl Round {
                 let heard = heard.inspect_err(|error| {
                     tracing::debug!(%error, "a sink's cursor was not acknowledged; retrying");
                 });
-                Ended::Reported { sink, heard: heard.is_ok().then_some(report) }
+                SinkTaskResult::Reported { sink, heard: heard.is_ok().then_some(report) }
             });
         }
     }
 
-    fn ended(&mut self, ended: Result<Ended, JoinError>) {
+    fn ended(&mut self, ended: Result<SinkTaskResult, JoinError>) {
         let (key, since, taken) = match ended {
-            Ok(Ended::Sent { sink, since, taken }) => (sink, since, taken),
-            Ok(Ended::Reported { sink, heard }) => {
+            Ok(SinkTaskResult::Sent { sink, since, taken }) => (sink, since, taken),
+            Ok(SinkTaskResult::Reported { sink, heard }) => {
                 if let Some(standing) = self.sinks.get_mut(&sink) {
                     standing.reported(heard);
                 }
@@ -246,7 +246,7 @@ async fn attempt(
     span: (u64, u64),
 ) -> Result<Option<(&'static str, u64)>, Failure> {
     let (source, namespace, name) = (gate.clone(), *namespace, name.clone());
-    let made = gate.beside().large(move || {
+    let made = gate.pool().large(move || {
         let part = source.sink_part((namespace, &name), span)?;
         Ok::<_, GateError>(part.map(Part::of))
     });

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use crate::send::Undelivered;
 use crate::sinks::SinkContext;
 use crate::sinks::lines::Line;
-use crate::sinks::send::{self, Part, Wanted};
+use crate::sinks::send::{self, Part, SendGuard};
 
 /// `SEVERITY_NUMBER_INFO`.
 const SEVERITY: u8 = 9;
@@ -20,7 +20,7 @@ pub(super) async fn post(
     means: &SinkContext,
     part: &Part,
     (url, written): (&str, &[(String, String)]),
-    wanted: Wanted<'_>,
+    wanted: SendGuard<'_>,
 ) -> Result<(), Undelivered> {
     let (url, host) = send::resolved(means, part, url).await?;
     let mut headers = vec![("Content-Type".to_owned(), "application/json".to_owned())];

@@ -38,13 +38,13 @@ impl Part {
 }
 
 /// Whether this node is still to send it: checked right before the first byte is written.
-pub(super) type Wanted<'w> = &'w (dyn Fn() -> bool + Send + Sync);
+pub(super) type SendGuard<'w> = &'w (dyn Fn() -> bool + Send + Sync);
 
 /// Sends once.
 pub(super) async fn send(
     means: &SinkContext,
     part: &Part,
-    wanted: Wanted<'_>,
+    wanted: SendGuard<'_>,
 ) -> Result<(), Undelivered> {
     match &part.sink.target {
         SinkTarget::Webhook { url, secret } => {
@@ -64,7 +64,7 @@ async fn post_lines(
     means: &SinkContext,
     part: &Part,
     (url, secret): (&str, Option<&str>),
-    wanted: Wanted<'_>,
+    wanted: SendGuard<'_>,
 ) -> Result<(), Undelivered> {
     let (url, host) = resolved(means, part, url).await?;
     let body = lines::text(&part.lines).into_bytes();
@@ -97,7 +97,7 @@ pub(super) async fn post(
     url: &Revealed,
     headers: Vec<(String, String)>,
     body: Vec<u8>,
-    wanted: Wanted<'_>,
+    wanted: SendGuard<'_>,
 ) -> Result<Vec<u8>, Undelivered> {
     let request = OutboundRequest {
         method: "POST".into(),

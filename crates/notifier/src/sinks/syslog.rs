@@ -5,7 +5,7 @@
 //! connection is reset, and the part is sent again. What a server has read and then loses is not
 //! detected.
 
-use leaves::times::iso;
+use audit_json::times::iso;
 use outbound::{Client, NotSent, Opened, SendError};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
@@ -13,7 +13,7 @@ use types::limits::ANSWER_BYTES_MAX;
 
 use crate::send::Undelivered;
 use crate::sinks::lines::Line;
-use crate::sinks::send::{TIMEOUT, Wanted};
+use crate::sinks::send::{SendGuard, TIMEOUT};
 
 /// Facility 13, log audit, and severity 6, informational.
 const PRIORITY: u8 = 13 * 8 + 6;
@@ -34,7 +34,7 @@ pub(super) async fn send(
     client: &Client,
     (host, port, tls): (&str, u16, bool),
     frames: &[u8],
-    wanted: Wanted<'_>,
+    wanted: SendGuard<'_>,
 ) -> Result<(), Undelivered> {
     let mut opened = client.open(host, port, TIMEOUT).await?;
     if tls {

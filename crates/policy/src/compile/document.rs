@@ -5,12 +5,12 @@ use types::limits::{APPROVALS_MAX, RETAIN_PAYLOAD_DAYS_MAX};
 use super::node::Node;
 use super::report::{Report, Site};
 use super::rules::read_list;
-use crate::set::{DocumentKind, Gate, NamedPolicy, ResourceEntry, RuleList};
+use crate::set::{DocumentKind, GateRules, NamedPolicy, ResourceEntry, RuleList};
 
 /// The contents of one document, with the positions of its names.
 #[derive(Default)]
 pub(super) struct Contents {
-    pub(super) gates: Vec<(Gate, Node)>,
+    pub(super) gates: Vec<(GateRules, Node)>,
     pub(super) resources: Vec<(ResourceEntry, Node)>,
     pub(super) default_policy: Option<(RuleList, Node)>,
     pub(super) named: Option<NamedPolicy>,
@@ -91,7 +91,7 @@ fn read_gates(node: &Node, document: u32, contents: &mut Contents, report: &mut 
     }
 }
 
-fn read_gate(node: &Node, document: u32, report: &mut Report<'_>) -> Option<(Gate, Node)> {
+fn read_gate(node: &Node, document: u32, report: &mut Report<'_>) -> Option<(GateRules, Node)> {
     let fields = report.fields(node, &["name", "trigger", "resource", "policies"])?;
     let name_node = report.required(node, &fields, "name")?;
     let name = report.name(name_node, "the gate's name")?;
@@ -108,7 +108,7 @@ fn read_gate(node: &Node, document: u32, report: &mut Report<'_>) -> Option<(Gat
     };
     let policies = report.required(node, &fields, "policies")?;
     let rules = read_rules(policies, document, node, report);
-    Some((Gate { name, trigger, resource, rules }, name_node.clone()))
+    Some((GateRules { name, trigger, resource, rules }, name_node.clone()))
 }
 
 fn read_rules(policies: &Node, document: u32, place: &Node, report: &mut Report<'_>) -> RuleList {

@@ -14,7 +14,7 @@ use crate::reading::{files, instructions, names, shell};
 
 /// What a member asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Asked {
+pub(crate) enum Selection {
     /// Nobody can say here how many records it is about.
     Unknown(&'static str),
     /// So many.
@@ -94,20 +94,20 @@ fn is_everything(text: &str) -> bool {
 }
 
 /// What a text asks for, if it is a statement or names a file; `name` is that of its member.
-pub(crate) fn in_text(text: &str, name: Option<&Name>) -> Option<Asked> {
+pub(crate) fn in_text(text: &str, name: Option<&Name>) -> Option<Selection> {
     let is_prose = || name.is_some_and(|name| name.is_in(&names::PROSE));
     if name.is_some_and(|name| name.is_in(&names::STATEMENTS)) && !text.trim().is_empty() {
-        return Some(Asked::Unknown("a statement"));
+        return Some(Selection::Unknown("a statement"));
     }
     if is_statement(text) && !(text.contains("\n\n") && is_prose()) {
         // Words around a statement about one row.
         return Some(match is_prose() && are_of_one(text) {
-            true => Asked::Nothing,
-            false => Asked::Unknown("a statement"),
+            true => Selection::Nothing,
+            false => Selection::Unknown("a statement"),
         });
     }
     if data_file(text).is_some() && !is_prose() {
-        return Some(Asked::Unknown("a file"));
+        return Some(Selection::Unknown("a file"));
     }
     let is_list = || {
         let scopes = ["all", "applyto", "audience", "scope", "selection", "target"];
@@ -117,17 +117,17 @@ pub(crate) fn in_text(text: &str, name: Option<&Name>) -> Option<Asked> {
     };
     let lists_ids = || name.is_some_and(|name| name.is_ids() || name.is_in(&NUMBERED));
     if let Some(count) = id_range(text).filter(|_| lists_ids()) {
-        return Some(Asked::Records(count));
+        return Some(Selection::Records(count));
     }
     let is_one = || name.is_some_and(Name::is_any_id) && matches!(text.trim(), "*" | "%" | "all");
     if is_everything(text) && (is_list() || is_one()) {
-        return Some(Asked::Unknown("everything"));
+        return Some(Selection::Unknown("everything"));
     }
     if let Some(count) = in_address(text) {
-        return Some(Asked::Records(count));
+        return Some(Selection::Records(count));
     }
     if may_call(text) && all::is_bulk_call(text) {
-        return Some(Asked::Unknown("a bulk call"));
+        return Some(Selection::Unknown("a bulk call"));
     }
     if text.contains(':') && name.is_some_and(|name| name.is_in(&names::RANGES)) {
         return sheet_range(text);
@@ -154,17 +154,21 @@ fn are_of_one(text: &str) -> bool {
 }
 
 /// What a member of an object asks for, by its name.
-pub(crate) fn in_member(name: &Name, value: &Value, object: &Map<String, Value>) -> Option<Asked> {
+pub(crate) fn in_member(
+    name: &Name,
+    value: &Value,
+    object: &Map<String, Value>,
+) -> Option<Selection> {
     // Where a range comes with its values, those are counted.
     if name.is_in(&names::RANGES) {
         let has = |names: &[&str]| object.keys().any(|name| Name::of(name).is_in(names));
         if has(&WRITTEN) {
-            return Some(Asked::Nothing);
+            return Some(Selection::Nothing);
         }
         // `Sheet1`, and not `Sheet1!A5`.
         let is_sheet = value.as_str().is_some_and(|range| !range.contains([':', '!']));
         if is_sheet && has(&["spreadsheetid", "workbookid"]) {
-            return Some(Asked::Unknown("a whole sheet"));
+            return Some(Selection::Unknown("a whole sheet"));
         }
     }
     if name.is_in(&names::BULK_VERBS) && value.is_object() {
@@ -172,7 +176,7 @@ pub(crate) fn in_member(name: &Name, value: &Value, object: &Map<String, Value>)
     }
     if name.is_in(&names::ROW_COUNTS) {
         let is_alone = !object.values().any(|value| value.is_array() || value.is_object());
-        return number(value).filter(|rows| *rows > 1 && is_alone).map(Asked::Records);
+        return number(value).filter(|rows| *rows > 1 && is_alone).map(Selection::Records);
     }
     if name.is_in(&names::QUERIES) {
         // Words that other things have, too: a service selects its pods.
@@ -197,14 +201,14 @@ pub(crate) fn in_member(name: &Name, value: &Value, object: &Map<String, Value>)
         if name.is_in(&["endindex"]) && !object.keys().any(is_of_rows) {
             return None;
         }
-        return ids_between(name, value, object).map(Asked::Records);
+        return ids_between(name, value, object).map(Selection::Records);
     }
     let is_set = !matches!(value, Value::Null | Value::Bool(false)) && value != "";
     if name.is_in(&names::AGES) && is_set && !is_stored_thing(object) {
-        return Some(Asked::Unknown("a filter"));
+        return Some(Selection::Unknown("a filter"));
     }
     if name.is_in(&names::GROUP_NAMES) && value.is_string() && is_set && acts_on_group(object) {
-        return Some(Asked::Unknown("a stored group"));
+        return Some(Selection::Unknown("a stored group"));
     }
     let describes = || {
         let says = ["company", "firstname", "id", "industry", "lastname", "name"];
@@ -214,11 +218,11 @@ pub(crate) fn in_member(name: &Name, value: &Value, object: &Map<String, Value>)
     let is_parts = || value.as_array().is_some_and(|items| items.iter().all(Value::is_object));
     let is_group = name.is_in(&names::GROUPS) && is_set && !is_parts();
     if is_group && !has_one_receiver(object) && !describes() {
-        return Some(Asked::Unknown("a stored group"));
+        return Some(Selection::Unknown("a stored group"));
     }
     if *value == Value::Bool(true) && name.is_in(&names::FLAGS) {
         let is_part = name.is_in(&["hasmore", "istruncated", "truncated"]);
-        return Some(Asked::Unknown(if is_part { "a part of the data" } else { "everything" }));
+        return Some(Selection::Unknown(if is_part { "a part of the data" } else { "everything" }));
     }
     None
 }
@@ -323,8 +327,8 @@ fn has_one_receiver(object: &Map<String, Value>) -> bool {
     object.iter().any(is_named)
 }
 
-fn query(value: &Value, object: &Map<String, Value>) -> Option<Asked> {
-    const QUERY: Asked = Asked::Unknown("a filter");
+fn query(value: &Value, object: &Map<String, Value>) -> Option<Selection> {
+    const QUERY: Selection = Selection::Unknown("a filter");
     match value {
         // It says itself which records it writes.
         Value::Object(calls) if is_statement_read(calls) => None,
@@ -336,15 +340,15 @@ fn query(value: &Value, object: &Map<String, Value>) -> Option<Asked> {
         Value::Object(filter) => match selects_one(filter) {
             true => None,
             // A thing may have a filter among its fields, such as a saved view.
-            false if is_stored_thing(object) => Some(Asked::Nothing),
+            false if is_stored_thing(object) => Some(Selection::Nothing),
             false => Some(QUERY),
         },
-        Value::Array(_) if is_stored_thing(object) => Some(Asked::Nothing),
+        Value::Array(_) if is_stored_thing(object) => Some(Selection::Nothing),
         Value::Array(_) => Some(QUERY),
         // GraphQL that reads.
         Value::String(text) if graphql::is_read(text) => None,
         Value::String(text) if text.starts_with("db.") && text.contains("One(") => None,
-        Value::String(text) if is_statement(text) => Some(Asked::Unknown("a statement")),
+        Value::String(text) if is_statement(text) => Some(Selection::Unknown("a statement")),
         Value::String(text) => {
             const WORDS: [&str; 9] =
                 [" eq ", " ne ", " gt ", " ge ", " lt ", " le ", " in ", " like ", " contains "];
@@ -421,7 +425,7 @@ pub(super) fn id_range(text: &str) -> Option<u64> {
 }
 
 /// Rows of `Sheet1!A2:C848`; unknown where the range has no end.
-fn sheet_range(text: &str) -> Option<Asked> {
+fn sheet_range(text: &str) -> Option<Selection> {
     let cells = text.rsplit('!').next()?.replace('$', "");
     let (first, last) = cells.split_once(':')?;
     let row = |cell: &str| {
@@ -431,8 +435,8 @@ fn sheet_range(text: &str) -> Option<Asked> {
         (is_cell && !cell.is_empty()).then(|| digits.parse::<u64>().ok())
     };
     match (row(first)?, row(last)?) {
-        (Some(first), Some(last)) => Some(Asked::Records(first.abs_diff(last) + 1)),
-        _ => Some(Asked::Unknown("a range without end")),
+        (Some(first), Some(last)) => Some(Selection::Records(first.abs_diff(last) + 1)),
+        _ => Some(Selection::Unknown("a range without end")),
     }
 }
 
@@ -442,9 +446,9 @@ mod tests {
 
     #[test]
     fn ranges_of_a_sheet_have_rows() {
-        assert_eq!(sheet_range("Sheet1!A2:$C$848"), Some(Asked::Records(847)));
-        assert_eq!(sheet_range("A2:C"), Some(Asked::Unknown("a range without end")));
-        assert_eq!(sheet_range("2:848"), Some(Asked::Records(847)));
+        assert_eq!(sheet_range("Sheet1!A2:$C$848"), Some(Selection::Records(847)));
+        assert_eq!(sheet_range("A2:C"), Some(Selection::Unknown("a range without end")));
+        assert_eq!(sheet_range("2:848"), Some(Selection::Records(847)));
         assert_eq!(sheet_range("wide"), None);
     }
 }

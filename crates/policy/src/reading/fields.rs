@@ -206,7 +206,7 @@ pub(crate) fn plain(value: &Value) -> &Value {
         "text",
         "value",
     ];
-    const BESIDE: [&str; 8] =
+    const SIBLINGS: [&str; 8] =
         ["currency", "currencycode", "currencyid", "label", "primary", "type", "unit", "valuetype"];
     let members = match value {
         Value::Array(items) if items.len() == 1 && items[0].is_object() => items[0].as_object(),
@@ -215,7 +215,7 @@ pub(crate) fn plain(value: &Value) -> &Value {
     let Some(members) = members.filter(|members| (1..=4).contains(&members.len())) else {
         return value;
     };
-    let mut inside = members.iter().filter(|(name, _)| !Name::of(name).is_in(&BESIDE));
+    let mut inside = members.iter().filter(|(name, _)| !Name::of(name).is_in(&SIBLINGS));
     match (inside.next(), inside.next()) {
         (Some((name, inner)), None) if Name::of(name).is_in(&VALUES) => {
             let is_null = name.eq_ignore_ascii_case("null");

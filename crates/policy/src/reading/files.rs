@@ -2,7 +2,7 @@
 
 use memchr::memchr2;
 
-use crate::reading::names::Look;
+use crate::reading::names::Prefilter;
 
 /// Extensions of files that hold records.
 pub(crate) const DATA_FILES: [&str; 31] = [
@@ -64,7 +64,7 @@ fn may_be_known(ending: &str) -> bool {
     }
 }
 
-static ENDINGS: Look = Look::at(&[&DATA_FILES]);
+static ENDINGS: Prefilter = Prefilter::at(&[&DATA_FILES]);
 
 #[cfg(test)]
 mod tests {

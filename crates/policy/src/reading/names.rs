@@ -159,7 +159,7 @@ pub(crate) fn may_tell(name: &str) -> bool {
     looks_like(name, &TELLING_LOOK)
 }
 
-fn looks_like(name: &str, words: &Look) -> bool {
+fn looks_like(name: &str, words: &Prefilter) -> bool {
     let mut letters = name.bytes().filter(|byte| is_letter(*byte));
     let Some(first) = letters.next() else { return false };
     let (length, last) = letters.fold((1, first), |(length, _), letter| (length + 1, letter));
@@ -183,14 +183,14 @@ const TELLING: [&[&str]; 12] = [
     &QUERIES, &GROUPS, &GROUP_NAMES, &FLAGS, &RANGES, &LAST_IDS, &AGES, &STATEMENTS, &SHELLS,
     &BULK_VERBS, &ROW_COUNTS, &INSTRUCTIONS,
 ];
-static TELLING_LOOK: Look = Look::at(&TELLING);
-static COLLECTIONS_LOOK: Look = Look::at(&[&COLLECTIONS]);
+static TELLING_LOOK: Prefilter = Prefilter::at(&TELLING);
+static COLLECTIONS_LOOK: Prefilter = Prefilter::at(&[&COLLECTIONS]);
 
 /// A prefilter for listed words: their lengths, by first letter and by last. It rules out most
 /// other words.
-pub(crate) struct Look([[u32; 32]; 2]);
+pub(crate) struct Prefilter([[u32; 32]; 2]);
 
-impl Look {
+impl Prefilter {
     pub(crate) const fn at(lists: &[&[&str]]) -> Self {
         let (mut table, mut at) = ([[0; 32]; 2], 0);
         while at < lists.len() {

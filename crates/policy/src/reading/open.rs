@@ -12,7 +12,7 @@ use crate::reading::encoded::{
     DataUri, Decoded, form_decoded, in_base64, in_hexadecimal, is_blank, of_bytes,
 };
 use crate::reading::kinds::Kinds;
-use crate::reading::prose::Found;
+use crate::reading::prose::EmbeddedData;
 use crate::reading::statements::{bound, graphql, sql};
 use crate::reading::{frames, mail, marked, markup, names, prose, survey, table};
 use crate::text::path::{KeptPath, Path};
@@ -168,7 +168,7 @@ fn meaning_of(text: &str, is_list: bool) -> Meaning {
     }
     // Where most of a text is JSON, its commas make no table.
     let between = prose::data(body);
-    if let Found::Values(value, taken) = &between
+    if let EmbeddedData::Values(value, taken) = &between
         && 2 * taken >= body.len()
     {
         return Meaning::Part(value.clone());
@@ -187,12 +187,12 @@ fn meaning_of(text: &str, is_list: bool) -> Meaning {
 }
 
 /// Words, and the data between them.
-fn of_sentence(body: &str, between: Found) -> Meaning {
+fn of_sentence(body: &str, between: EmbeddedData) -> Meaning {
     match between {
-        Found::Values(value, _) => Meaning::Part(value),
-        Found::Broken => Meaning::Unread("JSON with a mistake"),
-        Found::Fault(error) => Meaning::Fault(error),
-        Found::Nothing => {
+        EmbeddedData::Values(value, _) => Meaning::Part(value),
+        EmbeddedData::Broken => Meaning::Unread("JSON with a mistake"),
+        EmbeddedData::Fault(error) => Meaning::Fault(error),
+        EmbeddedData::Nothing => {
             let calls = || {
                 let called = prose::calls(body)?;
                 // The arguments of a call are no record of their own.

@@ -10,7 +10,7 @@ use crate::text::walk;
 /// tells anything: then it is one record, whatever its numbers are, unless a text asks for more.
 /// `like` is another such record: names that it has in the same places are known.
 pub(super) fn is_plain(members: &Map<String, Value>, like: Option<&Map<String, Value>>) -> bool {
-    walk::beside(members, like).all(|(name, value, like)| {
+    walk::paired(members, like).all(|(name, value, like)| {
         let is_known = like.is_some() || tells_nothing(name);
         is_known
             && match (value, like) {

@@ -16,7 +16,7 @@ const UNENDED_MAX: usize = 8;
 const INTRODUCTION_WORDS_MAX: usize = 12;
 
 /// The data between the words.
-pub(super) enum Found {
+pub(super) enum EmbeddedData {
     Nothing,
     /// All lists in one, and how many bytes of the text they took.
     Values(Value, usize),
@@ -60,7 +60,7 @@ fn begins_data(bytes: &[u8]) -> bool {
 }
 
 /// Every list and object of a text.
-pub(super) fn data(text: &str) -> Found {
+pub(super) fn data(text: &str) -> EmbeddedData {
     let (mut items, mut taken, mut unended) = (Vec::new(), 0, 0);
     let (mut at, mut has_list) = (0, false);
     while let Some(step) = memchr2(b'{', b'[', &text.as_bytes()[at..]) {
@@ -72,7 +72,7 @@ pub(super) fn data(text: &str) -> Found {
         let Some(length) = length(&text[start..]) else {
             unended += 1;
             if is_of_objects(&text[start..]) {
-                return Found::Broken;
+                return EmbeddedData::Broken;
             }
             if unended > UNENDED_MAX {
                 break;
@@ -83,11 +83,11 @@ pub(super) fn data(text: &str) -> Found {
         at = start + length;
         let value = match json::parse_str(span) {
             Ok(value) => value,
-            Err(error) if error.strictness => return Found::Fault(error),
+            Err(error) if error.strictness => return EmbeddedData::Fault(error),
             Err(_) => match marked::printed(span) {
                 Some(value) => value,
                 None if is_of_objects(span) && markup::is_nearly_json(span) => {
-                    return Found::Broken;
+                    return EmbeddedData::Broken;
                 }
                 None => continue,
             },
@@ -108,9 +108,9 @@ pub(super) fn data(text: &str) -> Found {
         taken += length;
     }
     match items.len() {
-        0 => Found::Nothing,
-        1 if !has_list => Found::Values(items.remove(0), taken),
-        _ => Found::Values(Value::Array(items), taken),
+        0 => EmbeddedData::Nothing,
+        1 if !has_list => EmbeddedData::Values(items.remove(0), taken),
+        _ => EmbeddedData::Values(Value::Array(items), taken),
     }
 }
 
@@ -289,16 +289,16 @@ mod tests {
         ];
         for (text, expected) in cases {
             let found = match data(text) {
-                Found::Values(value, _) => Some(value),
+                EmbeddedData::Values(value, _) => Some(value),
                 _ => None,
             };
             assert_eq!(found, expected, "{text}");
             assert!(found.is_none() || may_hold(text, Kinds::of(text)), "{text}");
         }
         for text in ["Update [{\"id\":1},{\"id\":", "Update [{id: 1, phone: null}, {id: 2}]"] {
-            assert!(matches!(data(text), Found::Broken), "{text}");
+            assert!(matches!(data(text), EmbeddedData::Broken), "{text}");
         }
-        assert!(matches!(data("Update [{\"id\":1,\"id\":2}]"), Found::Fault(_)));
+        assert!(matches!(data("Update [{\"id\":1,\"id\":2}]"), EmbeddedData::Fault(_)));
     }
 
     #[test]
@@ -338,8 +338,8 @@ mod tests {
 
     #[test]
     fn hostile_brackets_take_linear_time() {
-        assert!(matches!(data(&"[1 ".repeat(400_000)), Found::Nothing));
-        assert!(matches!(data(&"[\"a\"] ".repeat(200_000)), Found::Nothing));
-        assert!(matches!(data(&"[[".repeat(400_000)), Found::Nothing));
+        assert!(matches!(data(&"[1 ".repeat(400_000)), EmbeddedData::Nothing));
+        assert!(matches!(data(&"[\"a\"] ".repeat(200_000)), EmbeddedData::Nothing));
+        assert!(matches!(data(&"[[".repeat(400_000)), EmbeddedData::Nothing));
     }
 }

@@ -7,7 +7,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::reading::commands::Asked;
+use crate::reading::commands::Selection;
 use crate::reading::keyed::{columns, is_bulk_header, is_keyed, repeated, rows_of_cells};
 use crate::reading::kinds::Kinds;
 use crate::reading::names::{Name, Signs};
@@ -115,14 +115,14 @@ impl<'f, 's> Count<'f, 's> {
         self.texts_ask && commands::may_ask(text, Kinds::of(text))
     }
 
-    fn asked(&mut self, asked: Asked, path: &Path<'_>) -> u64 {
+    fn asked(&mut self, asked: Selection, path: &Path<'_>) -> u64 {
         match asked {
-            Asked::Unknown(what) => {
+            Selection::Unknown(what) => {
                 self.records.unknown.get_or_insert_with(|| (path.shown(), what));
                 0
             }
-            Asked::Records(count) => self.group(count.min(ASKED_MAX), path),
-            Asked::Nothing => 0,
+            Selection::Records(count) => self.group(count.min(ASKED_MAX), path),
+            Selection::Nothing => 0,
         }
     }
 
@@ -155,12 +155,12 @@ impl<'f, 's> Count<'f, 's> {
         }
         let signs = Signs::of(members.keys().map(String::as_str));
         if signs.verb && all::acts_by_address(members) {
-            return self.asked(Asked::Unknown("a bulk request"), path);
+            return self.asked(Selection::Unknown("a bulk request"), path);
         }
         let is_all = signs.verb && (all::acts_on_all(members) || all::wipes_by_attribute(members))
             || signs.table && all::changes_table(members);
         if is_all {
-            return self.asked(Asked::Unknown("everything"), path);
+            return self.asked(Selection::Unknown("everything"), path);
         }
         if let Some(asked) = signs.verb.then(|| all::in_call(members)).flatten() {
             return self.asked(asked, path);
@@ -285,7 +285,7 @@ impl<'f, 's> Count<'f, 's> {
         let is_all =
             |item: &Value| item.as_str().is_some_and(|item| matches!(item.trim(), "*" | "%"));
         if items.len() == 1 && is_all(&items[0]) {
-            return self.asked(Asked::Unknown("everything"), path);
+            return self.asked(Selection::Unknown("everything"), path);
         }
         // Nothing but people: `["Ann Lee", "Bob Ray"]`.
         let is_person = |item: &Value| item.as_str().is_some_and(table::is_person);
@@ -358,7 +358,7 @@ impl<'f, 's> Count<'f, 's> {
                     0
                 }
                 Value::Object(members) => self.object(members, &path, None),
-                _ if is_rest(item) => self.asked(Asked::Unknown("a part of the data"), &path),
+                _ if is_rest(item) => self.asked(Selection::Unknown("a part of the data"), &path),
                 // The first row of a sheet, which names the fields of the others.
                 Value::Array(names) if is_row_like(names, items.peek().map(|(_, next)| *next)) => 0,
                 Value::Array(items) => self.list(items, &path, None, None),

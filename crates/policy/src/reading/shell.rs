@@ -1,6 +1,6 @@
 //! Command lines: how many things they change.
 
-use crate::reading::commands::Asked;
+use crate::reading::commands::Selection;
 use crate::reading::statements::statement::is_statement;
 use crate::reading::table;
 
@@ -55,12 +55,12 @@ fn is_cmdlet(text: &str) -> bool {
 }
 
 /// What a command line asks for, where it is about more than one thing.
-pub(super) fn asked(text: &str) -> Option<Asked> {
+pub(super) fn asked(text: &str) -> Option<Selection> {
     if is_bulk(text) {
-        return Some(Asked::Unknown("a bulk shell command"));
+        return Some(Selection::Unknown("a bulk shell command"));
     }
     let count: u64 = text.split(['\n', ';', '&']).map(things).sum();
-    (count > 1).then_some(Asked::Records(count))
+    (count > 1).then_some(Selection::Records(count))
 }
 
 /// How many things one command names after its verb: `kubectl delete pod web-1 web-2`.
@@ -150,7 +150,7 @@ mod tests {
             ("rm a.pdf b.pdf c.pdf", 3),
         ];
         for (text, count) in named {
-            assert_eq!(asked(text), Some(Asked::Records(count)), "{text}");
+            assert_eq!(asked(text), Some(Selection::Records(count)), "{text}");
         }
         for text in [
             "npm test -- --all",

@@ -40,7 +40,7 @@ impl Survey {
             }
             Value::Object(members) => {
                 let before = before.and_then(Value::as_object);
-                walk::beside(members, before).any(|(name, member, before)| {
+                walk::paired(members, before).any(|(name, member, before)| {
                     before.is_none() && self.finds_in_name(name)
                         || match member {
                             _ if walk::is_text_of(before, member) => false,

@@ -24,7 +24,7 @@ impl AllowedTypes {
 mod parse {
     use super::AllowedTypes;
     use crate::compile::{Node, Report};
-    use crate::facts::{Finding, Found};
+    use crate::facts::{Finding, Objection};
     use crate::payload::View;
     use crate::rules::RuleKind;
 
@@ -48,7 +48,7 @@ mod parse {
             }
             let allowed = self.allowed.join(", ");
             let message = format!("Payload type '{name}' not allowed. Allowed: [{allowed}]");
-            Finding::Found(Found::saying(message))
+            Finding::Found(Objection::saying(message))
         }
     }
 }

@@ -21,7 +21,7 @@ impl Destinations {
 mod parse {
     use super::Destinations;
     use crate::compile::{Node, Report};
-    use crate::facts::{Finding, Found};
+    use crate::facts::{Finding, Objection};
     use crate::payload::View;
     use crate::rules::RuleKind;
 
@@ -38,7 +38,7 @@ mod parse {
             let allowed = self.allowed.join(", ");
             let message =
                 format!("Destination '{}' not in policy allowlist: [{allowed}]", view.destination);
-            Finding::Found(Found::saying(message))
+            Finding::Found(Objection::saying(message))
         }
     }
 }

@@ -53,7 +53,7 @@ mod parse {
 
     use super::{FieldCheck, FieldChecks};
     use crate::compile::{Node, Report};
-    use crate::facts::{Finding, Found};
+    use crate::facts::{Finding, Objection};
     use crate::payload::View;
     use crate::reading::fields;
     use crate::rules::RuleKind;
@@ -106,7 +106,7 @@ mod parse {
                 });
             match failed {
                 None => Finding::Silent,
-                Some(message) => Finding::Found(Found::saying(message)),
+                Some(message) => Finding::Found(Objection::saying(message)),
             }
         }
     }

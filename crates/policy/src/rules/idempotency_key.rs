@@ -138,7 +138,7 @@ mod parse {
     use crate::facts::{Finding, KeyFact, ScopeRef};
     use crate::payload::{Content, View};
     use crate::reading::records;
-    use crate::rules::{RuleKind, prepared::Place};
+    use crate::rules::{RuleKind, prepared::RuleScope};
     use crate::text::{excerpt, key, path};
 
     const OPTIONS: [&str; 5] = ["window_seconds", "key", "keys", "per_record", "normalize"];
@@ -189,11 +189,11 @@ mod parse {
             Some(RuleKind::IdempotencyKey(Self { window_ms, keys, per_record, normalize }))
         }
 
-        pub(in crate::rules) fn facts(&self, view: &View<'_>, place: Place<'_>) -> Finding {
+        pub(in crate::rules) fn facts(&self, view: &View<'_>, place: RuleScope<'_>) -> Finding {
             if self.per_record { self.per_record(view, place) } else { self.whole(view, place) }
         }
 
-        fn whole(&self, view: &View<'_>, place: Place<'_>) -> Finding {
+        fn whole(&self, view: &View<'_>, place: RuleScope<'_>) -> Finding {
             let mut found = Fingerprints::default();
             let whole =
                 self.add_key(&mut found, view, place, "$".into(), &|path| view.lookup(path));
@@ -205,7 +205,7 @@ mod parse {
             }
         }
 
-        fn per_record(&self, view: &View<'_>, place: Place<'_>) -> Finding {
+        fn per_record(&self, view: &View<'_>, place: RuleScope<'_>) -> Finding {
             let Content::Json(value) = &view.content else {
                 let message = "the payload is not JSON, so its records have no keys";
                 return Finding::Failed(message.into());
@@ -236,7 +236,7 @@ mod parse {
             &self,
             found: &mut Fingerprints,
             view: &View<'_>,
-            place: Place<'_>,
+            place: RuleScope<'_>,
             path: String,
             lookup: &dyn Fn(&str) -> Option<&'v Value>,
         ) -> Result<(), String> {
@@ -312,7 +312,7 @@ mod parse {
         Some(())
     }
 
-    fn fingerprint(view: &View<'_>, place: Place<'_>, key_parts: &[String]) -> Digest {
+    fn fingerprint(view: &View<'_>, place: RuleScope<'_>, key_parts: &[String]) -> Digest {
         let namespace = view.namespace.0.to_be_bytes();
         let kind: &[u8] = match place.scope {
             ScopeRef::Gate(_) => b"gate",

@@ -50,9 +50,9 @@ pub use require_profile::RequireProfile;
 pub use threshold::Threshold;
 
 #[cfg(feature = "parse")]
-pub(crate) use prepared::{Place, Prepared, RULE_KEYS, options_of, parse_rule};
+pub(crate) use prepared::{Prepared, RULE_KEYS, RuleScope, options_of, parse_rule};
 
-use crate::facts::{Finding, Found};
+use crate::facts::{Finding, Objection};
 use crate::judge::{Bench, LedgerView, RulePlace};
 
 /// What one rule asks for.
@@ -121,7 +121,7 @@ impl RuleResult {
         Self { outcome, message, hits: Vec::new(), total: 0 }
     }
 
-    pub(crate) fn found(outcome: Outcome, found: &Found) -> Self {
+    pub(crate) fn found(outcome: Outcome, found: &Objection) -> Self {
         Self {
             outcome,
             message: found.message.clone(),

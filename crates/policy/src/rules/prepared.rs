@@ -18,12 +18,12 @@ use crate::text::tokens::Scanner;
 
 /// The place of a rule while its facts are extracted.
 #[derive(Clone, Copy)]
-pub(crate) struct Place<'a> {
+pub(crate) struct RuleScope<'a> {
     pub(crate) scope: ScopeRef,
     pub(crate) name: &'a str,
 }
 
-impl Place<'_> {
+impl RuleScope<'_> {
     fn is_named(self) -> bool {
         matches!(self.scope, ScopeRef::Named(_))
     }
@@ -54,7 +54,7 @@ impl Prepared {
     }
 
     /// What the rule finds in the intent.
-    pub(crate) fn facts(&self, kind: &RuleKind, view: &View<'_>, place: Place<'_>) -> Finding {
+    pub(crate) fn facts(&self, kind: &RuleKind, view: &View<'_>, place: RuleScope<'_>) -> Finding {
         match (kind, self) {
             (RuleKind::BlockIfTerms(rule), Self::Terms(terms)) => {
                 rule.facts(terms, view, place.is_named())

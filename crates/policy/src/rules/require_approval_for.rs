@@ -16,7 +16,7 @@ mod parse {
 
     use super::RequireApprovalFor;
     use crate::compile::{Node, Report};
-    use crate::facts::{Finding, Found};
+    use crate::facts::{Finding, Objection};
     use crate::payload::View;
     use crate::rules::RuleKind;
 
@@ -35,7 +35,7 @@ mod parse {
             if scope.and_then(Value::as_str) != Some("org_wide") {
                 return Finding::Silent;
             }
-            Finding::Found(Found::saying("Org-wide publish requires approval".into()))
+            Finding::Found(Objection::saying("Org-wide publish requires approval".into()))
         }
     }
 }
@@ -45,7 +45,7 @@ mod tests {
     use types::Outcome::{Allow, Hold};
 
     use crate::common::{Ask, gate, named, refused, verdict};
-    use crate::facts::{Finding, Found};
+    use crate::facts::{Finding, Objection};
 
     const MESSAGE: &str = "Org-wide publish requires approval";
 
@@ -76,7 +76,7 @@ mod tests {
                 let ask = Ask::under(engine).json("{}").metadata(metadata);
                 (ask.finding(engine), ask.judged(engine))
             });
-            let found = Finding::Found(Found::saying(MESSAGE.into()));
+            let found = Finding::Found(Objection::saying(MESSAGE.into()));
             let finding = if holds { found } else { Finding::Silent };
             assert_eq!([in_gate.0, in_policy.0], [finding.clone(), finding], "{metadata}");
             let expected = if holds { (Hold, MESSAGE) } else { (Allow, "") };

@@ -81,7 +81,7 @@ mod parse {
             Finding::Found(hits.found(message))
         }
 
-        /// Numbers may be written as text, and where no field is named text is a number only beside
+        /// Numbers may be written as text, and where no field is named text is a number only next
         /// one: else phone numbers would be. One that cannot be read exactly, such as `1,750`,
         /// may be any.
         fn is_exceeded(&self, before: Option<&Value>, after: &Value) -> bool {

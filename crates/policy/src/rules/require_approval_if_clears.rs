@@ -13,7 +13,7 @@ use super::RuleResult;
 use minicbor::{Decode, Encode};
 use types::Outcome;
 
-use crate::facts::Found;
+use crate::facts::Objection;
 
 /// The rule.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -29,7 +29,7 @@ pub struct RequireApprovalIfClears {
 impl RequireApprovalIfClears {
     pub(super) const KEY: &'static str = "require_approval_if_clears";
 
-    pub(super) fn judge(&self, found: &Found) -> Option<RuleResult> {
+    pub(super) fn judge(&self, found: &Objection) -> Option<RuleResult> {
         if found.total <= self.over {
             return None;
         }

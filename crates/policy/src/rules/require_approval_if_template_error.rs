@@ -52,7 +52,7 @@ mod parse {
                 let patterns = report.sought_texts(list)?;
                 for (pattern, item) in patterns.iter().zip(list.list().unwrap_or_default()) {
                     if Pattern::parse(pattern).is_none() {
-                        report.error(item, "a pattern needs some text beside `*`");
+                        report.error(item, "a pattern needs some text besides `*`");
                         return None;
                     }
                 }
@@ -139,7 +139,7 @@ mod tests {
     fn patterns_and_fields_are_lists_of_what_can_match() {
         refused(&[
             ("require_approval_if_template_error: {patterns: ['**']}\n",
-             "1:49: a pattern needs some text beside `*`"),
+             "1:49: a pattern needs some text besides `*`"),
             ("require_approval_if_template_error: {patterns: '<*>'}\n",
              "1:48: expected a list of texts, found text"),
             ("require_approval_if_template_error: {fields: [a.]}\n",

@@ -23,7 +23,7 @@ impl RequireProfile {
 mod parse {
     use super::RequireProfile;
     use crate::compile::{Node, Report};
-    use crate::facts::{Finding, Found};
+    use crate::facts::{Finding, Objection};
     use crate::payload::View;
     use crate::profiles::{IDS, required_fields};
     use crate::rules::RuleKind;
@@ -43,7 +43,7 @@ mod parse {
                 return Finding::Silent;
             }
             let message = format!("Policy requires profile '{}'", self.profile);
-            Finding::Found(Found::saying(message))
+            Finding::Found(Objection::saying(message))
         }
     }
 }

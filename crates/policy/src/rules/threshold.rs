@@ -256,7 +256,7 @@ mod tests {
 
     #[test]
     #[rustfmt::skip]
-    fn a_path_is_a_dot_path_beside_the_limit() {
+    fn a_path_is_a_dot_path_next_to_the_limit() {
         refused(&[
             ("require_approval_over: {over: 1, count: a..b}\n",
              "1:41: expected a dot path such as `customer.id`"),

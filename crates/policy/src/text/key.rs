@@ -146,7 +146,7 @@ fn is_number(text: &str) -> bool {
     all_digits(whole) && all_digits(fraction) && (whole.len() == 1 || !whole.starts_with('0'))
 }
 
-/// `name@host.example`, and nothing beside it.
+/// `name@host.example`, and nothing next to it.
 fn is_address(text: &str) -> bool {
     let Some((name, host)) = text.split_once('@') else {
         return false;
@@ -229,7 +229,7 @@ mod tests {
         canonical(&json::parse_str(json).unwrap(), asked)
     }
 
-    /// Values that are one key, and one beside them that is another.
+    /// Values that are one key, and one next to them that is another.
     #[test]
     #[rustfmt::skip]
     fn spellings_of_one_value_are_one_key() {

@@ -8,7 +8,7 @@ use types::limits::HITS_MAX;
 
 use super::excerpt;
 use super::path::Path;
-use crate::facts::Found;
+use crate::facts::Objection;
 
 /// Where there is one hit there are often several.
 const HITS_USUAL: usize = 16;
@@ -35,12 +35,12 @@ impl Hits {
         self.kept.first().map(|hit| hit.excerpt.as_str())
     }
 
-    pub(crate) fn found(self, message: String) -> Found {
-        Found { message, hits: self.kept, total: self.total }
+    pub(crate) fn found(self, message: String) -> Objection {
+        Objection { message, hits: self.kept, total: self.total }
     }
 }
 
-impl Found {
+impl Objection {
     /// An objection without hits.
     pub(crate) fn saying(message: String) -> Self {
         Self { message, hits: Vec::new(), total: 0 }
@@ -85,7 +85,7 @@ fn strings_below(value: &Value, path: &Path<'_>, visit: &mut dyn FnMut(&str, &Pa
 
 /// The members of an object, each with the value that the previous object of its list has under the
 /// same name in the same place. Records of a list are alike: such names were checked already.
-pub(crate) fn beside<'v>(
+pub(crate) fn paired<'v>(
     members: &'v Map<String, Value>,
     before: Option<&'v Map<String, Value>>,
 ) -> impl Iterator<Item = (&'v String, &'v Value, Option<&'v Value>)> {

@@ -31,7 +31,7 @@ gates:
 const HIT_BYTES_MAX: usize = PATH_BYTES_MAX + 4 * HIT_EXCERPT_CHARS_MAX + 64;
 /// Rules above that show hits, and what does not depend on the payload.
 const FIXED_BYTES_MAX: usize = 5 * HITS_MAX * HIT_BYTES_MAX + 4_096;
-/// A key of a dedup window beside the smallest record that has one, `{"id":1},`.
+/// A key of a dedup window next to the smallest record that has one, `{"id":1},`.
 const PER_BYTE_MAX: usize = 48;
 
 fn reasons_bytes(judgement: &Judgement) -> usize {

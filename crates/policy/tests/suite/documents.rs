@@ -300,14 +300,14 @@ fn obvious_nested_forms_are_read_alike() {
         .collect();
     assert!(kinds.windows(2).all(|pair| pair[0] == pair[1]), "{kinds:?}");
 
-    let beside = "require_approval_over: 5\nauto_approve_under: 6\ncount: items\n";
+    let sibling = "require_approval_over: 5\nauto_approve_under: 6\ncount: items\n";
     let nested = "require_approval_over: {over: 5, count: items}\n\
                   auto_approve_under: {under: 6, count: items}\n";
     let kinds = |text: &str| -> Vec<_> {
         let set = compiled(&[("p.yaml", text)]).set;
         set.named[0].rules.rules.iter().map(|rule| rule.kind.clone()).collect()
     };
-    assert_eq!(kinds(beside), kinds(nested));
+    assert_eq!(kinds(sibling), kinds(nested));
 }
 
 #[test]

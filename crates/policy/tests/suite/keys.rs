@@ -156,8 +156,8 @@ fn a_rule_asks_for_more() {
     assert!(!same(&rule("")) && !same(&rule(", normalize: [case]")));
     assert!(same(&rule(", normalize: [case, trim]")));
     // Next to the rule, as some documents have options.
-    let beside = "gates:\n- name: g\n  resource: '*'\n  policies:\n  - idempotency_key:\n    \
+    let sibling = "gates:\n- name: g\n  resource: '*'\n  policies:\n  - idempotency_key:\n    \
                   window_seconds: 5\n    key: k\n    normalize: [trim, case]\n";
-    assert!(same(&engine(&[("g.yaml", beside)])));
-    assert_eq!(warnings("g.yaml", beside), [""; 0]);
+    assert!(same(&engine(&[("g.yaml", sibling)])));
+    assert_eq!(warnings("g.yaml", sibling), [""; 0]);
 }

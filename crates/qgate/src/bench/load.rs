@@ -24,9 +24,9 @@ use tokio::time::MissedTickBehavior;
 use crate::bench::schedule::Schedule;
 use crate::bench::tally::Tally;
 use crate::bench::varied::Varied;
-use crate::failure::Failure;
-use crate::output::note;
-use crate::signals::StopSignals;
+use crate::node::signals::StopSignals;
+use crate::terminal::failure::Failure;
+use crate::terminal::output::note;
 
 /// How often a run checks whether it is behind.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -66,7 +66,7 @@ pub(crate) enum End {
 
 /// The result of a run; its answers are in the tally.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Ran {
+pub(crate) struct RunResult {
     pub(crate) end: End,
     /// Intents that were sent.
     pub(crate) sent: u64,
@@ -77,7 +77,7 @@ pub(crate) struct Ran {
 }
 
 /// The state of a run, shared by its connections on one thread.
-struct Course<'a> {
+struct RunState<'a> {
     load: &'a Load,
     tally: &'a RefCell<Tally>,
     /// The number of the first intent: earlier ones were sent before.
@@ -109,10 +109,10 @@ impl Load {
         tally: &RefCell<Tally>,
         first_number: u64,
         stop: &mut StopSignals,
-    ) -> Result<Ran, Failure> {
+    ) -> Result<RunResult, Failure> {
         let length = self.warm_up + self.measured;
         let answers_before = tally.borrow().answers();
-        let course = Course {
+        let course = RunState {
             load: self,
             tally,
             first_number,
@@ -130,7 +130,7 @@ impl Load {
     }
 }
 
-impl Course<'_> {
+impl RunState<'_> {
     /// Runs all connections until they are done; returns why they ended, and when that was known.
     async fn drive(&self, stop: &mut StopSignals) -> (End, Instant) {
         let clients = self.load.clients.iter();
@@ -257,7 +257,7 @@ impl Course<'_> {
         per_second(self.answers(), self.begins.elapsed())
     }
 
-    fn ran(&self, end: End, cut: Instant) -> Ran {
+    fn ran(&self, end: End, cut: Instant) -> RunResult {
         let measured_from = self.begins + self.load.warm_up;
         let planned = match end {
             End::Done => self.load.measured,
@@ -267,7 +267,7 @@ impl Course<'_> {
         let last = self.tally.borrow().last_measured();
         let reached = last.map(|last| last.saturating_duration_since(measured_from));
         let measured_for = reached.unwrap_or_default().max(planned);
-        Ran { end, sent: self.taken.get(), took: self.begins.elapsed(), measured_for }
+        RunResult { end, sent: self.taken.get(), took: self.begins.elapsed(), measured_for }
     }
 }
 
@@ -312,7 +312,7 @@ impl Progress {
         Self { is_shown: std::io::stderr().is_terminal(), shown: 0, answers: 0 }
     }
 
-    fn show(&mut self, course: &Course<'_>) {
+    fn show(&mut self, course: &RunState<'_>) {
         let second = course.begins.elapsed().as_secs();
         if !self.is_shown || second == self.shown {
             return;

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use crate::bench::load::Load;
 use crate::bench::tally::Tally;
-use crate::failure::Failure;
-use crate::global::Global;
+use crate::terminal::failure::Failure;
+use crate::terminal::global::Global;
 
 /// A node and its answer, if there was one.
 #[derive(Debug, Clone, PartialEq, Eq)]

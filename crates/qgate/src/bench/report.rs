@@ -7,13 +7,13 @@ use std::time::Duration;
 use client::Verdict;
 use serde_json::{Value, json};
 
-use crate::bench::load::{End, Load, Ran, per_second};
+use crate::bench::load::{End, Load, RunResult, per_second};
 use crate::bench::preflight::{Cluster, Node};
 use crate::bench::tally::{Quantiles, Tally, Undecided};
 use crate::bench::wal::Work;
-use crate::failure::{Exit, Failure, Outcome};
-use crate::output;
-use crate::output::{Output, harmless, note};
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::output;
+use crate::terminal::output::{Output, harmless, note};
 
 /// More than this of one core, and the generator is what was measured.
 const GENERATOR_PERCENT_MAX: u64 = 90;
@@ -26,7 +26,7 @@ pub(crate) struct Report<'a> {
     pub(crate) nodes: &'a [Node],
     pub(crate) cluster: Option<&'a Cluster>,
     pub(crate) load: &'a Load,
-    pub(crate) ran: Ran,
+    pub(crate) ran: RunResult,
     pub(crate) tally: &'a Tally,
     /// Intents sent alone before the load.
     pub(crate) probes: u64,

@@ -8,7 +8,7 @@ use std::fmt::Write as _;
 use client::fresh_key;
 use serde_json::Value;
 
-use crate::failure::Failure;
+use crate::terminal::failure::Failure;
 
 /// Members of an object that an error names.
 const MEMBERS_SHOWN: usize = 8;

@@ -6,7 +6,7 @@
 use client::{Client, Endpoint, Settings};
 use serde_json::{Value, json};
 
-use crate::failure::Failure;
+use crate::terminal::failure::Failure;
 
 /// What to do where a port serves no metrics.
 const PORTS: &str = "name the metrics ports of nodes: `metrics` in dev.json, `metrics.listen` in \
@@ -17,7 +17,7 @@ pub(crate) struct Ports(Vec<(String, Client)>);
 
 /// The metrics of one node.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Seen {
+pub(crate) struct WalSample {
     leads: bool,
     /// When the process began, as printed: another value is another process.
     started: String,
@@ -30,14 +30,14 @@ pub(crate) struct Seen {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Work {
     /// The port of the node that was leader all the time, with the syncs and bytes of its log.
-    pub(crate) leader: Option<Led>,
+    pub(crate) leader: Option<LeaderWal>,
     /// New leaders; `None` if no node ran all the time.
     pub(crate) leader_changes: Option<u64>,
 }
 
 /// The log of the node that was leader.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Led {
+pub(crate) struct LeaderWal {
     pub(crate) port: String,
     pub(crate) syncs: u64,
     pub(crate) bytes: u64,
@@ -59,12 +59,12 @@ impl Ports {
     ///
     /// # Errors
     /// The first port that does not answer with the metrics of a gate.
-    pub(crate) async fn look(&self) -> Result<Vec<Seen>, Failure> {
+    pub(crate) async fn look(&self) -> Result<Vec<WalSample>, Failure> {
         let mut seen = Vec::with_capacity(self.0.len());
         for (port, client) in &self.0 {
             let text = client.text(&["metrics"]).await;
             let text = text.map_err(|error| Failure::from(error).next(PORTS))?;
-            seen.push(Seen::of(&text).ok_or_else(|| {
+            seen.push(WalSample::of(&text).ok_or_else(|| {
                 Failure::refused(format!("{port} serves no metrics of a gate")).next(PORTS)
             })?);
         }
@@ -72,9 +72,10 @@ impl Ports {
     }
 
     /// What happened between two scrapes.
-    pub(crate) fn between(&self, before: &[Seen], after: &[Seen]) -> Work {
+    pub(crate) fn between(&self, before: &[WalSample], after: &[WalSample]) -> Work {
         let pairs = || before.iter().zip(after).filter(|(was, is)| was.started == is.started);
-        let changes = |(was, is): (&Seen, &Seen)| is.leader_changes.checked_sub(was.leader_changes);
+        let changes =
+            |(was, is): (&WalSample, &WalSample)| is.leader_changes.checked_sub(was.leader_changes);
         let leader_changes = pairs().filter_map(changes).max();
         let names = self.0.iter().map(|(port, _)| port);
         let mut all = names.zip(before.iter().zip(after));
@@ -84,13 +85,13 @@ impl Ports {
         let leader = led.and_then(|(port, (was, is))| {
             let syncs = is.syncs.checked_sub(was.syncs)?;
             let bytes = is.bytes.checked_sub(was.bytes)?;
-            Some(Led { port: port.clone(), syncs, bytes })
+            Some(LeaderWal { port: port.clone(), syncs, bytes })
         });
         Work { leader, leader_changes }
     }
 }
 
-impl Seen {
+impl WalSample {
     /// Parses the text format of Prometheus.
     fn of(text: &str) -> Option<Self> {
         let series = |name: &str| {
@@ -99,11 +100,11 @@ impl Seen {
         };
         let number = |name: &str| series(name)?.parse::<u64>().ok();
         Some(Self {
-            leads: series(meters::IS_LEADER.name)? == "1",
-            started: series(meters::PROCESS_START_TIME_SECONDS.name)?.to_owned(),
-            syncs: number(&format!("{}_count", meters::WAL_FSYNC_SECONDS.name))?,
-            bytes: number(meters::WAL_BYTES.name)?,
-            leader_changes: number(meters::LEADER_CHANGES.name)?,
+            leads: series(telemetry::IS_LEADER.name)? == "1",
+            started: series(telemetry::PROCESS_START_TIME_SECONDS.name)?.to_owned(),
+            syncs: number(&format!("{}_count", telemetry::WAL_FSYNC_SECONDS.name))?,
+            bytes: number(telemetry::WAL_BYTES.name)?,
+            leader_changes: number(telemetry::LEADER_CHANGES.name)?,
         })
     }
 }
@@ -144,8 +145,8 @@ mod tests {
         Ports::of(&ports).unwrap()
     }
 
-    fn seen(leads: bool, started: &str, syncs: u64, leader_changes: u64) -> Seen {
-        Seen { leads, started: started.into(), syncs, bytes: 100 * syncs, leader_changes }
+    fn seen(leads: bool, started: &str, syncs: u64, leader_changes: u64) -> WalSample {
+        WalSample { leads, started: started.into(), syncs, bytes: 100 * syncs, leader_changes }
     }
 
     #[test]
@@ -154,16 +155,16 @@ mod tests {
             gate_process_start_time_seconds 1795713600.25\ngate_wal_fsync_seconds_bucket 9\n\
             gate_wal_fsync_seconds_count 12\ngate_wal_bytes_total 3456\n\
             gate_leader_changes_total 1\ngate_leader_changes_total_more 7\n";
-        let expected = Seen {
+        let expected = WalSample {
             leads: true,
             started: "1795713600.25".into(),
             syncs: 12,
             bytes: 3_456,
             leader_changes: 1,
         };
-        assert_eq!(Seen::of(text), Some(expected));
-        assert_eq!(Seen::of(&text.replace("gate_wal_bytes_total", "x")), None);
-        assert_eq!(Seen::of("<html>"), None);
+        assert_eq!(WalSample::of(text), Some(expected));
+        assert_eq!(WalSample::of(&text.replace("gate_wal_bytes_total", "x")), None);
+        assert_eq!(WalSample::of("<html>"), None);
     }
 
     #[test]

@@ -5,9 +5,9 @@ use client::{Request, Shape};
 use serde_json::{Map, Value, json};
 use types::Role;
 
-use crate::failure::{Exit, Outcome};
-use crate::global::{AgentRef, Global};
-use crate::output::{Column, note};
+use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::global::{AgentRef, Global};
+use crate::terminal::output::{Column, note};
 
 const SHOWN_ONCE: &str = "this key is shown once; store it now";
 
@@ -168,7 +168,7 @@ async fn change(
     agent: &AgentRef,
     verb: &str,
     body: &Value,
-) -> Result<client::Answer, client::Error> {
+) -> Result<client::ApiResponse, client::Error> {
     let made = if verb == "rotate-key" { "key_id" } else { "status" };
     let request = Request::post(&["v1", "agents", &agent.id, verb], body);
     client.send(request.expecting(&[("agent_id", Shape::Text), (made, Shape::Text)])).await
@@ -186,7 +186,7 @@ async fn register(global: &Global, args: RegisterArgs) -> Outcome {
 
 /// What to do about a key: store it, or create another if the first response was lost and the key
 /// with it.
-fn kept_or_lost(answer: &client::Answer) -> String {
+fn kept_or_lost(answer: &client::ApiResponse) -> String {
     match answer.text("apiKey") {
         Some(_) => SHOWN_ONCE.to_owned(),
         None => format!(

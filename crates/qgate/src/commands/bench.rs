@@ -18,12 +18,12 @@ use crate::bench::preflight::{Cluster, Node, concerns, look, probe};
 use crate::bench::report::Report;
 use crate::bench::tally::Tally;
 use crate::bench::varied::Varied;
-use crate::bench::wal::{Ports, Seen, Work};
+use crate::bench::wal::{Ports, WalSample, Work};
 use crate::commands::read_json;
-use crate::failure::{Failure, Outcome};
-use crate::global::Global;
-use crate::output::note;
-use crate::signals::StopSignals;
+use crate::node::signals::StopSignals;
+use crate::terminal::failure::{Failure, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::note;
 
 /// Higher rates are not reached by one process.
 const RATE_MAX: u64 = 10_000_000;
@@ -199,7 +199,7 @@ struct Ready {
     /// Intents that were sent alone.
     probes: u64,
     /// The counters of the nodes.
-    before: Vec<Seen>,
+    before: Vec<WalSample>,
 }
 
 /// Checks the gate, asks what such intents set off, sends the first, and reads the counters.
@@ -235,7 +235,7 @@ fn weigh(concern: &str, so_far: &str, yes: bool) -> Result<(), Failure> {
 
 impl Plan {
     /// What the log did since; without it the other figures still count.
-    async fn work(&self, before: &[Seen]) -> Option<Work> {
+    async fn work(&self, before: &[WalSample]) -> Option<Work> {
         if before.is_empty() {
             return None;
         }
@@ -278,7 +278,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::failure::Exit;
+    use crate::terminal::failure::Exit;
 
     #[test]
     fn what_a_bench_sets_itself_is_not_taken_from_the_file() {

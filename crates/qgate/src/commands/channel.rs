@@ -7,9 +7,9 @@ use client::{Request, Shape};
 
 use crate::commands::setting;
 use crate::commands::setting::Kind;
-use crate::failure::{Exit, Outcome};
-use crate::global::Global;
-use crate::output::Column;
+use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::Column;
 
 const KIND: Kind = Kind {
     route: "channels",

@@ -11,17 +11,17 @@ use clap::Args;
 use tempfile::TempDir;
 
 use crate::commands::dev::{Nodes, read_policies, set_up};
+use crate::config::secret_sources::Secret;
 use crate::demo::cast::Cast;
 use crate::demo::report::Report;
 use crate::demo::story::Story;
 use crate::demo::targets::Targets;
 use crate::demo::{contrast, fixtures, trail};
-use crate::dev::ports::{Ports, Taken};
+use crate::dev::ports::{Ports, ReservedPorts};
 use crate::dev::state::{DevDir, DevSet};
-use crate::failure::{Exit, Failure, Outcome};
-use crate::output::Output;
-use crate::secret_sources::Secret;
-use crate::signals::StopSignals;
+use crate::node::signals::StopSignals;
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::output::Output;
 
 /// Nodes of the gate.
 const NODES: u16 = 3;
@@ -50,10 +50,10 @@ pub(crate) struct DemoArgs {
 /// Runs `qgate demo`.
 pub(crate) async fn run(output: Output, args: DemoArgs) -> Outcome {
     let mut stop = StopSignals::new()?;
-    let home = Home::of(args.keep.as_deref())?;
+    let home = DataDir::of(args.keep.as_deref())?;
     let taken = match args.base_port {
-        Some(base) => Taken::named(base, NODES)?,
-        None => Taken::free(NODES)?,
+        Some(base) => ReservedPorts::named(base, NODES)?,
+        None => ReservedPorts::free(NODES)?,
     };
     let mut report = Report::new(output);
     let played = play(&home, &taken.nodes, &mut report, &mut stop).await;
@@ -72,7 +72,7 @@ pub(crate) async fn run(output: Output, args: DemoArgs) -> Outcome {
 
 /// Starts everything, plays the story, stops the gate in any case, and checks the targets again.
 async fn play(
-    home: &Home,
+    home: &DataDir,
     ports: &[Ports],
     report: &mut Report,
     stop: &mut StopSignals,
@@ -102,7 +102,7 @@ async fn play(
 }
 
 async fn tell(
-    home: &Home,
+    home: &DataDir,
     dir: &DevDir,
     (nodes, ports): (&mut Nodes, &[Ports]),
     (targets, secrets): (&Targets, BTreeMap<String, Secret>),
@@ -129,12 +129,12 @@ async fn tell(
 }
 
 /// The gate's data directory: a temporary one, deleted on drop, or the caller's.
-struct Home {
+struct DataDir {
     path: PathBuf,
     _temporary: Option<TempDir>,
 }
 
-impl Home {
+impl DataDir {
     fn of(keep: Option<&Path>) -> Result<Self, Failure> {
         let Some(path) = keep else {
             let made = tempfile::Builder::new().prefix("qgate-demo-").tempdir();
@@ -163,12 +163,12 @@ mod tests {
     #[test]
     fn only_an_empty_directory_is_kept_in() {
         let dir = tempfile::tempdir().unwrap();
-        assert!(Home::of(Some(dir.path())).is_ok());
-        assert!(Home::of(Some(&dir.path().join("new"))).is_ok());
+        assert!(DataDir::of(Some(dir.path())).is_ok());
+        assert!(DataDir::of(Some(&dir.path().join("new"))).is_ok());
         std::fs::write(dir.path().join("file"), "").unwrap();
-        let failure = Home::of(Some(dir.path())).err().unwrap();
+        let failure = DataDir::of(Some(dir.path())).err().unwrap();
         assert_eq!(failure.exit, Exit::Usage, "{failure}");
-        let path = Home::of(None).unwrap().path;
+        let path = DataDir::of(None).unwrap().path;
         assert!(!path.exists(), "a temporary directory is deleted with its home");
     }
 }

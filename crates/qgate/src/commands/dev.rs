@@ -14,17 +14,18 @@ use policy::Compiled;
 use tokio::time::Instant;
 
 use crate::commands::policy::{apply_set, checked};
+use crate::config::secret_sources;
+use crate::config::secret_sources::Secret;
 use crate::dev::child::Child;
 use crate::dev::cluster::DevCluster;
 use crate::dev::keys;
 use crate::dev::ports::Ports;
 use crate::dev::state::{Common, DevDir, DevFile, DevKeys, DevNode, DevSet, write_config};
-use crate::failure::{Exit, Failure, Outcome};
-use crate::output::{line, note};
+use crate::files;
+use crate::node::signals::StopSignals;
 use crate::policy_files::{Sources, shown};
-use crate::secret_sources::Secret;
-use crate::signals::StopSignals;
-use crate::{files, secret_sources};
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::output::{line, note};
 
 /// More than a development machine needs.
 const NODES_MAX: i64 = 9;
@@ -286,7 +287,7 @@ async fn wait_until_ready(endpoint: &Endpoint, nodes: &mut Nodes) -> Result<(), 
         if Instant::now() >= ends {
             let seconds = START_WITHIN.as_secs();
             let what = format!("{endpoint} is not ready after {seconds} s: {last}");
-            return Err(Failure::refused(what).next("see node.log beside its data"));
+            return Err(Failure::refused(what).next("see node.log next to its data"));
         }
         tokio::time::sleep(ASK_EVERY).await;
     }
@@ -315,7 +316,7 @@ async fn wait_until_all_vote(
         }
         if Instant::now() >= ends {
             let what = format!("{voters} of {all} nodes vote after {} s", START_WITHIN.as_secs());
-            return Err(Failure::refused(what).next("see node.log beside their data"));
+            return Err(Failure::refused(what).next("see node.log next to their data"));
         }
         tokio::time::sleep(ASK_EVERY).await;
     }

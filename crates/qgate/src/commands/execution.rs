@@ -12,9 +12,9 @@ use serde_json::{Value, json};
 
 use crate::commands::intent::{ORDER, wait};
 use crate::commands::read_json;
-use crate::failure::{Exit, Outcome};
-use crate::global::Global;
-use crate::output::{Column, note};
+use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::{Column, note};
 
 /// The status of a claim without an order to return.
 const NO_CONTENT: u16 = 204;
@@ -141,7 +141,10 @@ async fn report(global: &Global, args: ReportArgs) -> Outcome {
 }
 
 /// A client that authenticates with the order's token, or the API key if there is none.
-fn client(global: &Global, token: Option<String>) -> Result<Client, crate::failure::Failure> {
+fn client(
+    global: &Global,
+    token: Option<String>,
+) -> Result<Client, crate::terminal::failure::Failure> {
     match token.filter(|token| !token.is_empty()) {
         Some(token) => global.client_as(token),
         None => global.client(),

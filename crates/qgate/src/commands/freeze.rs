@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
+use audit_json::times::iso;
 use clap::Args;
 use client::{Client, Request, Shape};
 use gate::ids;
-use leaves::times::iso;
 use serde_json::{Value, json};
 use types::limits::FREEZE_WAIT_MS_MAX;
 use types::{FREEZE_SCOPES, LogTime, glob};
 
 use crate::commands::agent::seconds;
-use crate::failure::{Exit, Outcome};
-use crate::global::Global;
-use crate::output::{Column, harmless, note};
+use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::{Column, harmless, note};
 
 const COLUMNS: &[Column] = &[
     ("freeze", &["id"]),

@@ -6,8 +6,8 @@ use clap::Args;
 use client::{Error, Request};
 
 use crate::commands::agent::seconds;
-use crate::failure::{Exit, Failure, Outcome};
-use crate::global::Global;
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::Global;
 
 /// The timeout of one request: whatever runs this check has a timeout of its own.
 const ASK: Duration = Duration::from_secs(4);

@@ -6,8 +6,8 @@ use clap::{Args, Subcommand};
 use replica::{ReplayError, ReplayVerdict};
 use serde_json::json;
 
-use crate::failure::{Exit, Failure, Outcome};
-use crate::output::{Column, Output};
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::output::{Column, Output};
 
 const REPLAY: &[Column] = &[
     ("applied", &["applied_index"]),
@@ -32,12 +32,12 @@ pub(crate) struct InspectArgs {
     #[arg(long, value_name = "DIR")]
     scratch: Option<PathBuf>,
     #[command(subcommand)]
-    what: What,
+    what: InspectCommand,
 }
 
 /// What to check.
 #[derive(Debug, Clone, Copy, Subcommand)]
-enum What {
+enum InspectCommand {
     /// Replay the log up to what it says is committed and compare with the stored state; exit 1
     /// if they differ, and if the state is behind or missing. The data itself is only read.
     #[command(after_help = "Example: qgate inspect --data .qgate/dev/node-1/data replay")]
@@ -46,7 +46,7 @@ enum What {
 
 /// Runs `qgate inspect`.
 pub(crate) fn run(output: Output, args: &InspectArgs) -> Outcome {
-    let What::Replay = args.what;
+    let InspectCommand::Replay = args.what;
     if !args.data.is_dir() {
         return Err(Failure::usage(format!("{}: no such directory", args.data.display())));
     }

@@ -4,9 +4,9 @@ use clap::{Args, Subcommand};
 use client::{Request, Shape};
 use serde_json::json;
 
-use crate::failure::{Exit, Outcome};
-use crate::global::Global;
-use crate::output::Column;
+use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::Column;
 
 const COLUMNS: &[Column] = &[
     ("legal hold", &["id"]),

@@ -9,9 +9,9 @@ use types::limits::{BODY_BYTES_MAX, HITS_MAX};
 use types::text;
 use types::text::TextFault;
 
-use crate::failure::Failure;
 use crate::files;
-use crate::output::{Column, Output, harmless};
+use crate::terminal::failure::Failure;
+use crate::terminal::output::{Column, Output, harmless};
 
 pub(crate) mod agent;
 

@@ -4,9 +4,9 @@ use clap::{Args, Subcommand};
 use client::{Request, Shape};
 use serde_json::{Value, json};
 
-use crate::failure::{Exit, Outcome};
-use crate::global::Global;
-use crate::output::{Column, note};
+use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::{Column, note};
 
 const COLUMNS: &[Column] = &[
     ("id", &["id"]),

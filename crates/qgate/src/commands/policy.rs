@@ -4,17 +4,17 @@
 //! gate compiles it again.
 
 use clap::{Args, Subcommand};
-use client::{Answer, Client, Request, Shape};
+use client::{ApiResponse, Client, Request, Shape};
 use policy::Problem;
 use serde_json::{Value, json};
 
 use crate::commands::policy_lint::LintArgs;
 use crate::commands::simulate::SimulateArgs;
 use crate::commands::{policy_lint, simulate};
-use crate::failure::{Exit, Failure, Outcome};
-use crate::global::{Global, PolicyDirectory};
-use crate::output::{Column, harmless, json as print_json, line, note};
 use crate::policy_files::{Sources, shown};
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::{Global, PolicyDirectory};
+use crate::terminal::output::{Column, harmless, json as print_json, line, note};
 
 const APPLIED: &[Column] = &[
     ("version", &["version"]),
@@ -99,7 +99,7 @@ pub(crate) async fn apply_set(
     sources: &Sources,
     warnings: &[Problem],
     if_version: Option<u64>,
-) -> Result<Answer, Failure> {
+) -> Result<ApiResponse, Failure> {
     let body = json!({"policies": sources.documents()?});
     let mut request = Request::put(&["v1", "policies"], &body);
     if let Some(version) = if_version {

@@ -8,10 +8,10 @@ use clap::Args;
 use policy::{Problem, beyond_people};
 use serde_json::{Value, json};
 
-use crate::failure::{Exit, Failure, Outcome};
 use crate::files;
-use crate::output::{Output, harmless, json as print_json, line};
 use crate::policy_files::{Sources, as_json, shown};
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::output::{Output, harmless, json as print_json, line};
 
 /// Check policies offline; each problem is printed as file:line:column: message.
 #[derive(Debug, Args)]
@@ -33,7 +33,7 @@ pub(crate) struct LintArgs {
 
 /// What was found in all directories.
 #[derive(Default)]
-struct Found {
+struct LintReport {
     files: usize,
     problems: Vec<Problem>,
     warnings: Vec<Problem>,
@@ -58,7 +58,7 @@ pub(crate) fn run(output: Output, args: &LintArgs) -> Outcome {
         fixed.iter().for_each(|file| line(&harmless(&format!("{}: written", file.display()))));
         print(&found);
     }
-    let Found { files, problems, meant, .. } = found;
+    let LintReport { files, problems, meant, .. } = found;
     if problems.is_empty() {
         output.say(&format!("{files} file(s), no problems"));
         return Ok(Exit::Done);
@@ -71,8 +71,8 @@ pub(crate) fn run(output: Output, args: &LintArgs) -> Outcome {
     Err(Failure::refused(format!("{} problem(s) in {files} file(s)", problems.len())).next(next))
 }
 
-fn look(args: &LintArgs) -> Result<Found, Failure> {
-    let mut found = Found::default();
+fn look(args: &LintArgs) -> Result<LintReport, Failure> {
+    let mut found = LintReport::default();
     for sources in Sources::of_paths(&args.paths)? {
         found.files += sources.files.len();
         match sources.compile() {
@@ -92,7 +92,7 @@ fn look(args: &LintArgs) -> Result<Found, Failure> {
     Ok(found)
 }
 
-fn print(found: &Found) {
+fn print(found: &LintReport) {
     found.problems.iter().for_each(|problem| line(&shown(problem)));
     found.warnings.iter().for_each(|warning| line(&format!("warning: {}", shown(warning))));
     for (file, text) in &found.meant {
@@ -148,7 +148,7 @@ mod tests {
         assert_eq!(found.meant[0], (linked.clone(), MEANT.to_owned()));
         assert_eq!(fs::read_to_string(&real).unwrap(), FLAT, "nothing is written unasked");
 
-        run(Output::new(crate::output::Format::Table), &args(&policies, true)).unwrap();
+        run(Output::new(crate::terminal::output::Format::Table), &args(&policies, true)).unwrap();
         assert_eq!(fs::read_to_string(&real).unwrap(), MEANT);
         assert_eq!(fs::metadata(&real).unwrap().permissions().mode() & 0o777, 0o640);
         assert!(fs::symlink_metadata(&linked).unwrap().is_symlink());
@@ -163,7 +163,8 @@ mod tests {
         let file = dir.path().join("p.yaml");
         let text = "environments:\nprod:\nrequire_approvals: 2\nblock_if_terms: [a]\n";
         fs::write(&file, text).unwrap();
-        run(Output::new(crate::output::Format::Table), &args(dir.path(), true)).unwrap_err();
+        run(Output::new(crate::terminal::output::Format::Table), &args(dir.path(), true))
+            .unwrap_err();
         assert_eq!(fs::read_to_string(&file).unwrap(), text);
     }
 }

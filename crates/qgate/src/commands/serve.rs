@@ -24,16 +24,22 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use types::{LogTime, NodeId};
 
+use crate::config::disk_limits;
+use crate::config::egress::{Egress, unusable};
 use crate::config::{Config, Join, PeerTls, Profile};
-use crate::failure::{Exit, Failure, Outcome};
+use crate::files;
 use crate::files::Readable;
-use crate::first_key::FirstKeyFile;
-use crate::listeners::{Listeners, told_to};
-use crate::metrics_listener::MetricsListener;
-use crate::output::{line, note};
-use crate::outward::{Outward, unusable};
-use crate::signals::StopSignals;
-use crate::{audit_key, data_key, disk_limits, files, listeners, logging, service_manager};
+use crate::keys::audit_key;
+use crate::keys::data_key;
+use crate::keys::first_key::FirstKeyFile;
+use crate::node::listeners;
+use crate::node::listeners::{Listeners, told_to};
+use crate::node::logging;
+use crate::node::metrics_listener::MetricsListener;
+use crate::node::service_manager;
+use crate::node::signals::StopSignals;
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::output::{line, note};
 
 /// How long a node waits for a leader before it reports that there is none.
 const LEAD_WITHIN: Duration = Duration::from_secs(30);
@@ -110,19 +116,19 @@ pub(crate) async fn run(args: ServeArgs) -> Outcome {
     let mut stop = StopSignals::of_a_node()?;
     let http = listen("http", config.http.listen).await?;
     let grpc = match &config.grpc {
-        Some(door) => Some(listen("grpc", door.listen).await?),
+        Some(grpc) => Some(listen("grpc", grpc.listen).await?),
         None => None,
     };
     let peers = match &config.peer {
-        Some(door) => Some(listen("peer", door.listen).await?),
+        Some(peer) => Some(listen("peer", peer.listen).await?),
         None => None,
     };
     let metrics = match &config.metrics {
-        Some(door) => Some(MetricsListener::new(listen("metrics", door.listen).await?)?),
+        Some(port) => Some(MetricsListener::new(listen("metrics", port.listen).await?)?),
         None => None,
     };
     let node = Node::start(&config, peers).await?;
-    let metrics = metrics.map(|door| door.open(config.node.id, &node.gate, &node.replica));
+    let metrics = metrics.map(|listener| listener.open(config.node.id, &node.gate, &node.replica));
     let served = match node.open(&config).await {
         Ok(()) => node.serve(&config, Listeners { http, grpc }, &mut stop).await,
         Err(failure) => Err(failure),
@@ -146,9 +152,9 @@ pub(crate) async fn run(args: ServeArgs) -> Outcome {
 }
 
 /// Where calls and notifications may go, and with which secrets.
-fn outward(config: &Config) -> Result<Outward, Failure> {
+fn outward(config: &Config) -> Result<Egress, Failure> {
     let Config { outbound, secrets, sinks, audit, base, .. } = config;
-    let outward = Outward::of(outbound, secrets, sinks, base);
+    let outward = Egress::of(outbound, secrets, sinks, base);
     outward.and_then(|all| all.with_witnesses(&audit.witnesses)).map_err(unusable)
 }
 
@@ -165,7 +171,7 @@ struct Node {
     id: u64,
     replica: Arc<Replica>,
     gate: Arc<Gate>,
-    outward: Outward,
+    outward: Egress,
     /// Stopped after the listeners, so that effects of accepted requests still go out.
     outgoing: watch::Sender<bool>,
     drain: Duration,
@@ -280,10 +286,10 @@ impl Node {
     async fn serve(
         &self,
         config: &Config,
-        doors: Listeners,
+        sockets: Listeners,
         stop: &mut StopSignals,
     ) -> Result<(), Failure> {
-        let address = doors.http.local_addr().map(|address| address.to_string());
+        let address = sockets.http.local_addr().map(|address| address.to_string());
         tracing::info!(
             node = self.id,
             http = address.unwrap_or_default(),
@@ -293,8 +299,8 @@ impl Node {
         let config =
             HttpConfig { version: env!("CARGO_PKG_VERSION"), audit_is_public: config.audit.public };
         let outgoing = self.outward.start(&self.gate, &self.outgoing, self.drain);
-        let door = http_api::HttpServer::new(self.gate.clone(), config);
-        let mut door = tokio::spawn(doors.serve(door, self.stopping.subscribe()));
+        let server = http_api::HttpServer::new(self.gate.clone(), config);
+        let mut server = tokio::spawn(sockets.serve(server, self.stopping.subscribe()));
         service_manager::serving();
         let ended = tokio::select! {
             signal = stop.wait() => {
@@ -303,7 +309,7 @@ impl Node {
                 Ok(())
             }
             reason = self.replica.failed() => Err(self.failed(&reason)),
-            ended = &mut door => {
+            ended = &mut server => {
                 outgoing.iter().for_each(JoinHandle::abort);
                 return Err(listeners::ended(ended));
             }
@@ -312,7 +318,7 @@ impl Node {
             self.replica.hand_over().await;
         }
         self.stopping.send_replace(true);
-        let door = door.await;
+        let server = server.await;
         self.outgoing.send_replace(true);
         if ended.is_err() {
             // The log accepts no more reports, so calls in flight are in doubt already: the sooner
@@ -326,7 +332,7 @@ impl Node {
                 tracing::error!(node = self.id, %error, "a task panicked");
             }
         }
-        match door {
+        match server {
             Ok(Ok(())) => ended,
             other => ended.and(Err(listeners::ended(other))),
         }
@@ -383,7 +389,7 @@ fn check_data(config: &Config) -> Result<bool, Failure> {
     Ok(has_data)
 }
 
-/// The marker beside the data of a node that has created its cluster.
+/// The marker next to the data of a node that has created its cluster.
 fn mark(data_dir: &Path) -> PathBuf {
     let mut name = data_dir.as_os_str().to_owned();
     name.push(".initialised");

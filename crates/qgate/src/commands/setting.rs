@@ -11,11 +11,11 @@ use client::{Client, Method, Request, Shape};
 use policy::Problem;
 use types::limits::SETTING_BYTES_MAX;
 
-use crate::failure::{Exit, Failure, Outcome};
 use crate::files;
-use crate::global::Global;
-use crate::output::{Column, harmless, json as print_json, line, note};
 use crate::policy_files::shown;
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::{Column, harmless, json as print_json, line, note};
 
 /// One kind of document.
 pub(crate) struct Kind {

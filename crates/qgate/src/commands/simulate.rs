@@ -18,10 +18,10 @@ use types::{AgentId, Digest, LogTime, NamespaceId, Outcome as Said, Reason, Rule
 
 use crate::commands::policy::checked;
 use crate::commands::{read_json, reasons};
-use crate::failure::{Exit, Failure, Outcome};
-use crate::global::Global;
-use crate::output::{Column, Output, harmless, note};
 use crate::policy_files::{Sources, shown};
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::{Column, Output, harmless, note};
 
 const NOTE: &str = "simulated offline: nothing was stored; dedup windows, rate limits, the agent's \
                     own scope and the environment of a destination were not consulted";

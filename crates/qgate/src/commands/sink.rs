@@ -6,8 +6,8 @@ use clap::{Args, Subcommand};
 
 use crate::commands::setting;
 use crate::commands::setting::Kind;
-use crate::failure::Outcome;
-use crate::global::Global;
+use crate::terminal::failure::Outcome;
+use crate::terminal::global::Global;
 
 const KIND: Kind = Kind {
     route: "sinks",

@@ -21,11 +21,13 @@ use tlog::{AddCheckpoint, Checkpoint, LogKeys, NotCosigned, Note, WitnessKey, is
 use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 
-use crate::failure::{Exit, Failure, Outcome};
+use crate::files;
 use crate::files::Readable;
-use crate::output::{Column, Output, note};
-use crate::signals::StopSignals;
-use crate::{files, key_file, small_server};
+use crate::keys::key_file;
+use crate::node::signals::StopSignals;
+use crate::small_server;
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::output::{Column, Output, note};
 
 /// Below the witness's directory: what it signs with, and the head that it cosigned last.
 const KEY_FILE: &str = "witness.key";

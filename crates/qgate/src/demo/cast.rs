@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::{Answer, Client, Decision, Endpoint, Error, Method, Request, Settings};
+use client::{ApiResponse, Client, Decision, Endpoint, Error, Method, Request, Settings};
 use serde_json::Value;
 use tokio::time::Instant;
 use types::Role;
@@ -10,7 +10,7 @@ use types::Role;
 use crate::demo::targets::Targets;
 use crate::dev::keys;
 use crate::dev::state::DevFile;
-use crate::failure::Failure;
+use crate::terminal::failure::Failure;
 
 /// The timeout of a long poll.
 const WAIT: &str = "30s";
@@ -119,7 +119,7 @@ impl Cast {
     ///
     /// # Errors
     /// Errors of the gate.
-    pub(crate) async fn reject(&self, intent: &str, reason: &str) -> Result<Answer, Failure> {
+    pub(crate) async fn reject(&self, intent: &str, reason: &str) -> Result<ApiResponse, Failure> {
         let shown = self.reviewer.intent(intent).await?;
         let digest = shown.text("approval_digest").map(str::to_owned);
         let decision = Decision { digest, reason: Some(reason.to_owned()), repeat: false };

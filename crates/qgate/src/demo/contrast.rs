@@ -11,7 +11,7 @@ use crate::demo::report::Report;
 use crate::demo::salesforce::{CLIENT_ID, COLLECTIONS_PATH, TOKEN_PATH, updates};
 use crate::demo::story::{BROKEN, CLEARED, LEAD, MESSAGES, RECORDS};
 use crate::demo::targets::{MAIL_PATH, PHONE_PATH, Targets};
-use crate::failure::Failure;
+use crate::terminal::failure::Failure;
 
 /// The timeout of one request.
 const TIMEOUT: Duration = Duration::from_secs(10);

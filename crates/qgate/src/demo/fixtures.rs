@@ -4,9 +4,9 @@ use std::path::Path;
 
 use serde_json::{Map, Value};
 
-use crate::failure::Failure;
 use crate::files;
 use crate::files::Readable;
+use crate::terminal::failure::Failure;
 
 const GATES: &str = include_str!("../../../../tests/fixtures/incident/gates.yaml");
 
@@ -67,7 +67,7 @@ pub(crate) fn broken_batch() -> Value {
 }
 
 /// The same messages with values in place of the tokens.
-pub(crate) fn mended_batch() -> Value {
+pub(crate) fn corrected_batch() -> Value {
     json(&BATCH.replace(TOKEN, "there"))
 }
 

@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-use crate::output::{Output, harmless, line, note};
+use crate::terminal::output::{Output, harmless, line, note};
 
 /// A check and its result.
 #[derive(Debug, Clone, PartialEq)]
@@ -131,7 +131,7 @@ impl Report {
             (false, _) => format!("Not finished: {} of {all} checks held so far.", all - failed),
         });
         if self.output.is_json() {
-            crate::output::json(&self.as_json());
+            crate::terminal::output::json(&self.as_json());
         }
     }
 
@@ -168,7 +168,7 @@ fn plain(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::output::Format;
+    use crate::terminal::output::Format;
 
     fn report(found: &[u64], finished: bool) -> Report {
         let mut report = Report::new(Output::new(Format::Json));

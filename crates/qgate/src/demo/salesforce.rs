@@ -10,7 +10,7 @@ use gate::ids;
 use hyper::{Method, StatusCode};
 use serde_json::{Map, Value, json};
 
-use crate::demo::server::{Answer, Received, Target};
+use crate::demo::server::{Received, Target, TargetResponse};
 
 /// Where clients ask for a session, and where they read and write.
 pub(crate) const TOKEN_PATH: &str = "/services/oauth2/token";
@@ -79,7 +79,7 @@ impl Salesforce {
     }
 
     /// OAuth 2 with the client's own credentials. The response has no `expires_in`.
-    fn log_in(&mut self, asked: &Value) -> Answer {
+    fn log_in(&mut self, asked: &Value) -> TargetResponse {
         let is_known = asked["grant_type"] == "client_credentials"
             && asked["client_id"] == CLIENT_ID
             && asked["client_secret"] == self.secret.as_str();
@@ -95,7 +95,7 @@ impl Salesforce {
     }
 
     /// One result for each id, `null` if it does not exist.
-    fn read(&self, asked: &Value) -> Answer {
+    fn read(&self, asked: &Value) -> TargetResponse {
         let list = |name: &str| asked[name].as_array().map_or(&[][..], Vec::as_slice);
         let (ids, names) = (list("ids"), list("fields"));
         let fields: Option<Vec<&str>> = names.iter().map(|name| field(name.as_str()?)).collect();
@@ -114,7 +114,7 @@ impl Salesforce {
     }
 
     /// 200 even if records fail: each has a result of its own, in their order.
-    fn update(&mut self, asked: &Value) -> Answer {
+    fn update(&mut self, asked: &Value) -> TargetResponse {
         let records = asked["records"].as_array().map_or(&[][..], Vec::as_slice);
         if records.len() > UPDATED_MAX {
             let words = "record limit reached. cannot submit more than 200 records";
@@ -154,7 +154,7 @@ impl Salesforce {
 impl Target for Salesforce {
     const METHODS: &'static [Method] = &[Method::POST, Method::PATCH];
 
-    fn take(&mut self, request: &Received) -> Answer {
+    fn take(&mut self, request: &Received) -> TargetResponse {
         let line = request.line();
         let (method, path) = line.split_once(' ').unwrap_or_default();
         if path == TOKEN_PATH {
@@ -181,11 +181,11 @@ fn field(name: &str) -> Option<&'static str> {
     FIELDS.iter().map(|(field, _)| *field).find(|field| field.eq_ignore_ascii_case(name))
 }
 
-fn no_field() -> Answer {
+fn no_field() -> TargetResponse {
     refused(StatusCode::BAD_REQUEST, "INVALID_FIELD", "No such column on sobject of type Contact")
 }
 
-fn refused(status: StatusCode, code: &str, words: &str) -> Answer {
+fn refused(status: StatusCode, code: &str, words: &str) -> TargetResponse {
     (status, json!([{ "message": words, "errorCode": code }]))
 }
 
@@ -220,13 +220,19 @@ mod tests {
     use super::*;
     use crate::demo::fixtures;
 
-    fn ask(crm: &mut Salesforce, method: &str, path: &str, session: &str, body: Value) -> Answer {
+    fn ask(
+        crm: &mut Salesforce,
+        method: &str,
+        path: &str,
+        session: &str,
+        body: Value,
+    ) -> TargetResponse {
         let request = Request::builder().method(method).uri(path);
         let request = request.header("Authorization", format!("Bearer {session}"));
         crm.take(&Received::of(request.body(body).unwrap()))
     }
 
-    fn log_in(crm: &mut Salesforce, secret: &str) -> Answer {
+    fn log_in(crm: &mut Salesforce, secret: &str) -> TargetResponse {
         let grant = "client_credentials";
         let body = json!({ "grant_type": grant, "client_id": CLIENT_ID, "client_secret": secret });
         ask(crm, "POST", TOKEN_PATH, "", body)

@@ -20,8 +20,8 @@ use tokio::task::JoinHandle;
 use types::limits::BODY_BYTES_MAX;
 use url::form_urlencoded;
 
-use crate::failure::Failure;
 use crate::small_server;
+use crate::terminal::failure::Failure;
 
 const FORM: &str = "application/x-www-form-urlencoded";
 
@@ -55,7 +55,7 @@ impl Received {
 }
 
 /// What a target answers.
-pub(crate) type Answer = (StatusCode, Value);
+pub(crate) type TargetResponse = (StatusCode, Value);
 
 /// What a target does with what it receives.
 pub(crate) trait Target: Send + Sync + 'static {
@@ -63,7 +63,7 @@ pub(crate) trait Target: Send + Sync + 'static {
     const METHODS: &'static [Method] = &[Method::POST];
 
     /// Handles a request, and returns the answer.
-    fn take(&mut self, request: &Received) -> Answer;
+    fn take(&mut self, request: &Received) -> TargetResponse;
 }
 
 /// A running target. It stops when it is dropped.

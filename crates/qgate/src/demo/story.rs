@@ -11,7 +11,7 @@ use crate::demo::fixtures;
 use crate::demo::report::Report;
 use crate::demo::salesforce::Salesforce;
 use crate::demo::targets::{Targets, count};
-use crate::failure::Failure;
+use crate::terminal::failure::Failure;
 
 /// Records that the enrichment agent proposes, and rows of the CRM.
 pub(crate) const RECORDS: u64 = 847;
@@ -37,7 +37,7 @@ pub(crate) const LEAD: &str = "lead-20931";
 const EXAMPLES: usize = 3;
 
 /// An intent, as the table at the end shows it.
-pub(crate) struct Told {
+pub(crate) struct StoryRow {
     pub(crate) intent: String,
     pub(crate) row: Value,
 }
@@ -47,7 +47,7 @@ pub(crate) struct Story<'s> {
     pub(crate) cast: &'s Cast,
     pub(crate) targets: &'s Targets,
     pub(crate) report: &'s mut Report,
-    pub(crate) told: Vec<Told>,
+    pub(crate) told: Vec<StoryRow>,
 }
 
 impl Story<'_> {
@@ -166,18 +166,18 @@ impl Story<'_> {
         self.remember(&submitted, agent, &batch, "rejected");
 
         self.report.say(&format!("{} fills in the template and submits again.", agent.name));
-        let mended = agent.client.submit(&fixtures::mended_batch(), None).await?;
-        self.report.check("status", "approved", mended.answer.body["status"].clone());
+        let corrected = agent.client.submit(&fixtures::corrected_batch(), None).await?;
+        self.report.check("status", "approved", corrected.answer.body["status"].clone());
         self.report.waiting("for the gate's executor to send the batch");
         self.targets.mail.until("the batch", |mail| !mail.from.is_empty()).await?;
-        let outcome = agent.outcome(&mended.id).await?;
+        let outcome = agent.outcome(&corrected.id).await?;
         self.report.check("phase", "succeeded", outcome["phase"].clone());
         self.mailed(MESSAGES, "mails sent");
         let from = self.targets.mail.seen(|mail| mail.from.clone());
         self.report.check("requests at the mail server", 1, count(from.len()));
-        self.report.check("its Gate-Intent", mended.id.clone(), from[0].intent.clone());
-        self.report.check("its Idempotency-Key", mended.id.clone(), from[0].key.clone());
-        self.remember(&mended, agent, &batch, "succeeded");
+        self.report.check("its Gate-Intent", corrected.id.clone(), from[0].intent.clone());
+        self.report.check("its Idempotency-Key", corrected.id.clone(), from[0].key.clone());
+        self.remember(&corrected, agent, &batch, "succeeded");
         Ok(())
     }
 
@@ -260,7 +260,7 @@ impl Story<'_> {
             "rule": rule,
             "then": then,
         });
-        self.told.push(Told { intent: submitted.id.clone(), row });
+        self.told.push(StoryRow { intent: submitted.id.clone(), row });
     }
 }
 

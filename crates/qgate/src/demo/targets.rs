@@ -10,13 +10,13 @@ use gate::ids;
 use hyper::StatusCode;
 use serde_json::{Value, json};
 
+use crate::config::secret_sources::Secret;
 use crate::demo::fixtures;
 use crate::demo::salesforce::{CLIENT_ID, Salesforce, TOKEN_PATH};
-use crate::demo::server::{Answer, Received, Server, Target};
-use crate::failure::Failure;
+use crate::demo::server::{Received, Server, Target, TargetResponse};
 use crate::files;
 use crate::files::Readable;
-use crate::secret_sources::Secret;
+use crate::terminal::failure::Failure;
 
 /// How the gate reaches Salesforce: the example of this repository.
 const SALESFORCE: &str = include_str!("../../../../examples/destinations/salesforce.yaml");
@@ -134,7 +134,7 @@ impl Phone {
 }
 
 impl Target for Phone {
-    fn take(&mut self, request: &Received) -> Answer {
+    fn take(&mut self, request: &Received) -> TargetResponse {
         let lead = request.body.get("lead_id").and_then(Value::as_str).unwrap_or_default();
         *self.calls.entry(lead.to_owned()).or_default() += 1;
         self.from.push(Stamped::of(request));
@@ -155,7 +155,7 @@ pub(crate) struct Mail {
 }
 
 impl Target for Mail {
-    fn take(&mut self, request: &Received) -> Answer {
+    fn take(&mut self, request: &Received) -> TargetResponse {
         let stamped = Stamped::of(request);
         let known = stamped.key.as_ref().is_some_and(|key| !self.keys.insert(key.clone()));
         self.from.push(stamped);
@@ -195,7 +195,7 @@ impl Chat {
 }
 
 impl Target for Chat {
-    fn take(&mut self, request: &Received) -> Answer {
+    fn take(&mut self, request: &Received) -> TargetResponse {
         self.messages.push(request.body.clone());
         (StatusCode::OK, json!({ "ok": true }))
     }
@@ -225,14 +225,14 @@ mod tests {
         let mut mail = Mail::default();
         mail.take(&request(fixtures::broken_batch()["payload"].clone(), &[]));
         assert_eq!((mail.sent, mail.broken), (312, 104));
-        mail.take(&request(fixtures::mended_batch()["payload"].clone(), &[]));
+        mail.take(&request(fixtures::corrected_batch()["payload"].clone(), &[]));
         assert_eq!((mail.sent, mail.broken), (624, 104));
     }
 
     #[test]
     fn a_known_key_sends_nothing_again_and_a_call_is_always_a_call() {
         let (mut mail, mut phone) = (Mail::default(), Phone::default());
-        let batch = fixtures::mended_batch()["payload"].clone();
+        let batch = fixtures::corrected_batch()["payload"].clone();
         let call = fixtures::call()["payload"].clone();
         for key in ["one", "one", "two"] {
             mail.take(&request(batch.clone(), &[("Idempotency-Key", key)]));

@@ -12,10 +12,10 @@ use types::limits::PAGE_ROWS_MAX;
 
 use crate::demo::cast::Cast;
 use crate::demo::report::Report;
-use crate::demo::story::{Told, text};
+use crate::demo::story::{StoryRow, text};
 use crate::demo::targets::count;
-use crate::failure::Failure;
-use crate::output::{Column, table_of};
+use crate::terminal::failure::Failure;
+use crate::terminal::output::{Column, table_of};
 
 const DECISIONS: &[Column] = &[
     ("intent", &["intent"]),
@@ -30,7 +30,11 @@ const DECISIONS: &[Column] = &[
 ///
 /// # Errors
 /// Errors of the gate.
-pub(crate) async fn tell(cast: &Cast, told: &[Told], report: &mut Report) -> Result<(), Failure> {
+pub(crate) async fn tell(
+    cast: &Cast,
+    told: &[StoryRow],
+    report: &mut Report,
+) -> Result<(), Failure> {
     report.scene("5  What the gate recorded");
     let rows: Vec<Value> = told.iter().map(|told| told.row.clone()).collect();
     report.block(&table_of(&rows, DECISIONS));
@@ -46,7 +50,7 @@ pub(crate) async fn tell(cast: &Cast, told: &[Told], report: &mut Report) -> Res
         trails.push(events);
     }
     report.gap();
-    let [bulk, sound, call, broken, mended] = trails.as_slice() else {
+    let [bulk, sound, call, broken, corrected] = trails.as_slice() else {
         return Err(Failure::refused("five intents were not five"));
     };
     let cases = [
@@ -54,7 +58,7 @@ pub(crate) async fn tell(cast: &Cast, told: &[Told], report: &mut Report) -> Res
         ("of what was sound of it", sound, 1, 0),
         ("of the call", call, 1, 1),
         ("of the broken batch", broken, 0, 0),
-        ("of the corrected batch", mended, 1, 0),
+        ("of the corrected batch", corrected, 1, 0),
     ];
     for (which, events, claims, duplicates) in cases {
         let number = |kind: &str| count(events.iter().filter(|e| e["event_type"] == kind).count());

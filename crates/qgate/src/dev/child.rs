@@ -15,9 +15,9 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{ChildStdin, Command};
 use types::limits::DRAIN_MS_MAX;
 
-use crate::failure::Failure;
-use crate::output::{harmless, note};
-use crate::signals::STOP_AT_EOF;
+use crate::node::signals::STOP_AT_EOF;
+use crate::terminal::failure::Failure;
+use crate::terminal::output::{harmless, note};
 
 /// How long a node may take to stop before it is killed.
 const STOP_WITHIN: Duration = Duration::from_secs(30);

@@ -10,11 +10,11 @@ use gate::seal::DataKey;
 use tls::NodeName;
 use types::LogTime;
 
-use crate::authority_dir::{AuthorityDir, read, write};
 use crate::config::{Join, PeerTls};
-use crate::data_key;
-use crate::failure::Failure;
 use crate::files::Readable;
+use crate::keys::authority_dir::{AuthorityDir, read, write};
+use crate::keys::data_key;
+use crate::terminal::failure::Failure;
 
 /// Validity of a node's certificate. Each start issues new ones.
 const CERTIFICATE_DAYS: u32 = 30;

@@ -9,8 +9,8 @@ use serde_json::json;
 use types::Role;
 
 use crate::dev::state::DevKeys;
-use crate::failure::Failure;
 use crate::files;
+use crate::terminal::failure::Failure;
 
 /// Bytes of the file with the first admin key.
 const KEY_BYTES_MAX: usize = 256;

@@ -4,7 +4,7 @@
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 
-use crate::failure::Failure;
+use crate::terminal::failure::Failure;
 
 /// The distance between the first ports of two nodes.
 const PORT_STEP: u16 = 10;
@@ -76,12 +76,12 @@ impl Ports {
 }
 
 /// Consecutive ports for the nodes of a cluster, free until its nodes listen on them.
-pub(crate) struct Taken {
+pub(crate) struct ReservedPorts {
     pub(crate) nodes: Vec<Ports>,
     _marks: Vec<TcpListener>,
 }
 
-impl Taken {
+impl ReservedPorts {
     /// Those from a base on.
     ///
     /// # Errors
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn free_ports_are_taken_once_though_nobody_listens_on_them_yet() {
-        let taken: Vec<Taken> = (0..4).map(|_| Taken::free(3).unwrap()).collect();
+        let taken: Vec<ReservedPorts> = (0..4).map(|_| ReservedPorts::free(3).unwrap()).collect();
         let mut firsts: Vec<u16> =
             taken.iter().flat_map(|row| row.nodes.iter().map(|ports| ports.first)).collect();
         firsts.sort_unstable();

@@ -12,14 +12,14 @@ use serde::{Deserialize, Serialize};
 use types::Digest;
 use types::limits::DRAIN_MS_MAX;
 
+use crate::config::egress::Outbound;
+use crate::config::secret_sources::Secret;
+use crate::config::sink_files::Sinks;
 use crate::config::{Audit, Cluster, Config, Http, Join, Log, Node, Peer, PeerTls, Registration};
 use crate::dev::ports::Ports;
-use crate::failure::Failure;
 use crate::files;
 use crate::files::Readable;
-use crate::outward::Outbound;
-use crate::secret_sources::Secret;
-use crate::sink_files::Sinks;
+use crate::terminal::failure::Failure;
 
 /// Bytes of a state file.
 const STATE_BYTES_MAX: usize = 1024 * 1024;

@@ -20,7 +20,7 @@ const LOOKED_AT_BYTES: usize = 65_536;
 
 /// The content of a directory and the folders below it, sorted by name.
 #[derive(Debug, Default)]
-pub(super) struct Found {
+pub(super) struct DirectoryListing {
     /// Policies, as paths below the directory.
     pub(super) policies: Vec<PathBuf>,
     /// Skipped files that may have been meant as policies, and why.
@@ -34,13 +34,13 @@ pub(super) struct Found {
 /// # Errors
 /// I/O errors, with the path; a policy's name on something that is no file; more than a directory
 /// of policies can hold.
-pub(super) fn walk(directory: &Path) -> io::Result<Found> {
-    let mut found = Found::default();
+pub(super) fn walk(directory: &Path) -> io::Result<DirectoryListing> {
+    let mut found = DirectoryListing::default();
     found.enter(directory, Path::new(""))?;
     Ok(found)
 }
 
-impl Found {
+impl DirectoryListing {
     fn enter(&mut self, directory: &Path, below: &Path) -> io::Result<()> {
         let folder = directory.join(below);
         // Links may form loops: each folder is read once.

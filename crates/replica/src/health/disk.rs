@@ -8,10 +8,10 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
-use meters::{Gauge, number};
 use parking_lot::Mutex;
 use store::disk::{DiskSpace, space};
 use store::{StoreError, ballast, disk};
+use telemetry::{Gauge, number};
 
 /// Hysteresis: the share of a limit that must be free beyond it before new things are accepted
 /// again.
@@ -117,14 +117,14 @@ struct DiskMeters {
 impl Default for DiskMeters {
     fn default() -> Self {
         Self {
-            free: meters::DISK_FREE_BYTES.gauge(&[]),
-            reserve: meters::DISK_RESERVE_BYTES.gauge(&[]),
-            stop: meters::DISK_STOP_BYTES.gauge(&[]),
-            size: meters::DISK_SIZE_BYTES.gauge(&[]),
-            used: meters::DISK_USED_BYTES.gauge(&[]),
-            quota: meters::DISK_QUOTA_BYTES.gauge(&[]),
-            ballast: meters::DISK_BALLAST_BYTES.gauge(&[]),
-            full: meters::DISK_FULL.gauge(&[]),
+            free: telemetry::DISK_FREE_BYTES.gauge(&[]),
+            reserve: telemetry::DISK_RESERVE_BYTES.gauge(&[]),
+            stop: telemetry::DISK_STOP_BYTES.gauge(&[]),
+            size: telemetry::DISK_SIZE_BYTES.gauge(&[]),
+            used: telemetry::DISK_USED_BYTES.gauge(&[]),
+            quota: telemetry::DISK_QUOTA_BYTES.gauge(&[]),
+            ballast: telemetry::DISK_BALLAST_BYTES.gauge(&[]),
+            full: telemetry::DISK_FULL.gauge(&[]),
         }
     }
 }

@@ -74,7 +74,7 @@ impl Scrubber {
             return;
         }
         let (state, round, leaves) = (core.state.clone(), self.round.take(), self.leaves);
-        let read = match machine::blocking(move || read_on(&state, round, leaves)).await {
+        let read = match platform::blocking(move || read_on(&state, round, leaves)).await {
             Ok(read) => read,
             Err(error) if error.is_cancelled() => return,
             Err(error) => std::panic::resume_unwind(error.into_panic()),

@@ -26,7 +26,7 @@ pub(crate) async fn leave(core: &Core, unfit: StateFault, why: String, for_good:
     core.take_out_of_service(unfit, &why);
     let log = core.log.clone();
     let keep = move || log.save_meta_wait(unfit.kept_as(), why.as_bytes());
-    let kept = for_good.then(|| machine::blocking(keep));
+    let kept = for_good.then(|| platform::blocking(keep));
     step_aside(core).await;
     if let Some(kept) = kept
         && let Ok(Err(error)) = kept.await

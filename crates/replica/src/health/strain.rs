@@ -9,12 +9,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use gate::log::{Change, Seen, Warning};
+use gate::log::{Change, PeerStatus, Warning};
 use tokio::task::JoinSet;
 use types::NodeId;
 
 use crate::config::Profile;
-use crate::health::strained::Why;
+use crate::health::degradation::TransferReason;
 use crate::health::syncs;
 use crate::health::syncs::is_better;
 use crate::membership::hand_over::ask_to_lead;
@@ -38,17 +38,17 @@ struct Voter {
     node: u64,
     priority: u32,
     has_caught_up: bool,
-    seen: Option<Seen>,
+    seen: Option<PeerStatus>,
 }
 
 /// The new leader: a voter that has caught up, has disk space, and a better disk.
-fn instead(why: Why, own_us: Option<u64>, voters: &[Voter]) -> Option<u64> {
+fn instead(why: TransferReason, own_us: Option<u64>, voters: &[Voter]) -> Option<u64> {
     let fit = voters.iter().filter_map(|voter| {
         let seen = voter.seen.as_ref()?;
         let is_fit = voter.has_caught_up && seen.may_lead && seen.has_room && !seen.slow_disk;
         let is_better = match why {
-            Why::SlowDisk => is_better(seen.sync_us?, own_us?),
-            Why::StuckDisk | Why::FullDisk | Why::DiskEnd => true,
+            TransferReason::SlowDisk => is_better(seen.sync_us?, own_us?),
+            TransferReason::StuckDisk | TransferReason::FullDisk | TransferReason::DiskEnd => true,
         };
         (is_fit && is_better).then_some((voter, seen))
     });
@@ -113,14 +113,14 @@ pub(crate) async fn run(core: Arc<Core>) {
 }
 
 /// Why this node should transfer leadership, if it leads, and to whom.
-fn should_give_away(core: &Core, voters: &[Voter]) -> Option<(Why, u64)> {
+fn should_give_away(core: &Core, voters: &[Voter]) -> Option<(TransferReason, u64)> {
     let strain = &core.strain;
     if !leads(core) || strain.is_resting() {
         return None;
     }
     let why = match (strain.is_slow(), core.disk.has_room()) {
-        (true, _) => Why::SlowDisk,
-        (false, false) => Why::FullDisk,
+        (true, _) => TransferReason::SlowDisk,
+        (false, false) => TransferReason::FullDisk,
         (false, true) => return None,
     };
     Some((why, instead(why, strain.usual_us(), voters)?))
@@ -186,7 +186,7 @@ fn look_at_ways(core: &Core, voters: &[Voter]) {
     }
 }
 
-async fn give_away(core: Arc<Core>, why: Why, to: u64) {
+async fn give_away(core: Arc<Core>, why: TransferReason, to: u64) {
     tracing::warn!(to, why = why.name(), "transferring leadership");
     core.strain.gives_away(why, Some(to));
     match members::change(&core, Change::TransferLeader(Some(NodeId(to)))).await {
@@ -205,8 +205,8 @@ async fn fall_silent(core: Arc<Core>) {
     if voters.is_empty() || !leads(&core) {
         return;
     }
-    let to = instead(Why::StuckDisk, None, &voters);
-    core.strain.gives_away(Why::StuckDisk, to);
+    let to = instead(TransferReason::StuckDisk, None, &voters);
+    core.strain.gives_away(TransferReason::StuckDisk, to);
     if let Some(to) = to {
         _ = tokio::time::timeout(core.config.lease(), ask_to_lead(&core, to)).await;
         tokio::time::sleep(core.config.lease()).await;
@@ -240,8 +240,8 @@ pub(crate) async fn stop_without_room(core: &Core) {
     tracing::error!(reason, "this node stops");
     let voters = other_voters(core);
     if leads(core) && !voters.is_empty() {
-        let to = instead(Why::DiskEnd, None, &voters);
-        core.strain.gives_away(Why::DiskEnd, to);
+        let to = instead(TransferReason::DiskEnd, None, &voters);
+        core.strain.gives_away(TransferReason::DiskEnd, to);
         let given = members::change(core, Change::TransferLeader(to.map(NodeId)));
         match tokio::time::timeout(HAND_OVER_WAIT, given).await {
             Ok(Ok(_)) => tracing::info!("leadership transferred"),
@@ -298,7 +298,7 @@ pub(crate) fn warnings(core: &Core) -> Vec<Warning> {
     all
 }
 
-fn warn_of_ways(profile: Profile, misfit: &distance::Misfit, all: &mut Vec<Warning>) {
+fn warn_of_ways(profile: Profile, misfit: &distance::ProfileMismatch, all: &mut Vec<Warning>) {
     let longest = distance::longest(profile).as_millis();
     for (node, round_trip) in &misfit.too_far {
         let way = match misfit.wanted() {
@@ -329,8 +329,8 @@ mod tests {
 
     use super::*;
 
-    fn seen(sync_us: Option<u64>, has_room: bool, slow_disk: bool) -> Option<Seen> {
-        Some(Seen {
+    fn seen(sync_us: Option<u64>, has_room: bool, slow_disk: bool) -> Option<PeerStatus> {
+        Some(PeerStatus {
             round_trip: Duration::from_millis(1),
             clock_offset_us: 0,
             applied: LogIndex(7),
@@ -346,7 +346,7 @@ mod tests {
         })
     }
 
-    fn voter(node: u64, seen: Option<Seen>) -> Voter {
+    fn voter(node: u64, seen: Option<PeerStatus>) -> Voter {
         Voter { node, priority: 0, has_caught_up: true, seen }
     }
 
@@ -356,33 +356,37 @@ mod tests {
         let good = voter(3, seen(Some(50_000), true, false));
         let behind = Voter { has_caught_up: false, ..good.clone() };
         let preferred = Voter { node: 4, priority: 1, ..good.clone() };
-        let unwell = seen(Some(1), true, false).map(|seen| Seen { may_lead: false, ..seen });
+        let unwell = seen(Some(1), true, false).map(|seen| PeerStatus { may_lead: false, ..seen });
         let cases = [
-            (Why::SlowDisk, good.clone(), Some(3)),
-            (Why::SlowDisk, voter(3, seen(Some(50_001), true, false)), None),
-            (Why::SlowDisk, voter(3, seen(None, true, false)), None),
-            (Why::SlowDisk, voter(3, seen(Some(1), false, false)), None),
-            (Why::SlowDisk, voter(3, seen(Some(1), true, true)), None),
-            (Why::SlowDisk, voter(3, unwell), None),
-            (Why::SlowDisk, voter(3, None), None),
-            (Why::SlowDisk, behind.clone(), None),
-            (Why::FullDisk, voter(3, seen(None, true, false)), Some(3)),
-            (Why::FullDisk, voter(3, seen(None, false, false)), None),
-            (Why::StuckDisk, behind, None),
+            (TransferReason::SlowDisk, good.clone(), Some(3)),
+            (TransferReason::SlowDisk, voter(3, seen(Some(50_001), true, false)), None),
+            (TransferReason::SlowDisk, voter(3, seen(None, true, false)), None),
+            (TransferReason::SlowDisk, voter(3, seen(Some(1), false, false)), None),
+            (TransferReason::SlowDisk, voter(3, seen(Some(1), true, true)), None),
+            (TransferReason::SlowDisk, voter(3, unwell), None),
+            (TransferReason::SlowDisk, voter(3, None), None),
+            (TransferReason::SlowDisk, behind.clone(), None),
+            (TransferReason::FullDisk, voter(3, seen(None, true, false)), Some(3)),
+            (TransferReason::FullDisk, voter(3, seen(None, false, false)), None),
+            (TransferReason::StuckDisk, behind, None),
         ];
         for (why, voter, expected) in cases {
             let found = instead(why, own, std::slice::from_ref(&voter));
             assert_eq!(found, expected, "{why:?} {voter:?}");
         }
-        assert_eq!(instead(Why::SlowDisk, own, &[preferred, good.clone()]), Some(4));
-        assert_eq!(instead(Why::SlowDisk, None, &[good]), None, "this node's is not known");
+        assert_eq!(instead(TransferReason::SlowDisk, own, &[preferred, good.clone()]), Some(4));
+        assert_eq!(
+            instead(TransferReason::SlowDisk, None, &[good]),
+            None,
+            "this node's is not known"
+        );
     }
 
     #[test]
     #[rustfmt::skip]
     fn nothing_new_is_taken_when_those_with_room_are_no_majority() {
         let (room, full, gone) = (seen(None, true, false), seen(None, false, false), None);
-        type Case<'c> = (Option<bool>, &'c [&'c Option<Seen>], bool);
+        type Case<'c> = (Option<bool>, &'c [&'c Option<PeerStatus>], bool);
         let cases: [Case<'_>; 12] = [
             // own room, the others, a majority is full
             (Some(true),  &[],                           false),

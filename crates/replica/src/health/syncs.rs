@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     #[rustfmt::skip]
-    fn a_disk_is_slow_by_itself_and_beside_another() {
+    fn a_disk_is_slow_by_itself_and_compared_with_another() {
         type Case<'c> = (Option<u64>, &'c [u64], bool, bool, &'c str);
         let cases: [Case<'_>; 8] = [
             // own, others, was slow, is slow

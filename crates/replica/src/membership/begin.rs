@@ -7,14 +7,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use futures::future::join_all;
+use proto::peer::JoinRequest;
 use store::StoreError;
 use store::log::{LogStore, MetaKind};
 use store::state::StateStore;
 use types::{NodeId, hex};
-use wire::peer::JoinRequest;
 
 use crate::config::{Begin, Config};
-use crate::peers::connections::{At, Own, Peers, Purpose};
+use crate::peers::connections::{At, LocalNode, Peers, Purpose};
 use crate::raft::codec;
 use crate::raft::codec::Identity;
 
@@ -205,7 +205,7 @@ pub(crate) async fn must_be_first(config: &Config) -> Result<(), StartError> {
         config.identity.as_ref().map(|identity| identity.name().cluster_id().to_owned());
     // Plain text: the id of no cluster.
     let cluster_id = certified.unwrap_or_else(|| hex(&[0; 16]));
-    let own = Own { node: config.node, data: [0; 16] };
+    let own = LocalNode { node: config.node, data: [0; 16] };
     let peers = Peers::new(cluster_id, own, config.identity.clone(), config.connect_wait());
     let others = config.ask_first.iter().filter(|(node, _)| **node != config.node.0);
     let asked = others.map(|(node, peer)| {

@@ -12,11 +12,11 @@ use gate::log::{ProposeError, Reach};
 use ledger::{ChangeCluster, Command, Envelope, NewNode, query};
 use openraft::ChangeMembers;
 use openraft::async_runtime::watch::WatchReceiver as _;
+use proto::peer::join_reply::Reply;
+use proto::peer::{JoinReply, JoinRequest, Joined, Leader};
 use tonic::{Code, Status};
 use types::codec::encode;
 use types::{NamespaceId, NodeId};
-use wire::peer::join_reply::Reply;
-use wire::peer::{JoinReply, JoinRequest, Joined, Leader};
 
 use crate::config::JoinPlan;
 use crate::membership::members;

@@ -11,10 +11,10 @@ use gate::log::{Change, ChangeError};
 use openraft::ChangeMembers;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::{ClientWriteError, RaftError};
+use proto::peer::ChangeRequest;
+use proto::peer::change_request::Change as Wire;
 use tonic::{Code, Status};
 use types::{LogIndex, NodeId};
-use wire::peer::ChangeRequest;
-use wire::peer::change_request::Change as Wire;
 
 use crate::membership::hand_over::{end_handing_over, hand_over, transfer};
 use crate::peers::connections::{At, Purpose};
@@ -296,7 +296,7 @@ impl Core {
 /// While this node leads: promotes learners that have caught up, and lets the preferred voter lead.
 pub(crate) async fn run(core: Arc<Core>) {
     let mut stopping = core.stopping.subscribe();
-    let mut place = Place::default();
+    let mut place = LeaderPlacement::default();
     loop {
         tokio::select! {
             _ = stopping.wait_for(|stopping| *stopping) => return,
@@ -345,12 +345,12 @@ async fn promote_learners(core: &Core) {
 
 /// Makes the voter with the highest priority the leader, without flapping.
 #[derive(Default)]
-struct Place {
+struct LeaderPlacement {
     steady: u32,
     rest: Option<(Instant, Duration)>,
 }
 
-impl Place {
+impl LeaderPlacement {
     async fn look(&mut self, core: &Core) {
         let priority = |node: u64| core.address_of(node).map_or(0, |address| address.priority);
         let own = priority(core.config.node.0);

@@ -193,7 +193,7 @@ fn begun(config: &Config, from: &Source, words: &RestoreReason) -> Result<Restor
         Source::Node(dir) => (state_of(dir, config)?, CopyOf::Node),
     };
     let identity = begin::first_of_a_cluster(config)?;
-    let old = state.with_view(|view, _| Old::of(view, config))?;
+    let old = state.with_view(|view, _| SourceCluster::of(view, config))?;
     let old = old.map_err(ApplyError::Fault)?.ok_or(RestoreError::NoCluster)?;
     if old.knows_node {
         return Err(RestoreError::IdUsed { node: config.node, cluster_id: old.cluster_id });
@@ -236,7 +236,7 @@ fn begun(config: &Config, from: &Source, words: &RestoreReason) -> Result<Restor
 }
 
 /// What the copy says about the lost cluster.
-struct Old {
+struct SourceCluster {
     cluster_id: String,
     tree_size: u64,
     knows_node: bool,
@@ -244,7 +244,7 @@ struct Old {
     opens: bool,
 }
 
-impl Old {
+impl SourceCluster {
     fn of(view: &dyn Read, config: &Config) -> Result<Option<Self>, Fault> {
         let Some(cluster) = query::cluster(view)? else { return Ok(None) };
         let (tree_size, _) = query::tree(view)?;

@@ -10,8 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hyper_util::rt::TokioIo;
-use machine::net::TcpStream;
 use parking_lot::Mutex;
+use platform::net::TcpStream;
+use proto::peer::peer_client::PeerClient;
 use tls::{Identity, NodeName};
 use tonic::codegen::InterceptedService;
 use tonic::metadata::MetadataValue;
@@ -21,7 +22,6 @@ use tonic::{Request, Status};
 use tower::service_fn;
 use types::limits::PEER_MESSAGE_BYTES_MAX;
 use types::{NodeId, hex};
-use wire::peer::peer_client::PeerClient;
 
 use crate::peers::tallies::Tallies;
 use crate::peers::transport::Stream;
@@ -61,27 +61,27 @@ pub(crate) enum Purpose {
     Forward,
 }
 
-pub(crate) type Client = PeerClient<InterceptedService<Channel, Named>>;
+pub(crate) type Client = PeerClient<InterceptedService<Channel, PeerHeaders>>;
 
 /// Connections to other nodes, made when they are first used.
 pub(crate) struct Peers {
     cluster_id: String,
-    own: Own,
+    own: LocalNode,
     identity: Option<Arc<Identity>>,
     connect_wait: Duration,
-    kept: Mutex<HashMap<(u64, Purpose), Kept>>,
+    kept: Mutex<HashMap<(u64, Purpose), CachedConnection>>,
     pub(crate) tallies: Tallies,
 }
 
 /// The calling node.
 #[derive(Clone, Copy)]
-pub(crate) struct Own {
+pub(crate) struct LocalNode {
     pub(crate) node: NodeId,
     /// Its incarnation.
     pub(crate) data: [u8; 16],
 }
 
-struct Kept {
+struct CachedConnection {
     address: String,
     data: Option<[u8; 16]>,
     client: Client,
@@ -106,7 +106,7 @@ impl<'a> At<'a> {
 impl Peers {
     pub(crate) fn new(
         cluster_id: String,
-        own: Own,
+        own: LocalNode,
         identity: Option<Arc<Identity>>,
         connect_wait: Duration,
     ) -> Self {
@@ -126,7 +126,7 @@ impl Peers {
             return Ok(found.client.clone());
         }
         let client = self.make(at)?;
-        let known = Kept { address: address.to_owned(), data, client: client.clone() };
+        let known = CachedConnection { address: address.to_owned(), data, client: client.clone() };
         kept.insert((node, purpose), known);
         Ok(client)
     }
@@ -160,7 +160,7 @@ impl Peers {
                 }
             }
         }));
-        let named = Named::new(&self.cluster_id, self.own, node, data)?;
+        let named = PeerHeaders::new(&self.cluster_id, self.own, node, data)?;
         Ok(PeerClient::with_interceptor(channel, named)
             .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(PEER_MESSAGE_BYTES_MAX))
@@ -185,10 +185,15 @@ async fn connect(
 
 /// Adds the sender and the target to each call.
 #[derive(Clone)]
-pub(crate) struct Named(Vec<(&'static str, MetadataValue<tonic::metadata::Ascii>)>);
+pub(crate) struct PeerHeaders(Vec<(&'static str, MetadataValue<tonic::metadata::Ascii>)>);
 
-impl Named {
-    fn new(cluster_id: &str, from: Own, to: u64, data: Option<[u8; 16]>) -> Result<Self, Status> {
+impl PeerHeaders {
+    fn new(
+        cluster_id: &str,
+        from: LocalNode,
+        to: u64,
+        data: Option<[u8; 16]>,
+    ) -> Result<Self, Status> {
         let value = |text: String| {
             text.parse().map_err(|_| Status::internal("a cluster id has no such characters"))
         };
@@ -205,7 +210,7 @@ impl Named {
     }
 }
 
-impl Interceptor for Named {
+impl Interceptor for PeerHeaders {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
         for (name, value) in &self.0 {
             request.metadata_mut().insert(*name, value.clone());

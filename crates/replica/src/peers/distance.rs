@@ -30,14 +30,14 @@ pub(crate) fn longest(profile: Profile) -> Duration {
 
 /// How the profile does not fit.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Misfit {
+pub(crate) struct ProfileMismatch {
     /// Voters that are too far, with their round-trip times.
     pub(crate) too_far: BTreeMap<u64, Duration>,
     /// A profile with shorter time-outs that would fit all of them.
     pub(crate) could_be: Option<Profile>,
 }
 
-impl Misfit {
+impl ProfileMismatch {
     /// The first profile whose time-outs are long enough, if any is.
     pub(crate) fn wanted(&self) -> Option<Profile> {
         let far = self.too_far.values().max()?;
@@ -49,12 +49,16 @@ impl Misfit {
 #[derive(Default)]
 pub(crate) struct Distances {
     seen: BTreeMap<u64, VecDeque<Duration>>,
-    misfit: Misfit,
+    misfit: ProfileMismatch,
 }
 
 impl Distances {
     /// Adds a sample of all other voters; those that did not answer are left out.
-    pub(crate) fn look(&mut self, profile: Profile, voters: &[(u64, Option<Duration>)]) -> &Misfit {
+    pub(crate) fn look(
+        &mut self,
+        profile: Profile,
+        voters: &[(u64, Option<Duration>)],
+    ) -> &ProfileMismatch {
         self.seen.retain(|node, _| voters.iter().any(|(voter, _)| voter == node));
         for (node, round_trip) in voters {
             let looks = self.seen.entry(*node).or_default();
@@ -85,11 +89,11 @@ impl Distances {
         let could_be = farthest.and_then(|farthest| {
             less.into_iter().find(|less| *farthest <= longest(*less) / ROOM_PARTS)
         });
-        self.misfit = Misfit { too_far, could_be };
+        self.misfit = ProfileMismatch { too_far, could_be };
         &self.misfit
     }
 
-    pub(crate) fn misfit(&self) -> &Misfit {
+    pub(crate) fn misfit(&self) -> &ProfileMismatch {
         &self.misfit
     }
 }
@@ -107,7 +111,7 @@ fn median(looks: &VecDeque<Duration>) -> Option<Duration> {
 mod tests {
     use super::*;
 
-    fn after(profile: Profile, looks: usize, voters: &[(u64, Option<u64>)]) -> Misfit {
+    fn after(profile: Profile, looks: usize, voters: &[(u64, Option<u64>)]) -> ProfileMismatch {
         let mut distances = Distances::default();
         let micros = |us: &Option<u64>| us.map(Duration::from_micros);
         let voters: Vec<_> = voters.iter().map(|(node, us)| (*node, micros(us))).collect();
@@ -140,7 +144,7 @@ mod tests {
             let found = after(profile, LOOKS_MIN, voters);
             assert_eq!(found.too_far.keys().copied().collect::<Vec<_>>(), too_far, "{voters:?}");
             assert_eq!((found.wanted(), found.could_be), (wanted, could_be), "{voters:?}");
-            assert_eq!(after(profile, LOOKS_MIN - 1, voters), Misfit::default(), "too few looks");
+            assert_eq!(after(profile, LOOKS_MIN - 1, voters), ProfileMismatch::default(), "too few looks");
         }
         assert_eq!(after(Global, 9, &[(2, Some(600_000))]).wanted(), None, "nothing is so far");
     }
@@ -149,7 +153,7 @@ mod tests {
     fn at_the_edge_it_stays_what_it_was_and_silence_says_nothing() {
         let mut distances = Distances::default();
         let mut far = |us: Option<u64>| {
-            let mut misfit = Misfit::default();
+            let mut misfit = ProfileMismatch::default();
             for _ in 0..=LOOKS {
                 let seen = [(2, us.map(Duration::from_micros))];
                 misfit = distances.look(Profile::Lan, &seen).clone();

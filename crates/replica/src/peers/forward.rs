@@ -9,19 +9,19 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bugs::Bug;
+use failpoints::Bug;
 use gate::log::{Committed, ProposeError};
 use ledger::Reply;
 use parking_lot::Mutex;
+use proto::peer;
+use proto::peer::command_reply::Result as Outcome;
+use proto::peer::{CommandReply, ForwardError, ForwardReply, ForwardRequest};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 use types::LogIndex;
 use types::codec::decode;
 use types::limits::FORWARDS_MAX;
-use wire::peer;
-use wire::peer::command_reply::Result as Outcome;
-use wire::peer::{CommandReply, ForwardError, ForwardReply, ForwardRequest};
 
 use crate::peers::connections::{At, Purpose};
 use crate::propose::Proposed;

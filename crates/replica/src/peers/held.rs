@@ -32,7 +32,7 @@ impl HeldBytes {
 }
 
 /// A request without an acknowledgement.
-struct Sent {
+struct Unacknowledged {
     bytes: usize,
     _room: OwnedSemaphorePermit,
 }
@@ -40,7 +40,7 @@ struct Sent {
 /// What one stream has sent and its follower has not acknowledged, oldest first.
 pub(crate) struct Held {
     room: Arc<Semaphore>,
-    sent: Mutex<VecDeque<Sent>>,
+    sent: Mutex<VecDeque<Unacknowledged>>,
     all: HeldBytes,
 }
 
@@ -58,12 +58,12 @@ impl Held {
         // It is never closed.
         let Ok(room) = self.room.clone().acquire_many_owned(units).await else { return };
         self.all.0.fetch_add(bytes, Ordering::Relaxed);
-        self.sent.lock().push_back(Sent { bytes, _room: room });
+        self.sent.lock().push_back(Unacknowledged { bytes, _room: room });
     }
 
     /// The oldest request was answered.
     pub(crate) fn confirmed(&self) {
-        if let Some(Sent { bytes, .. }) = self.sent.lock().pop_front() {
+        if let Some(Unacknowledged { bytes, .. }) = self.sent.lock().pop_front() {
             self.all.0.fetch_sub(bytes, Ordering::Relaxed);
         }
     }

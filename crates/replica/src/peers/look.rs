@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{Duration, Instant};
 
-use bugs::Bug;
-use gate::log::Seen;
+use failpoints::Bug;
+use gate::log::PeerStatus;
 use parking_lot::Mutex;
 
-use crate::clock::{Agreed, Reading};
+use crate::clock::{ClockAnchor, Reading};
 use crate::health::unfit::StateFault;
 use crate::peers::verdict::Clocks;
 
@@ -18,7 +18,7 @@ pub(crate) struct PeerView {
     pub(crate) contacts: Mutex<BTreeMap<u64, Contact>>,
     /// How far the median of all clocks is ahead of this node's, in microseconds.
     pub(crate) offset_us: AtomicI64,
-    pub(crate) agreed: Mutex<Agreed>,
+    pub(crate) agreed: Mutex<ClockAnchor>,
     pub(crate) bars: Mutex<ElectionBlocks>,
 }
 
@@ -26,9 +26,9 @@ pub(crate) struct PeerView {
 pub(crate) struct Contact {
     /// If it never did, when this node began to probe it.
     pub(crate) at: Instant,
-    pub(crate) seen: Option<Seen>,
+    pub(crate) seen: Option<PeerStatus>,
     /// What its clock showed, and this node's monotonic one at that moment.
-    pub(crate) clock: Agreed,
+    pub(crate) clock: ClockAnchor,
 }
 
 /// Why this node does not stand for election.
@@ -82,7 +82,7 @@ impl PeerView {
     }
 
     /// The last answer of a node, if it is recent.
-    pub(crate) fn of(&self, node: u64) -> Option<Seen> {
+    pub(crate) fn of(&self, node: u64) -> Option<PeerStatus> {
         let contacts = self.contacts.lock();
         let contact = contacts.get(&node)?;
         contact.seen.clone().filter(|_| contact.at.elapsed() < SEEN_FOR)
@@ -110,7 +110,7 @@ impl PeerView {
             contacts.entry(*node).or_insert(Contact {
                 at: Instant::now(),
                 seen: None,
-                clock: Agreed::default(),
+                clock: ClockAnchor::default(),
             });
         }
     }

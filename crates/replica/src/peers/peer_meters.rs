@@ -5,8 +5,8 @@
 
 use std::sync::atomic::Ordering;
 
-use meters::number;
 use openraft::async_runtime::watch::WatchReceiver as _;
+use telemetry::number;
 
 use crate::meters::seconds;
 use crate::shared::Core;
@@ -23,26 +23,27 @@ struct Peer {
 pub(crate) fn sample(core: &Core) {
     for Peer { node, is_voter, lag } in peers(core) {
         let label = [node.to_string()];
-        let gauge = |metric: &meters::Metric, value: f64| metric.passing_gauge(&label).set(value);
+        let gauge =
+            |metric: &telemetry::Metric, value: f64| metric.passing_gauge(&label).set(value);
         if let Some(lag) = lag {
-            gauge(&meters::PEER_REPLICATION_LAG, number(lag));
+            gauge(&telemetry::PEER_REPLICATION_LAG, number(lag));
         }
-        gauge(&meters::PEER_IS_VOTER, f64::from(u8::from(is_voter)));
+        gauge(&telemetry::PEER_IS_VOTER, f64::from(u8::from(is_voter)));
         let seen = core.look.of(node);
         let is_healthy = seen.as_ref().is_some_and(|seen| seen.healthy);
-        gauge(&meters::PEER_IS_HEALTHY, f64::from(u8::from(is_healthy)));
+        gauge(&telemetry::PEER_IS_HEALTHY, f64::from(u8::from(is_healthy)));
         if let Some(age) = core.look.contact_age(node) {
-            gauge(&meters::PEER_CONTACT_AGE_SECONDS, age.as_secs_f64());
+            gauge(&telemetry::PEER_CONTACT_AGE_SECONDS, age.as_secs_f64());
         }
         if let Some(seen) = seen {
-            gauge(&meters::PEER_ROUND_TRIP_SECONDS, seen.round_trip.as_secs_f64());
-            gauge(&meters::PEER_CLOCK_OFFSET_SECONDS, seconds(seen.clock_offset_us));
+            gauge(&telemetry::PEER_ROUND_TRIP_SECONDS, seen.round_trip.as_secs_f64());
+            gauge(&telemetry::PEER_CLOCK_OFFSET_SECONDS, seconds(seen.clock_offset_us));
         }
         let tally = core.peers.tallies.of(node);
         let failures = tally.heartbeat_failures.load(Ordering::Relaxed);
-        meters::PEER_HEARTBEAT_FAILURES.passing_counter(&label).absolute(failures);
+        telemetry::PEER_HEARTBEAT_FAILURES.passing_counter(&label).absolute(failures);
         let is_sending = tally.snapshots_sending.load(Ordering::Relaxed) > 0;
-        gauge(&meters::PEER_SNAPSHOT_SENDING, f64::from(u8::from(is_sending)));
+        gauge(&telemetry::PEER_SNAPSHOT_SENDING, f64::from(u8::from(is_sending)));
     }
     certificates(core);
 }
@@ -67,7 +68,7 @@ fn certificates(core: &Core) {
     let ends = [("node", identity.expires_at()), ("authority", identity.authorities_expire_at())];
     for (certificate, at_s) in ends {
         let at_us = at_s.cast_signed().saturating_mul(1_000_000);
-        let gauge = meters::CERTIFICATE_EXPIRY_SECONDS.passing_gauge(&[certificate.to_owned()]);
+        let gauge = telemetry::CERTIFICATE_EXPIRY_SECONDS.passing_gauge(&[certificate.to_owned()]);
         gauge.set(seconds(at_us.saturating_sub(now_us)));
     }
 }

@@ -9,13 +9,13 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use futures::future::join_all;
-use gate::log::Seen;
+use gate::log::PeerStatus;
 use ledger::WriteHash;
 use openraft::async_runtime::watch::WatchReceiver as _;
+use proto::peer::{ProbeReply, ProbeRequest};
 use types::LogIndex;
-use wire::peer::{ProbeReply, ProbeRequest};
 
-use crate::clock::{Agreed, Reading};
+use crate::clock::{ClockAnchor, Reading};
 use crate::config::Profile;
 use crate::health::service;
 use crate::health::unfit::StateFault;
@@ -154,7 +154,7 @@ async fn look(
     let half = u64::try_from(round_trip.as_micros() / 2).unwrap_or_default();
     let own = before.wall_us.saturating_add(half);
     let clock_offset_us = reply.wall_us.cast_signed().saturating_sub(own.cast_signed());
-    let seen = Seen {
+    let seen = PeerStatus {
         round_trip,
         clock_offset_us,
         applied: LogIndex(reply.applied),
@@ -169,7 +169,7 @@ async fn look(
         may_lead: reply.may_lead,
     };
     let mono_us = before.mono_us.saturating_add(half);
-    let clock = Agreed::on(Reading { wall_us: reply.wall_us, mono_us });
+    let clock = ClockAnchor::on(Reading { wall_us: reply.wall_us, mono_us });
     let contact = Contact { at: Instant::now(), seen: Some(seen), clock };
     core.look.contacts.lock().insert(node, contact);
     Some((node, reply))
@@ -206,7 +206,7 @@ async fn judge_clock(core: &Core, voters: &[u64]) {
     core.look.offset_us.store(offset_us, Ordering::Relaxed);
     if verdict::clock_is_told(&offsets, voters.len()) {
         let wall_us = now.wall_us.saturating_add_signed(offset_us);
-        *core.look.agreed.lock() = Agreed::on(Reading { wall_us, ..now });
+        *core.look.agreed.lock() = ClockAnchor::on(Reading { wall_us, ..now });
     }
     if is_off != was_off {
         let ms = offset_us / 1_000;

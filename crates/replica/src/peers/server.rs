@@ -9,7 +9,13 @@ use std::time::Duration;
 
 use futures::future::{Either, ready, select};
 use futures::{Stream, StreamExt as _};
-use machine::net::TcpListener;
+use platform::net::TcpListener;
+use proto::peer::peer_server::{Peer, PeerServer};
+use proto::peer::{
+    AppendReply, AppendRequest, ChangeReply, ChangeRequest, ForwardReply, ForwardRequest,
+    JoinReply, JoinRequest, ProbeReply, ProbeRequest, ReadIndexReply, ReadIndexRequest,
+    SnapshotPart, SnapshotReply, TransferReply, TransferRequest, VoteReply, VoteRequest,
+};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 use tokio_stream::wrappers::{ReceiverStream, UnboundedReceiverStream};
@@ -17,12 +23,6 @@ use tonic::transport::Server;
 use tonic::{Request, Response, Status, Streaming};
 use types::limits::{FORWARDS_MAX, PEER_MESSAGE_BYTES_MAX, PEER_STREAMS_MAX};
 use types::{LogIndex, hex};
-use wire::peer::peer_server::{Peer, PeerServer};
-use wire::peer::{
-    AppendReply, AppendRequest, ChangeReply, ChangeRequest, ForwardReply, ForwardRequest,
-    JoinReply, JoinRequest, ProbeReply, ProbeRequest, ReadIndexReply, ReadIndexRequest,
-    SnapshotPart, SnapshotReply, TransferReply, TransferRequest, VoteReply, VoteRequest,
-};
 
 use crate::gather;
 use crate::membership::join;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-use meters::Histogram;
 use parking_lot::Mutex;
+use telemetry::Histogram;
 
 /// Counters for other nodes while they are members.
 pub(crate) struct Tallies {
@@ -22,7 +22,7 @@ pub(crate) struct Tally {
 
 impl Default for Tallies {
     fn default() -> Self {
-        let snapshot_send = meters::SNAPSHOT_SEND_SECONDS.histogram(&[]);
+        let snapshot_send = telemetry::SNAPSHOT_SEND_SECONDS.histogram(&[]);
         Self { of: Mutex::default(), snapshot_send }
     }
 }

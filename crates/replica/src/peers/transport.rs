@@ -10,7 +10,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use machine::net::{TcpListener, TcpStream};
+use platform::net::{TcpListener, TcpStream};
 use tls::{Identity, NodeName, TlsStream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::sync::mpsc;

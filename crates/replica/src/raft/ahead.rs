@@ -34,20 +34,20 @@ struct Shared {
 struct Work {
     base: Option<LogId>,
     entries: Vec<LogId>,
-    begun: Begun,
+    begun: Speculation,
 }
 
 /// Committed entries whose effects were computed ahead.
-pub(crate) enum Begun {
+pub(crate) enum Speculation {
     /// The result is there.
     Done(Box<Prepared>),
     /// The thread is computing it.
-    Beside(Beside),
+    Background(BackgroundApply),
 }
 
 /// Entries that the node's apply thread works on. It writes the result once it is notified of the
 /// commit, and nothing if this is dropped before.
-pub(crate) struct Beside {
+pub(crate) struct BackgroundApply {
     committed: mpsc::SyncSender<()>,
     ended: oneshot::Receiver<Result<(Outcome, Applied), ApplyError>>,
 }
@@ -113,7 +113,7 @@ impl Job {
     }
 }
 
-impl Beside {
+impl BackgroundApply {
     /// Writes the result; returns the outcome and the new applied position.
     pub(crate) async fn write(self) -> std::io::Result<Result<(Outcome, Applied), ApplyError>> {
         let Self { committed, ended } = self;
@@ -137,13 +137,13 @@ impl Ahead {
     }
 
     /// Starts work on entries that were not computed ahead.
-    pub(crate) fn beside(
+    pub(crate) fn background(
         &self,
         state: &Arc<StateStore>,
         applied: &Applied,
         chunk: Chunk,
-    ) -> std::io::Result<Beside> {
-        self.0.lock().beside(state, applied, chunk)
+    ) -> std::io::Result<BackgroundApply> {
+        self.0.lock().background(state, applied, chunk)
     }
 
     /// Computes the effects of appended entries, if they are the next to be applied. An error is
@@ -167,13 +167,13 @@ impl Ahead {
         let ids = chunk.ids();
         let begun = if chunk.is_small() {
             match apply::prepare(state, applied, chunk) {
-                Ok(prepared) => Begun::Done(Box::new(prepared)),
+                Ok(prepared) => Speculation::Done(Box::new(prepared)),
                 Err(_) => return,
             }
         } else {
             let applied = applied.clone();
-            match shared.beside(state, &applied, chunk) {
-                Ok(beside) => Begun::Beside(beside),
+            match shared.background(state, &applied, chunk) {
+                Ok(background) => Speculation::Background(background),
                 Err(_) => return,
             }
         };
@@ -182,7 +182,7 @@ impl Ahead {
 
     /// The work begun for exactly these entries on exactly this state. The state changes from now
     /// on.
-    pub(crate) fn take(&self, applied: &Applied, chunk: &Chunk) -> Option<Begun> {
+    pub(crate) fn take(&self, applied: &Applied, chunk: &Chunk) -> Option<Speculation> {
         let mut shared = self.0.lock();
         shared.applied = None;
         let work = shared.work.take()?;
@@ -191,12 +191,12 @@ impl Ahead {
 }
 
 impl Shared {
-    fn beside(
+    fn background(
         &mut self,
         state: &Arc<StateStore>,
         applied: &Applied,
         chunk: Chunk,
-    ) -> std::io::Result<Beside> {
+    ) -> std::io::Result<BackgroundApply> {
         let thread = match self.thread.take() {
             Some(thread) => thread,
             None => Thread::start()?,
@@ -207,7 +207,7 @@ impl Shared {
         let job = Job { state, applied, chunk, committed: told, ended: done };
         thread.run(job)?;
         self.thread = Some(thread);
-        Ok(Beside { committed, ended })
+        Ok(BackgroundApply { committed, ended })
     }
 }
 
@@ -288,11 +288,12 @@ mod tests {
         async fn take(&mut self, entries: &[Entry]) -> Option<Outcome> {
             let taken = self.ahead.take(&self.applied, &chunk(entries));
             let outcome = match taken {
-                Some(Begun::Done(prepared)) => {
+                Some(Speculation::Done(prepared)) => {
                     Some(prepared.write(&self.state, &mut self.applied).expect("written"))
                 }
-                Some(Begun::Beside(beside)) => {
-                    let (outcome, applied) = beside.write().await.expect("runs").expect("written");
+                Some(Speculation::Background(background)) => {
+                    let (outcome, applied) =
+                        background.write().await.expect("runs").expect("written");
                     self.applied = applied;
                     Some(outcome)
                 }

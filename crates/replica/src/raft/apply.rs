@@ -4,7 +4,7 @@
 //! Invariant: the result is a function of the entries alone, however they are split into chunks; an
 //! entry that this build does not know stops the node.
 
-use bugs::Bug;
+use failpoints::Bug;
 use ledger::table::Meta;
 use ledger::{Effect, Fault, Read, Reply, Session, WriteHash, Writes, table};
 use store::StoreError;
@@ -106,7 +106,7 @@ impl Chunk {
 
     /// Whether it is so little work that the thread of consensus may do it.
     pub(crate) fn is_small(&self) -> bool {
-        machine::IS_SIMULATED || self.bytes <= INLINE_BYTES_MAX && !self.is_more_than_submits
+        platform::IS_SIMULATED || self.bytes <= INLINE_BYTES_MAX && !self.is_more_than_submits
     }
 
     /// The ids of its entries: entries with the same id are equal.

@@ -7,8 +7,8 @@ use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, StreamAppendError, TransferLeaderError,
     TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
+use proto::peer;
 use tonic::Status;
-use wire::peer;
 
 use crate::raft::codec;
 use crate::raft::types::{Entry, LogId, TypeConfig, Vote};

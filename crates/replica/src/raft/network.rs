@@ -51,8 +51,8 @@ pub(crate) struct Network {
 }
 
 impl Network {
-    fn way(&self, target: u64, node: &NodeAddress, purpose: Purpose) -> Way {
-        Way {
+    fn way(&self, target: u64, node: &NodeAddress, purpose: Purpose) -> PeerLink {
+        PeerLink {
             peers: self.peers.clone(),
             target,
             address: node.clone(),
@@ -66,23 +66,23 @@ impl Network {
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
-    type Network = Way;
+    type Network = PeerLink;
 
-    async fn new_client(&mut self, target: u64, node: &NodeAddress) -> Way {
+    async fn new_client(&mut self, target: u64, node: &NodeAddress) -> PeerLink {
         self.way(target, node, Purpose::Append)
     }
 
-    async fn new_heartbeat_client(&mut self, target: u64, node: &NodeAddress) -> Way {
+    async fn new_heartbeat_client(&mut self, target: u64, node: &NodeAddress) -> PeerLink {
         self.way(target, node, Purpose::Urgent)
     }
 
-    async fn new_snapshot_client(&mut self, target: u64, node: &NodeAddress) -> Way {
+    async fn new_snapshot_client(&mut self, target: u64, node: &NodeAddress) -> PeerLink {
         self.way(target, node, Purpose::Snapshot)
     }
 }
 
 /// The connection to one node for one purpose.
-pub(crate) struct Way {
+pub(crate) struct PeerLink {
     peers: Arc<Peers>,
     target: u64,
     address: NodeAddress,
@@ -100,7 +100,7 @@ pub(crate) fn unreachable(status: &Status) -> Unreachable<TypeConfig> {
     Unreachable::from_string(format!("{:?}: {}", status.code(), status.message()))
 }
 
-impl Way {
+impl PeerLink {
     fn client(&self, purpose: Purpose) -> Result<Client, Unreachable<TypeConfig>> {
         let client = self.peers.client(At::member(self.target, &self.address), purpose);
         client.map_err(|status| unreachable(&status))
@@ -175,7 +175,7 @@ impl Way {
     }
 }
 
-impl RaftNetworkV2<TypeConfig> for Way {
+impl RaftNetworkV2<TypeConfig> for PeerLink {
     type SnapshotData = SnapshotDir;
 
     async fn append_entries(

@@ -23,7 +23,7 @@ use types::LogIndex;
 use types::limits::EFFECTS_KEPT_MAX;
 
 use crate::meters::ApplyMeters;
-use crate::raft::ahead::{Ahead, Begun};
+use crate::raft::ahead::{Ahead, Speculation};
 use crate::raft::apply;
 use crate::raft::apply::{Applied, ApplyError, Chunk, Outcome};
 use crate::raft::codec;
@@ -106,17 +106,17 @@ impl StateMachine {
     /// One write, of the result computed ahead if there is one. A large chunk is applied outside
     /// the runtime, which continues to serve.
     async fn apply_now(&mut self, chunk: Chunk) -> io::Result<Result<Outcome, ApplyError>> {
-        let beside = match self.ahead.take(&self.applied, &chunk) {
-            Some(Begun::Done(prepared)) => {
+        let background = match self.ahead.take(&self.applied, &chunk) {
+            Some(Speculation::Done(prepared)) => {
                 return Ok(prepared.write(&self.state, &mut self.applied));
             }
-            Some(Begun::Beside(beside)) => beside,
+            Some(Speculation::Background(background)) => background,
             None if chunk.is_small() => {
                 return Ok(apply::apply(&self.state, &mut self.applied, chunk));
             }
-            None => self.ahead.beside(&self.state, &self.applied, chunk)?,
+            None => self.ahead.background(&self.state, &self.applied, chunk)?,
         };
-        let written = beside.write().await?;
+        let written = background.write().await?;
         Ok(written.map(|(outcome, applied)| {
             self.applied = applied;
             outcome
@@ -256,5 +256,5 @@ pub(crate) fn with_meta(snapshot: Snapshot) -> io::Result<SnapshotOf<TypeConfig,
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
-    machine::blocking(work).await.map_err(io::Error::other)?
+    platform::blocking(work).await.map_err(io::Error::other)?
 }

@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::task::{Poll, Waker};
 
-use bugs::Bug;
+use failpoints::Bug;
 use futures::{Stream, StreamExt as _, stream};
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;

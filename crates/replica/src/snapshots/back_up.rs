@@ -22,7 +22,7 @@ pub(crate) async fn back_up(core: &Core) -> Result<Backup, ChangeError> {
         return Err(refused("this node is already writing a backup; wait until it is complete"));
     };
     let state = core.state.clone();
-    let written = machine::blocking(move || {
+    let written = platform::blocking(move || {
         let _one = one;
         state.back_up(&to)
     });

@@ -7,13 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::errors::Fatal;
+use proto::peer::snapshot_part::Part;
+use proto::peer::snapshot_reply::Reply;
+use proto::peer::{SnapshotFile, SnapshotPart, SnapshotReply, SnapshotWanted};
 use store::StoreError;
-use store::state::{Incoming, StateStore, Wanted};
+use store::state::{Incoming, MissingFile, StateStore};
 use tokio::sync::mpsc;
 use tonic::{Status, Streaming};
-use wire::peer::snapshot_part::Part;
-use wire::peer::snapshot_reply::Reply;
-use wire::peer::{SnapshotFile, SnapshotPart, SnapshotReply, SnapshotWanted};
 
 use crate::raft::convert;
 use crate::raft::state_machine;
@@ -97,8 +97,8 @@ async fn receive_one(
 }
 
 /// Requests these files.
-async fn want(replies: &Replies, files: Vec<Wanted>) -> Result<(), Status> {
-    let files = files.into_iter().map(|Wanted { name, offset }| SnapshotFile { name, offset });
+async fn want(replies: &Replies, files: Vec<MissingFile>) -> Result<(), Status> {
+    let files = files.into_iter().map(|MissingFile { name, offset }| SnapshotFile { name, offset });
     let wanted = SnapshotWanted { files: files.collect() };
     let reply = SnapshotReply { reply: Some(Reply::Wanted(wanted)) };
     replies.send(Ok(reply)).await.map_err(|_| Status::cancelled("the sender disconnected"))
@@ -136,7 +136,7 @@ async fn take_files(
 fn begin(
     state: &StateStore,
     manifest: &[u8],
-) -> Result<Option<(Incoming, Vec<Wanted>)>, StoreError> {
+) -> Result<Option<(Incoming, Vec<MissingFile>)>, StoreError> {
     let incoming = match state.receive(manifest) {
         Err(StoreError::NotNewer { .. }) => return Ok(None),
         received => received?,
@@ -154,7 +154,7 @@ async fn next(parts: &mut Streaming<SnapshotPart>) -> Result<Option<Part>, Statu
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
 ) -> Result<T, Status> {
-    match machine::blocking(work).await {
+    match platform::blocking(work).await {
         Ok(result) => result.map_err(|error| Status::failed_precondition(error.to_string())),
         Err(error) => Err(Status::internal(error.to_string())),
     }

@@ -11,17 +11,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use proto::peer::snapshot_part::Part;
+use proto::peer::snapshot_reply::Reply;
+use proto::peer::{
+    SnapshotEnd, SnapshotFile, SnapshotHeader, SnapshotPart, SnapshotReply, SnapshotWanted,
+};
 use store::state::{Held, Snapshot};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status};
 use types::limits::SNAPSHOT_CHUNK_BYTES;
-use wire::peer::snapshot_part::Part;
-use wire::peer::snapshot_reply::Reply;
-use wire::peer::{
-    SnapshotEnd, SnapshotFile, SnapshotHeader, SnapshotPart, SnapshotReply, SnapshotWanted,
-};
 
 use crate::peers::connections::Client;
 use crate::raft::convert;
@@ -73,7 +73,7 @@ pub(crate) async fn send(
 ) -> Result<Vote, Status> {
     let failed = |error: &dyn std::error::Error| Status::internal(format!("snapshot: {error}"));
     // Newer ones are published meanwhile, and the oldest are deleted.
-    let held = machine::blocking(move || Snapshot::open(&snapshot.0)?.hold());
+    let held = platform::blocking(move || Snapshot::open(&snapshot.0)?.hold());
     let held = held.await.map_err(|error| failed(&error))?;
     let snapshot = Arc::new(held.map_err(|error| failed(&error))?);
     let manifest = snapshot.manifest.to_bytes().into();
@@ -144,7 +144,7 @@ fn look_at_own(status: &Status, snapshot: &Arc<Held>) {
         return;
     }
     let snapshot = snapshot.clone();
-    drop(machine::blocking(move || match snapshot.verify_files() {
+    drop(platform::blocking(move || match snapshot.verify_files() {
         Ok(()) => tracing::warn!("a snapshot was damaged in transit; it is intact here"),
         Err(error) => tracing::error!(%error, "the snapshot that this node sends is damaged"),
     }));
@@ -169,14 +169,14 @@ async fn send_file(
     let failed =
         |error: &dyn std::fmt::Display| Status::internal(format!("{}: {error}", file.name));
     let (path, offset) = (dir.join(&file.name), file.offset);
-    let opening = machine::blocking(move || {
+    let opening = platform::blocking(move || {
         let mut open = File::open(path)?;
         open.seek(SeekFrom::Start(offset)).map(|_| open)
     });
     let mut open =
         opening.await.map_err(|error| failed(&error))?.map_err(|error| failed(&error))?;
     loop {
-        let reading = machine::blocking(move || {
+        let reading = platform::blocking(move || {
             let mut chunk = Vec::with_capacity(SNAPSHOT_CHUNK_BYTES);
             (&mut open).take(SNAPSHOT_CHUNK_BYTES as u64).read_to_end(&mut chunk)?;
             Ok::<_, io::Error>((open, chunk))
@@ -209,14 +209,14 @@ mod tests {
 
     use gate::log::{Consistency, Log as _, Status as NodeStatus};
     use gate::seal::DataKey;
-    use machine::net::TcpListener;
     use openraft::impls::leader_id_adv::LeaderId;
+    use platform::net::TcpListener;
     use store::state::StateStore;
     use tempfile::TempDir;
     use types::{LogIndex, NodeId};
 
     use super::*;
-    use crate::peers::connections::{At, Own, Peers, Purpose};
+    use crate::peers::connections::{At, LocalNode, Peers, Purpose};
     use crate::raft::apply::{self, Applied, Chunk};
     use crate::raft::types::{Entry, LogId, NodeAddress, Payload};
     use crate::{Config, Replica};
@@ -252,7 +252,8 @@ mod tests {
             receiver.wait_for_leader(Duration::from_secs(30)).await.expect("it leads");
             let NodeStatus { cluster_id, members, .. } = receiver.status();
             let wait = Duration::from_secs(30);
-            let peers = Peers::new(cluster_id, Own { node: NodeId(2), data: [2; 16] }, None, wait);
+            let peers =
+                Peers::new(cluster_id, LocalNode { node: NodeId(2), data: [2; 16] }, None, wait);
             let at = At { node: 1, address: &address, data: Some(members[0].incarnation) };
             let client = peers.client(at, Purpose::Snapshot).expect("a client");
             Self { _dirs: dirs, snapshot, receiver, client }

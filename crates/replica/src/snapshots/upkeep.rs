@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bugs::Bug;
+use failpoints::Bug;
 use store::StoreError;
 
 use crate::health::strain;
@@ -30,7 +30,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         let looking = core.clone();
         let look = move || looking.disk.look(&looking.config.data_dir);
         // A check that panicked leaves the last result.
-        _ = machine::blocking(look).await;
+        _ = platform::blocking(look).await;
         if core.disk.is_at_end() {
             return strain::stop_without_room(&core).await;
         }
@@ -109,7 +109,7 @@ impl Marks {
 
 async fn flush(core: &Arc<Core>) -> Result<(), StoreError> {
     let state = core.state.clone();
-    match machine::blocking(move || state.flush()).await {
+    match platform::blocking(move || state.flush()).await {
         Ok(result) => result,
         Err(error) if error.is_cancelled() => Ok(()),
         // A flush that panicked made nothing durable, so no entry may be purged for it.

@@ -20,13 +20,13 @@ use super::bootstrap;
 pub const LONG: Duration = Duration::from_secs(30);
 
 /// A node's data directory and listener, while it runs and while it is stopped.
-pub struct Place {
+pub struct NodeSlot {
     pub node: u64,
     pub dir: TempDir,
     pub peer: String,
 }
 
-impl Place {
+impl NodeSlot {
     /// An empty disk and a port.
     pub async fn new(node: u64) -> (Self, TcpListener) {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
@@ -37,7 +37,7 @@ impl Place {
 
 pub struct Cluster {
     pub key: DataKey,
-    pub places: BTreeMap<u64, Place>,
+    pub places: BTreeMap<u64, NodeSlot>,
     pub running: BTreeMap<u64, Arc<Replica>>,
 }
 
@@ -71,7 +71,7 @@ impl Cluster {
 
     /// The same, with a changed configuration.
     pub async fn add_with(&mut self, node: u64, change: impl FnOnce(&mut Config)) {
-        let (place, listener) = Place::new(node).await;
+        let (place, listener) = NodeSlot::new(node).await;
         let mut config = self.config(&place);
         change(&mut config);
         self.places.insert(node, place);
@@ -83,7 +83,7 @@ impl Cluster {
     /// Starts a node with an empty disk under this id, and returns the reason why it cannot
     /// continue.
     pub async fn refused(&self, node: u64) -> String {
-        let (place, listener) = Place::new(node).await;
+        let (place, listener) = NodeSlot::new(node).await;
         let replica = Replica::start(self.config(&place), Some(listener)).await.expect("start");
         let why = tokio::time::timeout(LONG, replica.failed()).await.expect("it says so");
         assert!(!replica.status().healthy);
@@ -91,7 +91,7 @@ impl Cluster {
         why
     }
 
-    pub fn config(&self, place: &Place) -> Config {
+    pub fn config(&self, place: &NodeSlot) -> Config {
         let address = NodeAddress {
             http: format!("h:{}", place.node),
             peer: place.peer.clone(),

@@ -5,19 +5,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures::{Stream, stream};
+use proto::peer::join_reply::Reply;
+use proto::peer::peer_client::PeerClient;
+use proto::peer::peer_server::{Peer, PeerServer};
+use proto::peer::{
+    AppendReply, AppendRequest, ChangeReply, ChangeRequest, ForwardReply, ForwardRequest,
+    JoinReply, JoinRequest, Joined, ProbeReply, ProbeRequest, ReadIndexReply, ReadIndexRequest,
+    SnapshotPart, SnapshotReply, TransferReply, TransferRequest, VoteReply, VoteRequest,
+};
 use tokio::net::TcpListener;
 use tonic::codegen::InterceptedService;
 use tonic::transport::{Channel, Endpoint, Server};
 use tonic::{Request, Response, Status, Streaming};
 use types::hex;
-use wire::peer::join_reply::Reply;
-use wire::peer::peer_client::PeerClient;
-use wire::peer::peer_server::{Peer, PeerServer};
-use wire::peer::{
-    AppendReply, AppendRequest, ChangeReply, ChangeRequest, ForwardReply, ForwardRequest,
-    JoinReply, JoinRequest, Joined, ProbeReply, ProbeRequest, ReadIndexReply, ReadIndexRequest,
-    SnapshotPart, SnapshotReply, TransferReply, TransferRequest, VoteReply, VoteRequest,
-};
 
 type Mark = Box<dyn FnMut(Request<()>) -> Result<Request<()>, Status> + Send + Sync>;
 

@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use gate::join_token;
 use gate::log::{Log as _, Status};
+use proto::peer::join_reply::Reply;
+use proto::peer::{JoinRequest, ProbeRequest};
 use replica::{Begin, JoinPlan, Replica, StartError};
 use tonic::Code;
 use types::LogTime;
-use wire::peer::join_reply::Reply;
-use wire::peer::{JoinRequest, ProbeRequest};
 
 use crate::common::bootstrap;
-use crate::common::cluster::{Cluster, LONG, Place};
+use crate::common::cluster::{Cluster, LONG, NodeSlot};
 use crate::common::peer::{Known, caller, forgetful};
 
 /// A node of a cluster as the others know it.
@@ -44,7 +44,7 @@ async fn a_node_is_heard_only_with_the_data_that_it_is_known_by() {
 async fn a_node_asks_until_it_is_a_member() {
     let (address, asked) = forgetful().await;
     let cluster = Cluster::empty();
-    let (place, listener) = Place::new(2).await;
+    let (place, listener) = NodeSlot::new(2).await;
     let cluster_id = "c".repeat(32);
     let token = join_token::sign(&cluster.key, &cluster_id, LogTime(u64::MAX));
     let mut config = cluster.config(&place);
@@ -84,7 +84,7 @@ async fn nobody_comes_before_the_cluster_is_made() {
 async fn no_second_cluster_is_made_while_the_first_answers() {
     let mut cluster = Cluster::of(2).await;
     let address = cluster.places[&2].peer.clone();
-    let (place, _) = Place::new(1).await;
+    let (place, _) = NodeSlot::new(1).await;
     let mut config = Cluster::empty().config(&place);
     assert_eq!(config.begin, Begin::Cluster);
     config.ask_first = BTreeMap::from([(1, place.peer.clone()), (2, address)]);
@@ -101,7 +101,7 @@ async fn no_second_cluster_is_made_while_the_first_answers() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_start_that_is_refused_lets_the_data_go() {
     let cluster = Cluster::empty();
-    let (place, listener) = Place::new(2).await;
+    let (place, listener) = NodeSlot::new(2).await;
     let (cluster_id, ask) = ("c".repeat(32), BTreeMap::new());
     let token = join_token::sign(&cluster.key, &cluster_id, LogTime(u64::MAX));
     let mut config = cluster.config(&place);

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use gate::log::{Change, ChangeError, Log as _};
+use proto::peer::change_request::Change as Wire;
+use proto::peer::{ChangeRequest, TransferRequest, Vote};
 use replica::Replica;
 use replica::clock::{MachineTime, Reading, TimeSource};
 use tonic::Code;
 use types::NodeId;
-use wire::peer::change_request::Change as Wire;
-use wire::peer::{ChangeRequest, TransferRequest, Vote};
 
 use crate::common::cluster::{Cluster, LONG, is_voter};
 use crate::common::create_namespace;

@@ -10,8 +10,9 @@ use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
+use failpoints::crash_point;
+
 use crate::error::StoreError;
-use crate::failpoint;
 use crate::files;
 
 const MAGIC: &[u8; 8] = b"qgate-hw";
@@ -67,13 +68,13 @@ impl MarkFile {
 
     /// Writes and syncs a mark over the older slot.
     pub(crate) fn store(&mut self, mark: Mark) -> Result<(), StoreError> {
-        failpoint::hit("mark.before");
+        crash_point("mark.before");
         let turn = self.turn + 1;
         let at = slot_at(turn);
         let failed = |error| StoreError::file("write", &self.path, error);
         self.file.write_all_at(&encode(turn, mark), at).map_err(failed)?;
         self.file.sync_data().map_err(failed)?;
-        failpoint::hit("mark.after");
+        crash_point("mark.after");
         self.turn = turn;
         self.stored = mark;
         Ok(())

@@ -12,16 +12,15 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bugs::Bug;
+use failpoints::{Bug, crash_point};
 use parking_lot::{Condvar, Mutex};
 
 use crate::engine::{self, DB};
 use crate::error::StoreError;
-use crate::failpoint;
 
 use super::mark::{Mark, MarkFile};
 use super::stats::Counters;
-use super::{Done, LogOptions};
+use super::{LogOptions, SyncCallback};
 
 /// A dirty mark is written after this many syncs …
 const MARK_SYNCS: u32 = 64;
@@ -44,7 +43,7 @@ pub(crate) enum Durable {
 
 pub(crate) struct Operation {
     pub(crate) durable: Durable,
-    pub(crate) done: Done,
+    pub(crate) done: SyncCallback,
 }
 
 struct Waiting {
@@ -128,10 +127,10 @@ impl fmt::Debug for BeforeSync {
 /// Asked before each sync of a simulated disk how long it takes.
 #[cfg(feature = "simulated")]
 #[derive(Clone)]
-pub struct SyncTakes(pub Arc<dyn Fn() -> Duration + Send + Sync>);
+pub struct SyncDelay(pub Arc<dyn Fn() -> Duration + Send + Sync>);
 
 #[cfg(feature = "simulated")]
-impl fmt::Debug for SyncTakes {
+impl fmt::Debug for SyncDelay {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("SyncTakes")
     }
@@ -146,7 +145,7 @@ pub(crate) struct Queue {
     pub(crate) counters: Counters,
     before_sync: Option<BeforeSync>,
     #[cfg(feature = "simulated")]
-    sync_takes: Option<SyncTakes>,
+    sync_takes: Option<SyncDelay>,
     #[cfg(feature = "simulated")]
     news: tokio::sync::Notify,
     #[cfg(test)]
@@ -246,7 +245,7 @@ impl Queue {
             } else {
                 self.news.notified().await;
             }
-            if let Some(SyncTakes(takes)) = &self.sync_takes {
+            if let Some(SyncDelay(takes)) = &self.sync_takes {
                 tokio::time::sleep(takes()).await;
             }
             if self.work_now(db) {
@@ -292,7 +291,7 @@ impl Queue {
         let began = Instant::now();
         self.counters.syncing(Some(began));
         let result = self.healthy().and_then(|()| {
-            failpoint::hit("log.sync.before");
+            crash_point("log.sync.before");
             if let Some(BeforeSync(wait)) = &self.before_sync {
                 wait();
             }
@@ -309,7 +308,7 @@ impl Queue {
         if let Err(error) = &result {
             self.poison(error);
         } else {
-            failpoint::hit("log.sync.after");
+            crash_point("log.sync.after");
             let took = began.elapsed();
             self.counters.synced(operations.len(), took);
             let mut marks = self.marks.lock();

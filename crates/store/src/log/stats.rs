@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use meters::Histogram;
 use parking_lot::Mutex;
+use telemetry::Histogram;
 
 /// Counters since the store was opened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -56,9 +56,9 @@ impl Default for Counters {
             entry_bytes: zero(),
             marks: zero(),
             syncing: Mutex::new(None),
-            fsync_seconds: meters::WAL_FSYNC_SECONDS.histogram(&[]),
-            fsync_entries: meters::WAL_BATCH_ENTRIES.histogram(&[]),
-            fsync_bytes: meters::WAL_BATCH_BYTES.histogram(&[]),
+            fsync_seconds: telemetry::WAL_FSYNC_SECONDS.histogram(&[]),
+            fsync_entries: telemetry::WAL_BATCH_ENTRIES.histogram(&[]),
+            fsync_bytes: telemetry::WAL_BATCH_BYTES.histogram(&[]),
         }
     }
 }
@@ -91,8 +91,8 @@ impl Counters {
     /// Records a successful sync, and the entries and bytes that it made durable.
     pub(crate) fn made_durable(&self, entries: u64, bytes: u64, took: Duration) {
         self.fsync_seconds.record(took.as_secs_f64());
-        self.fsync_entries.record(meters::number(entries));
-        self.fsync_bytes.record(meters::number(bytes));
+        self.fsync_entries.record(telemetry::number(entries));
+        self.fsync_bytes.record(telemetry::number(bytes));
     }
 
     pub(crate) fn marked(&self) {

@@ -25,7 +25,7 @@ fn a_failed_sync_is_final() {
     append(&store, 3..4).recv().expect("called").expect_err("not durable");
     store.queue.fail_syncs.store(false, Ordering::SeqCst);
     assert!(store.poisoned().expect("latched").contains("a sync that a test lets fail"));
-    let done: fn() -> Done = || Box::new(|_| unreachable!("refused before it is queued"));
+    let done: fn() -> SyncCallback = || Box::new(|_| unreachable!("refused before it is queued"));
     let refused = [
         store.append(vec![(4, vec![])], done()),
         store.save_meta(MetaKind::Vote, b"v", done()),
@@ -52,7 +52,7 @@ fn what_waits_behind_a_failed_sync_fails_too() {
         .map(|range| {
             let (sender, receiver) = mpsc::channel();
             let entries = range.map(|index| (index, vec![1])).collect();
-            let done: Done = Box::new(move |result| _ = sender.send(result));
+            let done: SyncCallback = Box::new(move |result| _ = sender.send(result));
             (store.append(entries, done), receiver)
         })
         .into();

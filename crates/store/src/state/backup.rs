@@ -152,9 +152,9 @@ fn written(snapshot: &Snapshot, dir: &Path) -> Result<(Snapshot, BackupManifest)
 }
 
 /// What a backup records about the ledger in addition to its hash.
-type Told = (Option<ClusterRow>, (u64, Digest), Option<CheckpointRow>);
+type LedgerSummary = (Option<ClusterRow>, (u64, Digest), Option<CheckpointRow>);
 
-fn told(view: &dyn Read) -> Result<Told, Fault> {
+fn told(view: &dyn Read) -> Result<LedgerSummary, Fault> {
     Ok((query::cluster(view)?, query::tree(view)?, query::checkpoint(view)?))
 }
 

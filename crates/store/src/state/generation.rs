@@ -8,7 +8,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bugs::Bug;
+use failpoints::Bug;
 use ledger::PolicySet;
 use ledger::table::{self, Table};
 use minicbor::{Decode, Encode};

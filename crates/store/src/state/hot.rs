@@ -26,16 +26,16 @@ const ROWS_MAX: usize = 4_096;
 
 /// Belongs to one generation.
 #[derive(Default)]
-pub(super) struct Hot(Mutex<Kept>);
+pub(super) struct Hot(Mutex<RowCache>);
 
 #[derive(Default)]
-struct Kept {
+struct RowCache {
     rows: HashMap<Vec<u8>, Option<Vec<u8>>>,
     writes: u64,
 }
 
 /// What the cache knows about a row.
-pub(super) enum Known {
+pub(super) enum CachedRow {
     /// Its value, or that it does not exist.
     Row(Option<Vec<u8>>),
     /// Nothing; the number of writes so far.
@@ -49,11 +49,11 @@ pub(super) fn is_hot(key: &[u8]) -> bool {
 
 impl Hot {
     /// Looks a hot row up.
-    pub(super) fn get(&self, key: &[u8]) -> Known {
+    pub(super) fn get(&self, key: &[u8]) -> CachedRow {
         let kept = self.0.lock();
         match kept.rows.get(key) {
-            Some(row) => Known::Row(row.clone()),
-            None => Known::Nothing { writes: kept.writes },
+            Some(row) => CachedRow::Row(row.clone()),
+            None => CachedRow::Nothing { writes: kept.writes },
         }
     }
 
@@ -87,8 +87,8 @@ mod tests {
 
     fn row(hot: &Hot, key: &[u8]) -> Option<Option<Vec<u8>>> {
         match hot.get(key) {
-            Known::Row(row) => Some(row),
-            Known::Nothing { .. } => None,
+            CachedRow::Row(row) => Some(row),
+            CachedRow::Nothing { .. } => None,
         }
     }
 
@@ -97,7 +97,7 @@ mod tests {
         let key = [0, 0, 0, 0, Table::Meta as u8, 3];
         let hot = Hot::default();
         assert!(is_hot(&key) && !is_hot(&[0, 0, 0, 0, Table::Leaves as u8]) && !is_hot(&[]));
-        let Known::Nothing { writes } = hot.get(&key) else { panic!("nothing is kept yet") };
+        let CachedRow::Nothing { writes } = hot.get(&key) else { panic!("nothing is kept yet") };
         hot.keep(writes, &key, None);
         assert_eq!(row(&hot, &key), Some(None), "known to be absent");
         hot.written(vec![(key.to_vec(), Some(vec![1]))]);
@@ -110,7 +110,7 @@ mod tests {
     fn a_row_read_before_a_write_is_not_kept_after_it() {
         let key = [0, 0, 0, 0, Table::Meta as u8, 4];
         let hot = Hot::default();
-        let Known::Nothing { writes } = hot.get(&key) else { panic!("nothing is kept yet") };
+        let CachedRow::Nothing { writes } = hot.get(&key) else { panic!("nothing is kept yet") };
         hot.written(Vec::new());
         hot.keep(writes, &key, Some(b"old"));
         assert_eq!(row(&hot, &key), None);

@@ -20,7 +20,7 @@ const MANIFEST_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// An incomplete file, and the offset from which it is needed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wanted {
+pub struct MissingFile {
     /// As the manifest names it.
     pub name: String,
     /// This many bytes are here.
@@ -93,14 +93,14 @@ impl Incoming {
     ///
     /// # Errors
     /// If the disk cannot be read.
-    pub fn wanted(&self) -> Result<Vec<Wanted>, StoreError> {
+    pub fn wanted(&self) -> Result<Vec<MissingFile>, StoreError> {
         let mut wanted = Vec::new();
         for file in &self.manifest.files {
             let offset = length(&self.dir.join(&file.name))?;
             // An empty file is created when it is named.
             if offset != Some(file.bytes) {
                 let offset = offset.filter(|offset| *offset < file.bytes).unwrap_or(0);
-                wanted.push(Wanted { name: file.name.clone(), offset });
+                wanted.push(MissingFile { name: file.name.clone(), offset });
             }
         }
         Ok(wanted)
@@ -111,7 +111,7 @@ impl Incoming {
     ///
     /// # Errors
     /// If the disk returns an error.
-    pub fn check(&mut self) -> Result<Vec<Wanted>, StoreError> {
+    pub fn check(&mut self) -> Result<Vec<MissingFile>, StoreError> {
         self.close()?;
         for file in &self.manifest.files {
             let path = self.dir.join(&file.name);
@@ -173,7 +173,7 @@ impl Incoming {
     /// of it is deleted then.
     pub fn finish(mut self) -> Result<Snapshot, StoreError> {
         self.close()?;
-        if let Some(Wanted { name, offset }) = self.wanted()?.first() {
+        if let Some(MissingFile { name, offset }) = self.wanted()?.first() {
             return Err(StoreError::damaged(format!("snapshot: {name} ends at {offset}")));
         }
         files::sync(&self.dir)?;

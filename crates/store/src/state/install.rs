@@ -7,15 +7,14 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use bugs::Bug;
+use failpoints::{Bug, crash_point};
 use ledger::table::Table;
 use minicbor::{Decode, Encode};
 use types::codec::{decode, encode};
 
 use crate::error::StoreError;
-use crate::failpoint;
 use crate::files;
-use crate::meters::Taking;
+use crate::meters::Timer;
 
 use super::generation::{self, Generation, Number};
 use super::snapshot::{self, Snapshot};
@@ -46,24 +45,24 @@ impl StateStore {
     /// restart, and the next start finishes or undoes the install.
     pub fn install(&self, dir: &Path) -> Result<Snapshot, StoreError> {
         let _one = self.publishing.lock();
-        let installing = Taking::begin(&self.meters.install_seconds);
+        let installing = Timer::begin(&self.meters.install_seconds);
         let mut snapshot = Snapshot::open(dir)?;
         if dir.parent() != Some(&self.data_dir.join("snap")) {
             snapshot = snapshot.copy_to(self.staging_dir("import")?)?;
         }
         snapshot.verify()?;
         must_be_newer(&snapshot, &self.written.lock())?;
-        failpoint::hit("install.verified");
+        crash_point("install.verified");
         let old = self.generation();
         let marker = Marker { from: old.number, to: Number(old.number.0 + 1) };
         files::write_atomic(&Marker::path(&self.data_dir), &encode(&marker))?;
-        failpoint::hit("install.marked");
+        crash_point("install.marked");
         snapshot::unpack(&snapshot, &marker.to.dir(&self.data_dir))?;
-        failpoint::hit("install.copied");
+        crash_point("install.copied");
         let mut written = self.written.lock();
         must_be_newer(&snapshot, &written)?;
         generation::switch(&self.data_dir, marker.to)?;
-        failpoint::hit("install.switched");
+        crash_point("install.switched");
         let new = Generation::open(&self.data_dir, marker.to, self.damage.clone())?;
         for (bug, table) in [
             (Bug::SnapshotWithoutWindows, Table::Windows),
@@ -77,15 +76,15 @@ impl StateStore {
         if !Bug::SnapshotMarkAlone.is_planted() {
             *self.live.write() = Arc::new(new);
         }
-        failpoint::hit("install.reopened");
+        crash_point("install.reopened");
         written.flushed = applied.as_ref().map(|applied| applied.index);
         written.unflushed_bytes = 0;
         written.applied = applied;
         drop(written);
         let snapshot = self.publish(snapshot)?;
-        failpoint::hit("install.published");
+        crash_point("install.published");
         files::remove(&Marker::path(&self.data_dir))?;
-        failpoint::hit("install.cleared");
+        crash_point("install.cleared");
         old.mark_replaced();
         installing.done();
         Ok(snapshot)

@@ -18,7 +18,7 @@ use crate::engine::{DB, DBRawIterator, ReadOptions, SnapshotWithThreadMode, fami
 use crate::error::{Context as _, StoreError};
 
 use super::generation::{self, Generation, ROW_FAMILIES, family_of};
-use super::hot::{self, Known};
+use super::hot::{self, CachedRow};
 
 /// Reads rows of one generation.
 pub(super) struct Reader<'g> {
@@ -87,8 +87,8 @@ impl Read for Reader<'_> {
         }
         let hot = &self.generation.hot;
         match hot.get(key) {
-            Known::Row(row) => Ok(row),
-            Known::Nothing { writes } => {
+            CachedRow::Row(row) => Ok(row),
+            CachedRow::Nothing { writes } => {
                 let row = self.stored(key)?;
                 hot.keep(writes, key, row.as_deref());
                 Ok(row)

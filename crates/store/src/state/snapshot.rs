@@ -12,6 +12,7 @@ use std::ops::Deref;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use failpoints::crash_point;
 use minicbor::{Decode, Encode};
 use sha2::{Digest as _, Sha256};
 use types::Digest;
@@ -19,9 +20,8 @@ use types::codec::{decode, encode};
 
 use crate::engine::checkpoint::Checkpoint;
 use crate::error::{Context as _, StoreError};
-use crate::failpoint;
 use crate::files;
-use crate::meters::Taking;
+use crate::meters::Timer;
 
 use super::generation::FORMAT;
 use super::{AppliedMeta, StateStore, generation};
@@ -222,15 +222,15 @@ impl StateStore {
     /// If nothing is applied yet, or the disk refuses. Nothing is published then.
     pub fn checkpoint(&self) -> Result<Snapshot, StoreError> {
         let _one = self.publishing.lock();
-        let building = Taking::begin(&self.meters.snapshot_seconds);
+        let building = Timer::begin(&self.meters.snapshot_seconds);
         self.flush()?;
         let staging = self.staging_dir("checkpoint")?;
-        failpoint::hit("checkpoint.begin");
+        crash_point("checkpoint.begin");
         let generation = self.generation();
         Checkpoint::new(generation.db())
             .and_then(|checkpoint| checkpoint.create_checkpoint(&staging))
             .context("make a checkpoint")?;
-        failpoint::hit("checkpoint.image");
+        crash_point("checkpoint.image");
         let scratch = scratch(&staging)?;
         let applied = generation::applied_of_image(&staging, &scratch)?;
         files::remove(&scratch)?;
@@ -247,9 +247,9 @@ impl StateStore {
             files::sync(&staging.join(&file.name))?;
         }
         files::write_atomic(&staging.join(MANIFEST), &manifest.to_bytes())?;
-        failpoint::hit("checkpoint.manifest");
+        crash_point("checkpoint.manifest");
         let snapshot = self.publish(Snapshot { dir: staging, manifest })?;
-        failpoint::hit("checkpoint.published");
+        crash_point("checkpoint.published");
         building.done();
         Ok(snapshot)
     }
@@ -287,7 +287,7 @@ impl StateStore {
         }
         let dir = snapshots.join(format!("{:020}", snapshot.manifest.index));
         files::rename(&snapshot.dir, &dir)?;
-        failpoint::hit("checkpoint.renamed");
+        crash_point("checkpoint.renamed");
         let names = published(&snapshots)?;
         for old in names.iter().rev().skip(SNAPSHOTS_KEPT) {
             files::remove(&snapshots.join(old))?;

@@ -6,7 +6,7 @@ use tls::NodeName;
 use tls::authority::{AUTHORITY_DAYS, Authority, AuthorityError, NODE_DAYS_MAX};
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
-use crate::place::{CLUSTER, Place, agree, identity, node, odd_authority};
+use crate::files::{CLUSTER, NodeFiles, agree, identity, node, odd_authority};
 
 #[tokio::test]
 async fn an_authority_read_again_is_the_same() {
@@ -41,7 +41,7 @@ fn certificates_say_what_they_are_for() {
     assert!(usage.server_auth && usage.client_auth && !usage.any && !usage.code_signing);
     let names = leaf.subject_alternative_name().unwrap().unwrap().value;
     assert_eq!(names.general_names.len(), 4);
-    let place = Place::new(authority.certificate_pem(), &pair);
+    let place = NodeFiles::new(authority.certificate_pem(), &pair);
     let identity = place.load();
     assert_eq!(*identity.name(), name);
     let end = u64::try_from(leaf.validity().not_after.timestamp()).unwrap();

@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream as ClientStream;
 
-use crate::place::{
+use crate::files::{
     OTHER_CLUSTER, Odd, WITHIN, agree, identity, meet, node, raw_client, raw_server, server_name,
     sockets,
 };

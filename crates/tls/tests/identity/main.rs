@@ -4,7 +4,7 @@
 #![cfg(test)]
 
 mod authority;
+mod files;
 mod handshake;
-mod place;
 mod reload;
 mod watch;

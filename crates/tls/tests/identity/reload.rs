@@ -7,8 +7,8 @@ use tls::authority::{Authority, CertificateAndKey};
 use tls::{Identity, NodeName};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use crate::place::{
-    OTHER_CLUSTER, Odd, Place, agree, der, identity, meet, node, odd_authority, shown,
+use crate::files::{
+    NodeFiles, OTHER_CLUSTER, Odd, agree, der, identity, meet, node, odd_authority, shown,
 };
 
 #[tokio::test]
@@ -76,14 +76,14 @@ async fn an_authority_is_replaced_with_an_overlap() {
     let error = connected.err().unwrap().to_string();
     assert!(error.contains("is not signed by a trusted CA"), "{error}");
     // Even if node 3 trusts node 1 now, node 1 does not trust it any more.
-    let place = Place::new(&both, &old.issue(&node(3), &[], 30).unwrap());
+    let place = NodeFiles::new(&both, &old.issue(&node(3), &[], 30).unwrap());
     let (accepted, _) = meet(&one, &place.load(), &node(1)).await;
     let error = accepted.err().unwrap().to_string();
     assert!(error.contains("is not signed by a trusted CA"), "{error}");
 }
 
 /// What is done to the files of node 1, and the error that it gives.
-type Damage = (&'static str, fn(&Place, &Authority), &'static str);
+type Damage = (&'static str, fn(&NodeFiles, &Authority), &'static str);
 
 const DAMAGES: &[Damage] = &[
     (
@@ -247,16 +247,16 @@ async fn an_authority_that_ended_is_not_believed() {
     place.write("ca.pem", &both);
     assert_eq!(one.reload(), Ok(false));
     let old = Odd::of(&node(2)).signed_by(&old_pem, &old_key);
-    let client = crate::place::raw_client(
+    let client = crate::files::raw_client(
         authority.certificate_pem(),
         Some(&old),
         &["h2"],
         &rustls::version::TLS13,
     );
-    let (accepted, connected) = crate::place::sockets().await;
+    let (accepted, connected) = crate::files::sockets().await;
     let (accepted, _connected) = tokio::join!(
-        one.accept(accepted, crate::place::WITHIN),
-        client.connect(crate::place::server_name(&node(1)), connected),
+        one.accept(accepted, crate::files::WITHIN),
+        client.connect(crate::files::server_name(&node(1)), connected),
     );
     let error = accepted.err().unwrap().to_string();
     assert!(error.contains("is not signed by a trusted CA"), "{error}");
@@ -266,12 +266,12 @@ fn good(authority: &Authority) -> CertificateAndKey {
     authority.issue(&node(1), &[], 30).unwrap()
 }
 
-fn halve(place: &Place, name: &str) {
+fn halve(place: &NodeFiles, name: &str) {
     let text = fs::read_to_string(place.path(name)).unwrap();
     place.write(name, &text[..text.len() / 2]);
 }
 
-fn ended_authority(place: &Place) {
+fn ended_authority(place: &NodeFiles) {
     let (pem, key) = odd_authority((-10, -1));
     place.write("ca.pem", &pem);
     place.write_pair(&Odd::of(&node(1)).signed_by(&pem, &key));

@@ -8,7 +8,7 @@ use tls::authority::Authority;
 use tokio::time::{sleep, timeout};
 use tracing_subscriber::fmt::MakeWriter;
 
-use crate::place::{identity, node};
+use crate::files::{identity, node};
 
 const EVERY: Duration = Duration::from_secs(10);
 

@@ -24,7 +24,7 @@ use crate::log::{
 const NODE: Node = Node(1, ORIGIN);
 
 /// The output of the program for a file.
-struct Said {
+struct ProgramOutput {
     code: Option<i32>,
     text: String,
     /// The signed head that is trusted from then on.
@@ -32,7 +32,7 @@ struct Said {
 }
 
 /// Runs it with these files.
-fn run(file: &str, keys: &str, trusted: Option<&str>) -> Said {
+fn run(file: &str, keys: &str, trusted: Option<&str>) -> ProgramOutput {
     let home = TempDir::new().unwrap();
     let path = |name: &str| home.path().join(name);
     fs::write(path("file.txt"), file).unwrap();
@@ -47,7 +47,7 @@ fn run(file: &str, keys: &str, trusted: Option<&str>) -> Said {
     }
     let output = command.output().unwrap();
     let text = [output.stdout, output.stderr].concat();
-    Said {
+    ProgramOutput {
         code: output.status.code(),
         text: String::from_utf8(text).unwrap(),
         trusted: fs::read_to_string(path("trusted.txt")).ok(),
@@ -154,7 +154,7 @@ fn leaves_that_are_not_those_signed_for_are_3() {
     for (text, says) in cases {
         expect(&text, &keys(), 3, says);
     }
-    // The hash beside a leaf says which one it was.
+    // The hash next to a leaf says which one it was.
     let other = ExportedLeaf::of(9, bytes(&others).remove(9));
     let mixed = ExportedLeaf { hash: ExportedLeaf::of(9, all[9].clone()).hash, ..other };
     expect(

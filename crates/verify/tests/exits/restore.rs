@@ -63,12 +63,12 @@ fn a_log_that_went_back_shows_it() {
 fn a_lineage_that_is_not_true_is_4() {
     let mut other_tree = begun();
     other_tree[KEPT] = restored_cluster(&sound()[..KEPT - 1]);
-    let mut never_let_out = begun();
-    never_let_out.remove(KEPT - 1);
-    never_let_out[KEPT - 1] = restored_cluster(&never_let_out[..KEPT - 1]);
+    let mut never_released = begun();
+    never_released.remove(KEPT - 1);
+    never_released[KEPT - 1] = restored_cluster(&never_released[..KEPT - 1]);
     for (steps, says) in [
         (other_tree, "leaf 5: it continues another tree than the one before it"),
-        (never_let_out, "in doubt after a restore, but not allowed"),
+        (never_released, "in doubt after a restore, but not allowed"),
     ] {
         let all = bytes(&leaves(&steps));
         let said = run(&export(&all, 0, &NEW.sign(&all)), &keys(), None);

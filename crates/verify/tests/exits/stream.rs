@@ -2,9 +2,9 @@
 use std::fs;
 use std::path::PathBuf;
 
+use audit_json::times::iso;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use leaves::times::iso;
 use ledger::{Leaf, LeafBody};
 use serde_json::{Value, json};
 use tempfile::TempDir;

@@ -14,7 +14,7 @@ use super::values;
 use crate::connectors::records::{Fault, Record, place, refused};
 
 /// A statement that failed, and what it was given.
-pub(super) struct Given<'g> {
+pub(super) struct FailedStatement<'g> {
     pub(super) statement: &'g str,
     /// Each with its place among all.
     pub(super) records: &'g [(usize, &'g Record)],
@@ -22,7 +22,7 @@ pub(super) struct Given<'g> {
     pub(super) columns: Option<&'g [(&'g str, &'g str)]>,
 }
 
-impl Given<'_> {
+impl FailedStatement<'_> {
     /// The error to report. The transaction is over then.
     pub(super) async fn blame(
         &self,
@@ -30,15 +30,15 @@ impl Given<'_> {
         target: &PostgresTarget,
         error: &Error,
     ) -> Fault {
-        let Some(said) = error.as_db_error().filter(|said| is_of_a_record(said)) else {
+        let Some(reported) = error.as_db_error().filter(|reported| is_of_a_record(reported)) else {
             return session.fault(error);
         };
-        let why = session.said(said);
-        let Some(index) = self.first_failing(session, target, said.code()).await else {
+        let why = session.reported(reported);
+        let Some(index) = self.first_failing(session, target, reported.code()).await else {
             return refused(why);
         };
         let (at, record) = self.records[index];
-        let field = match said.column() {
+        let field = match reported.column() {
             Some(column) => Some(column.to_owned()),
             None => self.failing_field(session, target, record).await,
         };

@@ -8,20 +8,20 @@ use tokio::time::{Instant, sleep, timeout};
 use types::Effect;
 use types::limits::SQL_TRANSACTION_MS_MAX;
 
-use super::{Differing, Place, Probed, Write, Written, execute, probe};
-use crate::connectors::patience::{RetryPolicy, Wanted, pause};
+use super::{Differing, Probed, SessionContext, Write, Written, execute, probe};
 use crate::connectors::records::{Differences, Fault, Record, Refused, expect, records, refused};
+use crate::connectors::retry::{CallGuard, RetryPolicy, pause};
 use crate::connectors::{Order, Outcome, failed, short};
 use crate::expected::Expected;
-use crate::material::Payload;
+use crate::render::data::Payload;
 
 /// Writes the records of an intent if that is still wanted right before COMMIT is sent. Temporary
 /// failures are retried with back-off.
 pub(super) async fn attempt(
-    place: Place<'_>,
+    place: SessionContext<'_>,
     order: &Order<'_>,
-    patience: RetryPolicy,
-    wanted: &dyn Wanted,
+    retries: RetryPolicy,
+    wanted: &dyn CallGuard,
 ) -> Outcome {
     let Order { intent, fence, attempt, material, expected, .. } = *order;
     let differing = match expected {
@@ -31,7 +31,7 @@ pub(super) async fn attempt(
     let written = match read(&material.payload, expected) {
         Ok(records) => {
             let write = Write { intent, fence, records: &records, differing };
-            with_patience(&place, &write, patience, wanted).await
+            with_patience(&place, &write, retries, wanted).await
         }
         Err(why) => Err(refused(why)),
     };
@@ -56,7 +56,7 @@ pub(super) async fn attempt(
 
 /// The outcome of an attempt that has written nothing, by that of those before it.
 pub(super) async fn after(
-    place: Place<'_>,
+    place: SessionContext<'_>,
     order: &Order<'_>,
     (why, answer): (String, Option<Value>),
 ) -> Outcome {
@@ -88,10 +88,10 @@ fn read(payload: &Payload, expected: &Expected) -> Result<Vec<Record>, String> {
 
 /// Retries temporary failures while the call is wanted.
 async fn with_patience(
-    place: &Place<'_>,
+    place: &SessionContext<'_>,
     write: &Write<'_>,
-    patience: RetryPolicy,
-    wanted: &dyn Wanted,
+    retries: RetryPolicy,
+    wanted: &dyn CallGuard,
 ) -> Result<Written, Fault> {
     let begun = Instant::now();
     let mut tries = 0;
@@ -100,8 +100,8 @@ async fn with_patience(
         if !result.as_ref().is_err_and(Fault::may_pass) {
             return result;
         }
-        let pause = pause(patience.first_pause, tries);
-        if tries >= patience.tries_max || begun.elapsed() + pause > patience.within {
+        let pause = pause(retries.first_pause, tries);
+        if tries >= retries.tries_max || begun.elapsed() + pause > retries.within {
             return result;
         }
         tries += 1;

@@ -26,7 +26,7 @@ pub(super) struct Effect {
 
 /// The state of an intent's row once an attempt has tried to write it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum EffectState {
     /// It is this attempt's, from its commit on.
     Ours,
     /// An attempt wrote the records.
@@ -44,7 +44,7 @@ pub(super) async fn begin(
     session: &Session,
     target: &PostgresTarget,
     effect: Effect,
-) -> Result<Standing, Fault> {
+) -> Result<EffectState, Fault> {
     let fault = |error: Error| session.fault(&error);
     session.run(&opening(target)).await.map_err(|error| session.fault_of_opening(&error))?;
     match take(session, target, effect).await {
@@ -66,7 +66,7 @@ async fn take(
     session: &Session,
     target: &PostgresTarget,
     effect: Effect,
-) -> Result<Standing, Error> {
+) -> Result<EffectState, Error> {
     let table = quoted(&target.effects);
     let state = if effect.records.is_some() { "done" } else { "abandoned" };
     let (intent, fence) = (effect.intent.to_string(), number(effect.fence.0));
@@ -80,7 +80,7 @@ async fn take(
     let values: [Value<'_>; 4] =
         [(&intent, Type::TEXT), (&fence, Type::INT8), (&state, Type::TEXT), (&records, Type::INT8)];
     if session.change(&statement, &values).await? == 1 {
-        return Ok(Standing::Ours);
+        return Ok(EffectState::Ours);
     }
     let statement = format!("SELECT records FROM {table} WHERE intent = $1 AND state = 'done'");
     let rows = session.rows(&statement, &[(&intent, Type::TEXT)]).await?;
@@ -88,9 +88,9 @@ async fn take(
         Some(row) => {
             let records: Option<i64> = row.try_get(0)?;
             let records = u64::try_from(records.unwrap_or_default()).unwrap_or_default();
-            Ok(Standing::Done { records })
+            Ok(EffectState::Done { records })
         }
-        None => Ok(Standing::GivenUp),
+        None => Ok(EffectState::GivenUp),
     }
 }
 

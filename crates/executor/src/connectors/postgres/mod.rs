@@ -25,18 +25,18 @@ use tokio_postgres::error::Severity;
 use types::limits::SQL_TRANSACTION_MS_MAX;
 use types::{IntentId, LogIndex, PostgresTarget, destination};
 
-use self::effects::{Effect, Standing, begin};
+use self::effects::{Effect, EffectState, begin};
 use self::pieces::{Piece, pieces, pieces_of};
 use self::session::Session;
 use self::table::Table;
-use crate::connectors::patience::Wanted;
 use crate::connectors::records::{Differences, Fault, Record, place, refused};
+use crate::connectors::retry::CallGuard;
 use crate::connectors::{Connector, Order, Outcome, Rows};
 use crate::context::Context;
-use crate::material::Material;
+use crate::render::data::TemplateData;
 
 pub use self::reading::Reading;
-pub use self::session::Place;
+pub use self::session::SessionContext;
 
 impl Connector for PostgresTarget {
     fn check_secrets(&self, secrets: &Secrets) -> Result<(), String> {
@@ -59,35 +59,35 @@ impl Connector for PostgresTarget {
 
     fn preview<'a>(
         &'a self,
-        means: &'a Context,
-        (namespace, ..): (&'a str, IntentId, &'a Material),
+        context: &'a Context,
+        (namespace, ..): (&'a str, IntentId, &'a TemplateData),
         records: &'a [Record],
     ) -> BoxFuture<'a, Result<Box<dyn Rows + 'a>, Fault>> {
         Box::pin(async move {
             // What nobody may write is not shown either.
             check(self, records)?;
-            let reading = Reading::begin(&Place::of(self, means, namespace)).await?;
+            let reading = Reading::begin(&SessionContext::of(self, context, namespace)).await?;
             Ok(Box::new(reading) as Box<dyn Rows>)
         })
     }
 
     fn execute<'a>(
         &'a self,
-        means: &'a Context,
+        context: &'a Context,
         order: &'a Order<'a>,
-        wanted: &'a dyn Wanted,
+        wanted: &'a dyn CallGuard,
     ) -> BoxFuture<'a, Outcome> {
-        let place = Place::of(self, means, order.namespace);
-        Box::pin(call::attempt(place, order, means.patience, wanted))
+        let place = SessionContext::of(self, context, order.namespace);
+        Box::pin(call::attempt(place, order, context.retries, wanted))
     }
 
     fn probe<'a>(
         &'a self,
-        means: &'a Context,
+        context: &'a Context,
         order: &'a Order<'a>,
         failed: (String, Option<Value>),
     ) -> BoxFuture<'a, Outcome> {
-        Box::pin(call::after(Place::of(self, means, order.namespace), order, failed))
+        Box::pin(call::after(SessionContext::of(self, context, order.namespace), order, failed))
     }
 }
 
@@ -142,9 +142,9 @@ pub enum Probed {
 /// # Errors
 /// See [`Fault`]: it says whether something may have been written.
 pub async fn execute(
-    place: &Place<'_>,
+    place: &SessionContext<'_>,
     write: &Write<'_>,
-    wanted: &dyn Wanted,
+    wanted: &dyn CallGuard,
 ) -> Result<Written, Fault> {
     let deadline = Instant::now() + Duration::from_millis(SQL_TRANSACTION_MS_MAX);
     check(place.target, write.records)?;
@@ -166,13 +166,17 @@ pub async fn execute(
 ///
 /// # Errors
 /// Then nothing is known.
-pub async fn probe(place: &Place<'_>, intent: IntentId, fence: LogIndex) -> Result<Probed, Fault> {
+pub async fn probe(
+    place: &SessionContext<'_>,
+    intent: IntentId,
+    fence: LogIndex,
+) -> Result<Probed, Fault> {
     let session = Session::begin(place).await?;
     let effect = Effect { intent, fence, records: None };
     let probed = match begin(&session, place.target, effect).await? {
-        Standing::Done { records } => Probed::Done { records },
-        Standing::GivenUp => Probed::RuledOut,
-        Standing::Ours => {
+        EffectState::Done { records } => Probed::Done { records },
+        EffectState::GivenUp => Probed::RuledOut,
+        EffectState::Ours => {
             commit(&session, place.target).await?;
             Probed::RuledOut
         }
@@ -201,17 +205,17 @@ async fn prepare(
     session: &Session,
     target: &PostgresTarget,
     write: &Write<'_>,
-    wanted: &dyn Wanted,
+    wanted: &dyn CallGuard,
 ) -> Result<Written, Fault> {
     let Write { intent, fence, records, differing } = *write;
     let mut written =
         Written { records: records.len() as u64, before: false, left: Differences::default() };
     match begin(session, target, Effect { intent, fence, records: Some(records.len()) }).await? {
-        Standing::Ours => {}
-        Standing::Done { records } => {
+        EffectState::Ours => {}
+        EffectState::Done { records } => {
             return Ok(Written { records, before: true, ..written });
         }
-        Standing::GivenUp => {
+        EffectState::GivenUp => {
             return Err(refused("a newer attempt has abandoned this one"));
         }
     }
@@ -261,7 +265,7 @@ async fn compare<'r>(
     table: &Table<'_>,
     pieces: Vec<Piece<'r>>,
     (differences, mode): (&mut Differences, Differing),
-    wanted: &dyn Wanted,
+    wanted: &dyn CallGuard,
 ) -> Result<Vec<Piece<'r>>, Fault> {
     let mut left = Vec::with_capacity(pieces.len());
     for piece in pieces {
@@ -295,7 +299,7 @@ async fn commit(session: &Session, target: &PostgresTarget) -> Result<(), Fault>
     let why = match timeout(within, session.run("COMMIT")).await {
         Ok(Ok(())) => return Ok(()),
         Ok(Err(error)) => {
-            let severity = error.as_db_error().and_then(|said| said.parsed_severity());
+            let severity = error.as_db_error().and_then(|reported| reported.parsed_severity());
             if severity == Some(Severity::Error) {
                 return Err(session.fault(&error));
             }

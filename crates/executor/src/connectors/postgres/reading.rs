@@ -5,7 +5,7 @@
 use futures::future::BoxFuture;
 
 use super::pieces::pieces;
-use super::session::{Place, Session};
+use super::session::{Session, SessionContext};
 use super::sql::reading;
 use super::table::Table;
 use crate::connectors::Rows;
@@ -23,7 +23,7 @@ impl<'t> Reading<'t> {
     ///
     /// # Errors
     /// See [`Fault`]; never a doubt.
-    pub async fn begin(place: &Place<'t>) -> Result<Self, Fault> {
+    pub async fn begin(place: &SessionContext<'t>) -> Result<Self, Fault> {
         let session = Session::begin(place).await?;
         let begun = session.run(&reading(place.target)).await;
         begun.map_err(|error| session.fault(&error))?;

@@ -27,7 +27,7 @@ const GOODBYE: Duration = Duration::from_secs(1);
 
 /// A server and what is needed to speak to it.
 #[derive(Clone, Copy)]
-pub struct Place<'a> {
+pub struct SessionContext<'a> {
     /// Checks the address.
     pub client: &'a Client,
     /// Has the password.
@@ -38,9 +38,9 @@ pub struct Place<'a> {
     pub namespace: &'a str,
 }
 
-impl<'a> Place<'a> {
-    pub(super) fn of(target: &'a PostgresTarget, means: &'a Context, namespace: &'a str) -> Self {
-        Self { client: &means.client, secrets: &means.secrets, target, namespace }
+impl<'a> SessionContext<'a> {
+    pub(super) fn of(target: &'a PostgresTarget, context: &'a Context, namespace: &'a str) -> Self {
+        Self { client: &context.client, secrets: &context.secrets, target, namespace }
     }
 }
 
@@ -57,7 +57,7 @@ pub(super) struct Session {
 
 impl Session {
     /// Connects and logs in.
-    pub(super) async fn begin(place: &Place<'_>) -> Result<Self, Fault> {
+    pub(super) async fn begin(place: &SessionContext<'_>) -> Result<Self, Fault> {
         let target = place.target;
         let mut redactor = Redactor::new();
         let mut config = Config::new();
@@ -134,27 +134,27 @@ impl Session {
 
     /// An error outside of COMMIT as a fault: nothing was written.
     pub(super) fn fault(&self, error: &Error) -> Fault {
-        let Some(said) = error.as_db_error() else {
+        let Some(reported) = error.as_db_error() else {
             tracing::info!(%error, "a PostgreSQL session ended");
             return Fault::Down { why: "connection closed before anything was written".into() };
         };
-        let why = self.said(said);
-        of_code(said.code(), why)
+        let why = self.reported(reported);
+        of_code(reported.code(), why)
     }
 
     /// The same of a transaction that does not begin: a standby refuses a writing one as an
     /// unsupported feature.
     pub(super) fn fault_of_opening(&self, error: &Error) -> Fault {
         match error.as_db_error() {
-            Some(said) if *said.code() == SqlState::FEATURE_NOT_SUPPORTED => {
-                of_code(&SqlState::READ_ONLY_SQL_TRANSACTION, self.said(said))
+            Some(reported) if *reported.code() == SqlState::FEATURE_NOT_SUPPORTED => {
+                of_code(&SqlState::READ_ONLY_SQL_TRANSACTION, self.reported(reported))
             }
             _ => self.fault(error),
         }
     }
 
     /// The server's message. Its details are left out: they may show rows that were not requested.
-    pub(super) fn said(&self, error: &DbError) -> String {
+    pub(super) fn reported(&self, error: &DbError) -> String {
         self.redactor.text(error.message())
     }
 
@@ -192,14 +192,14 @@ fn of_code(code: &SqlState, why: String) -> Fault {
 /// Hosts, addresses and users are for the log alone: what is kept is shown to agents.
 fn no_login(error: &Error, redactor: &Redactor) -> Fault {
     let shown = redactor.text(&error.to_string());
-    let Some(said) = error.as_db_error() else {
+    let Some(reported) = error.as_db_error() else {
         tracing::info!(error = shown, "no session with PostgreSQL");
         return Fault::Down { why: "no connection: connection closed".into() };
     };
-    let (code, message) = (said.code().code(), redactor.text(said.message()));
+    let (code, message) = (reported.code().code(), redactor.text(reported.message()));
     tracing::info!(code, message, "no session with PostgreSQL");
     let why = format!("PostgreSQL rejected the login (code {code})");
-    of_code(said.code(), why)
+    of_code(reported.code(), why)
 }
 
 fn hung_up(error: &std::io::Error) -> Fault {

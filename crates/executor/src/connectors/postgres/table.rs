@@ -11,7 +11,7 @@ use tokio_postgres::types::Type;
 use types::limits::SQL_READ_BYTES_MAX;
 use types::{Digest, PostgresTarget};
 
-use super::blame::Given;
+use super::blame::FailedStatement;
 use super::pieces::Piece;
 use super::session::{Session, Value};
 use super::sql::{COLUMNS, Rows, misfit, name, quoted};
@@ -70,7 +70,8 @@ impl<'t> Table<'t> {
             Ok(again) => again,
             Err(error) => {
                 let placed: Vec<_> = records.iter().enumerate().collect();
-                let given = Given { statement: &statement, records: &placed, columns: None };
+                let given =
+                    FailedStatement { statement: &statement, records: &placed, columns: None };
                 return Err(given.blame(session, self.target, &error).await);
             }
         };
@@ -124,7 +125,7 @@ impl<'t> Table<'t> {
             ))),
             Err(error) => {
                 let records = &piece.records;
-                let given = Given { statement: &statement, records, columns: None };
+                let given = FailedStatement { statement: &statement, records, columns: None };
                 Err(given.blame(session, self.target, &error).await)
             }
         }
@@ -191,7 +192,7 @@ impl<'t> Table<'t> {
             Ok(_) => {}
             Err(error) => {
                 let (records, columns) = (&piece.records, Some(columns.as_slice()));
-                let given = Given { statement: &statement, records, columns };
+                let given = FailedStatement { statement: &statement, records, columns };
                 return Err(given.blame(session, self.target, &error).await);
             }
         }

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_whole_numbers_for_integers_are_spelled_anew() {
+    fn only_whole_numbers_for_integers_are_respelled() {
         let fields = r#"{"a":5.0,"b":5.5,"c":5.0,"d":"5.0","e":"e","f":null,"g":7}"#;
         let fields: Fields = serde_json::from_str(fields).unwrap();
         let columns = [

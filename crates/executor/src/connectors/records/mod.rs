@@ -17,7 +17,7 @@ pub use self::fault::{Difference, Differences, Fault, Refused};
 pub(crate) use self::fault::{refused, shows_a_secret};
 use crate::connectors::whole::whole;
 use crate::expected::Expected;
-use crate::material::Payload;
+use crate::render::data::Payload;
 
 mod fault;
 
@@ -138,8 +138,8 @@ pub(crate) fn expect(records: &mut [Record], expected: &Expected) -> Result<(), 
         }
         Expected::OwnWords => {
             for (at, record) in records.iter_mut().enumerate() {
-                let said = record.said_before.as_deref().map_or("{}", RawValue::get);
-                let fields = serde_json::from_str(said);
+                let reported = record.said_before.as_deref().map_or("{}", RawValue::get);
+                let fields = serde_json::from_str(reported);
                 let fields =
                     fields.map_err(|why| format!("payload.records[{at}].before: {why}"))?;
                 record.expected = Some(fields);

@@ -9,21 +9,21 @@ use tokio::time::sleep;
 use types::limits::{CAPTURE_BYTES_MAX, REST_TRIES_MAX};
 use types::{Effect, IntentId, RestTarget};
 
-use super::Place;
-use super::reading::{Reading, Seen, TOO_MANY, holds_secret};
+use super::RestContext;
+use super::reading::{FetchedRecord, Reading, TOO_MANY, holds_secret};
+use super::remaining::RemainingWrite;
 use super::results::refused;
-use super::standing::Standing;
 use super::tally::{State, Stopped, Tally, Terms};
 use crate::connectors::answer::{self, denial};
-use crate::connectors::patience::{RetryPolicy, Steps, Wanted, pause_after};
 use crate::connectors::records::{
     Differences, Fault, Fields, Record, expect, place, records, shown as shown_id,
 };
-use crate::connectors::request::{Rendered, Unanswered, Way, own_headers, shown};
+use crate::connectors::request::{Rendered, Transport, Unanswered, own_headers, shown};
+use crate::connectors::retry::{CallGuard, RetryPolicy, Steps, pause_after};
 use crate::connectors::{Order, Outcome, failed, short};
 use crate::context::Context;
 use crate::expected::Expected;
-use crate::material::Material;
+use crate::render::data::TemplateData;
 
 /// The record has another version than the write was made for (RFC 9110, 15.5.13).
 const PRECONDITION_FAILED: u16 = 412;
@@ -36,11 +36,11 @@ pub(super) const OF_ALL: [u16; 3] = [401, 403, 405];
 /// as long as it stays wanted. An attempt after the first continues where that stopped.
 pub(super) async fn execute(
     target: &RestTarget,
-    means: &Context,
+    context: &Context,
     order: &Order<'_>,
-    wanted: &dyn Wanted,
+    wanted: &dyn CallGuard,
 ) -> Outcome {
-    let Context { client, secrets, patience, .. } = means;
+    let Context { client, secrets, retries, .. } = context;
     let Order { namespace, intent, attempt, material, expected, account, .. } = *order;
     let before = earlier(account);
     // What earlier claims wrote stays known, however little this one achieves.
@@ -57,8 +57,9 @@ pub(super) async fn execute(
         // What an earlier claim wrote may become visible only now.
         sleep(Duration::from_millis(u64::from(target.reads_late_ms))).await;
     }
-    let reading = Reading::of_place(Place { client, secrets, target, namespace, intent, material });
-    let seen = match reading.look_with(&records, *patience, wanted).await {
+    let reading =
+        Reading::of_place(RestContext { client, secrets, target, namespace, intent, material });
+    let seen = match reading.look_with(&records, *retries, wanted).await {
         Ok(seen) => seen,
         Err(Fault::NotReady { why }) => return Outcome::NotReady { why },
         Err(Fault::OverQuota { why }) => return Outcome::Unavailable { why },
@@ -70,11 +71,11 @@ pub(super) async fn execute(
     };
     let leaves = *expected == Expected::OwnWords;
     let is_first = attempt == 1;
-    if is_first && let Some(outcome) = stands_against(&records, &seen, leaves) {
+    if is_first && let Some(outcome) = obstacle(&records, &seen, leaves) {
         return outcome;
     }
     let steps = Steps::of(wanted);
-    let writing = Writing { target, order, reading, patience: *patience, steps: &steps, leaves };
+    let writing = Writing { target, order, reading, retries: *retries, steps: &steps, leaves };
     if let Err(why) = writing.check(&records).await {
         return nothing_done(why);
     }
@@ -107,7 +108,7 @@ fn written_before(before: Option<&Value>, records: usize) -> Vec<usize> {
 }
 
 /// The records, with what their target must still hold.
-fn read(material: &Material, expected: &Expected) -> Result<Vec<Record>, String> {
+fn read(material: &TemplateData, expected: &Expected) -> Result<Vec<Record>, String> {
     if let Expected::Refused(why) = expected {
         return Err(format!("the records could not be read: {why}"));
     }
@@ -124,7 +125,7 @@ fn read(material: &Material, expected: &Expected) -> Result<Vec<Record>, String>
 }
 
 /// What prevents an intent from being written at all: nothing of it was.
-fn stands_against(records: &[Record], seen: &[Seen], leaves: bool) -> Option<Outcome> {
+fn obstacle(records: &[Record], seen: &[FetchedRecord], leaves: bool) -> Option<Outcome> {
     if leaves {
         return None;
     }
@@ -133,7 +134,7 @@ fn stands_against(records: &[Record], seen: &[Seen], leaves: bool) -> Option<Out
         if !seen.current.found {
             return Some(failed(format!("{}: the target has no such record", place(at, record))));
         }
-        for field in Standing::of(record, &seen.current, false).differing {
+        for field in RemainingWrite::of(record, &seen.current, false).differing {
             differences.add(&record.id, &field);
         }
     }
@@ -145,7 +146,7 @@ pub(super) struct Writing<'a> {
     pub(super) target: &'a RestTarget,
     order: &'a Order<'a>,
     pub(super) reading: Reading<'a>,
-    pub(super) patience: RetryPolicy,
+    pub(super) retries: RetryPolicy,
     steps: &'a Steps<'a>,
     /// What others have changed is left, and the rest of a record written.
     pub(super) leaves: bool,
@@ -156,11 +157,11 @@ pub(super) struct Chunk<'r> {
     /// Place of the first among all.
     pub(super) first: usize,
     pub(super) records: &'r [Record],
-    pub(super) seen: Vec<Seen>,
+    pub(super) seen: Vec<FetchedRecord>,
 }
 
 /// A target's answer to a write.
-pub(super) enum Heard {
+pub(super) enum WriteResponse {
     /// It accepted it, and perhaps shows the record, or says which ones it refused: by their places
     /// among those that were sent.
     Taken { shown: Option<Value>, refused: Vec<(usize, Value)> },
@@ -193,7 +194,12 @@ impl Writing<'_> {
         Ok(())
     }
 
-    async fn ended(&self, records: &[Record], seen: Vec<Seen>, mut tally: Tally) -> Outcome {
+    async fn ended(
+        &self,
+        records: &[Record],
+        seen: Vec<FetchedRecord>,
+        mut tally: Tally,
+    ) -> Outcome {
         let stopped = self.write_all(records, seen, &mut tally).await.err();
         let (leaves, is_first) = (self.leaves, self.order.attempt == 1);
         tally.outcome(stopped, Terms { may_repeat: self.target.may_repeat(), leaves, is_first })
@@ -202,7 +208,7 @@ impl Writing<'_> {
     async fn write_all(
         &self,
         records: &[Record],
-        seen: Vec<Seen>,
+        seen: Vec<FetchedRecord>,
         tally: &mut Tally,
     ) -> Result<(), Stopped> {
         let at_a_time = self.at_a_time();
@@ -211,7 +217,7 @@ impl Writing<'_> {
         let looks_again = !self.target.has_versions && records.len() > at_a_time;
         let mut seen = seen.into_iter();
         for (number, records) in records.chunks(at_a_time).enumerate() {
-            let seen: Vec<Seen> = seen.by_ref().take(records.len()).collect();
+            let seen: Vec<FetchedRecord> = seen.by_ref().take(records.len()).collect();
             let mut chunk = Chunk { first: number * at_a_time, records, seen };
             let has_more = !self.open(&chunk, tally).is_empty();
             if has_more && looks_again {
@@ -224,13 +230,13 @@ impl Writing<'_> {
         Ok(())
     }
 
-    async fn look(&self, records: &[Record]) -> Result<Vec<Seen>, Stopped> {
-        self.reading.look_with(records, self.patience, self.steps).await.map_err(of_fault)
+    async fn look(&self, records: &[Record]) -> Result<Vec<FetchedRecord>, Stopped> {
+        self.reading.look_with(records, self.retries, self.steps).await.map_err(of_fault)
     }
 
     /// Writes the open fields of some records, until none is left or the target refuses them.
     async fn write(&self, mut chunk: Chunk<'_>, tally: &mut Tally) -> Result<(), Stopped> {
-        let mut last = Heard::Changed;
+        let mut last = WriteResponse::Changed;
         for tries in 0..REST_TRIES_MAX {
             let open = self.open(&chunk, tally);
             if self.order.attempt == 1 && !self.leaves && tally.is_untouched_and_changed() {
@@ -244,17 +250,19 @@ impl Writing<'_> {
             }
             last = self.send(&chunk, &open, tries).await?;
             match last {
-                Heard::Changed => chunk.seen = self.look(chunk.records).await?,
-                Heard::Busy { pause, .. } => {
+                WriteResponse::Changed => chunk.seen = self.look(chunk.records).await?,
+                WriteResponse::Busy { pause, .. } => {
                     sleep(pause).await;
                     chunk.seen = self.look(chunk.records).await?;
                 }
-                Heard::Taken { .. } | Heard::Refused { .. } | Heard::Lost(_) => {
+                WriteResponse::Taken { .. }
+                | WriteResponse::Refused { .. }
+                | WriteResponse::Lost(_) => {
                     return self.settle(chunk, &open, last, tally).await;
                 }
             }
         }
-        if let Heard::Busy { is_conflict: false, .. } = last {
+        if let WriteResponse::Busy { is_conflict: false, .. } = last {
             let why = format!(
                 "the target answered 429 Too Many Requests to a write {REST_TRIES_MAX} times"
             );
@@ -264,9 +272,11 @@ impl Writing<'_> {
             tally.set(chunk.first + at, State::Refused);
         }
         tally.because(|| match last {
-            Heard::Busy { .. } => "the target kept answering 409 Conflict: it still works on an \
+            WriteResponse::Busy { .. } => {
+                "the target kept answering 409 Conflict: it still works on an \
                                    earlier request with the same `Idempotency-Key`"
-                .into(),
+                    .into()
+            }
             _ => "the target kept answering 412 Precondition Failed: somebody changes the record \
                   between each reading and its write"
                 .into(),
@@ -276,15 +286,15 @@ impl Writing<'_> {
 
     /// The open fields of some records, by place among them. Notes what is written and what others
     /// have changed.
-    fn open(&self, chunk: &Chunk<'_>, tally: &mut Tally) -> Vec<(usize, Standing)> {
+    fn open(&self, chunk: &Chunk<'_>, tally: &mut Tally) -> Vec<(usize, RemainingWrite)> {
         let mut open = Vec::with_capacity(chunk.records.len());
         for (at, (record, seen)) in chunk.records.iter().zip(&chunk.seen).enumerate() {
             let place = chunk.first + at;
             if tally.is_written(place) {
                 continue;
             }
-            let mut standing = Standing::of(record, &seen.current, true);
-            let mut differing = std::mem::take(&mut standing.differing);
+            let mut remaining = RemainingWrite::of(record, &seen.current, true);
+            let mut differing = std::mem::take(&mut remaining.differing);
             if !seen.current.found {
                 if !self.leaves {
                     tally.set(place, State::Refused);
@@ -293,7 +303,7 @@ impl Writing<'_> {
                     });
                     continue;
                 }
-                standing.open.0.clear();
+                remaining.open.0.clear();
                 differing = record.set.0.keys().cloned().collect();
             }
             let is_whole = differing.is_empty();
@@ -303,9 +313,9 @@ impl Writing<'_> {
                 // The rest of it is not what was approved.
                 tally.set(place, State::Changed);
                 tally.because(|| "somebody changed a record meanwhile".into());
-            } else if !standing.open.0.is_empty() {
+            } else if !remaining.open.0.is_empty() {
                 tally.set(place, State::NotWritten);
-                open.push((at, standing));
+                open.push((at, remaining));
             } else {
                 tally.set(place, if is_changed { State::Changed } else { State::Written });
             }
@@ -317,13 +327,13 @@ impl Writing<'_> {
     async fn send(
         &self,
         chunk: &Chunk<'_>,
-        open: &[(usize, Standing)],
+        open: &[(usize, RemainingWrite)],
         tries: u32,
-    ) -> Result<Heard, Stopped> {
-        let Place { client, secrets, target, namespace, intent, .. } = self.reading.place;
+    ) -> Result<WriteResponse, Stopped> {
+        let RestContext { client, secrets, target, namespace, intent, .. } = self.reading.place;
         let honours_key = target.write.honours_idempotency_key;
         // A record is sent completely, so that a target that replaces it drops nothing.
-        let set = |at: usize, left: &'_ Standing| match self.leaves {
+        let set = |at: usize, left: &'_ RemainingWrite| match self.leaves {
             true => left.open.clone(),
             false => chunk.records[at].set.clone(),
         };
@@ -340,8 +350,8 @@ impl Writing<'_> {
         }
         let mut redactor = Redactor::new();
         self.steps.wait_for_the_lead().await;
-        let patience = Some((self.patience, self.steps as &dyn Wanted));
-        let way = Way { client, secrets, namespace, patience, keeps: CAPTURE_BYTES_MAX };
+        let retries = Some((self.retries, self.steps as &dyn CallGuard));
+        let way = Transport { client, secrets, namespace, retries, keeps: CAPTURE_BYTES_MAX };
         match rendered.send(&own, &way, &mut redactor).await {
             Ok(answer) if answer::is_over_quota(&answer, &target.write) => {
                 Err(Stopped::OverQuota(answer::over_quota(&answer)))
@@ -361,7 +371,7 @@ impl Writing<'_> {
                 let shown = redactor.text(&error.to_string());
                 tracing::info!(%intent, record = chunk.first + 1, error = shown, "no answer");
                 match error {
-                    SendError::Lost(_) => Ok(Heard::Lost(why)),
+                    SendError::Lost(_) => Ok(WriteResponse::Lost(why)),
                     SendError::NotSent(NotSent::Cancelled) => Err(Stopped::Cancelled(why)),
                     SendError::NotConnected { .. } => Err(Stopped::ForNow(why)),
                     SendError::NotSent(_) => Err(Stopped::ForGood(why)),
@@ -377,7 +387,7 @@ impl Writing<'_> {
         redactor: &Redactor,
         tries: u32,
         sent: &[&str],
-    ) -> Heard {
+    ) -> WriteResponse {
         let honours_key = self.target.write.honours_idempotency_key;
         match answer.status {
             // Of several records the target's current values prove more.
@@ -389,26 +399,28 @@ impl Writing<'_> {
                     (place, json!({ "http_status": answer.status, "body": words }))
                 };
                 let refused = refused.unwrap_or_default().into_iter().map(of).collect();
-                Heard::Taken { shown: None, refused }
+                WriteResponse::Taken { shown: None, refused }
             }
             200..=299 => match denial(answer, &self.target.write.success, None) {
                 None => {
                     // What a record holds is kept for a rollback.
                     let shown = answer::json(answer).filter(|_| !holds_secret(answer, redactor));
-                    Heard::Taken { shown, refused: Vec::new() }
+                    WriteResponse::Taken { shown, refused: Vec::new() }
                 }
-                Some(why) => Heard::Lost(short(
+                Some(why) => WriteResponse::Lost(short(
                     redactor
                         .text(&format!("the target answered {}, but {why}", answer.status_line())),
                 )),
             },
-            PRECONDITION_FAILED if self.target.has_versions => Heard::Changed,
+            PRECONDITION_FAILED if self.target.has_versions => WriteResponse::Changed,
             status if status == TOO_MANY || (status == CONFLICT && honours_key) => {
-                let pause = pause_after(answer, self.patience.first_pause, tries);
-                Heard::Busy { pause, is_conflict: status == CONFLICT }
+                let pause = pause_after(answer, self.retries.first_pause, tries);
+                WriteResponse::Busy { pause, is_conflict: status == CONFLICT }
             }
-            status @ 400..=499 => Heard::Refused { status, answer: shown(answer, redactor) },
-            _ => Heard::Lost(format!(
+            status @ 400..=499 => {
+                WriteResponse::Refused { status, answer: shown(answer, redactor) }
+            }
+            _ => WriteResponse::Lost(format!(
                 "the target answered {}, which does not say whether it was done",
                 answer.status_line()
             )),

@@ -10,9 +10,9 @@
 
 mod call;
 mod reading;
+mod remaining;
 mod results;
 mod settle;
-mod standing;
 mod tally;
 
 use std::future;
@@ -22,11 +22,11 @@ use outbound::{Client, SecretError, Secrets};
 use types::{IntentId, RestTarget};
 
 use self::reading::Reading;
-use crate::connectors::patience::Wanted;
 use crate::connectors::records::{Fault, Record};
+use crate::connectors::retry::CallGuard;
 use crate::connectors::{Connector, Order, Outcome, Rows, request};
 use crate::context::Context;
-use crate::material::{Material, RECORD, VARIABLES};
+use crate::render::data::{RECORD, TemplateData, VARIABLES};
 
 /// All records of a request, and their ids.
 const RECORDS: &str = "records";
@@ -36,13 +36,13 @@ const FIELDS: &str = "fields";
 
 /// A target and what is needed to call it for an intent.
 #[derive(Clone, Copy)]
-struct Place<'a> {
+struct RestContext<'a> {
     client: &'a Client,
     secrets: &'a Secrets,
     target: &'a RestTarget,
     namespace: &'a str,
     intent: IntentId,
-    material: &'a Material,
+    material: &'a TemplateData,
 }
 
 impl Connector for RestTarget {
@@ -76,20 +76,20 @@ impl Connector for RestTarget {
     fn preview<'a>(
         &'a self,
         Context { client, secrets, .. }: &'a Context,
-        (namespace, intent, material): (&'a str, IntentId, &'a Material),
+        (namespace, intent, material): (&'a str, IntentId, &'a TemplateData),
         _: &'a [Record],
     ) -> BoxFuture<'a, Result<Box<dyn Rows + 'a>, Fault>> {
-        let place = Place { client, secrets, target: self, namespace, intent, material };
+        let place = RestContext { client, secrets, target: self, namespace, intent, material };
         let reading: Box<dyn Rows + 'a> = Box::new(Reading::of_place(place));
         Box::pin(future::ready(Ok(reading)))
     }
 
     fn execute<'a>(
         &'a self,
-        means: &'a Context,
+        context: &'a Context,
         order: &'a Order<'a>,
-        wanted: &'a dyn Wanted,
+        wanted: &'a dyn CallGuard,
     ) -> BoxFuture<'a, Outcome> {
-        Box::pin(call::execute(self, means, order, wanted))
+        Box::pin(call::execute(self, context, order, wanted))
     }
 }

@@ -16,13 +16,13 @@ use tokio::time::{Instant, sleep};
 use types::limits::{REST_ANSWER_BYTES_MAX, REST_MS_MAX, REST_READS_AT_A_TIME, ROWS_AT_A_TIME};
 use types::{Digest, IntentId, destination};
 
-use super::{FIELDS, IDS, Place, RECORDS};
-use crate::connectors::patience::{RetryPolicy, Wanted, pause, pause_after};
+use super::{FIELDS, IDS, RECORDS, RestContext};
 use crate::connectors::records::{Current, Fault, Fields, Record, refused, shows_a_secret};
-use crate::connectors::request::{Rendered, Unanswered, Way};
+use crate::connectors::request::{Rendered, Transport, Unanswered};
+use crate::connectors::retry::{CallGuard, RetryPolicy, pause, pause_after};
 use crate::connectors::url::Origin;
 use crate::connectors::{Rows, answer};
-use crate::material::{RECORD, of_records, variables};
+use crate::render::data::{RECORD, of_records, variables};
 
 /// The status of a record that does not exist.
 const NOT_FOUND: u16 = 404;
@@ -33,7 +33,7 @@ pub(super) const TOO_MANY: u16 = 429;
 
 /// Reads records of one intent.
 pub(super) struct Reading<'a> {
-    pub(super) place: Place<'a>,
+    pub(super) place: RestContext<'a>,
     known: BTreeMap<&'static str, Value>,
     /// Nothing more is started after this.
     until: Instant,
@@ -41,7 +41,7 @@ pub(super) struct Reading<'a> {
 
 /// What was found of a record.
 #[derive(Debug, Clone)]
-pub(super) struct Seen {
+pub(super) struct FetchedRecord {
     pub(super) current: Current,
     /// Its `ETag`, where the target has them.
     pub(super) version: Option<String>,
@@ -56,7 +56,7 @@ impl Rows for Reading<'_> {
 }
 
 impl<'a> Reading<'a> {
-    pub(super) fn of_place(place: Place<'a>) -> Self {
+    pub(super) fn of_place(place: RestContext<'a>) -> Self {
         let until = Instant::now() + Duration::from_millis(REST_MS_MAX);
         Self { place, known: variables(place.material), until }
     }
@@ -67,7 +67,11 @@ impl<'a> Reading<'a> {
     }
 
     /// The current values of some records, in their order, with their versions.
-    async fn look(&self, records: &[Record], wanted: &dyn Wanted) -> Result<Vec<Seen>, Fault> {
+    async fn look(
+        &self,
+        records: &[Record],
+        wanted: &dyn CallGuard,
+    ) -> Result<Vec<FetchedRecord>, Fault> {
         let at_a_time = usize::try_from(self.place.target.read.at_a_time.max(1));
         let at_a_time = at_a_time.unwrap_or(1);
         let mut seen = Vec::with_capacity(records.len());
@@ -86,9 +90,9 @@ impl<'a> Reading<'a> {
     pub(super) async fn look_with(
         &self,
         records: &[Record],
-        patience: RetryPolicy,
-        wanted: &dyn Wanted,
-    ) -> Result<Vec<Seen>, Fault> {
+        retries: RetryPolicy,
+        wanted: &dyn CallGuard,
+    ) -> Result<Vec<FetchedRecord>, Fault> {
         let begun = Instant::now();
         let mut tries = 0;
         loop {
@@ -96,9 +100,9 @@ impl<'a> Reading<'a> {
             if !seen.as_ref().is_err_and(Fault::may_pass) {
                 return seen;
             }
-            let pause = pause(patience.first_pause, tries);
-            let is_late = begun.elapsed() + pause > patience.within || self.is_over();
-            if tries >= patience.tries_max || is_late {
+            let pause = pause(retries.first_pause, tries);
+            let is_late = begun.elapsed() + pause > retries.within || self.is_over();
+            if tries >= retries.tries_max || is_late {
                 return seen;
             }
             tries += 1;
@@ -140,8 +144,12 @@ impl<'a> Reading<'a> {
         Value::from(known)
     }
 
-    async fn read(&self, records: &[Record], wanted: &dyn Wanted) -> Result<Vec<Seen>, Fault> {
-        let Place { client, secrets, target, namespace, intent, .. } = self.place;
+    async fn read(
+        &self,
+        records: &[Record],
+        wanted: &dyn CallGuard,
+    ) -> Result<Vec<FetchedRecord>, Fault> {
+        let RestContext { client, secrets, target, namespace, intent, .. } = self.place;
         let read = &target.read;
         let named: Vec<_> = records.iter().map(|record| (&*record.id, &record.set)).collect();
         let context = self.context(&named, read.at_a_time);
@@ -151,7 +159,7 @@ impl<'a> Reading<'a> {
         learnt.map_err(|error| unread(error.into(), intent, &redactor))?;
         let own = vec![("Gate-Intent".to_owned(), intent.to_string())];
         let keeps = REST_ANSWER_BYTES_MAX;
-        let way = Way { client, secrets, namespace, patience: None, keeps };
+        let way = Transport { client, secrets, namespace, retries: None, keeps };
         let mut tries = 0;
         loop {
             let answer = rendered.send(&own, &way, &mut redactor).await;
@@ -176,7 +184,7 @@ impl<'a> Reading<'a> {
 
     /// Learns the secrets that only writes send: a target may have kept one in a record.
     async fn learn_of_writes(&self, redactor: &mut Redactor) -> Result<(), SecretError> {
-        let Place { secrets, target, namespace, .. } = self.place;
+        let RestContext { secrets, target, namespace, .. } = self.place;
         // A request to another host than its document names is never sent.
         let Ok(origin) = Origin::of(&target.write.url) else { return Ok(()) };
         let known: Vec<&str> =
@@ -189,17 +197,22 @@ impl<'a> Reading<'a> {
     }
 
     /// What an answer contains of the requested records.
-    fn found(&self, records: &[Record], said: &OutboundAnswer) -> Result<Vec<Seen>, Fault> {
+    fn found(
+        &self,
+        records: &[Record],
+        reported: &OutboundAnswer,
+    ) -> Result<Vec<FetchedRecord>, Fault> {
         let target = self.place.target;
         let is_single = target.read.at_a_time == 1;
-        match said.status {
+        match reported.status {
             200..=299 => {}
             NOT_FOUND if is_single => {
-                let missing = |record| Seen { current: Current::missing(record), version: None };
+                let missing =
+                    |record| FetchedRecord { current: Current::missing(record), version: None };
                 return Ok(records.iter().map(missing).collect());
             }
             status => {
-                let line = said.status_line();
+                let line = reported.status_line();
                 let why = format!("the target answered {line} when its records were read");
                 return Err(match status {
                     500.. => Fault::Down { why },
@@ -208,25 +221,27 @@ impl<'a> Reading<'a> {
                 });
             }
         }
-        if said.truncated {
+        if reported.truncated {
             let why =
                 format!("an answer with records is longer than {REST_ANSWER_BYTES_MAX} bytes");
             return Err(refused(why));
         }
-        let parsed = answer::text(said).and_then(|text| {
+        let parsed = answer::text(reported).and_then(|text| {
             serde_json::from_str(text).map_err(|error| {
-                format!("the target's answer with records is {}", said.not_json(&error))
+                format!("the target's answer with records is {}", reported.not_json(&error))
             })
         });
         let body: Json = parsed.map_err(refused)?;
         if is_single {
-            let version = said.header("etag").map(str::to_owned);
+            let version = reported.header("etag").map(str::to_owned);
             if target.has_versions {
                 version_of(version.as_deref()).map_err(refused)?;
             }
             let fields = self.fields_of(&body)?;
-            let seen =
-                |record| Seen { current: self.current(record, fields), version: version.clone() };
+            let seen = |record| FetchedRecord {
+                current: self.current(record, fields),
+                version: version.clone(),
+            };
             return Ok(records.iter().map(seen).collect());
         }
         let mut by_id = HashMap::new();
@@ -242,7 +257,7 @@ impl<'a> Reading<'a> {
             };
             by_id.insert(id, self.fields_of(item)?);
         }
-        let seen = |record: &Record| Seen {
+        let seen = |record: &Record| FetchedRecord {
             current: match by_id.get(&record.id) {
                 Some(fields) => self.current(record, fields),
                 None => Current::missing(record),

@@ -5,11 +5,11 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use types::limits::REST_TRIES_MAX;
 
-use super::call::{Chunk, Heard, OF_ALL, Writing, of_fault};
-use super::standing::{Made, Standing};
+use super::call::{Chunk, OF_ALL, WriteResponse, Writing, of_fault};
+use super::remaining::{RemainingWrite, WriteDeviation};
 use super::tally::{State, Stopped, Tally};
-use crate::connectors::patience::pause;
 use crate::connectors::records::{Fields, Record, shown as shown_id};
+use crate::connectors::retry::pause;
 use crate::connectors::short;
 
 impl Writing<'_> {
@@ -17,19 +17,19 @@ impl Writing<'_> {
     pub(super) async fn settle(
         &self,
         mut chunk: Chunk<'_>,
-        sent: &[(usize, Standing)],
-        mut heard: Heard,
+        sent: &[(usize, RemainingWrite)],
+        mut heard: WriteResponse,
         tally: &mut Tally,
     ) -> Result<(), Stopped> {
         let mut places: Vec<usize> = sent.iter().map(|(at, _)| *at).collect();
-        let is_taken = matches!(heard, Heard::Taken { .. });
-        if !matches!(heard, Heard::Refused { .. }) {
+        let is_taken = matches!(heard, WriteResponse::Taken { .. });
+        if !matches!(heard, WriteResponse::Refused { .. }) {
             tally.touched();
         }
         // The target's values prove more than its status; until they are read the outcome is
         // unknown. It may show an accepted write only after a while.
         places.iter().for_each(|at| tally.set(chunk.first + at, State::InDoubt));
-        if let Heard::Taken { refused, .. } = &mut heard {
+        if let WriteResponse::Taken { refused, .. } = &mut heard {
             for (nth, words) in refused.drain(..) {
                 let at = sent[nth].0;
                 places.retain(|place| *place != at);
@@ -47,7 +47,7 @@ impl Writing<'_> {
         let shows_by = Instant::now() + late;
         let before = chunk.seen.clone();
         let mut shown = match &heard {
-            Heard::Taken { shown: Some(shown), .. } if places.len() == 1 => {
+            WriteResponse::Taken { shown: Some(shown), .. } if places.len() == 1 => {
                 self.reading.shown_in(&chunk.records[places[0]], shown)
             }
             _ => None,
@@ -60,12 +60,12 @@ impl Writing<'_> {
                 None => {
                     if tries > u32::from(has_shown) {
                         let left = shows_by.saturating_duration_since(Instant::now());
-                        let pause = pause(self.patience.first_pause, tries);
+                        let pause = pause(self.retries.first_pause, tries);
                         sleep(if left.is_zero() { pause } else { pause.clamp(left / 8, left) })
                             .await;
                     }
                     // What was sent is settled, also once nothing more is to be written.
-                    let look = self.reading.look_with(chunk.records, self.patience, &|| true);
+                    let look = self.reading.look_with(chunk.records, self.retries, &|| true);
                     chunk.seen = look.await.map_err(of_fault)?;
                 }
             }
@@ -73,7 +73,7 @@ impl Writing<'_> {
                 let (record, now) = (&chunk.records[*at], &chunk.seen[*at].current);
                 let is_written = if is_taken {
                     let set = self.set_of(record, sent, *at);
-                    let made = Made::of(set, &before[*at].current, now);
+                    let made = WriteDeviation::of(set, &before[*at].current, now);
                     // Both the answer and a read show that a part of it is unchanged.
                     let is_sure = has_shown && !is_answer && Instant::now() >= shows_by;
                     let is_whole = made.ignored.is_empty();
@@ -83,7 +83,7 @@ impl Writing<'_> {
                     }
                     is_written
                 } else {
-                    let now = Standing::of_fields(record, now, true);
+                    let now = RemainingWrite::of_fields(record, now, true);
                     now.open.0.is_empty() && now.differing.is_empty()
                 };
                 if is_written {
@@ -109,7 +109,7 @@ impl Writing<'_> {
             }
         }
         match heard {
-            Heard::Refused { status, answer } => {
+            WriteResponse::Refused { status, answer } => {
                 places.iter().for_each(|at| tally.set(chunk.first + at, State::Refused));
                 tally.answered(chunk.first + places[0], &answer);
                 let why = format!("the target refused a write with {status}");
@@ -119,8 +119,8 @@ impl Writing<'_> {
                 tally.because(|| why);
                 Ok(())
             }
-            Heard::Lost(why) => Err(Stopped::ForNow(why)),
-            Heard::Taken { .. } | Heard::Changed | Heard::Busy { .. } => {
+            WriteResponse::Lost(why) => Err(Stopped::ForNow(why)),
+            WriteResponse::Taken { .. } | WriteResponse::Changed | WriteResponse::Busy { .. } => {
                 let record = &chunk.records[places[0]];
                 tally.because(|| not_shown(record, self.set_of(record, sent, places[0])));
                 Ok(())
@@ -132,7 +132,7 @@ impl Writing<'_> {
     fn set_of<'f>(
         &self,
         record: &'f Record,
-        sent: &'f [(usize, Standing)],
+        sent: &'f [(usize, RemainingWrite)],
         at: usize,
     ) -> &'f Fields {
         let open = sent.iter().find(|(place, _)| *place == at).map(|(_, left)| &left.open);

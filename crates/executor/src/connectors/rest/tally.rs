@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use types::{Effect, limits};
 
-use super::standing::Made;
+use super::remaining::WriteDeviation;
 use crate::connectors::records::Differences;
 use crate::connectors::{Outcome, ranges, short};
 
@@ -105,7 +105,7 @@ impl Tally {
     }
 
     /// What the target converted in a record that it has written.
-    pub(super) fn made(&mut self, id: &str, made: &Made) {
+    pub(super) fn made(&mut self, id: &str, made: &WriteDeviation) {
         for field in &made.ignored {
             self.ignored.add(id, field);
         }
@@ -223,9 +223,9 @@ impl Tally {
         ));
         // The next claim writes the rest: it reads first how far this one came. What an earlier one
         // left in doubt stays so until every record was reached.
-        let goes_on = terms.may_repeat && has_more;
+        let continues = terms.may_repeat && has_more;
         let is_open = !terms.is_first && !not_written.is_empty();
-        if !in_doubt.is_empty() || goes_on || is_open {
+        if !in_doubt.is_empty() || continues || is_open {
             return Outcome::Doubt { why, answer: Some(answer) };
         }
         let effect = if written.is_empty() { Effect::None } else { Effect::Partial };

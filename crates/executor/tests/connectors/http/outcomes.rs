@@ -147,9 +147,9 @@ fn serve_all(listener: TcpListener, answers: Vec<Vec<u8>>) -> Arc<AtomicU32> {
 #[tokio::test]
 async fn a_target_that_has_no_time_is_asked_again() {
     let busy = || answer(429, "busy");
-    let patience = RetryPolicy { first_pause: Duration::from_millis(1), ..RetryPolicy::default() };
+    let retries = RetryPolicy { first_pause: Duration::from_millis(1), ..RetryPolicy::default() };
     let mut bench = Bench::new().await;
-    bench.means.patience = patience;
+    bench.context.retries = retries;
     let served = serve_all(bench.listener.take().unwrap(), vec![busy(), busy(), answer(201, "")]);
     let outcome = bench.run().await;
     assert!(matches!(outcome, Outcome::Succeeded { status: 201, .. }), "{outcome:?}");
@@ -157,7 +157,7 @@ async fn a_target_that_has_no_time_is_asked_again() {
 
     // It never has: nothing was done, after a bounded number of tries.
     let mut bench = Bench::new().await;
-    bench.means.patience = patience;
+    bench.context.retries = retries;
     let served = serve_all(bench.listener.take().unwrap(), vec![busy()]);
     let outcome = bench.run().await;
     let Outcome::Unreachable { why, answer: Some(_) } = outcome else { panic!("{outcome:?}") };
@@ -168,14 +168,14 @@ async fn a_target_that_has_no_time_is_asked_again() {
     let mut bench = Bench::new().await;
     let later = b"HTTP/1.1 429 X\r\nRetry-After: 50\r\nContent-Length: 0\r\n\r\n".to_vec();
     let served = serve_all(bench.listener.take().unwrap(), vec![later]);
-    bench.means.patience = RetryPolicy { within: Duration::from_secs(40), ..patience };
+    bench.context.retries = RetryPolicy { within: Duration::from_secs(40), ..retries };
     let outcome = bench.run().await;
     assert!(matches!(outcome, Outcome::Unreachable { .. }), "{outcome:?}");
     assert_eq!(served.load(Ordering::Relaxed), 1);
 
     // A freeze, or another leader, comes between two tries.
     let mut bench = Bench::new().await;
-    bench.means.patience = patience;
+    bench.context.retries = retries;
     let served = serve_all(bench.listener.take().unwrap(), vec![busy()]);
     let seen = served.clone();
     let until_busy = move || seen.load(Ordering::Relaxed) == 0;
@@ -199,14 +199,14 @@ fn nobody_listens(bench: &mut Bench) -> TcpSocket {
 async fn a_refused_connection_is_tried_again_and_then_failed() {
     let mut bench = Bench::new().await;
     let _socket = nobody_listens(&mut bench);
-    bench.means.patience.first_pause = Duration::from_millis(1);
+    bench.context.retries.first_pause = Duration::from_millis(1);
     let outcome = bench.run().await;
     assert!(why_not(outcome).contains("connection refused"));
     // Cancelled between two tries it has not failed: it may be called later.
     let outcome = bench.run_if(&|| false).await;
     assert!(why_not_ready(outcome).contains("cancelled"));
     // No time for a second try.
-    bench.means.patience = RetryPolicy { within: Duration::ZERO, ..RetryPolicy::default() };
+    bench.context.retries = RetryPolicy { within: Duration::ZERO, ..RetryPolicy::default() };
     let outcome = bench.run().await;
     assert!(why_not(outcome).contains("connection refused"));
 }
@@ -224,7 +224,7 @@ async fn connections_are_tried_a_bounded_number_of_times() {
             counted.fetch_add(1, Ordering::Relaxed);
         }
     });
-    bench.means.patience.first_pause = Duration::from_millis(1);
+    bench.context.retries.first_pause = Duration::from_millis(1);
     let outcome = bench.run().await;
     assert!(why_not(outcome).contains("TLS"));
     assert_eq!(connections.load(Ordering::Relaxed), 1 + limits::CONNECT_TRIES_MAX);
@@ -235,7 +235,7 @@ async fn connections_are_tried_a_bounded_number_of_times() {
 async fn a_target_that_comes_back_in_between_is_called_once() {
     let mut bench = Bench::new().await;
     let socket = nobody_listens(&mut bench);
-    bench.means.patience = RetryPolicy {
+    bench.context.retries = RetryPolicy {
         tries_max: 1_000,
         first_pause: Duration::from_millis(1),
         ..RetryPolicy::default()
@@ -275,7 +275,7 @@ async fn long_answers_are_kept_in_part() {
 #[tokio::test]
 async fn addresses_need_permission() {
     let mut bench = Bench::new().await;
-    bench.means.client = Client::new(AddressRule::public_only(), Roots::none());
+    bench.context.client = Client::new(AddressRule::public_only(), Roots::none());
     let why = why_not(bench.unsent().await);
     assert!(why.contains("nothing was sent") && why.contains("configuration"), "{why}");
     assert!(!why.contains("127.0.0.1"), "agents read it: {why}");

@@ -50,7 +50,7 @@ async fn without_its_secrets_a_call_is_not_ready() {
     for (reference, namespace, expected) in cases {
         let bench = Bench::new().await.header("X-Token", reference);
         let order = Order { namespace, ..bench.order() };
-        let outcome = call(&bench.target, &bench.means, &order, &|| true).await;
+        let outcome = call(&bench.target, &bench.context, &order, &|| true).await;
         let why = why_not_ready(outcome);
         assert_eq!(why, expected, "{reference}: agents read no name and no path");
     }

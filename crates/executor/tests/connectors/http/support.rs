@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use executor::connectors::{Order, call};
-use executor::{Context, Expected, Material, Outcome, Payload, RetryPolicy, Wanted};
+use executor::{CallGuard, Context, Expected, Outcome, Payload, RetryPolicy, TemplateData};
 use outbound::{AddressRule, Client, Roots, SecretDeclaration, SecretSource, Secrets};
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -19,8 +19,8 @@ pub(crate) struct Bench {
     pub(crate) listener: Option<TcpListener>,
     pub(crate) base: String,
     pub(crate) target: HttpTarget,
-    pub(crate) material: Material,
-    pub(crate) means: Context,
+    pub(crate) material: TemplateData,
+    pub(crate) context: Context,
     pub(crate) folder: tempfile::TempDir,
 }
 
@@ -62,15 +62,15 @@ impl Bench {
                 key_lives_ms: None,
                 over_quota: None,
             },
-            material: Material {
+            material: TemplateData {
                 payload: Payload::Json(r#"{"lead_id":7,"price":0.10}"#.into()),
                 metadata: json!({ "region": "eu" }),
                 intent: json!({ "id": "int_2c2846cac3071a90" }),
             },
-            means: Context {
+            context: Context {
                 client: Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), Roots::none()),
                 secrets: secrets.unwrap(),
-                patience: RetryPolicy::default(),
+                retries: RetryPolicy::default(),
                 drain: Duration::ZERO,
             },
             listener: Some(listener),
@@ -100,8 +100,8 @@ impl Bench {
         self.run_if(&|| true).await
     }
 
-    pub(crate) async fn run_if(&self, wanted: &dyn Wanted) -> Outcome {
-        call(&self.target, &self.means, &self.order(), wanted).await
+    pub(crate) async fn run_if(&self, wanted: &dyn CallGuard) -> Outcome {
+        call(&self.target, &self.context, &self.order(), wanted).await
     }
 
     /// Serves one request with this answer: the outcome, and the request as it came.

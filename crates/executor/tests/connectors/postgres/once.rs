@@ -6,7 +6,7 @@ use executor::connectors::records::Fault;
 use serde_json::{Value, json};
 use types::{Effect, LogIndex};
 
-use super::server::{Commit, Way};
+use super::server::{Commit, FaultyProxy};
 use super::support::{INTENT, Scene, refused};
 
 /// Adds one to what was written, so that twice would be seen.
@@ -73,7 +73,7 @@ async fn of_two_attempts_at_once_one_writes() {
 async fn a_lost_answer_is_a_doubt_that_the_next_attempt_ends() {
     for (commit, before) in [(Commit::AnswerLost, true), (Commit::Lost, false)] {
         let (mut scene, all) = counting().await;
-        let mut way = Way::to(scene.target.port).await;
+        let mut way = FaultyProxy::to(scene.target.port).await;
         scene.target.port = way.port;
         way.let_next_commit(commit);
         let lost = scene.call(1, 7, &all).await;
@@ -92,7 +92,7 @@ async fn a_lost_answer_is_a_doubt_that_the_next_attempt_ends() {
 async fn a_later_attempt_that_fails_rules_out_those_before_it_or_finds_them_done() {
     for (commit, was_done) in [(Commit::AnswerLost, true), (Commit::Lost, false)] {
         let (mut scene, all) = counting().await;
-        let mut way = Way::to(scene.target.port).await;
+        let mut way = FaultyProxy::to(scene.target.port).await;
         scene.target.port = way.port;
         way.let_next_commit(commit);
         assert!(matches!(scene.call(1, 7, &all).await, Outcome::Doubt { .. }));

@@ -29,7 +29,7 @@ async fn tls_is_spoken_with_who_proves_its_name() {
     ];
     for (fence, (host, roots, good)) in (7..).zip(cases) {
         scene.target.host = host.into();
-        scene.means.client = Client::new(loopback(), roots);
+        scene.context.client = Client::new(loopback(), roots);
         match scene.write(fence, &one()).await {
             Ok(written) => assert!(good && !written.before, "{host}"),
             Err(Fault::Down { why }) => assert!(!good && why.contains("TLS"), "{host}: {why}"),
@@ -52,7 +52,7 @@ async fn a_server_without_tls_is_told_nothing_where_tls_is_asked_for() {
 #[tokio::test]
 async fn an_address_that_is_not_allowed_is_not_connected_to() {
     let mut scene = Scene::of(1).await;
-    scene.means.client = Client::new(AddressRule::public_only(), Roots::none());
+    scene.context.client = Client::new(AddressRule::public_only(), Roots::none());
     let why = refused(scene.write(7, &one()).await);
     assert!(why.contains("configuration does not let it connect there"), "{why}");
     assert!(!why.contains("127.0.0.1"), "{why}");

@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use base64::Engine as _;
-use executor::connectors::postgres::{Differing, Place, Write, Written, execute};
+use executor::connectors::postgres::{Differing, SessionContext, Write, Written, execute};
 use executor::connectors::records::{Fault, Record, records};
 use executor::connectors::{Order, call};
-use executor::{Context, Expected, Material, Outcome, Payload, RetryPolicy, Wanted};
+use executor::{CallGuard, Context, Expected, Outcome, Payload, RetryPolicy, TemplateData};
 use outbound::{AddressRule, Client, Roots, SecretDeclaration, SecretSource, Secrets};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use serde_json::{Value, json};
@@ -73,7 +73,7 @@ pub(crate) struct Scene {
     pub(crate) shared: Arc<Shared>,
     pub(crate) admin: tokio_postgres::Client,
     pub(crate) target: PostgresTarget,
-    pub(crate) means: Context,
+    pub(crate) context: Context,
     pub(crate) folder: TempDir,
 }
 
@@ -117,23 +117,23 @@ impl Scene {
             lock_timeout_ms: 20_000,
             whole_rows: false,
         };
-        let patience = RetryPolicy {
+        let retries = RetryPolicy {
             tries_max: 1,
             within: Duration::from_secs(60),
             first_pause: Duration::ZERO,
         };
-        let means = Context {
+        let context = Context {
             client: Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), Roots::none()),
             secrets: Secrets::new(vec![declared]).unwrap(),
-            patience,
+            retries,
             drain: Duration::ZERO,
         };
-        Self { shared, admin, target, means, folder }
+        Self { shared, admin, target, context, folder }
     }
 
-    pub(crate) fn place(&self) -> Place<'_> {
-        let Context { client, secrets, .. } = &self.means;
-        Place { client, secrets, target: &self.target, namespace: "default" }
+    pub(crate) fn place(&self) -> SessionContext<'_> {
+        let Context { client, secrets, .. } = &self.context;
+        SessionContext { client, secrets, target: &self.target, namespace: "default" }
     }
 
     /// Writes records under a fence.
@@ -146,7 +146,7 @@ impl Scene {
         fence: u64,
         records: &[Record],
         differing: Differing,
-        wanted: &dyn Wanted,
+        wanted: &dyn CallGuard,
     ) -> Result<Written, Fault> {
         let write = Write { intent: INTENT, fence: LogIndex(fence), records, differing };
         execute(&self.place(), &write, wanted).await
@@ -160,11 +160,11 @@ impl Scene {
             intent: INTENT,
             fence: LogIndex(fence),
             attempt,
-            material: &Material { payload, metadata: Value::Null, intent: Value::Null },
+            material: &TemplateData { payload, metadata: Value::Null, intent: Value::Null },
             expected: &Expected::Anything,
             account: None,
         };
-        call(&self.target, &self.means, &order, &|| true).await
+        call(&self.target, &self.context, &order, &|| true).await
     }
 
     /// The rows as JSON objects of these columns, in the order of their ids.

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use executor::Wanted;
+use executor::CallGuard;
 use serde_json::json;
 use tokio::net::TcpSocket;
 
@@ -102,7 +102,7 @@ async fn a_version_keeps_a_write_from_going_over_another_one() {
 /// Wanted until it was asked this many times.
 struct Until(AtomicUsize);
 
-impl Wanted for Until {
+impl CallGuard for Until {
     fn still(&self) -> bool {
         self.0.load(Ordering::Relaxed) > 0
     }
@@ -113,7 +113,7 @@ impl Wanted for Until {
             .is_ok()
     }
 
-    fn goes_on(&self) -> bool {
+    fn continues(&self) -> bool {
         self.starts()
     }
 }

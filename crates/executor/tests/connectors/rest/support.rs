@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use executor::connectors::records::{Current, records};
 use executor::connectors::{Connector as _, Order, call};
-use executor::{Context, Expected, Material, Outcome, Payload, RetryPolicy, Wanted};
+use executor::{CallGuard, Context, Expected, Outcome, Payload, RetryPolicy, TemplateData};
 use ledger::TargetRow;
 use outbound::{AddressRule, Client, Roots, SecretDeclaration, SecretSource, Secrets};
 use serde_json::{Value, json};
@@ -19,7 +19,7 @@ pub(crate) struct Scene {
     pub(crate) target: RestTarget,
     /// The outcome of the previous claim.
     account: Option<String>,
-    means: Context,
+    context: Context,
     _folder: tempfile::TempDir,
 }
 
@@ -66,7 +66,7 @@ impl Scene {
             reads_late_ms: 0,
             names: Vec::new(),
         };
-        let patience = RetryPolicy {
+        let retries = RetryPolicy {
             tries_max: 1,
             within: Duration::from_secs(60),
             first_pause: Duration::ZERO,
@@ -80,13 +80,13 @@ impl Scene {
             namespaces: vec!["default".into()],
             hosts: vec!["127.0.0.1".into()],
         };
-        let means = Context {
+        let context = Context {
             client: Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), Roots::none()),
             secrets: Secrets::new(vec![token]).unwrap(),
-            patience,
+            retries,
             drain: Duration::ZERO,
         };
-        Self { crm, target, account: None, means, _folder: folder }
+        Self { crm, target, account: None, context, _folder: folder }
     }
 
     pub(crate) fn with_versions(mut self) -> Self {
@@ -138,7 +138,7 @@ impl Scene {
         let material = material(all);
         let (records, whose) =
             (records(&material.payload).unwrap(), ("default", INTENT, &material));
-        let rows = self.target.preview(&self.means, whose, &records).await.unwrap();
+        let rows = self.target.preview(&self.context, whose, &records).await.unwrap();
         let row = |now: Current| TargetRow {
             id: now.id,
             before: now.found.then(|| serde_json::to_string(&now.before).unwrap()),
@@ -165,7 +165,7 @@ impl Scene {
         attempt: u32,
         all: &Value,
         expected: &Expected,
-        wanted: &dyn Wanted,
+        wanted: &dyn CallGuard,
     ) -> Outcome {
         let material = material(all);
         let order = Order {
@@ -177,7 +177,7 @@ impl Scene {
             expected,
             account: self.account.as_deref(),
         };
-        call(&self.target, &self.means, &order, wanted).await
+        call(&self.target, &self.context, &order, wanted).await
     }
 
     /// The phones of all contacts.
@@ -187,9 +187,9 @@ impl Scene {
     }
 }
 
-fn material(all: &Value) -> Material {
+fn material(all: &Value) -> TemplateData {
     let payload = Payload::Json(json!({ "records": all }).to_string());
-    Material { payload, metadata: Value::Null, intent: Value::Null }
+    TemplateData { payload, metadata: Value::Null, intent: Value::Null }
 }
 
 /// New phones for the first contacts.

@@ -3,10 +3,10 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use executor::{RetryPolicy, Wanted};
+use executor::{CallGuard, RetryPolicy};
 use serde_json::{Value, json};
 
-use super::server::{Does, Script};
+use super::server::{Script, SmtpFault};
 use super::support::{Bench, at, told};
 
 const NAMES: [&str; 5] = ["ann", "bob", "cat", "dan", "eve"];
@@ -84,7 +84,7 @@ async fn the_words_of_many_refusals_are_kept_in_part() {
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let odd: Script = |_, line| {
         let is_odd = line.starts_with("RCPT") && line.contains(['1', '3', '5', '7', '9']);
-        is_odd.then_some(Does::Says("550 who?"))
+        is_odd.then_some(SmtpFault::Says("550 who?"))
     };
     let mut bench = Bench::list(&names).await.script(odd);
     let (word, why, answer) = told(bench.run().await);
@@ -96,12 +96,12 @@ async fn the_words_of_many_refusals_are_kept_in_part() {
 /// Wanted until it was asked so often: twice for each mail after the first.
 struct Until(AtomicUsize);
 
-impl Wanted for Until {
+impl CallGuard for Until {
     fn still(&self) -> bool {
         true
     }
 
-    fn goes_on(&self) -> bool {
+    fn continues(&self) -> bool {
         let less = |left: usize| left.checked_sub(1);
         self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less).is_ok()
     }
@@ -119,12 +119,12 @@ async fn what_is_frozen_half_way_sends_no_more() {
 #[tokio::test]
 async fn a_server_that_comes_back_half_way_gets_the_rest_once() {
     let away: Script = |connection, line| match connection {
-        1 => at(line, "RCPT TO:<cat", Does::Leaves("")),
-        2 | 3 => Some(Does::Leaves("421 restarting")),
+        1 => at(line, "RCPT TO:<cat", SmtpFault::Leaves("")),
+        2 | 3 => Some(SmtpFault::Leaves("421 restarting")),
         _ => None,
     };
     let mut bench = Bench::list(&NAMES).await.script(away);
-    bench.means.patience =
+    bench.context.retries =
         RetryPolicy { first_pause: Duration::from_millis(1), ..RetryPolicy::default() };
     assert_eq!(told(bench.run().await).0, "succeeded");
     assert_eq!(recipients(&bench), "ann bob cat dan eve");

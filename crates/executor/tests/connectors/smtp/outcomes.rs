@@ -5,7 +5,7 @@ use std::time::Duration;
 use executor::RetryPolicy;
 use outbound::{AddressRule, Client, Roots};
 
-use super::server::{Does, Script};
+use super::server::{Script, SmtpFault};
 use super::support::{Bench, at, told};
 
 #[tokio::test]
@@ -47,9 +47,9 @@ async fn only_an_answer_to_the_whole_mail_says_more_than_nothing() {
 #[tokio::test]
 async fn silence_is_a_doubt_only_behind_the_last_line() {
     let cases: [(&str, Script); 3] = [
-        ("failed", |_, line| at(line, "EHLO", Does::Hangs)),
-        ("failed", |_, line| at(line, "DATA", Does::Hangs)),
-        ("doubt", |_, line| at(line, ".", Does::Hangs)),
+        ("failed", |_, line| at(line, "EHLO", SmtpFault::Hangs)),
+        ("failed", |_, line| at(line, "DATA", SmtpFault::Hangs)),
+        ("doubt", |_, line| at(line, ".", SmtpFault::Hangs)),
     ];
     for (expected, script) in cases {
         let mut bench = Bench::new().await.script(script);
@@ -62,8 +62,8 @@ async fn silence_is_a_doubt_only_behind_the_last_line() {
 #[tokio::test]
 async fn a_refusal_says_whether_it_is_for_good() {
     let cases: [(bool, Script); 2] = [
-        (true, |_, line| at(line, "RCPT", Does::Says("550-5.1.1 nobody\r\n550 here"))),
-        (false, |_, line| at(line, "RCPT", Does::Says("450 4.2.0 grey"))),
+        (true, |_, line| at(line, "RCPT", SmtpFault::Says("550-5.1.1 nobody\r\n550 here"))),
+        (false, |_, line| at(line, "RCPT", SmtpFault::Says("450 4.2.0 grey"))),
     ];
     for (for_good, script) in cases {
         let (_, _, answer) = told(Bench::new().await.script(script).run().await);
@@ -75,7 +75,7 @@ async fn a_refusal_says_whether_it_is_for_good() {
 
 #[tokio::test]
 async fn an_endless_answer_is_hung_up_on() {
-    let endless: Script = |_, line| at(line, "EHLO", Does::Says(ENDLESS));
+    let endless: Script = |_, line| at(line, "EHLO", SmtpFault::Says(ENDLESS));
     let (word, why, _) = told(Bench::new().await.script(endless).run().await);
     assert!(word == "failed" && why.contains("too long"), "{word} {why}");
 }
@@ -88,7 +88,7 @@ const ENDLESS: &str = match str::from_utf8(&[b'2'; 70_000]) {
 #[tokio::test]
 async fn addresses_need_permission() {
     let mut bench = Bench::new().await;
-    bench.means.client = Client::new(AddressRule::public_only(), Roots::none());
+    bench.context.client = Client::new(AddressRule::public_only(), Roots::none());
     let (word, why, _) = told(bench.unsent().await);
     assert!(word == "failed" && why.contains("configuration"), "{word} {why}");
     assert!(!why.contains("127.0.0.1"), "agents read it: {why}");
@@ -98,10 +98,10 @@ async fn addresses_need_permission() {
 async fn a_busy_server_is_asked_again() {
     let busy: Script = |connection, line| {
         let is_busy = line.is_empty() && connection < 3;
-        is_busy.then_some(Does::Leaves("421 too many connections"))
+        is_busy.then_some(SmtpFault::Leaves("421 too many connections"))
     };
     let mut bench = Bench::new().await.script(busy);
-    bench.means.patience =
+    bench.context.retries =
         RetryPolicy { first_pause: Duration::from_millis(1), ..RetryPolicy::default() };
     assert_eq!(told(bench.run().await).0, "succeeded");
     assert_eq!(bench.seen.taken().len(), 1);

@@ -10,7 +10,7 @@ use tokio_rustls::TlsAcceptor;
 
 /// What is done instead of the usual answer.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Does {
+pub(crate) enum SmtpFault {
     Says(&'static str),
     /// Says it, and closes the connection.
     Leaves(&'static str),
@@ -20,7 +20,7 @@ pub(crate) enum Does {
 
 /// A mail that was accepted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Taken {
+pub(crate) struct AcceptedMail {
     pub(crate) from: String,
     pub(crate) to: String,
     pub(crate) content: String,
@@ -28,11 +28,11 @@ pub(crate) struct Taken {
 
 /// Asked at every line, with the number of the connection, from 1. The greeting is `""`, the end of
 /// a mail `"."`.
-pub(crate) type Script = fn(usize, &str) -> Option<Does>;
+pub(crate) type Script = fn(usize, &str) -> Option<SmtpFault>;
 
 /// How it behaves.
 #[derive(Clone)]
-pub(crate) struct Manner {
+pub(crate) struct ServerBehaviour {
     pub(crate) script: Script,
     /// For TLS, if it offers that.
     pub(crate) tls: Option<TlsAcceptor>,
@@ -44,8 +44,8 @@ pub(crate) struct Manner {
 
 /// Cheap to clone.
 #[derive(Clone, Default)]
-pub(crate) struct Seen {
-    taken: Arc<Mutex<Vec<Taken>>>,
+pub(crate) struct Transcript {
+    taken: Arc<Mutex<Vec<AcceptedMail>>>,
     lines: Arc<Mutex<Vec<String>>>,
 }
 
@@ -53,8 +53,8 @@ trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 type Boxed = BufReader<Box<dyn Stream>>;
 
-impl Seen {
-    pub(crate) fn taken(&self) -> Vec<Taken> {
+impl Transcript {
+    pub(crate) fn taken(&self) -> Vec<AcceptedMail> {
         self.taken.lock().clone()
     }
 
@@ -65,7 +65,11 @@ impl Seen {
 }
 
 /// Serves one connection after the other.
-pub(crate) fn serve(listener: TcpListener, manner: Manner, seen: Seen) -> JoinHandle<()> {
+pub(crate) fn serve(
+    listener: TcpListener,
+    manner: ServerBehaviour,
+    seen: Transcript,
+) -> JoinHandle<()> {
     tokio::spawn(async move {
         for connection in 1.. {
             let (stream, _) = listener.accept().await.unwrap();
@@ -78,8 +82,8 @@ pub(crate) fn serve(listener: TcpListener, manner: Manner, seen: Seen) -> JoinHa
 async fn converse(
     stream: TcpStream,
     connection: usize,
-    manner: &Manner,
-    seen: &Seen,
+    manner: &ServerBehaviour,
+    seen: &Transcript,
 ) -> Option<()> {
     let mut stream: Boxed = BufReader::new(Box::new(stream));
     let mut is_plain = true;
@@ -112,16 +116,16 @@ async fn converse(
         };
         let (answer, leaves) = match does {
             None => (usual.as_str(), verb == "QUIT"),
-            Some(Does::Says(answer)) => (answer, false),
-            Some(Does::Leaves(answer)) => (answer, true),
-            Some(Does::Hangs) => {
+            Some(SmtpFault::Says(answer)) => (answer, false),
+            Some(SmtpFault::Leaves(answer)) => (answer, true),
+            Some(SmtpFault::Hangs) => {
                 while stream.read_line(&mut line).await.ok()? > 0 {}
                 return None;
             }
         };
         if verb == "." && answer.starts_with("250 ") {
             let content = std::mem::take(&mut line).split_off(2);
-            seen.taken.lock().push(Taken { from: from.clone(), to: to.clone(), content });
+            seen.taken.lock().push(AcceptedMail { from: from.clone(), to: to.clone(), content });
         }
         let end = if answer.is_empty() { "" } else { "\r\n" };
         stream.get_mut().write_all(format!("{answer}{end}").as_bytes()).await.ok()?;
@@ -146,14 +150,14 @@ async fn converse(
     }
 }
 
-fn offers(manner: &Manner, is_plain: bool) -> String {
+fn offers(manner: &ServerBehaviour, is_plain: bool) -> String {
     let tls = if manner.tls.is_some() && is_plain { "250-STARTTLS\r\n" } else { "" };
     let auth = if is_plain || manner.auth.is_empty() { "" } else { manner.auth };
     let auth = if auth.is_empty() { String::new() } else { format!("250-AUTH {auth}\r\n") };
     format!("250-mail.example\r\n250-PIPELINING\r\n{tls}{auth}250 8BITMIME")
 }
 
-async fn secured(stream: Boxed, manner: &Manner) -> Option<Boxed> {
+async fn secured(stream: Boxed, manner: &ServerBehaviour) -> Option<Boxed> {
     let acceptor = manner.tls.as_ref().expect("it has a certificate");
     let stream = acceptor.accept(stream.into_inner()).await.ok()?;
     Some(BufReader::new(Box::new(stream)))

@@ -3,24 +3,24 @@
 use std::time::Duration;
 
 use executor::connectors::{Order, call};
-use executor::{Context, Expected, Material, Outcome, Payload, RetryPolicy, Wanted};
+use executor::{CallGuard, Context, Expected, Outcome, Payload, RetryPolicy, TemplateData};
 use outbound::{AddressRule, Client, Roots, SecretDeclaration, SecretSource, Secrets};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use types::{Effect, IntentId, LogIndex, SmtpTarget, SmtpTls};
 
-use super::server::{Does, Manner, Script, Seen, serve};
+use super::server::{Script, ServerBehaviour, SmtpFault, Transcript, serve};
 
 /// A value that must show up nowhere but on the wire.
 pub(crate) const CANARY: &str = "canary-4711/é";
 
 pub(crate) struct Bench {
     pub(crate) listener: Option<TcpListener>,
-    pub(crate) manner: Manner,
-    pub(crate) seen: Seen,
+    pub(crate) manner: ServerBehaviour,
+    pub(crate) seen: Transcript,
     pub(crate) target: SmtpTarget,
-    pub(crate) material: Material,
-    pub(crate) means: Context,
+    pub(crate) material: TemplateData,
+    pub(crate) context: Context,
     _folder: tempfile::TempDir,
 }
 
@@ -43,8 +43,13 @@ impl Bench {
         ]);
         Self {
             listener: Some(listener),
-            manner: Manner { script: |_, _| None, tls: None, is_implicit: false, auth: "" },
-            seen: Seen::default(),
+            manner: ServerBehaviour {
+                script: |_, _| None,
+                tls: None,
+                is_implicit: false,
+                auth: "",
+            },
+            seen: Transcript::default(),
             target: SmtpTarget {
                 host: "127.0.0.1".into(),
                 port,
@@ -58,17 +63,17 @@ impl Bench {
                 html: None,
                 timeout_ms: 20_000,
             },
-            material: Material {
+            material: TemplateData {
                 payload: Payload::Json(
                     one("Ann <ann@crm.example>", "Hello", "Hi Ann\n").to_string(),
                 ),
                 metadata: json!({}),
                 intent: json!({ "id": "int_2c2846cac3071a90" }),
             },
-            means: Context {
+            context: Context {
                 client: Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), Roots::none()),
                 secrets: secrets.unwrap(),
-                patience: RetryPolicy { tries_max: 0, ..RetryPolicy::default() },
+                retries: RetryPolicy { tries_max: 0, ..RetryPolicy::default() },
                 drain: Duration::ZERO,
             },
             _folder: folder,
@@ -104,7 +109,7 @@ impl Bench {
         self.run_if(&|| true).await
     }
 
-    pub(crate) async fn run_if(&mut self, wanted: &dyn Wanted) -> Outcome {
+    pub(crate) async fn run_if(&mut self, wanted: &dyn CallGuard) -> Outcome {
         let listener = self.listener.take().unwrap();
         let server = serve(listener, self.manner.clone(), self.seen.clone());
         let outcome = self.call(wanted).await;
@@ -122,7 +127,7 @@ impl Bench {
         outcome
     }
 
-    async fn call(&self, wanted: &dyn Wanted) -> Outcome {
+    async fn call(&self, wanted: &dyn CallGuard) -> Outcome {
         let order = Order {
             namespace: "default",
             intent: IntentId(0x2c28_46ca_c307_1a90),
@@ -132,7 +137,7 @@ impl Bench {
             expected: &Expected::Anything,
             account: None,
         };
-        call(&self.target, &self.means, &order, wanted).await
+        call(&self.target, &self.context, &order, wanted).await
     }
 }
 
@@ -160,6 +165,6 @@ pub(crate) fn told(outcome: Outcome) -> (&'static str, String, Value) {
 }
 
 /// At one line of the first connection something else is done.
-pub(crate) fn at(line: &str, wanted: &str, does: Does) -> Option<Does> {
+pub(crate) fn at(line: &str, wanted: &str, does: SmtpFault) -> Option<SmtpFault> {
     line.starts_with(wanted).then_some(does)
 }

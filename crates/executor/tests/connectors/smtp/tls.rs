@@ -10,7 +10,7 @@ use rustls::pki_types::PrivateKeyDer;
 use tokio_rustls::TlsAcceptor;
 use types::{SmtpLogin, SmtpTls};
 
-use super::server::{Does, Script};
+use super::server::{Script, SmtpFault};
 use super::support::{Bench, CANARY, at, told};
 
 /// A server whose certificate is trusted, and a login for it.
@@ -33,7 +33,8 @@ async fn secure(tls: SmtpTls) -> Bench {
     let pem = format!("-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n");
     let mut roots = Roots::none();
     roots.add_pem(pem.as_bytes()).unwrap();
-    bench.means.client = Client::new(AddressRule::new(&["127.0.0.0/8", "::1/128"]).unwrap(), roots);
+    bench.context.client =
+        Client::new(AddressRule::new(&["127.0.0.0/8", "::1/128"]).unwrap(), roots);
     bench.target.host = "localhost".into();
     bench.target.tls = tls;
     bench.target.login =
@@ -52,8 +53,8 @@ async fn a_password_is_sent_under_tls_and_shown_to_nobody() {
             let (word, why, _) = told(bench.run().await);
             assert_eq!(word, "succeeded", "{tls:?} {auth}: {why}");
             let lines = bench.seen.lines();
-            let said = lines.windows(expected.len()).any(|lines| lines == expected);
-            assert!(said, "{tls:?} {auth}: {lines:?}");
+            let reported = lines.windows(expected.len()).any(|lines| lines == expected);
+            assert!(reported, "{tls:?} {auth}: {lines:?}");
             assert!(!bench.seen.taken()[0].content.contains("canary"));
         }
     }
@@ -62,9 +63,9 @@ async fn a_password_is_sent_under_tls_and_shown_to_nobody() {
 #[tokio::test]
 async fn a_server_that_repeats_a_password_is_not_repeated() {
     let echoes: [Script; 3] = [
-        |_, line| at(line, "AUTH", Does::Says("535 5.7.8 no canary-4711/é here")),
-        |_, line| at(line, "AUTH", Does::Says("454 AGdhdGUAY2FuYXJ5LTQ3MTEvw6k=")),
-        |_, line| at(line, ".", Does::Says("250 for canary-4711%2F%C3%A9")),
+        |_, line| at(line, "AUTH", SmtpFault::Says("535 5.7.8 no canary-4711/é here")),
+        |_, line| at(line, "AUTH", SmtpFault::Says("454 AGdhdGUAY2FuYXJ5LTQ3MTEvw6k=")),
+        |_, line| at(line, ".", SmtpFault::Says("250 for canary-4711%2F%C3%A9")),
     ];
     assert_eq!(STANDARD.encode(format!("\0gate\0{CANARY}")), "AGdhdGUAY2FuYXJ5LTQ3MTEvw6k=");
     for (number, script) in echoes.into_iter().enumerate() {
@@ -83,13 +84,13 @@ async fn without_tls_nothing_is_said() {
     #[rustfmt::skip]
     let cases: [(&str, Change); 5] = [
         ("offers no TLS",                  |bench| bench.manner.tls = None),
-        ("TLS handshake failed",                |bench| bench.means.client = unbelieving()),
+        ("TLS handshake failed",                |bench| bench.context.client = unbelieving()),
         ("refused the session with 454",   |bench| bench.manner.script = |_, line| {
-            at(line, "STARTTLS", Does::Says("454 not now"))
+            at(line, "STARTTLS", SmtpFault::Says("454 not now"))
         }),
         // Injected on the way, to be read as if it came under TLS.
         ("plain text arrived",            |bench| bench.manner.script = |_, line| {
-            at(line, "STARTTLS", Does::Says("220 go\r\n250 all is well"))
+            at(line, "STARTTLS", SmtpFault::Says("220 go\r\n250 all is well"))
         }),
         ("offers no login",                |bench| bench.manner.auth = "CRAM-MD5"),
     ];
@@ -124,11 +125,11 @@ async fn without_its_secrets_a_call_is_not_ready() {
         bench.target.login = Some(SmtpLogin { user: "gate".into(), password });
         let (word, why, _) = told(bench.unsent().await);
         assert_eq!((word, why.as_str()), ("not ready", expected));
-        let error = bench.target.ready("default", &bench.means.secrets).await.unwrap_err();
+        let error = bench.target.ready("default", &bench.context.secrets).await.unwrap_err();
         assert_eq!(error.code(), expected);
-        let refused = bench.target.check_secrets(&bench.means.secrets).is_err();
+        let refused = bench.target.check_secrets(&bench.context.secrets).is_err();
         assert_eq!(refused, name == "elsewhere", "what is not declared is another fault");
     }
     let bench = secure(SmtpTls::StartTls).await;
-    assert!(bench.target.ready("default", &bench.means.secrets).await.is_ok());
+    assert!(bench.target.ready("default", &bench.context.secrets).await.is_ok());
 }

@@ -27,13 +27,13 @@ pub(super) fn faults(
 ) -> Vec<Fault> {
     let known = |number: usize| is_known(&placed[number], &lines[number]);
     // What the first line in each place is indented by.
-    let mut beside: BTreeMap<(usize, usize), usize> = BTreeMap::new();
+    let mut sibling: BTreeMap<(usize, usize), usize> = BTreeMap::new();
     let mut found = Vec::new();
     for (number, place) in placed.iter().enumerate().filter(|(number, _)| known(*number)) {
         let line = &lines[number];
         let column = line.column();
         let foreign = line.indent.chars().find(|blank| *blank != ' ');
-        let first = *beside.entry((place.below, place.column)).or_insert(column);
+        let first = *sibling.entry((place.below, place.column)).or_insert(column);
         let above = &lines[place.below];
         let is_lost = match place.holder {
             Kind::Document => false,

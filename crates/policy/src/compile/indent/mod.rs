@@ -118,11 +118,11 @@ fn readings<'s>(lines: &[Line<'s>]) -> Option<(Vec<Reading<'s>>, Option<usize>)>
 }
 
 /// How deep a line may be, and what it opens there.
-type Way<'s> = (usize, Vec<Open<'s>>);
+type IndentOption<'s> = (usize, Vec<Open<'s>>);
 
 impl<'s> Reading<'s> {
     /// The places that may hold a line, innermost first.
-    fn ways(&self, number: usize, line: &Line<'s>) -> Vec<Way<'s>> {
+    fn ways(&self, number: usize, line: &Line<'s>) -> Vec<IndentOption<'s>> {
         let mut found = Vec::new();
         for (depth, place) in self.open.iter().enumerate().rev() {
             if let Some(below) = place.fits(number, line) {
@@ -136,7 +136,7 @@ impl<'s> Reading<'s> {
     }
 
     /// The readings in which the line is in each of these places.
-    fn follow(mut self, line: &Line<'s>, mut ways: Vec<Way<'s>>) -> Vec<Self> {
+    fn follow(mut self, line: &Line<'s>, mut ways: Vec<IndentOption<'s>>) -> Vec<Self> {
         let Some(last) = ways.pop() else {
             return Vec::new();
         };
@@ -151,7 +151,7 @@ impl<'s> Reading<'s> {
         all
     }
 
-    fn put(&mut self, line: &Line<'s>, (depth, below): Way<'s>) {
+    fn put(&mut self, line: &Line<'s>, (depth, below): IndentOption<'s>) {
         self.open.truncate(depth + 1);
         let place = &mut self.open[depth];
         place.take(line);

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::reading::commands::{Asked, selects_one};
+use crate::reading::commands::{Selection, selects_one};
 use crate::reading::names;
 use crate::reading::names::Name;
 
@@ -92,7 +92,7 @@ pub(crate) fn wipes(object: &Map<String, Value>) -> bool {
 /// A call that names none of the things that it is about: how many are to be made or to go, as in
 /// `{"tool": "create_coupons", "arguments": {"count": 500}}`, or what those have in common, as in
 /// `{"tool": "delete_events", "before": "2026-01-01"}`.
-pub(crate) fn in_call(object: &Map<String, Value>) -> Option<Asked> {
+pub(crate) fn in_call(object: &Map<String, Value>) -> Option<Selection> {
     const VERBS: [&str; 9] =
         ["action", "function", "method", "name", "op", "operation", "tool", "toolname", "verb"];
     const ARGUMENTS: [&str; 5] = ["args", "arguments", "input", "parameters", "params"];
@@ -123,7 +123,7 @@ pub(crate) fn in_call(object: &Map<String, Value>) -> Option<Asked> {
             || below.is_none() && is_verb(name)
     };
     let is_filter = || ends && is_about_many(verb) && arguments.keys().all(picks);
-    count.map(Asked::Records).or_else(|| is_filter().then_some(Asked::Unknown("a filter")))
+    count.map(Selection::Records).or_else(|| is_filter().then_some(Selection::Unknown("a filter")))
 }
 
 /// `create_coupons`, `generateUsers`; neither `create_order` nor `generate_images`.
@@ -176,10 +176,10 @@ pub(crate) fn wipes_by_attribute(object: &Map<String, Value>) -> bool {
 }
 
 /// `"deleteMany": {}` and `"updateMany": {"status": "lost"}`: what such a member says of records.
-pub(crate) fn in_bulk_verb(value: &Value) -> Option<Asked> {
+pub(crate) fn in_bulk_verb(value: &Value) -> Option<Selection> {
     let Value::Object(filter) = value else { return None };
     if filter.is_empty() {
-        return Some(Asked::Unknown("everything"));
+        return Some(Selection::Unknown("everything"));
     }
     // Its filter is below, or its records are.
     let says = |(name, value): (&String, &Value)| {
@@ -187,7 +187,7 @@ pub(crate) fn in_bulk_verb(value: &Value) -> Option<Asked> {
         name.is_in(&names::QUERIES) || name.is_in(&names::FIELDS) || value.is_array()
     };
     let is_clear = filter.iter().any(says) || selects_one(filter);
-    (!is_clear).then_some(Asked::Unknown("a filter"))
+    (!is_clear).then_some(Selection::Unknown("a filter"))
 }
 
 /// `Contact.objects.filter(vip=True).delete()`, `prisma.contact.deleteMany({})`: one line that a
@@ -283,14 +283,14 @@ mod tests {
 
     #[test]
     fn a_call_may_say_how_many_it_is_about() {
-        let filter = Some(Asked::Unknown("a filter"));
+        let filter = Some(Selection::Unknown("a filter"));
         let cases = [
             (
                 json!({"tool": "create_coupons", "arguments": {"count": 500}}),
-                Some(Asked::Records(500)),
+                Some(Selection::Records(500)),
             ),
-            (json!({"name": "generateUsers", "input": {"n": 30}}), Some(Asked::Records(30))),
-            (json!({"action": "archive", "limit": 500}), Some(Asked::Records(500))),
+            (json!({"name": "generateUsers", "input": {"n": 30}}), Some(Selection::Records(30))),
+            (json!({"action": "archive", "limit": 500}), Some(Selection::Records(500))),
             (json!({"tool": "delete_events", "since": "2026-01-01"}), filter),
             (json!({"tool": "delete_users", "arguments": {}}), filter),
             (json!({"name": "bulk_delete", "arguments": {"status": "inactive"}}), filter),

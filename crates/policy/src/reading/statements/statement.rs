@@ -3,7 +3,7 @@
 
 use memchr::memchr2;
 
-use crate::reading::names::Look;
+use crate::reading::names::Prefilter;
 
 /// SQL and its relatives, GraphQL mutations, and calls of a database's shell.
 pub(crate) fn is_statement(text: &str) -> bool {
@@ -166,7 +166,7 @@ const VERBS: [&str; 15] = [
     "drop", "alter", "select", "mutation", "match",
 ];
 
-static VERB_LOOK: Look = Look::at(&[&VERBS]);
+static VERB_LOOK: Prefilter = Prefilter::at(&[&VERBS]);
 
 #[cfg(test)]
 mod tests {

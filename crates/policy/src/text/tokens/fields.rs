@@ -1,7 +1,7 @@
 //! Names of fields that mailers and forms fill in: `first_name`, `Contact.FirstName`, `ORDERID`.
 //!
 //! Recognised by the words they are made of, not as whole names: whoever makes templates names
-//! fields after their contents. [`Known`] says how sure that is.
+//! fields after their contents. [`Confidence`] says how sure that is.
 
 /// What fields are about; such a word ends the name of a field.
 #[rustfmt::skip]
@@ -81,7 +81,7 @@ const RECORDS: [&str; 25] = [
 
 /// How sure it is that a text is the name of a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Known {
+pub(super) enum Confidence {
     Not,
     /// One word that is a field in a template, and much else elsewhere: `link`, `code`.
     Head,
@@ -92,47 +92,47 @@ pub(super) enum Known {
 }
 
 /// Whether this is the name of a field, perhaps with a default after `|`, `,` or `;`.
-pub(super) fn known(inner: &str) -> Known {
+pub(super) fn known(inner: &str) -> Confidence {
     // Values of JSON, and e-mail addresses.
     if inner.starts_with(['"', '\'']) || inner.trim_start_matches('@').contains('@') {
-        return Known::Not;
+        return Confidence::Not;
     }
     if inner.get(..7).is_some_and(|start| start.eq_ignore_ascii_case("insert ")) {
-        return Known::Field;
+        return Confidence::Field;
     }
     let cut = inner.find(['|', ',', ';', '+', '%', '?']).unwrap_or(inner.len());
     let (name, default) = inner.split_at(cut);
     let found = path(name.trim().trim_matches(|mark: char| mark.is_ascii_punctuation()));
     // `[name, email]` is a list.
     let listed = default.starts_with(',') && !default.contains('=');
-    let lists = listed && (found < Known::Field || phrase(default) > Known::Not);
-    if lists { Known::Not } else { found }
+    let lists = listed && (found < Confidence::Field || phrase(default) > Confidence::Not);
+    if lists { Confidence::Not } else { found }
 }
 
 /// Whether this is the name of a field, or a record and its field: `user:display-name`.
-fn path(name: &str) -> Known {
+fn path(name: &str) -> Confidence {
     let whole = phrase(name);
     let Some((record, rest)) = name.split_once([':', '=', '.']) else {
         return whole;
     };
     let tight = !rest.contains(char::is_whitespace) && rest.len() > 1;
-    if whole == Known::Field || !tight || !rest.starts_with(char::is_alphabetic) {
+    if whole == Confidence::Field || !tight || !rest.starts_with(char::is_alphabetic) {
         return whole;
     }
     let last = rest.rsplit([':', '=', '.']).next().unwrap_or_default();
     let of_record = is_one_of(Words(record).last().unwrap_or_default(), &RECORDS);
-    let named = phrase(last) >= Known::Word
+    let named = phrase(last) >= Confidence::Word
         || if name[record.len()..].starts_with('.') {
             // `customer.io` is a domain.
-            of_record && (phrase(last) == Known::Head || last.contains(['_', '-']))
+            of_record && (phrase(last) == Confidence::Head || last.contains(['_', '-']))
         } else {
-            of_record || phrase(record) == Known::Field
+            of_record || phrase(record) == Confidence::Field
         };
-    if named { Known::Field } else { whole }
+    if named { Confidence::Field } else { whole }
 }
 
 /// Whether words make up the name of a field.
-fn phrase(name: &str) -> Known {
+fn phrase(name: &str) -> Confidence {
     let (mut count, mut requested, mut last) = (0_usize, false, "");
     for word in Words(name) {
         if count == 0 && is_one_of(word, &REQUESTS) {
@@ -144,34 +144,34 @@ fn phrase(name: &str) -> Known {
             continue;
         }
         let Some(parts) = parts_of(word) else {
-            return Known::Not;
+            return Confidence::Not;
         };
         // `name email` are two fields, `email address` is one.
         if count > 0 && !may_qualify(last, parts.1) {
-            return Known::Not;
+            return Confidence::Not;
         }
         count += parts.0;
         last = parts.1;
     }
     let foreign = is_one_of(last, &FOREIGN);
     if !foreign && !is_one_of(last, &HEADS) {
-        return Known::Not;
+        return Confidence::Not;
     }
     // `[Reset password]` is a button, `reset_link` a field.
     let verb = name.contains(' ') && is_one_of(Words(name).next().unwrap_or_default(), &VERBS);
     if verb && !is_one_of(last, &["link", "url", "date", "code"]) {
-        return Known::Not;
+        return Confidence::Not;
     }
     // `last year` is no field, `event year` is.
     let first = Words(name).next().unwrap_or_default();
     if count > 1 && is_one_of(last, &TIMES) && is_one_of(first, &ORDINARY) {
-        return Known::Not;
+        return Confidence::Not;
     }
     match count {
-        1 if requested || is_one_of(last, &NAMES) => Known::Field,
-        1 if foreign || is_one_of(last, &WORDS) => Known::Word,
-        1 => Known::Head,
-        _ => Known::Field,
+        1 if requested || is_one_of(last, &NAMES) => Confidence::Field,
+        1 if foreign || is_one_of(last, &WORDS) => Confidence::Word,
+        1 => Confidence::Head,
+        _ => Confidence::Field,
     }
 }
 
@@ -251,15 +251,15 @@ mod tests {
     #[test]
     #[rustfmt::skip]
     fn fields_are_known_by_their_words() {
-        let cases: [(Known, &[&str]); 4] = [
-            (Known::Field, &["first_name", "FNAME", "FIRSTNAME", "firstName", "Contact.FirstName",
+        let cases: [(Confidence, &[&str]); 4] = [
+            (Confidence::Field, &["first_name", "FNAME", "FIRSTNAME", "firstName", "Contact.FirstName",
                 "customer.unique_id", "ORDERID", "First Name", "AddressLine1", "user:display-name",
                 "contactfield=firstname|there", "Your Name", "Manager's Name", "unsubscribe_url",
                 "firstname,fallback=", "Field: First Name", "Date of birth",
                 "insert date here", "firstName, My Friend"]),
-            (Known::Word, &["name", "EMAIL", "Company", "Vorname", "Имя"]),
-            (Known::Head, &["link", "CODE", "id"]),
-            (Known::Not, &["", "x", "red", "sic", "info", "the car", "Order 7731", "Name: Ada",
+            (Confidence::Word, &["name", "EMAIL", "Company", "Vorname", "Имя"]),
+            (Confidence::Head, &["link", "CODE", "id"]),
+            (Confidence::Not, &["", "x", "red", "sic", "info", "the car", "Order 7731", "Name: Ada",
                 "Ticket #48213", "name for name in names", "first", "candidate", "7", "User: Ada",
                 "name, email", "first_name, last_name", "\"name\"", "customer.io", "last year",
                 "Reset password", "info@company.com", "name email", "id firstName lastName"]),

@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use super::fields::{Known, is_one_of, known};
+use super::fields::{Confidence, is_one_of, known};
 
 /// Words that a name follows.
 #[rustfmt::skip]
@@ -215,9 +215,9 @@ fn printed(shown: &str) -> Option<usize> {
     let starts = named.rmatch_indices(cut).map(|(at, found)| at + found.len());
     for start in starts.take(WORDS_MAX) {
         let name = named[start..].trim_start_matches(mark);
-        let is_field = known(name) == Known::Field
+        let is_field = known(name) == Confidence::Field
             || name.eq_ignore_ascii_case("name")
-            || name.split(' ').all(|word| known(word) == Known::Field);
+            || name.split(' ').all(|word| known(word) == Confidence::Field);
         // "Hi, my name, by the way, is Ida."
         let asks = name.get(..3).is_some_and(|start| is_one_of(start.trim(), &["my", "you"]));
         if is_field && !asks && greeted(&named[..start]) == Some(Ending::Greeting) {
@@ -355,9 +355,9 @@ pub(super) fn tells_reader(before: &str) -> bool {
 /// `Total:` at the start of a line.
 fn labelled(before: &str) -> bool {
     let line = window(before).rsplit('\n').next().unwrap_or_default();
-    line.trim_end()
-        .strip_suffix(':')
-        .is_some_and(|label| label.starts_with(char::is_uppercase) && known(label) >= Known::Head)
+    line.trim_end().strip_suffix(':').is_some_and(|label| {
+        label.starts_with(char::is_uppercase) && known(label) >= Confidence::Head
+    })
 }
 
 /// Words after which a null value is the subject itself: `the risk is null, he says`.

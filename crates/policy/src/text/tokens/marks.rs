@@ -5,7 +5,7 @@
 //! the five of [`PAIRS`] ends within [`LENGTH_MAX`] bytes, so that a scan stays linear.
 
 use super::defaults::Scan;
-use super::fields::{Known, known};
+use super::fields::{Confidence, known};
 use super::greetings::{begins_with_greeting, greeted, tells_reader};
 
 /// Two marks with anything between them, at any distance.
@@ -66,11 +66,11 @@ impl Scan<'_> {
             [b'*', b'|', ..] => self.mailchimp(at),
             [b'#', ..] => return self.hash(at),
             [b'@', ..] => return self.at_sign(at),
-            [b'~', b'~', ..] => return self.twins(at, "~~", Known::Word),
-            [b'~', ..] => return self.twins(at, "~", Known::Field),
-            [b':', b':', ..] => return self.twins(at, "::", Known::Head),
-            [b'_', b'_', ..] => return self.twins(at, "__", Known::Field),
-            [b'-', ..] => return self.twins(at, "-", Known::Field),
+            [b'~', b'~', ..] => return self.twins(at, "~~", Confidence::Word),
+            [b'~', ..] => return self.twins(at, "~", Confidence::Field),
+            [b':', b':', ..] => return self.twins(at, "::", Confidence::Head),
+            [b'_', b'_', ..] => return self.twins(at, "__", Confidence::Field),
+            [b'-', ..] => return self.twins(at, "-", Confidence::Field),
             [b'(', ..] => return self.round(at),
             [0xC2, 0xAB, ..] => return self.field(at, "«", "»"),
             _ => None,
@@ -91,12 +91,12 @@ impl Scan<'_> {
                 let inner = within(rest, "{!", "}", LENGTH_MAX)?;
                 // `{!open && <Menu/>}` is a script.
                 let names = inner.starts_with(char::is_alphabetic) && !inner.contains(['&', '<']);
-                let negates = self.text[..at].ends_with('=') && known(inner) < Known::Word;
+                let negates = self.text[..at].ends_with('=') && known(inner) < Confidence::Word;
                 (names && !negates).then_some(inner.len() + 3)
             }
             [b'{', b'|', ..] => {
                 let inner = within(rest, "{|", "|}", NAME_MAX)?;
-                (known(inner) >= Known::Word).then_some(inner.len() + 4)
+                (known(inner) >= Confidence::Word).then_some(inner.len() + 4)
             }
             [b'{', b'$', ..] => {
                 let inner = within(rest, "{$", "}", NAME_MAX)?;
@@ -126,17 +126,17 @@ impl Scan<'_> {
         }
         let slot = open == "[" && SLOTS.iter().any(|slot| inner.eq_ignore_ascii_case(slot));
         let stands = match known(inner) {
-            Known::Field => self.stands_free(at, end),
+            Confidence::Field => self.stands_free(at, end),
             // `[email]ann@x.example[/email]` is how forums write links.
-            Known::Word => {
+            Confidence::Word => {
                 self.stands_free(at, end)
                     && !after.starts_with(char::is_alphanumeric)
                     && !heads_settings(before, after)
             }
             // "Your total is {total}."
-            Known::Head if open == "{" && tells_reader(before) => true,
+            Confidence::Head if open == "{" && tells_reader(before) => true,
             // At the start of a line it is a label.
-            Known::Head | Known::Not => {
+            Confidence::Head | Confidence::Not => {
                 slot && inner.starts_with(char::is_uppercase)
                     && !before.trim_end_matches(' ').ends_with('\n')
                     && !before.is_empty()
@@ -155,7 +155,7 @@ impl Scan<'_> {
         let length = match rest.as_bytes() {
             [b'<', b'<', ..] => {
                 let inner = within(rest, "<<", ">>", NAME_MAX)?;
-                let named = known(inner) >= Known::Word
+                let named = known(inner) >= Confidence::Word
                     || could_name(inner, "<<") && greeted(&self.text[..at]).is_some();
                 (named && is_tight(inner)).then_some(inner.len() + 4)
             }
@@ -182,9 +182,9 @@ impl Scan<'_> {
                 let spaced = inner.contains(' ') && !inner.contains(['=', '/', '"']);
                 let said = after.starts_with([',', '!']) && greeted(&self.text[..at]).is_some();
                 let field = match known_if(spaced || said, inner) {
-                    Known::Field => true,
-                    Known::Word => said,
-                    Known::Head | Known::Not => false,
+                    Confidence::Field => true,
+                    Confidence::Word => said,
+                    Confidence::Head | Confidence::Not => false,
                 };
                 (field && !self.is_code()).then_some(inner.len() + 2)
             }
@@ -209,7 +209,7 @@ impl Scan<'_> {
     fn round(&self, at: usize) -> Option<usize> {
         greeted(&self.text[..at])?;
         let inner = within(&self.text[at..], "(", ")", NAME_MAX)?;
-        (known(inner) == Known::Field).then_some(at + inner.len() + 2)
+        (known(inner) == Confidence::Field).then_some(at + inner.len() + 2)
     }
 }
 
@@ -271,8 +271,8 @@ fn could_name(inner: &str, open: &str) -> bool {
     positional || starts && letters == 2 && text && !REMARKS.contains(&inner)
 }
 
-fn known_if(asked: bool, inner: &str) -> Known {
-    if asked { known(inner) } else { Known::Not }
+fn known_if(asked: bool, inner: &str) -> Confidence {
+    if asked { known(inner) } else { Confidence::Not }
 }
 
 /// Fields of Word's mail merge, and conditions of Smarty.

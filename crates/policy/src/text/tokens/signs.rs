@@ -2,7 +2,7 @@
 //! a character: `$x`, `%(x)s`, `@Model.X`.
 
 use super::defaults::Scan;
-use super::fields::{Known, known};
+use super::fields::{Confidence, known};
 use super::greetings::greeted;
 use super::marks::{LENGTH_MAX, NAME_MAX, identifier, is_name, is_tight, within};
 
@@ -25,7 +25,7 @@ impl Scan<'_> {
             return within(rest, "$!{", "}", LENGTH_MAX).map(|inner| at + inner.len() + 4);
         }
         if let Some(inner) = within(rest, "$[", "]$", NAME_MAX) {
-            let tagged = inner.contains([':', '|']) || known(inner) >= Known::Word;
+            let tagged = inner.contains([':', '|']) || known(inner) >= Confidence::Word;
             let named = inner.starts_with(|first: char| first.is_ascii_alphabetic());
             return (named && tagged).then_some(at + inner.len() + 4);
         }
@@ -36,12 +36,12 @@ impl Scan<'_> {
             return (!self.is_code()).then_some(at + call.len() + 3);
         }
         if after.starts_with('$') {
-            return self.twins(at, "$", Known::Field);
+            return self.twins(at, "$", Confidence::Field);
         }
         let name = name.trim_end_matches('.');
         // `$ACME` is a ticker symbol.
         let share = name.bytes().all(|letter| letter.is_ascii_uppercase());
-        let counts = !name.is_empty() && (!share || known(name) >= Known::Word);
+        let counts = !name.is_empty() && (!share || known(name) >= Confidence::Word);
         (counts && greeted(&self.text[..at]).is_some() && !self.is_code())
             .then_some(at + 1 + name.len())
     }
@@ -70,9 +70,9 @@ impl Scan<'_> {
         for (open, close) in [("%(", ")s"), ("%{", "}")] {
             if let Some(inner) = within(rest, open, close, NAME_MAX) {
                 let field = match known(inner) {
-                    Known::Field => true,
-                    Known::Word => open == "%{",
-                    Known::Head | Known::Not => false,
+                    Confidence::Field => true,
+                    Confidence::Word => open == "%{",
+                    Confidence::Head | Confidence::Not => false,
                 };
                 let counts = field || is_name(inner) && greeted(&self.text[..at]).is_some();
                 return (counts && !self.is_code())
@@ -101,7 +101,7 @@ impl Scan<'_> {
         if path && self.stands_free(at, end) {
             return Some(end);
         }
-        self.twins(at, "%", Known::Head)
+        self.twins(at, "%", Confidence::Head)
     }
 
     /// `###x###`, `##x##`, `#x#`, `#{x}`, and `#if($x)` as Velocity has it.
@@ -122,7 +122,7 @@ impl Scan<'_> {
             }
         }
         if let Some(inner) = within(rest, "#{", "}", NAME_MAX) {
-            let counts = known(inner) >= Known::Word || greeted(&self.text[..at]).is_some();
+            let counts = known(inner) >= Confidence::Word || greeted(&self.text[..at]).is_some();
             return (counts && is_name(inner) && !self.is_code()).then_some(at + inner.len() + 3);
         }
         if let Some(inner) = within(rest, "###", "###", NAME_MAX) {
@@ -132,7 +132,7 @@ impl Scan<'_> {
             }
         }
         let hashes = rest.bytes().take(3).take_while(|byte| *byte == b'#').count();
-        self.twins(at, &"###"[..hashes], Known::Word)
+        self.twins(at, &"###"[..hashes], Confidence::Word)
     }
 
     /// `@X@`, `@@x@@`, `@Model.X`, and `@firstname` after a greeting.
@@ -153,17 +153,17 @@ impl Scan<'_> {
             return inner.contains("()").then_some(at + inner.len() + 3);
         }
         let doubled = rest.starts_with("@@");
-        if let Some(end) = self.twins(at, if doubled { "@@" } else { "@" }, Known::Word) {
+        if let Some(end) = self.twins(at, if doubled { "@@" } else { "@" }, Confidence::Word) {
             return Some(end);
         }
         let name = identifier(&rest[1..]).trim_end_matches('.');
-        let named = known(name) == Known::Field || name == "name";
+        let named = known(name) == Confidence::Field || name == "name";
         (named && greeted(&self.text[..at]).is_some()).then_some(at + 1 + name.len())
     }
 
     /// The same marks on both sides of a name that is at least so well known, or that follows
     /// a greeting and is known at all.
-    pub(super) fn twins(&mut self, at: usize, mark: &str, least: Known) -> Option<usize> {
+    pub(super) fn twins(&mut self, at: usize, mark: &str, least: Confidence) -> Option<usize> {
         let before = &self.text[..at];
         let joined = |found: Option<char>| {
             found.is_some_and(|found| found.is_alphanumeric() || mark.ends_with(found))
@@ -184,7 +184,7 @@ impl Scan<'_> {
             // `$First Name$`, except for characters that occur between words.
             name = within(rest, "", mark, NAME_MAX)?;
             let spaced = name.contains(' ') && is_tight(name) && is_name(name);
-            if !spaced || matches!(mark, "-" | "__" | "::") || known(name) < Known::Field {
+            if !spaced || matches!(mark, "-" | "__" | "::") || known(name) < Confidence::Field {
                 return None;
             }
         }
@@ -193,7 +193,7 @@ impl Scan<'_> {
             return None;
         }
         let known = known(name);
-        let counts = known >= least || known >= Known::Word && greeted(before).is_some();
+        let counts = known >= least || known >= Confidence::Word && greeted(before).is_some();
         (counts && !self.is_code()).then_some(end)
     }
 }

@@ -12,10 +12,10 @@ use serde_json::Value;
 use tlog::{LogKey, LogKeys};
 use types::limits::{COSIGNED_WAIT_MS_MAX, PAGE_ROWS_MAX};
 
-use crate::failure::{Exit, Failure, Outcome};
 use crate::files::{NewFile, Readable};
-use crate::global::{Global, IntentRef};
-use crate::output::{Column, Output, note};
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::{Global, IntentRef};
+use crate::terminal::output::{Column, Output, note};
 
 const KEYS: &[Column] = &[
     ("node", &["node_id"]),
@@ -74,7 +74,7 @@ impl Cosigned {
     qgate audit verify --stream audit.ndjson --keys keys.txt")]
 pub(crate) struct VerifyArgs {
     #[command(flatten)]
-    asked: verify::Asked,
+    asked: verify::VerifyOptions,
 }
 
 /// Write a receipt, which proves everything recorded about an intent, to a file.

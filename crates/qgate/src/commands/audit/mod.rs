@@ -10,9 +10,9 @@ use client::{Client, Error, Request, Shape};
 use serde_json::Value;
 use types::limits::PAGE_ROWS_MAX;
 
-use crate::failure::{Exit, Outcome};
-use crate::global::{Global, IntentRef};
-use crate::output::Column;
+use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::global::{Global, IntentRef};
+use crate::terminal::output::Column;
 
 const EVENTS: &[Column] = &[
     ("time", &["created_at"]),

@@ -5,8 +5,8 @@ use clap::Args;
 use client::{Client, Request, Shape};
 use serde_json::Value;
 
-use crate::failure::Failure;
-use crate::output::{Column, Output, json_line, line, table_of};
+use crate::terminal::failure::Failure;
+use crate::terminal::output::{Column, Output, json_line, line, table_of};
 
 const ENTRIES: &[Column] = &[
     ("leaf", &["sequence"]),

@@ -11,9 +11,9 @@ use clap::Args;
 use serde_json::{Value, json};
 use tls::NodeName;
 
-use crate::authority_dir::AuthorityDir;
-use crate::failure::Failure;
-use crate::output::{Column, Output};
+use crate::keys::authority_dir::AuthorityDir;
+use crate::terminal::failure::Failure;
+use crate::terminal::output::{Column, Output};
 
 const ISSUED: &[Column] =
     &[("node", &["id"]), ("certificate", &["certificate"]), ("key", &["key"])];

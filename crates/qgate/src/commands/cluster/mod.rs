@@ -11,9 +11,9 @@ use types::limits::CLUSTER_CHANGE_MS_MAX;
 use crate::commands::agent::seconds;
 use crate::commands::cluster::certificates::CertificatesArgs;
 use crate::commands::cluster::restore::{ForceNewArgs, RestoreArgs};
-use crate::failure::{Exit, Outcome};
-use crate::global::Global;
-use crate::output::{Column, harmless, line, note};
+use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::{Column, harmless, line, note};
 
 pub(crate) mod certificates;
 

@@ -16,10 +16,11 @@ use types::limits::BACKUP_MS_MAX;
 
 use crate::commands::serve::{identity, replica_config};
 use crate::config::Config;
-use crate::failure::{Exit, Failure, Outcome};
-use crate::global::Global;
-use crate::output::{Column, Output, note};
-use crate::{data_key, files};
+use crate::files;
+use crate::keys::data_key;
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::{Column, Output, note};
 
 const BACKUP: &[Column] = &[
     ("node", &["node_id"]),

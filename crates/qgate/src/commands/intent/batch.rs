@@ -7,9 +7,9 @@ use serde_json::Value;
 use types::limits::INTENT_BATCH_BYTES_MAX;
 
 use crate::commands::read_bytes;
-use crate::failure::{Exit, Failure, Outcome};
-use crate::global::Global;
-use crate::output::{Column, json_line, line, table_of};
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::{Column, json_line, line, table_of};
 
 const LINES: &[Column] = &[
     ("line", &["line"]),

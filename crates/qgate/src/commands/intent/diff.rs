@@ -5,9 +5,9 @@ use clap::Args;
 use client::{Request, Shape};
 use serde_json::{Value, json};
 
-use crate::failure::{Exit, Outcome};
-use crate::global::{Global, IntentRef};
-use crate::output::{Column, Output, table_of};
+use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::global::{Global, IntentRef};
+use crate::terminal::output::{Column, Output, table_of};
 
 const CHANGES: &[Column] = &[
     ("record", &["record"]),

@@ -13,9 +13,9 @@ use types::limits::{PAGE_ROWS_DEFAULT, WAIT_MS_MAX};
 
 use crate::commands::audit::files;
 use crate::commands::intent::view::print_whole;
-use crate::failure::{Exit, Failure, Outcome};
-use crate::global::{Global, IntentRef};
-use crate::output::{Column, harmless, note};
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::{Global, IntentRef};
+use crate::terminal::output::{Column, harmless, note};
 
 pub(crate) mod batch;
 

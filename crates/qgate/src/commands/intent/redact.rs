@@ -9,9 +9,9 @@ use client::{Request, Shape};
 use serde_json::json;
 
 use crate::commands::intent::agreed;
-use crate::failure::{Exit, Failure, Outcome};
-use crate::global::{Global, IntentRef};
-use crate::output::Column;
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::{Global, IntentRef};
+use crate::terminal::output::Column;
 
 const REDACTED: &[Column] =
     &[("intent", &["intent_id"]), ("redacted at", &["/redacted/at"]), ("by", &["/redacted/by"])];

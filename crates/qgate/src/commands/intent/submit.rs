@@ -9,9 +9,9 @@ use serde_json::{Map, Value};
 use crate::commands::intent::batch;
 use crate::commands::intent::view::{equal, too_few};
 use crate::commands::{read_json, reasons};
-use crate::failure::{Exit, Failure, Outcome};
-use crate::global::Global;
-use crate::output::Column;
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::Column;
 
 const SUBMITTED: &[Column] = &[
     ("intent", &["intentId"]),

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use crate::commands::audit::whole_trail;
 use crate::commands::intent::diff::in_short;
 use crate::commands::reasons;
-use crate::failure::Failure;
-use crate::output::{Column, Output};
+use crate::terminal::failure::Failure;
+use crate::terminal::output::{Column, Output};
 
 const ONE: &[Column] = &[
     ("intent", &["intentId", "id"]),

@@ -123,7 +123,7 @@ impl Expected {
     }
 }
 
-fn wait(append: impl FnOnce(Done) -> Result<(), StoreError>) {
+fn wait(append: impl FnOnce(SyncCallback) -> Result<(), StoreError>) {
     let (sender, receiver) = mpsc::channel();
     append(Box::new(move |result| _ = sender.send(result))).expect("written");
     receiver.recv().expect("called").expect("durable");

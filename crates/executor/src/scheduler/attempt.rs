@@ -1,0 +1,477 @@
+//! One attempt: claimed, called, reported.
+//!
+//! Invariant: a target is called after the claim was committed, at most once per claim, and only
+//! during the term of the executor that claimed. An attempt's outcome is reported until it is
+//! acknowledged.
+
+use std::collections::HashSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use failpoints::Bug;
+use gate::{Claimed, Gate, GateError, Work};
+use ledger::{AttemptEnd, OrderRow, Serving};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use types::{
+    AgentStatus, Destination, Effect, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId,
+};
+
+use crate::connectors::retry::CallGuard;
+use crate::connectors::{self, Outcome};
+use crate::context::Context;
+use crate::meters::{Counted, ExecutorMeters};
+use crate::render::data::material;
+use crate::scheduler::breakers::{Health, Sign};
+use crate::scheduler::in_flight::InFlight;
+use crate::scheduler::waiting::Waiting;
+
+/// Back-off before an unacknowledged report is sent again.
+pub(crate) const REPORT_AGAIN_AFTER: Duration = Duration::from_millis(200);
+
+/// Index of the back-off before a claim that fits what only the outside can change.
+pub(crate) const NOT_READY: u32 = 2;
+
+/// What all attempts of one executor share.
+pub(crate) struct LeaderTerm {
+    pub(crate) gate: Arc<Gate>,
+    pub(crate) context: Arc<Context>,
+    /// Log index at which it began.
+    pub(crate) epoch: LogIndex,
+    /// The Raft term of its leadership: it ends with that, also if the node is elected again at
+    /// once.
+    term: u64,
+    /// Another executor has started, or this node is no longer the leader.
+    pub(crate) over: AtomicBool,
+    /// This node is stopping: started calls complete, and no new ones start.
+    pub(crate) draining: AtomicBool,
+    /// When a call of several steps may start no further one, so that it can still report its
+    /// progress; none while this node keeps running.
+    pub(crate) last_steps_by: OnceLock<Instant>,
+    /// Intents that cannot run because a secret is unavailable.
+    pub(crate) waiting: Waiting,
+    pub(crate) meters: Arc<ExecutorMeters>,
+    health: Health,
+    /// Calls that were started here and have no committed outcome: none is started twice.
+    begun: Mutex<HashSet<ExecutionId>>,
+    in_flight: InFlight,
+    /// Freezes are being settled.
+    settling: AtomicBool,
+}
+
+/// The claim under which a call is made.
+struct CallClaim<'a> {
+    intent: IntentId,
+    fence: LogIndex,
+    attempt: u32,
+    account: Option<&'a str>,
+}
+
+impl<'a> CallClaim<'a> {
+    fn of(order: &'a OrderRow) -> Self {
+        let OrderRow { intent, fence, attempt, .. } = *order;
+        Self { intent, fence, attempt, account: order.account.as_deref() }
+    }
+}
+
+/// How an attempt leaves its intent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AttemptResult {
+    /// Nothing more is to be done for it here now.
+    Done,
+    /// It may be claimed again after a back-off; the number of the attempt that ended.
+    Later(u32),
+    /// It may be claimed again once this freeze has ended.
+    Frozen(FreezeId),
+}
+
+impl LeaderTerm {
+    pub(crate) fn new(
+        gate: Arc<Gate>,
+        context: Arc<Context>,
+        meters: Arc<ExecutorMeters>,
+        (epoch, term): (LogIndex, u64),
+    ) -> Self {
+        Self {
+            gate,
+            context,
+            epoch,
+            term,
+            over: AtomicBool::new(false),
+            draining: AtomicBool::new(false),
+            last_steps_by: OnceLock::new(),
+            waiting: Waiting::default(),
+            meters,
+            health: Health::default(),
+            begun: Mutex::default(),
+            in_flight: InFlight::default(),
+            settling: AtomicBool::new(false),
+        }
+    }
+
+    /// It is not over.
+    pub(crate) fn is_current(&self) -> bool {
+        !self.over.load(Ordering::Acquire) && self.gate.leading_term() == Some(self.term)
+    }
+
+    /// It still starts claims and calls.
+    fn begins(&self) -> bool {
+        !self.draining.load(Ordering::Acquire) && self.is_current()
+    }
+
+    /// A call of this order was started here.
+    pub(crate) fn has_begun(&self, execution: ExecutionId) -> bool {
+        self.begun.lock().contains(&execution)
+    }
+
+    /// Claims an intent, or a requested order for it that is waiting, and runs it.
+    pub(crate) async fn claim_and_run(
+        &self,
+        namespace: NamespaceId,
+        intent: IntentId,
+        order: Option<ExecutionId>,
+    ) -> AttemptResult {
+        if let Some(after) = self.held_back(namespace, intent).await {
+            return after;
+        }
+        if !self.begins() {
+            return AttemptResult::Later(0);
+        }
+        if Bug::ExecuteBeforeClaim.is_planted() {
+            self.call_first(namespace, intent).await;
+        }
+        let claimed = match order {
+            None => self.gate.claim(self.epoch, namespace, intent).await,
+            Some(order) => self.gate.begin_order(self.epoch, namespace, intent, order).await,
+        };
+        match claimed {
+            Ok(Claimed::Run(order, destination)) => self.run(namespace, &order, &destination).await,
+            Ok(Claimed::Nothing) => AttemptResult::Done,
+            // Once they are stored it is claimed in the next round.
+            Ok(Claimed::RowsFirst) => self.read_rows(namespace, intent).await,
+            Ok(Claimed::Frozen(freeze)) => AttemptResult::Frozen(freeze),
+            Ok(Claimed::EpochOver) => {
+                self.meters.fenced_off();
+                self.over.store(true, Ordering::Release);
+                AttemptResult::Done
+            }
+            Err(error) => {
+                // The claim may be committed all the same; it is found among the open ones then.
+                tracing::debug!(%intent, %error, "a claim got no answer");
+                AttemptResult::Later(0)
+            }
+        }
+    }
+
+    /// Runs an order whose claim's reply was lost.
+    pub(crate) async fn run_open(&self, namespace: NamespaceId, order: &OrderRow) -> AttemptResult {
+        let claimed = order.executor.map(|claim| claim.destination);
+        let serving = match self.serving(namespace, order.intent) {
+            Ok(serving) => serving,
+            Err(error) => {
+                tracing::warn!(execution = %order.id, %error, "an order cannot be read");
+                return AttemptResult::Later(0);
+            }
+        };
+        match serving.filter(|destination| Some(destination.digest) == claimed) {
+            Some(destination) => self.run(namespace, order, &destination).await,
+            None => {
+                let why = "the destination's document changed before the call";
+                self.report(namespace, order, AttemptEnd::NotStarted, None, Some(why.into())).await;
+                AttemptResult::Later(0)
+            }
+        }
+    }
+
+    /// Why an intent is not claimed now, checked before anything enters the log: a retry costs
+    /// nothing.
+    async fn held_back(&self, namespace: NamespaceId, intent: IntentId) -> Option<AttemptResult> {
+        match self.gate.frozen_by(namespace, intent) {
+            Ok(None) => {}
+            Ok(Some(_)) if Bug::FreezeIgnored.is_planted() => {}
+            Ok(Some(freeze)) => {
+                tracing::debug!(%intent, %freeze, "not claimed: frozen");
+                return Some(AttemptResult::Frozen(freeze));
+            }
+            Err(error) => {
+                tracing::warn!(%intent, %error, "not claimed: freezes cannot be read");
+                return Some(AttemptResult::Later(NOT_READY));
+            }
+        }
+        match self.gate.submitter_stopped(namespace, intent) {
+            // The claim is refused, and leaves it to people.
+            Ok(None | Some(AgentStatus::Revoked)) => {}
+            Ok(Some(status)) => {
+                let status = status.name();
+                tracing::info!(%intent, status, "not claimed: submitter_inactive");
+                return Some(AttemptResult::Later(NOT_READY));
+            }
+            Err(error) => {
+                tracing::warn!(%intent, %error, "not claimed: its agent cannot be read");
+                return Some(AttemptResult::Later(NOT_READY));
+            }
+        }
+        match self.ready(namespace, intent).await {
+            Ok(true) => None,
+            Ok(false) => Some(AttemptResult::Later(NOT_READY)),
+            Err(error) => {
+                tracing::warn!(%intent, %error, "not claimed: its destination cannot be read");
+                Some(AttemptResult::Later(0))
+            }
+        }
+    }
+
+    /// If a secret is unavailable here, the intent stays unclaimed, for another node or later.
+    async fn ready(&self, namespace: NamespaceId, intent: IntentId) -> Result<bool, GateError> {
+        let Some(serving) = self.serving(namespace, intent)? else { return Ok(true) };
+        let name = self.gate.namespace_name(namespace)?;
+        let key = (namespace, serving.name.clone());
+        match connectors::of(&serving.connector).ready(&name, &self.context.secrets).await {
+            Ok(()) => {
+                if self.waiting.has(&key, intent) {
+                    tracing::info!(destination = key.1, "its secrets are available again");
+                }
+                self.meters.without_secret(self.waiting.count());
+                Ok(true)
+            }
+            Err(error) => {
+                self.meters.secret_unavailable();
+                if self.waiting.wants(key, intent, &error.to_string()) {
+                    let (code, destination) = (error.code(), &serving.name);
+                    tracing::warn!(code, destination, %intent, %error, "secret unavailable");
+                }
+                self.meters.without_secret(self.waiting.count());
+                Ok(false)
+            }
+        }
+    }
+
+    /// The destination that serves an intent's resource now.
+    pub(crate) fn serving(
+        &self,
+        namespace: NamespaceId,
+        intent: IntentId,
+    ) -> Result<Option<Serving>, GateError> {
+        match self.gate.resource(namespace, intent)? {
+            Some(resource) => self.gate.serving(namespace, &resource),
+            None => Ok(None),
+        }
+    }
+
+    async fn run(
+        &self,
+        namespace: NamespaceId,
+        order: &OrderRow,
+        destination: &Destination,
+    ) -> AttemptResult {
+        if !self.begun.lock().insert(order.id) {
+            return AttemptResult::Done;
+        }
+        let (began, mut sign) = (Instant::now(), Sign::None);
+        let (ended, result, why) = match self.gate.work(namespace, order.intent) {
+            Ok(Some(work)) => {
+                let by = CallClaim::of(order);
+                let wanted = OfOrder { leader_term: self, namespace, order };
+                let outcome = self.call(&work, destination, by, &wanted).await;
+                sign = Sign::of(&outcome);
+                reported(outcome)
+            }
+            Ok(None) => not_started("the intent cannot be found"),
+            Err(error) => not_started(&error.to_string()),
+        };
+        self.meters.ended(destination.connector.kind(), counted(ended), began.elapsed());
+        if let Some(why) = &why {
+            let (intent, execution) = (order.intent, order.id);
+            tracing::info!(%intent, %execution, attempt = order.attempt, why, "not succeeded");
+        }
+        if self.report(namespace, order, ended, result, why).await {
+            self.begun.lock().remove(&order.id);
+            self.in_flight.end(order.id);
+        }
+        let by = (self.gate.as_ref(), self.epoch);
+        if let Err(error) = self.health.take_note(by, namespace, destination, sign).await {
+            tracing::debug!(%error, "the circuit breaker's state is not stored yet");
+        }
+        match ended {
+            AttemptEnd::Succeeded | AttemptEnd::RuledOut | AttemptEnd::Drifted => {
+                AttemptResult::Done
+            }
+            // After an attempt in doubt the doubt remains, and it may be retried.
+            AttemptEnd::Failed(_) if order.attempt == 1 => AttemptResult::Done,
+            AttemptEnd::Failed(_) | AttemptEnd::InDoubt => AttemptResult::Later(order.attempt),
+            AttemptEnd::NotStarted => AttemptResult::Later(0),
+        }
+    }
+
+    async fn call(
+        &self,
+        work: &Work,
+        destination: &Destination,
+        CallClaim { intent, fence, attempt, account }: CallClaim<'_>,
+        wanted: &dyn CallGuard,
+    ) -> Outcome {
+        let expected = match self.expected(work.namespace, work, destination) {
+            Ok(expected) => expected,
+            Err(error) => return Outcome::NotReady { why: error.to_string() },
+        };
+        let (namespace, material) = (&work.namespace_name, &material(work));
+        let expected = &expected;
+        let order =
+            connectors::Order { namespace, intent, fence, attempt, material, expected, account };
+        connectors::call(connectors::of(&destination.connector), &self.context, &order, wanted)
+            .await
+    }
+
+    /// Whether no freeze covers a call, as of the state applied here.
+    fn is_free(&self, namespace: NamespaceId, order: &OrderRow) -> bool {
+        let (intent, execution) = (order.intent, order.id);
+        if Bug::FreezeIgnored.is_planted() || Bug::FreezeAnsweredEarly.is_planted() {
+            return true;
+        }
+        match self.gate.frozen_by(namespace, intent) {
+            Ok(None) => !self.in_flight.is_taken_back(execution),
+            Ok(Some(freeze)) => {
+                tracing::info!(%intent, %execution, %freeze, "not called: frozen");
+                false
+            }
+            Err(error) => {
+                tracing::warn!(%intent, %execution, %error, "not called: freezes cannot be read");
+                false
+            }
+        }
+    }
+
+    /// Cancels calls that freezes cover and that have not started, and reports those that have:
+    /// whoever requested a freeze waits for that.
+    pub(crate) fn settle(self: Arc<Self>) {
+        if self.settling.swap(true, Ordering::AcqRel) {
+            return;
+        }
+        tokio::spawn(async move {
+            match self.settle_freezes().await {
+                Ok(true) => {}
+                Ok(false) => self.over.store(true, Ordering::Release),
+                Err(error) => tracing::debug!(%error, "freezes are not settled yet"),
+            }
+            self.settling.store(false, Ordering::Release);
+        });
+    }
+
+    async fn settle_freezes(&self) -> Result<bool, GateError> {
+        let mut freezes = self.gate.unsettled_freezes(self.epoch)?;
+        if freezes.is_empty() {
+            return Ok(true);
+        }
+        let taken_back = self.in_flight.take_back(&mut freezes);
+        self.gate.settle_freezes(self.epoch, freezes, taken_back).await
+    }
+
+    /// A planted bug: the call is made before its claim.
+    async fn call_first(&self, namespace: NamespaceId, intent: IntentId) {
+        let Ok(Some(work)) = self.gate.work(namespace, intent) else { return };
+        let Ok(Some(serving)) = self.serving(namespace, intent) else { return };
+        let by = CallClaim { intent, fence: self.epoch, attempt: 1, account: None };
+        _ = self.call(&work, &serving, by, &|| self.begins()).await;
+    }
+
+    /// Reports how an attempt ended until it is acknowledged, or until another executor has to.
+    /// False if it never was: the order ends in doubt then.
+    async fn report(
+        &self,
+        namespace: NamespaceId,
+        order: &OrderRow,
+        ended: AttemptEnd,
+        result: Option<Value>,
+        why: Option<String>,
+    ) -> bool {
+        let result = result.map(|value| value.to_string());
+        loop {
+            let reported =
+                self.gate.report_attempt(namespace, order.id, ended, result.clone(), why.clone());
+            match reported.await {
+                Ok(_) => return true,
+                Err(error) => {
+                    tracing::debug!(execution = %order.id, %error, "a report got no answer");
+                }
+            }
+            if self.over.load(Ordering::Acquire) {
+                return false;
+            }
+            tokio::time::sleep(REPORT_AGAIN_AFTER).await;
+        }
+    }
+}
+
+/// The call of an order: wanted while its executor runs and no freeze covers it.
+struct OfOrder<'a> {
+    leader_term: &'a LeaderTerm,
+    namespace: NamespaceId,
+    order: &'a OrderRow,
+}
+
+impl OfOrder<'_> {
+    /// While the lease is valid no other executor has started, whose doubt about this call somebody
+    /// may have resolved; and after the order's deadline somebody else may report its outcome.
+    fn is_ours(&self) -> bool {
+        let gate = &self.leader_term.gate;
+        gate.holds_lease() && gate.is_carried_out_by(self.namespace, self.order).unwrap_or(false)
+    }
+}
+
+impl CallGuard for OfOrder<'_> {
+    fn still(&self) -> bool {
+        self.leader_term.begins() && self.leader_term.is_free(self.namespace, self.order)
+    }
+
+    fn starts(&self) -> bool {
+        // A freeze that is settled from here on names it.
+        self.still() && self.is_ours() && self.leader_term.in_flight.start(self.order.id)
+    }
+
+    fn continues(&self) -> bool {
+        // A stopping node lets it complete within the drain time; one that may have lost its
+        // leadership does not.
+        let has_time = self.leader_term.last_steps_by.get().is_none_or(|by| Instant::now() < *by);
+        let is_ours = has_time && self.leader_term.is_current() && self.is_ours();
+        is_ours && self.leader_term.is_free(self.namespace, self.order)
+    }
+}
+
+fn counted(ended: AttemptEnd) -> Counted {
+    match ended {
+        AttemptEnd::Succeeded => Counted::Succeeded,
+        AttemptEnd::Failed(_) | AttemptEnd::RuledOut => Counted::Failed,
+        AttemptEnd::InDoubt => Counted::InDoubt,
+        AttemptEnd::NotStarted | AttemptEnd::Drifted => Counted::NotStarted,
+    }
+}
+
+type AttemptReport = (AttemptEnd, Option<Value>, Option<String>);
+
+fn reported(outcome: Outcome) -> AttemptReport {
+    match outcome {
+        Outcome::Succeeded { answer, .. } => (AttemptEnd::Succeeded, Some(answer), None),
+        Outcome::Failed { effect, why, answer } => {
+            let result = json!({ "error": why, "answer": answer });
+            (AttemptEnd::Failed(effect), Some(result), Some(why))
+        }
+        Outcome::Unreachable { why, answer } => {
+            let result = json!({ "error": why, "answer": answer });
+            (AttemptEnd::Failed(Effect::None), Some(result), Some(why))
+        }
+        Outcome::RuledOut { why, answer } => {
+            let result = json!({ "error": why, "answer": answer });
+            (AttemptEnd::RuledOut, Some(result), Some(why))
+        }
+        Outcome::Doubt { why, answer } => {
+            (AttemptEnd::InDoubt, Some(json!({ "error": why, "answer": answer })), Some(why))
+        }
+        Outcome::Drifted { why } => (AttemptEnd::Drifted, None, Some(why)),
+        Outcome::NotReady { why } | Outcome::Unavailable { why } => not_started(&why),
+    }
+}
+
+fn not_started(why: &str) -> AttemptReport {
+    (AttemptEnd::NotStarted, None, Some(why.to_owned()))
+}

@@ -1,0 +1,10 @@
+//! Scheduling: which intents run, when, and how many at a time.
+
+pub(crate) mod attempt;
+pub(crate) mod breakers;
+pub(crate) mod in_flight;
+pub(crate) mod lanes;
+pub(crate) mod preview;
+pub(crate) mod run;
+pub(crate) mod tasks;
+pub(crate) mod waiting;

@@ -1,0 +1,235 @@
+//! Reading what an intent would change: from its target into the log, chunk by chunk.
+//!
+//! People and policy decide with these rows in view, the write is made only over rows that are
+//! still the same, and a rollback puts them back.
+//! Invariant: a chunk is committed before the next one is read, so that a target with many rows
+//! takes no more memory than one with few.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use gate::{Gate, GateError, Read, Work, count_changes};
+use ledger::{DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
+use serde_json::{Map, Value};
+use tokio::time::{sleep, timeout};
+use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
+use types::{Connector, Digest, IntentId, NamespaceId};
+
+use crate::connectors;
+use crate::connectors::records::{Current, Fault, Fields, Record, records, refused};
+use crate::connectors::retry::{RetryPolicy, pause};
+use crate::render::data::material;
+use crate::scheduler::attempt::{AttemptResult, LeaderTerm, NOT_READY, REPORT_AGAIN_AFTER};
+
+/// Why a reading was not completed.
+enum Stopped {
+    /// The target cannot be read, now or ever.
+    Fault(Fault),
+    /// It is no longer needed.
+    Void,
+}
+
+impl From<Fault> for Stopped {
+    fn from(fault: Fault) -> Self {
+        Self::Fault(fault)
+    }
+}
+
+impl LeaderTerm {
+    /// Reads the rows that an intent would change, and completes its reading.
+    pub(crate) async fn read_rows(
+        &self,
+        namespace: NamespaceId,
+        intent: IntentId,
+    ) -> AttemptResult {
+        match self.try_to_read(namespace, intent).await {
+            Ok(after) => after,
+            Err(error) => {
+                tracing::debug!(%intent, %error, "its rows are not read yet; retrying");
+                AttemptResult::Later(0)
+            }
+        }
+    }
+
+    async fn try_to_read(
+        &self,
+        namespace: NamespaceId,
+        intent: IntentId,
+    ) -> Result<AttemptResult, GateError> {
+        let reading = self.gate.next_reading(self.epoch, namespace, intent)?;
+        let work = self.gate.work(namespace, intent)?;
+        let serving = self.serving(namespace, intent)?;
+        let (Some(reading), Some(work)) = (reading, work) else { return Ok(AttemptResult::Done) };
+        let connector = serving.as_ref().map_or(&Connector::Worker, |serving| &serving.connector);
+        let rows = self.rows_with_patience(&work, connector, reading).await;
+        let read = match rows {
+            Ok(rows) => Ok(rows),
+            Err(Stopped::Void) => return Ok(AttemptResult::Later(NOT_READY)),
+            Err(Stopped::Fault(fault)) => {
+                let (why, may_pass) = reported(fault);
+                // People see the error, and can have it read again; what is allowed waits.
+                if may_pass && work.head.phase != types::Phase::Held {
+                    tracing::info!(%intent, why, "its rows cannot be read now; retrying later");
+                    return Ok(AttemptResult::Later(NOT_READY));
+                }
+                Err(why)
+            }
+        };
+        // It may be large, and policy is about to read its payload again.
+        drop(work);
+        match self.gate.end_reading(namespace, reading, read).await? {
+            Read::EpochOver => self.over.store(true, Ordering::Release),
+            Read::Void => return Ok(AttemptResult::Later(NOT_READY)),
+            Read::Kept => {}
+        }
+        Ok(AttemptResult::Done)
+    }
+
+    /// Retries temporary failures.
+    async fn rows_with_patience(
+        &self,
+        work: &Work,
+        connector: &Connector,
+        reading: Reading,
+    ) -> Result<RowsRead, Stopped> {
+        let within = Duration::from_millis(SQL_TRANSACTION_MS_MAX);
+        let RetryPolicy { tries_max, first_pause, .. } = self.context.retries;
+        let mut tries = 0;
+        loop {
+            let read = timeout(within, self.rows(work, connector, reading)).await;
+            let slow = || Fault::Later { why: "the target timed out".into() };
+            let read = read.unwrap_or_else(|_| Err(slow().into()));
+            let may_pass = matches!(&read, Err(Stopped::Fault(fault)) if fault.may_pass());
+            if !may_pass || tries >= tries_max || !self.is_current() {
+                return read;
+            }
+            sleep(pause(first_pause, tries)).await;
+            tries += 1;
+        }
+    }
+
+    async fn rows(
+        &self,
+        work: &Work,
+        connector: &Connector,
+        reading: Reading,
+    ) -> Result<RowsRead, Stopped> {
+        let material = material(work);
+        let records = records(&material.payload).map_err(refused)?;
+        let whose = (work.namespace_name.as_str(), work.head.id, &material);
+        let current = connectors::of(connector).preview(&self.context, whose, &records).await?;
+        let mut keeping = PreviewWriter::new(&self.gate, work, reading);
+        for some in records.chunks(ROWS_AT_A_TIME) {
+            for (record, row) in some.iter().zip(current.of(some).await?) {
+                keeping.take(record, row)?;
+                if keeping.bytes >= ROWS_CHUNK_BYTES {
+                    self.keep(&mut keeping).await?;
+                }
+            }
+        }
+        self.keep(&mut keeping).await?;
+        current.end().await;
+        let parts: Vec<&[u8]> = keeping.digests.iter().map(|digest| &digest.0[..]).collect();
+        let chunks = u32::try_from(keeping.digests.len()).unwrap_or(u32::MAX);
+        Ok(RowsRead { chunks, digest: Digest::of_parts(&parts), counts: keeping.counts })
+    }
+
+    /// Commits a chunk, with as many retries as it takes.
+    async fn keep(&self, keeping: &mut PreviewWriter<'_>) -> Result<(), Stopped> {
+        loop {
+            match keeping.keep().await {
+                Ok(Read::Kept) => return Ok(()),
+                Ok(Read::Void) => return Err(Stopped::Void),
+                Ok(Read::EpochOver) => {
+                    self.over.store(true, Ordering::Release);
+                    return Err(Stopped::Void);
+                }
+                Err(error) => tracing::debug!(%error, "rows are not committed yet; retrying"),
+            }
+            if !self.is_current() {
+                return Err(Stopped::Void);
+            }
+            sleep(REPORT_AGAIN_AFTER).await;
+        }
+    }
+}
+
+/// Why nothing was read, and whether a retry may succeed.
+fn reported(fault: Fault) -> (String, bool) {
+    match fault {
+        Fault::Refused(refused) => (refused.why, false),
+        Fault::Later { why }
+        | Fault::Down { why }
+        | Fault::NotReady { why }
+        | Fault::OverQuota { why }
+        | Fault::Doubt { why } => (why, true),
+    }
+}
+
+/// Rows that were read and are being committed.
+struct PreviewWriter<'g> {
+    gate: &'g Gate,
+    namespace: NamespaceId,
+    reading: Reading,
+    chunk: TargetRows,
+    /// Of the chunk.
+    bytes: usize,
+    bytes_in_all: usize,
+    digests: Vec<Digest>,
+    counts: DiffCounts,
+    /// It is a rollback.
+    puts_back: bool,
+}
+
+impl<'g> PreviewWriter<'g> {
+    fn new(gate: &'g Gate, work: &Work, reading: Reading) -> Self {
+        Self {
+            gate,
+            namespace: work.namespace,
+            reading,
+            chunk: TargetRows::default(),
+            bytes: 0,
+            bytes_in_all: 0,
+            digests: Vec::new(),
+            counts: DiffCounts::default(),
+            puts_back: work.content.proposal.undoes.is_some(),
+        }
+    }
+
+    fn take(&mut self, record: &Record, row: Current) -> Result<(), Fault> {
+        let before = row.found.then(|| values(&row.before));
+        let wrote = record.said_before.as_ref().filter(|_| self.puts_back);
+        let wrote = wrote.and_then(|reported| serde_json::from_str(reported.get()).ok());
+        count_changes(&mut self.counts, &values(&record.set), before.as_ref(), wrote.as_ref());
+        let before = row.found.then(|| row.before.text());
+        let bytes = row.id.len() + before.as_ref().map_or(0, String::len);
+        self.bytes += bytes;
+        self.bytes_in_all += bytes;
+        if self.bytes_in_all > ROWS_BYTES_MAX {
+            let mib = ROWS_BYTES_MAX >> 20;
+            return Err(refused(format!("its rows hold more than {mib} MiB")));
+        }
+        self.chunk.rows.push(TargetRow { id: row.id, before, whole: row.whole });
+        Ok(())
+    }
+
+    async fn keep(&mut self) -> Result<Read, GateError> {
+        if self.chunk.rows.is_empty() {
+            return Ok(Read::Kept);
+        }
+        let chunk = u32::try_from(self.digests.len()).unwrap_or(u32::MAX);
+        let kept = self.gate.keep_rows(self.namespace, self.reading, chunk, &self.chunk).await?;
+        if kept.0 == Read::Kept {
+            let first = self.chunk.first + self.chunk.rows.len() as u64;
+            self.chunk = TargetRows { first, rows: Vec::new() };
+            self.bytes = 0;
+            self.digests.push(kept.1);
+        }
+        Ok(kept.0)
+    }
+}
+
+fn values(fields: &Fields) -> Map<String, Value> {
+    let value = |text: &str| serde_json::from_str(text).unwrap_or_default();
+    fields.0.iter().map(|(name, raw)| (name.clone(), value(raw.get()))).collect()
+}

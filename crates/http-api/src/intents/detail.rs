@@ -1,0 +1,226 @@
+//! One intent with all related data, as JSON.
+//!
+//! Payload and metadata are stored as canonical JSON and embedded unchanged.
+
+use ledger::query::TrailPage;
+use ledger::{Content, Head, Vote};
+use serde::Serialize;
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+use types::{AgentStatus, FreezeId, IntentId, Outcome, PayloadKind};
+
+use crate::compat::trail::{AuditRow, audit_rows};
+use crate::intents::equals;
+use crate::intents::submitted::profile_summary;
+use crate::intents::view::{
+    ReasonView, Row, approval_interaction_id, approval_state, factor, message_id,
+};
+use crate::response::times::iso;
+
+/// The ledger's rows of an intent.
+pub(crate) struct Rows {
+    pub(crate) head: Head,
+    pub(crate) content: Content,
+    pub(crate) payload: Option<Vec<u8>>,
+    pub(crate) trail: TrailPage,
+    pub(crate) evidence: Option<Value>,
+    /// The current status of the submitting agent.
+    pub(crate) submitter: Option<AgentStatus>,
+    /// The state of its preview.
+    pub(crate) preview: Option<Value>,
+    /// The rollback of this intent.
+    pub(crate) rolled_back_by: Option<IntentId>,
+    /// The agent's equal intents.
+    pub(crate) equal: Vec<Head>,
+    /// Approvals that are no longer valid.
+    pub(crate) void_votes: Vec<Vote>,
+    /// Set if fewer people may approve it than required.
+    pub(crate) too_few: Option<Value>,
+    /// The freeze that prevents its execution.
+    pub(crate) frozen_by: Option<FreezeId>,
+    /// An earlier intent with the same ordering key that it waits for.
+    pub(crate) waits_for: Option<IntentId>,
+    /// Whether its destination's circuit breaker is open.
+    pub(crate) is_paused: bool,
+    /// The destination that serves the resource, for callers that may read destinations.
+    pub(crate) carried_out_by: Option<Value>,
+}
+
+/// One intent with all related data.
+#[derive(Serialize)]
+struct IntentDetail<'a> {
+    #[serde(flatten)]
+    row: Row<'a>,
+    #[serde(rename = "intentId")]
+    intent_id: String,
+    payload: Box<RawValue>,
+    metadata: Box<RawValue>,
+    profile: Option<&'a str>,
+    #[serde(rename = "profileSummary")]
+    profile_summary: Option<String>,
+    reasons: Vec<ReasonView<'a>>,
+    votes: Vec<Value>,
+    /// Approvals of people who were suspended or revoked since, or have another role.
+    void_votes: Vec<Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    too_few_approvers: Option<&'a Value>,
+    decided: Option<Value>,
+    /// What prevents its execution, whatever people decide.
+    held_back: Option<&'static str>,
+    /// The freeze, if that is the reason.
+    frozen_by: Option<String>,
+    /// The newest order.
+    execution_id: Option<String>,
+    attempts: u32,
+    carried_out_by: Option<&'a Value>,
+    /// The intent that it rolls back.
+    undoes: Option<String>,
+    rolled_back_by: Option<String>,
+    /// Equal intents of the agent that were held at the same time.
+    equal_intents: Value,
+    /// `GET …/diff` returns it record by record.
+    preview: Option<&'a Value>,
+    manifest: Option<Value>,
+    approval_evidence: Option<&'a Value>,
+    approval_interactions: Vec<Value>,
+    #[serde(rename = "auditTrail")]
+    audit_trail: Vec<AuditRow>,
+    /// Where the trail continues; `GET …/audit?after=` reads it.
+    audit_next: Option<u64>,
+}
+
+impl Rows {
+    /// The body of the answer.
+    pub(crate) fn print(&self) -> Vec<u8> {
+        let Self { head, content, payload, trail, evidence, carried_out_by, .. } = self;
+        let waits = !head.phase.is_terminal();
+        let frozen_by = self.frozen_by.filter(|_| waits);
+        let proposal = &content.proposal;
+        let reference = reference(content, payload.as_deref());
+        let vote = |vote: &Vote| {
+            let agent = vote.agent.to_string();
+            json!({
+                "agent_id": agent,
+                "name": vote.shown_name(),
+                "at": iso(vote.at),
+                "factor": factor(vote.factor),
+            })
+        };
+        let decided = |decided: &ledger::Decided| {
+            json!({
+                "at": iso(decided.at),
+                "by": decided.by.map(|by| by.to_string()),
+                "name": decided.name,
+                "reason": decided.reason,
+            })
+        };
+        let votes = head.approval.votes.iter();
+        let view = IntentDetail {
+            row: Row::of(head, content, reference.as_deref()),
+            intent_id: head.id.to_string(),
+            payload: payload_value(proposal.payload_kind, payload.as_deref()),
+            metadata: raw(proposal.metadata.clone()),
+            profile: proposal.profile.as_deref(),
+            profile_summary: profile_summary(proposal),
+            reasons: content.decision.reasons.iter().map(ReasonView::of).collect(),
+            votes: votes.filter(|vote| !self.void_votes.contains(vote)).map(vote).collect(),
+            void_votes: self.void_votes.iter().map(vote).collect(),
+            too_few_approvers: self.too_few.as_ref(),
+            decided: head.decided.as_ref().map(decided),
+            held_back: held_back(
+                self.submitter.filter(|_| waits),
+                frozen_by,
+                self.waits_for,
+                self.is_paused,
+            ),
+            frozen_by: frozen_by.map(|id| id.to_string()),
+            execution_id: head.execution.map(|id| id.to_string()),
+            attempts: head.attempts,
+            carried_out_by: carried_out_by.as_ref(),
+            undoes: proposal.undoes.map(|id| id.to_string()),
+            rolled_back_by: self.rolled_back_by.map(|id| id.to_string()),
+            equal_intents: equals::view(&self.equal),
+            preview: self.preview.as_ref(),
+            manifest: None,
+            approval_evidence: evidence.as_ref(),
+            approval_interactions: interactions(head, content, evidence.as_ref()),
+            audit_trail: audit_rows(head.id, content, &trail.entries),
+            audit_next: trail.next,
+        };
+        // Wire types have string keys only and cannot fail otherwise.
+        serde_json::to_vec(&view).unwrap_or_default()
+    }
+}
+
+/// Why execution cannot start: a stopped agent, a freeze, the order, or an open circuit breaker.
+fn held_back(
+    submitter: Option<AgentStatus>,
+    frozen_by: Option<FreezeId>,
+    waits_for: Option<IntentId>,
+    is_paused: bool,
+) -> Option<&'static str> {
+    match submitter {
+        Some(AgentStatus::Suspended) => Some("submitter_suspended"),
+        Some(AgentStatus::Revoked) => Some("submitter_revoked"),
+        Some(AgentStatus::Active) | None => {
+            let turn = waits_for.map(|_| "not_its_turn");
+            let paused = is_paused.then_some("destination_paused");
+            frozen_by.map(|_| "frozen").or(turn).or(paused)
+        }
+    }
+}
+
+/// A payload as it was sent.
+pub(crate) fn payload_value(kind: PayloadKind, bytes: Option<&[u8]>) -> Box<RawValue> {
+    let text = bytes.map(|bytes| String::from_utf8_lossy(bytes).into_owned());
+    match kind {
+        PayloadKind::Absent => raw(None),
+        PayloadKind::Json => raw(text),
+        PayloadKind::Text | PayloadKind::Reference => {
+            raw(text.map(|text| Value::String(text).to_string()))
+        }
+    }
+}
+
+/// JSON text unchanged; null if there is none, or if it is invalid.
+pub(crate) fn raw(text: Option<String>) -> Box<RawValue> {
+    text.and_then(|text| RawValue::from_string(text).ok())
+        .unwrap_or_else(|| RawValue::NULL.to_owned())
+}
+
+/// The agent's reference to a file, which the gate never opens.
+pub(crate) fn reference(content: &Content, payload: Option<&[u8]>) -> Option<String> {
+    let bytes = payload.filter(|_| content.proposal.payload_kind == PayloadKind::Reference)?;
+    Some(String::from_utf8_lossy(bytes).into_owned())
+}
+
+/// The approval request, if policy held the intent.
+fn interactions(head: &Head, content: &Content, evidence: Option<&Value>) -> Vec<Value> {
+    if content.decision.outcome != Outcome::Hold {
+        return Vec::new();
+    }
+    let said = head.decided.as_ref().filter(|decided| decided.by.is_some());
+    let answered_at = match evidence {
+        // A later resolution of the execution is not an answer to the approval request.
+        Some(evidence) => evidence["decided_at"].clone(),
+        None => json!(said.map(|decided| iso(decided.at))),
+    };
+    vec![json!({
+        "id": approval_interaction_id(head.id),
+        "intentId": head.id.to_string(),
+        "provider": "dashboard",
+        "providerInteractionId": null,
+        "messageId": message_id(head.id),
+        "state": approval_state(head.phase),
+        "principalId": null,
+        "channelType": null,
+        "channelAddressRedacted": null,
+        "approvedIntentHash": evidence.map(|evidence| &evidence["approved_intent_hash"]),
+        "requiredFactors": [],
+        "assuranceLevel": null,
+        "evidence": null,
+        "createdAt": iso(head.submitted_at),
+        "expiresAt": iso(head.expires_at),
+        "answeredAt": answered_at,
+    })]
+}

@@ -1,0 +1,8 @@
+//! Principals, policies, settings, freezes and the cluster.
+
+pub(crate) mod agents;
+pub(crate) mod cluster;
+pub(crate) mod freezes;
+pub(crate) mod policies;
+pub(crate) mod settings;
+pub(crate) mod sinks;

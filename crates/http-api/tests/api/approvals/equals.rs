@@ -1,0 +1,28 @@
+//! Equal intents: listed in the response, and approved only once without confirmation.
+
+use serde_json::json;
+
+use crate::support::{BASIC, TestApi, basic};
+
+#[tokio::test]
+async fn the_second_of_equal_intents_is_not_approved_unseen() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    let first = api.submit(basic(500)).await;
+    let answer = api.post("/v1/intents", &api.agent, basic(500)).await.is(200);
+    let second = answer.text("intentId").to_owned();
+    assert_eq!(answer.body["equal_intents"][0]["id"], json!(first));
+    let mut noted = basic(500);
+    noted["metadata"] = json!({ "run": 2 });
+    let noted = api.post("/v1/intents", &api.agent, noted).await.is(200);
+    assert_eq!(noted.body["equal_intents"].as_array().map(Vec::len), Some(2));
+    let other = api.post("/v1/intents", &api.agent, basic(501)).await.is(200);
+    assert!(other.body.get("equal_intents").is_none(), "another count is another intent");
+    let approve = |id: &str| format!("/v1/intents/{id}/approve");
+    api.post(&approve(&first), &api.reviewer, json!({})).await.is(200);
+    let refused = api.post(&approve(&second), &api.reviewer, json!({})).await.is(409);
+    assert_eq!(refused.text("error"), "equal_intent_approved");
+    assert_eq!(refused.text("equal_intent"), first);
+    let wrong = api.post(&approve(&second), &api.reviewer, json!({ "repeat": "yes" })).await;
+    assert_eq!(wrong.is(400).text("error"), "invalid_request");
+    api.post(&approve(&second), &api.reviewer, json!({ "repeat": true })).await.is(200);
+}

@@ -1,0 +1,9 @@
+//! People's decisions.
+
+pub(crate) mod decisions;
+pub(crate) mod equals;
+pub(crate) mod evidence;
+pub(crate) mod links;
+pub(crate) mod nonces;
+pub(crate) mod page;
+pub(crate) mod votes;

@@ -1,0 +1,40 @@
+//! Signed heads of the audit tree on demand, where a leader would sign every second.
+
+use gate::Freshness;
+use gate::log::{Log as _, Reach};
+use ledger::{
+    Checkpoint, Command, EndorseKey, Envelope, KeepCheckpoint, Reply, SigningKey, origin, query,
+};
+use types::NamespaceId;
+use types::codec::encode;
+
+use crate::support::TestApi;
+
+/// Signs the current tree, and returns the head.
+pub(crate) async fn sign(api: &TestApi) -> Checkpoint {
+    let key = SigningKey::of_seed(&[7; 32]);
+    command(api, Command::EndorseKey(EndorseKey { public: key.public() })).await;
+    let look = api.gate.read(Freshness::default(), |state, _| {
+        let cluster = query::cluster(state)?.expect("the cluster is made");
+        Ok((origin(&cluster), query::tree(state)?))
+    });
+    let ((origin, (size, root)), _) = look.await.expect("state is readable");
+    let head = Checkpoint { origin, size, root: root.0 };
+    let signature = key.sign(&head.text());
+    let keep = KeepCheckpoint { size, root, signature };
+    command(api, Command::KeepCheckpoint(Box::new(keep))).await;
+    head
+}
+
+async fn command(api: &TestApi, command: Command) {
+    let envelope = Envelope {
+        request: gate::ids::random(),
+        credential: None,
+        namespace: NamespaceId::CLUSTER,
+        request_key: None,
+        command,
+    };
+    let receiver = api.log.propose(encode(&envelope), Reach::Leader).expect("the log takes it");
+    let committed = receiver.await.expect("an answer").expect("it is committed");
+    assert_eq!(committed.reply, Reply::Done);
+}

@@ -1,0 +1,5 @@
+//! Orders, workers and webhooks.
+
+pub(crate) mod orders;
+pub(crate) mod webhooks;
+pub(crate) mod workers;

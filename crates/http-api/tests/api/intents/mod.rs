@@ -1,0 +1,11 @@
+//! Submitting and reading intents.
+
+pub(crate) mod batch;
+pub(crate) mod batch_pipeline;
+pub(crate) mod diffs;
+pub(crate) mod incidents;
+pub(crate) mod names;
+pub(crate) mod profiles;
+pub(crate) mod proposals;
+pub(crate) mod reads;
+pub(crate) mod replays;

@@ -1,0 +1,8 @@
+//! What all routes share.
+
+pub(crate) mod documents;
+pub(crate) mod envelope;
+pub(crate) mod exposition;
+pub(crate) mod loads;
+pub(crate) mod metrics;
+pub(crate) mod serving;

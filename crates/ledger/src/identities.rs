@@ -1,0 +1,63 @@
+//! Identities of voters: which principals are one person, and what a vote records.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use minicbor::{Decode, Encode};
+use types::{AgentId, KeyId, LogTime};
+
+use crate::rows::link::{Factor, LINK_NAME};
+
+/// Which principals are the same person, as far as the node knows that accepted the command. People
+/// and their bots are recognised by names, whose spellings are compared there: the tables for that
+/// differ from build to build, and replicas must not.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Identities {
+    /// Other principals that are the same person.
+    #[n(0)]
+    pub same: Vec<AgentId>,
+    /// The intent was submitted by this person, or by who created the key in use.
+    #[n(1)]
+    pub asked: bool,
+}
+
+/// The approval of one person.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Vote {
+    /// Who.
+    #[n(0)]
+    pub agent: AgentId,
+    /// Under which name.
+    #[n(1)]
+    pub name: String,
+    /// With which key.
+    #[n(2)]
+    pub credential: KeyId,
+    /// The owner of the voter; two with one owner are one person.
+    #[n(3)]
+    pub owner: Option<String>,
+    /// When.
+    #[n(4)]
+    pub at: LogTime,
+    /// How the vote was cast, if not with the voter's key.
+    #[n(5)]
+    pub factor: Option<Factor>,
+    /// [`AgentRow::changes`] of the voter then: the vote counts until that changes.
+    #[cbor(n(6), skip_if = "is_zero")]
+    pub changes: u32,
+}
+
+pub(crate) fn is_zero(number: &u32) -> bool {
+    *number == 0
+}
+
+impl Vote {
+    /// The name that the vote is shown under: the voter's, or that of the link.
+    #[must_use]
+    pub fn shown_name(&self) -> &str {
+        match self.factor {
+            None => &self.name,
+            Some(Factor::Link) => LINK_NAME,
+        }
+    }
+}

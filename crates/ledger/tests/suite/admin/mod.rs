@@ -1,0 +1,7 @@
+//! Principals, settings, freezes and the cluster.
+
+pub(crate) mod freezes;
+pub(crate) mod nodes;
+pub(crate) mod principals;
+pub(crate) mod restore;
+pub(crate) mod settings;

@@ -1,0 +1,302 @@
+//! A restored cluster: what is in doubt, what is held for people, and what readers of the audit
+//! tree see of it.
+
+use std::cell::Cell;
+
+use ledger::table::Table;
+use ledger::*;
+use types::codec::{decode, encode};
+use types::limits::TAKE_OVER_ROWS_MAX;
+use types::*;
+
+use crate::support::phone::Scene;
+use crate::support::{ADMIN, NS, accepted, word};
+
+/// The dedup window of the phone line.
+const WINDOW_MS: u64 = 60_000;
+
+fn new_node(id: u64) -> NewNode {
+    NewNode { id: NodeId(id), incarnation: [9; 16] }
+}
+
+fn command(node: u64) -> RestoreCluster {
+    RestoreCluster {
+        cluster_id: "d".repeat(32),
+        node: new_node(node),
+        from: CopyOf::Backup,
+        last_index: LogIndex(9),
+        by: "Ada".into(),
+        reason: "the site burnt down".into(),
+        salt: Salt([5; 32]),
+    }
+}
+
+fn restore_cluster(scene: &mut Scene, node: u64) -> String {
+    scene.node.proposer = NodeId(node);
+    word(&scene.node.send(None, Command::RestoreCluster(Box::new(command(node)))))
+}
+
+/// The same, with all allowed and claimed intents in doubt, and an executor of the new cluster.
+fn restored_cluster(scene: &mut Scene) {
+    assert_eq!(restore_cluster(scene, 4), "Done");
+    assert_eq!(scene.node.send(None, Command::DoubtAll), Reply::Ticked { more: false });
+    scene.epoch = scene.node.take_over();
+}
+
+fn only_freeze(scene: &Scene) -> FreezeRow {
+    let mut rows = query::freezes(&scene.node.state, NS, scene.node.now).unwrap();
+    assert_eq!(rows.len(), 1, "{rows:?}");
+    rows.remove(0)
+}
+
+fn unfreeze(scene: &mut Scene, key: KeyId) -> String {
+    let freeze = only_freeze(scene).id;
+    let command = Unfreeze { freeze, reason: None, salt: Salt([4; 32]), who: None };
+    match scene.node.send(Some(key), Command::Unfreeze(command)) {
+        Reply::Unfreeze { ended, .. } => format!("ended: {ended}"),
+        other => word(&other),
+    }
+}
+
+#[test]
+fn what_was_released_is_in_doubt_and_nothing_runs_until_a_person_says_so() {
+    let mut scene = Scene::of(true);
+    let claimed = scene.allowed(1);
+    scene.claim(claimed).unwrap();
+    let allowed = scene.allowed(2);
+    let held = accepted(&scene.submit(3, 5));
+    let done = scene.allowed(4);
+    let order = scene.claim(done).unwrap();
+    scene.node.report_attempt(order.id, AttemptEnd::Succeeded);
+    restored_cluster(&mut scene);
+    let phases = [claimed, allowed, held, done].map(|intent| scene.phase(intent));
+    assert_eq!(phases, ["in_doubt", "in_doubt", "held", "succeeded"]);
+    assert_eq!(scene.node.kinds(allowed), ["intent_submitted", "execution_in_doubt"]);
+
+    let freeze = only_freeze(&scene);
+    assert_eq!((freeze.scope.name(), freeze.by, freeze.until), ("all", None, None));
+    assert_eq!((freeze.name.as_str(), freeze.settled_at.is_some()), ("Ada", true));
+    assert_eq!(scene.claim(claimed).unwrap_err(), "refused: Frozen");
+    scene.node.wait_ms(1_000);
+    scene.node.tick();
+    let person = scene.person;
+    assert_eq!(unfreeze(&mut scene, person), "refused: Role", "only who runs the cluster");
+    assert_eq!(unfreeze(&mut scene, ADMIN), "ended: true");
+
+    // The target is idempotent; what nobody had claimed is left to people.
+    let again = scene.claim(claimed).unwrap();
+    assert_eq!(again.attempt, 2);
+    assert!(again.fence > order.fence);
+    assert!(scene.runnable().is_empty(), "nothing else");
+    let resolve =
+        Resolve { intent: allowed, succeeded: true, effect: None, reason: "it rang".into() };
+    let reply = scene.node.send(Some(scene.person), Command::Resolve(resolve));
+    assert_eq!(word(&reply), "succeeded");
+}
+
+#[test]
+fn repeats_are_known_and_what_may_be_one_waits_for_people() {
+    let mut scene = Scene::of(true);
+    let first = scene.allowed(1);
+    restored_cluster(&mut scene);
+    let Reply::Duplicate(duplicate) = scene.submit(1, 1) else { panic!("its window is open") };
+    assert_eq!(duplicate.first, first);
+
+    scene.node.wait_ms(WINDOW_MS - 1);
+    let Reply::Submitted(head, content) = scene.submit(2, 1) else { panic!("nobody knows it") };
+    assert_eq!(head.phase, Phase::Held);
+    let rules: Vec<&str> = content.decision.reasons.iter().map(|one| one.rule.as_str()).collect();
+    assert_eq!(rules.last(), Some(&"unknown_windows"));
+    scene.node.wait_ms(1);
+    assert_eq!(word(&scene.submit(3, 1)), "allowed", "no window of that time is open any more");
+    assert_eq!(scene.phase(head.id), "held", "time allows nothing");
+}
+
+#[test]
+fn doubts_come_with_the_beginning_alone() {
+    let mut scene = Scene::of(true);
+    let before = scene.allowed(1);
+    assert_eq!(scene.node.send(None, Command::DoubtAll), Reply::Ticked { more: false });
+    assert_eq!(scene.phase(before), "allowed", "this cluster is not being restored");
+    restored_cluster(&mut scene);
+    scene.node.wait_ms(WINDOW_MS);
+    let later = scene.allowed(2);
+    scene.node.send(None, Command::DoubtAll);
+    assert_eq!(scene.phase(later), "allowed");
+}
+
+/// State that counts which rows of the phases were read, also deleted ones.
+struct Counting<'a>(&'a MapState, &'a Cell<usize>);
+
+impl Read for Counting<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
+        self.0.get(key)
+    }
+
+    fn scan(
+        &self,
+        from: &[u8],
+        to: &[u8],
+        direction: Direction,
+        visit: &mut Visit<'_>,
+    ) -> Result<(), Fault> {
+        self.0.scan(from, to, direction, &mut |key, row| {
+            if key[4] == Table::IntentsByPhase as u8 {
+                self.1.set(self.1.get() + 1);
+            }
+            visit(key, row)
+        })
+    }
+}
+
+#[test]
+fn doubts_go_on_where_the_last_ones_stopped() {
+    let mut scene = Scene::of(true);
+    let count = 2 * TAKE_OVER_ROWS_MAX + 1;
+    let intents: Vec<IntentId> = (0..count).map(|lead| scene.allowed(lead as u64)).collect();
+    for claimed in [0, TAKE_OVER_ROWS_MAX, count - 1] {
+        scene.claim(intents[claimed]).unwrap();
+    }
+    let begin = Command::RestoreCluster(Box::new(command(4)));
+    let commands = [begin, Command::DoubtAll, Command::DoubtAll, Command::DoubtAll]
+        .map(|command| encode(&scene.node.envelope(None, command)));
+    let header = BatchHeader { level: 1, time: scene.node.now, proposer: NodeId(4) };
+
+    // Rows that one batch deletes are still scanned by the next, as on a disk.
+    let looks = Cell::new(0);
+    let mut session = Session::open(Counting(&scene.node.state, &looks)).unwrap();
+    let replies = session.apply(LogIndex(1 << 40), &encode_batch(&header, &commands)).unwrap();
+    let ticked = |more| Reply::Ticked { more };
+    assert_eq!(replies, [Reply::Done, ticked(true), ticked(true), ticked(false)]);
+    assert!(looks.get() < count + 20, "{} rows for {count} intents", looks.get());
+    let writes = session.finish().unwrap();
+    scene.node.state.write(&writes);
+    assert!(intents.iter().all(|intent| scene.phase(*intent) == "in_doubt"));
+}
+
+#[test]
+fn the_next_leaf_says_whose_tree_goes_on() {
+    let mut scene = Scene::of(true);
+    scene.node.send(None, Command::EndorseKey(EndorseKey { public: [1; 32] }));
+    let old = query::cluster(&scene.node.state).unwrap().unwrap();
+    let (size, root) = query::tree(&scene.node.state).unwrap();
+    restored_cluster(&mut scene);
+
+    let (leaf, detail) = query::leaf(&scene.node.state, size).unwrap().unwrap();
+    let LeafBody::Restored(restored) = &leaf.body else { panic!("{leaf:?}") };
+    let salt = Salt([5; 32]);
+    let expected = Lineage {
+        cluster_id: old.id.clone(),
+        size,
+        root,
+        last_index: LogIndex(9),
+        from: CopyOf::Backup,
+        next_cluster_id: "d".repeat(32),
+        node: NodeId(4),
+        by: salt.commit(b"Ada"),
+        reason: salt.commit(b"the site burnt down"),
+    };
+    assert_eq!(**restored, LeafRestore::Lineage(expected));
+    assert_eq!((leaf.body.kind(), leaf.actor), ("lineage", None));
+    assert_eq!(detail.actor_name.as_deref(), Some("Ada"));
+
+    // Keys of the lost cluster sign nothing any more, and are marked as its keys.
+    let cluster = query::cluster(&scene.node.state).unwrap().unwrap();
+    let keys = query::audit_keys(&scene.node.state).unwrap();
+    let [key] = keys.as_slice() else { panic!("{keys:?}") };
+    assert_eq!(key.until, Some(size));
+    assert_eq!(key.verifier(&cluster).name, origin(&old));
+    assert_ne!(origin(&cluster), origin(&old));
+    assert_eq!(query::key_of(&scene.node.state, NodeId(1)).unwrap(), None);
+}
+
+/// Whoever restores a cluster has to know whether they have the right data key.
+#[test]
+fn whatever_is_sealed_is_found() {
+    let sealed = |scene: &Scene| query::sealed(&scene.node.state).unwrap();
+    let mut scene = Scene::of(true);
+    let intent = scene.allowed(1);
+    scene.claim(intent).unwrap();
+    assert_eq!(sealed(&scene), None, "the executor's own orders have no token");
+
+    // Without a destination an order goes to whoever asked, with a token.
+    let mut with_order = Scene::on_request();
+    with_order.node.apply_destinations(vec![]);
+    let asked = with_order.allowed(1);
+    assert_eq!(Some(with_order.ask(asked).token_sealed), sealed(&with_order));
+
+    let held = accepted(&scene.submit(2, 5));
+    let (webhook, url) = (WebhookId(7), "http://localhost/".to_owned());
+    let command = RegisterWebhook { intent: held, webhook, url, secret_sealed: vec![7] };
+    scene.node.send(Some(scene.agent), Command::RegisterWebhook(command));
+    assert_eq!(sealed(&scene), Some(vec![7]));
+
+    let link =
+        IssueLink { intent: held, token_hash: Digest([1; 32]), token_sealed: vec![8], who: None };
+    scene.node.send(Some(scene.person), Command::IssueLink(Box::new(link)));
+    assert_eq!(sealed(&scene), Some(vec![8]));
+}
+
+#[test]
+fn no_node_of_the_lost_cluster_comes_back() {
+    let mut scene = Scene::of(true);
+    for id in [2, 3] {
+        let admit = Command::ChangeCluster(ChangeCluster::Admit(new_node(id)));
+        assert_eq!(word(&scene.node.send(None, admit)), "Done");
+    }
+    assert_eq!(restore_cluster(&mut scene, 3), "refused: NodeIdUsed");
+    assert_eq!(restore_cluster(&mut scene, 4), "Done");
+    for (id, expected) in [(2, "refused: NodeIdUsed"), (4, "Done"), (5, "Done")] {
+        let admit = Command::ChangeCluster(ChangeCluster::Admit(new_node(id)));
+        assert_eq!(word(&scene.node.send(None, admit)), expected, "node {id}");
+    }
+    assert_eq!(restore_cluster(&mut scene, 6), "Done", "a copy of the new one may be needed too");
+}
+
+#[test]
+fn durable_forms_stay_as_they_are() {
+    let bytes = |byte: &str| format!("5820{}", byte.repeat(32));
+    let begin = RestoreCluster {
+        cluster_id: "c1".into(),
+        by: "a".into(),
+        reason: "r".into(),
+        ..command(4)
+    };
+    let node = format!("820450{}", "09".repeat(16));
+    let lineage = Lineage {
+        cluster_id: "c0".into(),
+        size: 5,
+        root: Digest([1; 32]),
+        last_index: LogIndex(9),
+        from: CopyOf::Node,
+        next_cluster_id: "c1".into(),
+        node: NodeId(4),
+        by: Digest([2; 32]),
+        reason: Digest([3; 32]),
+    };
+    let commands = [
+        (
+            Command::RestoreCluster(Box::new(begin)),
+            format!("8218328187626331{node}000961616172{}", bytes("05")),
+        ),
+        (Command::DoubtAll, "82183380".to_owned()),
+        (Command::ChangeCluster(ChangeCluster::BackUp(NodeId(2))), "8218198182068102".to_owned()),
+    ];
+    for (command, expected) in commands {
+        assert_eq!(hex(&encode(&command)), expected, "{command:?}");
+        assert_eq!(decode::<Command>(&encode(&command), "golden").unwrap(), command);
+    }
+    let [root, by, reason] = ["01", "02", "03"].map(bytes);
+    let leaves = [
+        (
+            LeafRestore::Lineage(lineage),
+            format!("821832818200818962633005{root}090162633104{by}{reason}"),
+        ),
+        (LeafRestore::OutcomeUnknown(Digest([1; 32])), format!("82183281820181{root}")),
+    ];
+    for (restored, expected) in leaves {
+        let body = LeafBody::Restored(Box::new(restored));
+        assert_eq!(hex(&encode(&body)), expected, "{body:?}");
+        assert_eq!(decode::<LeafBody>(&encode(&body), "golden").unwrap(), body);
+    }
+}

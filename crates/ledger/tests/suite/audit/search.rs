@@ -1,0 +1,237 @@
+//! Search in the audit log: every query gets what reading all leaves would give, in either order
+//! and page by page, with a cost that depends on the matches.
+
+use ledger::query::{self, LeafSearch};
+use ledger::{AttemptEnd, Direction, LeafBody, Reply, Term};
+use proptest::prelude::*;
+use serde_json::json;
+use types::limits::PAGE_LOOKS_MAX;
+use types::*;
+
+use crate::support::{ADMIN, NS, Node, accepted, http_destination};
+
+const GATES: &str = "gates:
+  - name: large
+    resource: crm.*
+    policies: [{require_approval_over: 10}]
+  - name: calls
+    resource: phone
+    policies: [{idempotency_key: {window_seconds: 300, key: lead_id}}]
+  - name: all
+    resource: \"*\"
+    policies: [{require_approval_over: 500}]
+";
+const RESOURCES: [&str; 3] = ["crm.contacts", "crm.deals", "phone"];
+
+/// A log with many kinds of leaves of three agents.
+fn history(steps: &[(usize, usize, u64)]) -> (Node, Vec<KeyId>) {
+    let mut node = Node::with_policies(&[("gates.yaml", GATES)]);
+    node.apply_destinations(vec![http_destination("phone", true)]);
+    let agents: Vec<KeyId> =
+        ["a", "b", "c"].iter().map(|name| node.register(name, Role::Agent, None)).collect();
+    let person = node.register("rita", Role::Reviewer, None);
+    let epoch = node.take_over();
+    for (agent, resource, count) in steps {
+        let resource = RESOURCES[*resource];
+        let request = json!({
+            "resource": resource, "recordCount": count, "payload": {"lead_id": count % 7},
+        });
+        let reply = node.submit(agents[*agent], &request);
+        node.wait_ms(1_000);
+        let Reply::Submitted(head, _) = reply else { continue };
+        match (head.phase, count % 3) {
+            (Phase::Held, 0) => _ = node.reject(person, head.id),
+            (Phase::Held, 1) => _ = node.approve(person, head.id, None),
+            (Phase::Allowed, _) if resource == "phone" => {
+                if let Reply::Claimed(order, _) = node.claim(epoch, head.id) {
+                    let ended =
+                        if count % 2 == 0 { AttemptEnd::Succeeded } else { AttemptEnd::InDoubt };
+                    node.report_attempt(order.id, ended);
+                }
+            }
+            _ => {}
+        }
+    }
+    (node, agents)
+}
+
+/// Whether a leaf matches, computed from what readers see of it.
+fn has(node: &Node, leaf: &ledger::Leaf, asked: &SearchTerms) -> bool {
+    let of_intent = |test: &dyn Fn(&ledger::Head, &ledger::Content) -> bool| {
+        leaf.intent.is_some_and(|id| {
+            let head = node.head(id);
+            let content = query::content(&node.state, NS, id, head.revision).unwrap();
+            test(&head, &content)
+        })
+    };
+    let gates = |content: &ledger::Content, gate: &str| {
+        let mut sources = content.decision.reasons.iter().map(|reason| &reason.source);
+        sources.any(|source| *source == RuleSource::Gate(gate.into()))
+    };
+    asked.agent.is_none_or(|agent| of_intent(&|head, _| head.agent == agent))
+        && asked.actor.is_none_or(|actor| leaf.actor == Some(actor))
+        && asked.resource.is_none_or(|name| of_intent(&|_, c| c.proposal.destination == name))
+        && asked.gate.is_none_or(|gate| of_intent(&|_, content| gates(content, gate)))
+        && asked.kind.is_none_or(|kind| leaf.body.kind() == kind)
+        && asked.phase.is_none_or(|phase| leaf.body.phase() == Some(phase))
+        && asked.intent.is_none_or(|intent| leaf.intent == Some(intent))
+}
+
+#[derive(Debug, Clone, Default)]
+struct SearchTerms {
+    agent: Option<AgentId>,
+    actor: Option<AgentId>,
+    resource: Option<&'static str>,
+    gate: Option<&'static str>,
+    kind: Option<&'static str>,
+    phase: Option<Phase>,
+    intent: Option<IntentId>,
+}
+
+impl SearchTerms {
+    fn terms(&self) -> Vec<Term> {
+        let mut terms = Vec::new();
+        terms.extend(self.agent.map(Term::agent));
+        terms.extend(self.actor.map(Term::actor));
+        terms.extend(self.resource.map(Term::resource));
+        terms.extend(self.gate.map(Term::gate));
+        terms.extend(self.kind.map(Term::kind));
+        terms.extend(self.phase.map(Term::phase));
+        terms
+    }
+}
+
+/// All pages of a query, put together.
+fn found(
+    node: &Node,
+    asked: &SearchTerms,
+    span: (u64, u64),
+    order: Direction,
+    limit: usize,
+) -> Vec<u64> {
+    let terms = asked.terms();
+    let (mut from, mut to) = span;
+    let (mut all, mut pages) = (Vec::new(), 0);
+    loop {
+        let namespaces = &[NS, NamespaceId::CLUSTER];
+        let search =
+            LeafSearch { namespaces, terms: &terms, intent: asked.intent, from, to, order, limit };
+        let page = query::search(&node.state, search).unwrap();
+        assert!(page.entries.len() <= limit);
+        all.extend(page.entries.iter().map(|entry| entry.leaf.sequence));
+        pages += 1;
+        assert!(pages < 10_000, "it goes round and round");
+        match (page.next, order) {
+            (None, _) => return all,
+            (Some(last), Direction::Ascending) => from = last + 1,
+            (Some(last), Direction::Descending) => to = last,
+        }
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 24, ..ProptestConfig::default() })]
+
+    /// No filter, order, span or length of pages loses a leaf, adds one or shows one twice.
+    #[test]
+    fn a_search_finds_what_reading_everything_finds(
+        steps in prop::collection::vec((0..3_usize, 0..3_usize, 1..20_u64), 1..60),
+        questions in prop::collection::vec(
+            (0..5_usize, 0..5_usize, 0..5_usize, 0..5_usize, 0..5_usize, 0..9_usize,
+             1..12_usize, any::<(u16, u16)>()),
+            12,
+        ),
+    ) {
+        let (node, agents) = history(&steps);
+        let size = query::tree(&node.state).unwrap().0;
+        let leaf = |at: u64| query::leaf(&node.state, at).unwrap().unwrap().0;
+        let all: Vec<ledger::Leaf> = (0..size).map(leaf).collect();
+        let intents: Vec<IntentId> = all.iter().filter_map(|leaf| leaf.intent).collect();
+        for (agent, resource, gate, kind, phase, more, limit, (one, other)) in questions {
+            let agents: Vec<AgentId> = agents.iter().map(|key| AgentId(key.0)).collect();
+            let asked = SearchTerms {
+                agent: agents.get(agent).copied(),
+                resource: RESOURCES.get(resource).copied(),
+                gate: ["large", "calls", "all", "none"].get(gate).copied(),
+                kind: ["intent_submitted", "duplicate_refused", "execution_requested"]
+                    .get(kind).copied(),
+                phase: [Phase::Allowed, Phase::Held, Phase::InDoubt].get(phase).copied(),
+                actor: (more == 1).then(|| agents[0]),
+                intent: (more == 2).then(|| intents.get(usize::from(one) % intents.len().max(1)))
+                    .flatten().copied(),
+            };
+            // Most queries have few terms.
+            let asked = if more > 4 {
+                SearchTerms { agent: asked.agent, kind: asked.kind, ..SearchTerms::default() }
+            } else {
+                asked
+            };
+            let span = (u64::from(one) % (size + 2), u64::from(other) % (size + 2));
+            for span in [(0, size), span] {
+                let inside = all.iter().filter(|leaf| (span.0..span.1).contains(&leaf.sequence));
+                let mut expected: Vec<u64> = inside
+                    .filter(|leaf| has(&node, leaf, &asked)).map(|leaf| leaf.sequence).collect();
+                let shown = found(&node, &asked, span, Direction::Ascending, limit);
+                prop_assert_eq!(&shown, &expected, "{:?} {:?}", asked, span);
+                expected.reverse();
+                let shown = found(&node, &asked, span, Direction::Descending, limit);
+                prop_assert_eq!(&shown, &expected, "{:?} {:?}, newest first", asked, span);
+            }
+        }
+        for leaf in &all {
+            let before = all[..usize::try_from(leaf.sequence).unwrap()].iter();
+            let is_same = |one: &&ledger::Leaf| leaf.intent.is_some() && one.intent == leaf.intent;
+            let previous = before.rev().find(is_same);
+            prop_assert_eq!(leaf.previous, previous.map(|leaf| leaf.sequence));
+            prop_assert!(LeafBody::KINDS.contains(&leaf.body.kind()), "{}", leaf.body.kind());
+        }
+    }
+}
+
+#[test]
+fn time_is_found_by_halves() {
+    let (node, _) = history(&[(0, 0, 1), (1, 1, 1), (2, 2, 1), (0, 2, 2)]);
+    let size = query::tree(&node.state).unwrap().0;
+    let times: Vec<LogTime> =
+        (0..size).map(|at| query::leaf(&node.state, at).unwrap().unwrap().0.time).collect();
+    for time in times.iter().flat_map(|time| [time.0 - 1, time.0, time.0 + 1]) {
+        let expected = times.iter().position(|at| at.0 >= time).unwrap_or(times.len());
+        let found = query::first_leaf_since(&node.state, LogTime(time)).unwrap();
+        assert_eq!(found, expected as u64, "{time}");
+    }
+}
+
+#[test]
+fn words_that_nearly_never_meet_are_looked_for_in_bounded_pages() {
+    let mut node = Node::with_policies(&[("gates.yaml", GATES)]);
+    let agents = ["a", "b"].map(|name| node.register(name, Role::Agent, None));
+    for count in 0..PAGE_LOOKS_MAX as u64 {
+        let (agent, resource) = ((count % 2) as usize, RESOURCES[(count % 2) as usize]);
+        let request = json!({"resource": resource, "recordCount": 1, "payload": {"a": count}});
+        accepted(&node.submit(agents[agent], &request));
+    }
+    let last = json!({"resource": RESOURCES[1], "recordCount": 1, "payload": {}});
+    let id = accepted(&node.submit(agents[0], &last));
+    let asked = SearchTerms {
+        agent: Some(AgentId(agents[0].0)),
+        resource: Some(RESOURCES[1]),
+        ..SearchTerms::default()
+    };
+    let (terms, size) = (asked.terms(), query::tree(&node.state).unwrap().0);
+    let order = Direction::Ascending;
+    let search = LeafSearch {
+        namespaces: &[NS],
+        terms: &terms,
+        intent: None,
+        from: 0,
+        to: size,
+        order,
+        limit: 5,
+    };
+    let page = query::search(&node.state, search).unwrap();
+    assert!(page.entries.is_empty() && page.next.is_some(), "{page:?}");
+    let only = found(&node, &asked, (0, size), order, 5);
+    assert_eq!(only, [node.head(id).first_leaf]);
+    assert_eq!(node.head(id).agent, AgentId(agents[0].0));
+    assert_ne!(agents[0], ADMIN);
+}

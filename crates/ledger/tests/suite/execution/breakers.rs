@@ -1,0 +1,56 @@
+//! Circuit breakers: how long they stay open, and what closes them.
+
+use ledger::{BreakerRow, Command, Reply, SwitchBreaker, query};
+use types::limits::{BREAKER_MS_MAX, BREAKER_MS_MIN};
+use types::{Destination, Digest, LogIndex};
+
+use crate::support::phone::Scene;
+use crate::support::{NS, http_destination, leaves, word};
+
+fn switch(scene: &mut Scene, epoch: LogIndex, fault: Option<&str>) -> Reply {
+    let phone = http_destination("phone", true);
+    let fault = fault.map(str::to_owned);
+    let command = SwitchBreaker { epoch, destination: phone.name, document: phone.digest, fault };
+    scene.node.send(None, Command::SwitchBreaker(Box::new(command)))
+}
+
+fn breaker(scene: &Scene) -> Option<BreakerRow> {
+    query::breaker(&scene.node.state, NS, &http_destination("phone", true)).unwrap()
+}
+
+#[test]
+fn a_destination_is_left_alone_for_twice_as_long_each_time() {
+    let mut scene = Scene::of(true);
+    let epoch = scene.epoch;
+    let mut expected = BREAKER_MS_MIN;
+    for times in 1..=8 {
+        assert_eq!(switch(&mut scene, epoch, Some("no answer")), Reply::Done);
+        let row = breaker(&scene).unwrap();
+        assert_eq!((row.times, row.probe_at), (times, scene.node.now.plus_ms(expected)));
+        // Calls that were in flight show nothing new.
+        switch(&mut scene, epoch, Some("no answer"));
+        assert_eq!(breaker(&scene), Some(row));
+        scene.node.wait_ms(expected);
+        expected = (2 * expected).min(BREAKER_MS_MAX);
+    }
+    switch(&mut scene, epoch, None);
+    assert_eq!(breaker(&scene), None);
+    let page = leaves(&scene.node.state, &[NS], None, 1_000);
+    let kinds: Vec<_> = page.entries.iter().map(|entry| entry.leaf.body.kind()).collect();
+    let count = |kind| kinds.iter().filter(|one| **one == kind).count();
+    assert_eq!((count("destination_paused"), count("destination_resumed")), (8, 1));
+}
+
+#[test]
+fn only_the_executor_of_the_epoch_switches_and_a_new_document_resets() {
+    let mut scene = Scene::of(true);
+    let before = scene.epoch;
+    scene.epoch = scene.node.take_over();
+    assert_eq!(word(&switch(&mut scene, before, Some("no answer"))), "refused: EpochOver");
+    assert_eq!(breaker(&scene), None);
+    let epoch = scene.epoch;
+    switch(&mut scene, epoch, Some("no answer"));
+    let other = Destination { digest: Digest::of(b"other"), ..http_destination("phone", true) };
+    assert!(breaker(&scene).is_some());
+    assert_eq!(query::breaker(&scene.node.state, NS, &other).unwrap(), None);
+}

@@ -1,0 +1,9 @@
+//! Claims, orders, workers and notifications.
+
+pub(crate) mod breakers;
+pub(crate) mod deliveries;
+pub(crate) mod executor;
+pub(crate) mod ordering;
+pub(crate) mod orders;
+pub(crate) mod reports;
+pub(crate) mod workers;

@@ -1,0 +1,7 @@
+//! Durable forms and determinism.
+
+pub(crate) mod golden;
+pub(crate) mod golden_decisions;
+pub(crate) mod packing;
+pub(crate) mod reminded;
+pub(crate) mod replay;

@@ -1,0 +1,11 @@
+//! From a submit to its decision.
+
+pub(crate) mod ageing;
+pub(crate) mod approvals;
+pub(crate) mod guards;
+pub(crate) mod links;
+pub(crate) mod model;
+pub(crate) mod pages;
+pub(crate) mod previews;
+pub(crate) mod resent;
+pub(crate) mod windows;

@@ -1,0 +1,90 @@
+//! One node: the real replica, gate, executor and HTTP server, on simulated sockets.
+
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use executor::{Context, RetryPolicy};
+use gate::{DocumentChecks, Gate, Settings};
+use http_api::HttpConfig;
+use outbound::{AddressRule, Client, Roots, Secrets};
+use platform::net::TcpListener;
+use replica::Replica;
+use tokio::sync::watch;
+use types::NodeId;
+
+use crate::cluster::{Cluster, HTTP_PORT, PEER_PORT};
+
+/// Runs until the process is killed or the node cannot continue.
+pub(crate) async fn run(id: u64, cluster: Rc<Cluster>) -> turmoil::Result {
+    let peers = TcpListener::bind(("0.0.0.0", PEER_PORT)).await?;
+    let listener = TcpListener::bind(("0.0.0.0", HTTP_PORT)).await?;
+    let config = cluster.config(id).await;
+    let replica = match Replica::start(config, Some(peers)).await {
+        Ok(replica) => replica,
+        Err(error) => return ended(&cluster, id, &error.to_string()),
+    };
+    let settings = Settings {
+        open_registration: false,
+        data_key: cluster.data_key.clone(),
+        documents: DocumentChecks::default(),
+        witnesses: Vec::new(),
+    };
+    let gate = Gate::new(replica.clone(), NodeId(id), settings);
+    tokio::spawn(gate::run_tick(gate.clone(), std::future::pending()));
+    let key = gate::SigningKey::of_seed(&[id.to_le_bytes()[0]; 32]);
+    tokio::spawn(gate::run_checkpoints(gate.clone(), key, std::future::pending()));
+    tokio::spawn(gate.clone().run_watch());
+    if id == 1 {
+        bootstrap(&cluster, &replica, &gate).await?;
+    }
+    // It is stopped when the node ends.
+    let (_running, stopping) = watch::channel(false);
+    tokio::spawn(executor::run(gate.clone(), Arc::new(means()), stopping));
+    let config = HttpConfig { version: "simulated", audit_is_public: false };
+    tokio::spawn(http_api::HttpServer::new(gate, config).serve(listener, std::future::pending()));
+    let why = replica.failed().await;
+    ended(&cluster, id, &why)
+}
+
+/// What calls need: every simulated host may be called.
+fn means() -> Context {
+    let addresses = AddressRule::new(&["192.168.0.0/16"]).expect("a network");
+    Context {
+        client: Client::new(addresses, Roots::none()),
+        secrets: Secrets::new(Vec::new()).expect("none"),
+        patience: RetryPolicy::default(),
+        drain: Duration::ZERO,
+    }
+}
+
+/// A node cannot continue. That is a violation unless its disk has failed.
+fn ended(cluster: &Cluster, id: u64, why: &str) -> turmoil::Result {
+    tracing::info!(node = id, why, "a node cannot continue");
+    // Errors of a failed disk, and of the store after it.
+    let of_disk = [store::NO_SPACE, "Input/output error", "stopped after a failed write"];
+    let says = |words: &[&str]| words.iter().any(|said| why.contains(said));
+    if cluster.has_reason(id) && says(&of_disk) {
+        Ok(())
+    } else if cluster.is_damaged(id) {
+        cluster.lost(id);
+        Ok(())
+    } else {
+        Err(format!("node {id}: {why}").into())
+    }
+}
+
+async fn bootstrap(
+    cluster: &Cluster,
+    replica: &Arc<Replica>,
+    gate: &Arc<Gate>,
+) -> Result<(), Box<dyn std::error::Error>> {
+    if cluster.is_known() {
+        return Ok(());
+    }
+    replica.wait_for_leader(Duration::from_secs(30)).await?;
+    let cluster_id = gate.log().status().cluster_id;
+    gate.bootstrap(&cluster_id, &cluster.admin_key).await?;
+    cluster.known_as(&cluster_id);
+    Ok(())
+}
