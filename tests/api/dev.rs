@@ -82,6 +82,7 @@ async fn incidents(dev: &Dev) -> String {
     assert_eq!((again.verdict, again.answer.is_replayed()), (Verdict::Allowed, true));
     let second = agent.submit(&call, None).await.unwrap();
     assert_eq!((second.verdict, &second.id), (Verdict::Duplicate, &first.id));
+    assert_eq!(second.answer.body["duplicate_of"], first.id.as_str());
     first.id
 }
 
@@ -148,6 +149,7 @@ fn command_line(dev: &Dev, call: &str) {
     let wanted: [(&str, &[&str], i32, &str); 11] = [
         ("/agent_key", &submit, 12, call),
         ("/agent_key", &submit[..3], 0, "duplicate_blocked"),
+        ("/agent_key", &submit[..3], 0, "duplicate    of int_"),
         ("/reviewer_keys/2", &["intent", "show", call], 0, "approved"),
         ("/auditor_key", &["audit", "show", call], 0, "duplicate_refused"),
         ("/admin_key", &["policy", "list"], 0, "crm-enrichment-guard"),

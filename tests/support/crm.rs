@@ -46,6 +46,8 @@ pub struct State {
     pub heads: Vec<String>,
     /// It stores texts in lower case, as many CRMs do with mail addresses.
     pub keeps_lower_case: bool,
+    /// It ignores writes of this field.
+    pub read_only: Option<&'static str>,
     /// It answers a write of one record with that record.
     pub shows_records: bool,
     /// It copies the header `Authorization` into each record that is read.
@@ -230,7 +232,8 @@ impl State {
 
     fn set(&mut self, id: &str, fields: &Map<String, Value>) {
         *self.versions.entry(id.to_owned()).or_default() += 1;
-        let kept = fields.iter().map(|(name, value)| match value.as_str() {
+        let fields = fields.iter().filter(|(name, _)| Some(name.as_str()) != self.read_only);
+        let kept = fields.map(|(name, value)| match value.as_str() {
             Some(text) if self.keeps_lower_case => (name.clone(), text.to_lowercase().into()),
             _ => (name.clone(), value.clone()),
         });

@@ -27,14 +27,14 @@ impl MockRequest {
 #[derive(Debug, Clone)]
 pub enum MockResponse {
     /// Status, more headers, each with its line end, and the body.
-    Said(u16, String, String),
+    Reply(u16, String, String),
     /// None, and the connection stays open.
     Held,
 }
 
 impl From<(u16, Value)> for MockResponse {
     fn from((status, body): (u16, Value)) -> Self {
-        Self::Said(status, "Content-Type: application/json\r\n".into(), body.to_string())
+        Self::Reply(status, "Content-Type: application/json\r\n".into(), body.to_string())
     }
 }
 
@@ -48,7 +48,7 @@ pub async fn serve<A: Into<MockResponse>>(
         loop {
             let (mut stream, _) = listener.accept().await.unwrap();
             let Some(asked) = read(&mut stream).await else { continue };
-            let MockResponse::Said(status, headers, body) = answer(asked).into() else {
+            let MockResponse::Reply(status, headers, body) = answer(asked).into() else {
                 std::mem::forget(stream);
                 continue;
             };

@@ -6,6 +6,7 @@
 
 pub mod cluster;
 pub mod crm;
+pub mod crms;
 pub mod history;
 pub mod http;
 pub mod load;

@@ -80,7 +80,7 @@ impl From<Fault> for GateError {
     }
 }
 
-/// Every error code of the fields `error` and `code`; each has a page in docs/errors.
+/// Every error code of the fields `error` and `code`; each has an entry in docs/errors.
 pub const CODES: &[&str] = &[
     "agent_inactive",
     "already_answered",

@@ -292,7 +292,7 @@ pub trait Log: Send + Sync + 'static {
     /// The version for caches of keys, principals and policies; cheap. It changes before the reply
     /// to a command that changes them is sent, but not before [`Self::with_state`] shows the
     /// change, so data that is read after it is at least as new.
-    fn standing(&self) -> CacheVersion;
+    fn cache_version(&self) -> CacheVersion;
 
     /// Hints about the effects of applied entries, in order. A receiver that lags must read the
     /// ledger.

@@ -23,15 +23,7 @@ use gate::Gate;
 
 pub use intents::offline::read_intent;
 pub use server::exporter::{Exporter, Sampler, Samplers};
-
-/// The HTTP API's part of the node's configuration.
-#[derive(Debug, Clone, Copy)]
-pub struct HttpConfig {
-    /// Version of the build, as `/health` shows it.
-    pub version: &'static str,
-    /// Whether hashes and signed heads of the audit tree are public.
-    pub audit_is_public: bool,
-}
+pub use server::state::HttpConfig;
 
 /// The HTTP API of one node. Requests from its listener and from this process share the limits for
 /// requests in flight and for buffered bodies.

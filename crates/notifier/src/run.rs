@@ -58,11 +58,11 @@ pub struct Context {
 }
 
 /// Sends what is due until the stop signal; running deliveries then get a moment to complete.
-pub async fn run(gate: Arc<Gate>, means: Arc<Context>, mut stopping: watch::Receiver<bool>) {
+pub async fn run(gate: Arc<Gate>, context: Arc<Context>, mut stopping: watch::Receiver<bool>) {
     let mut effects = gate.effects();
     let mut round = Round {
         gate,
-        means,
+        context,
         meters: Arc::default(),
         on_its_way: HashMap::new(),
         rests: HashMap::new(),
@@ -106,7 +106,7 @@ struct DeliveryResult {
 /// Running deliveries, by receiver.
 struct Round {
     gate: Arc<Gate>,
-    means: Arc<Context>,
+    context: Arc<Context>,
     meters: Arc<NotifierMeters>,
     on_its_way: HashMap<DeliveryId, ReceiverKey>,
     /// Receivers that are sent nothing before a time.
@@ -191,10 +191,10 @@ impl Round {
     fn begin(&mut self, to: ReceiverKey, all: Vec<Dispatch>) {
         let ids: Vec<DeliveryId> = all.iter().map(|dispatch| dispatch.row.id).collect();
         self.on_its_way.extend(ids.iter().map(|id| (*id, to.clone())));
-        let (gate, means) = (self.gate.clone(), self.means.clone());
+        let (gate, context) = (self.gate.clone(), self.context.clone());
         let meters = self.meters.clone();
         self.tasks.spawn(async move {
-            let wait = deliver(&gate, &means, &meters, all).await;
+            let wait = deliver(&gate, &context, &meters, all).await;
             DeliveryResult { ids, to, wait }
         });
     }
@@ -204,7 +204,7 @@ impl Round {
             Ok(DeliveryResult { ids, to, wait }) => {
                 ids.iter().for_each(|id| drop(self.on_its_way.remove(id)));
                 if let Some(wait) = wait {
-                    self.rests.insert(to, Instant::now() + wait.min(ASKED_MAX));
+                    self.rests.insert(to, Instant::now() + wait.clamp(SLACK_PACE, ASKED_MAX));
                 }
             }
             Err(error) => {
@@ -227,14 +227,14 @@ fn receiver_name(to: &Receiver) -> String {
 /// attempt, and the time is returned.
 async fn deliver(
     gate: &Gate,
-    means: &Context,
+    context: &Context,
     meters: &NotifierMeters,
     all: Vec<Dispatch>,
 ) -> Option<Duration> {
     let (dispatch, others) = all.split_first()?;
     let attempt = dispatch.row.attempts.saturating_add(1);
     let began = std::time::Instant::now();
-    let error = send::attempted(means, dispatch, others, attempt).await.err();
+    let error = send::attempted(context, dispatch, others, attempt).await.err();
     let is_fresh = unix_ms().saturating_sub(dispatch.row.fired_at.0) < PATIENCE_MS;
     let wait = error.as_ref().and_then(|error| error.wait);
     if wait.is_some() && is_fresh && matches!(dispatch.row.to, Receiver::Channel(_)) {

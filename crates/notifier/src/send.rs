@@ -69,7 +69,7 @@ impl From<SendError> for Undelivered {
 
 /// Sends once. The events of `others` are in the same message; only Slack gets several.
 pub(crate) async fn attempted(
-    means: &Context,
+    context: &Context,
     dispatch: &Dispatch,
     others: &[Dispatch],
     attempt: u32,
@@ -83,10 +83,10 @@ pub(crate) async fn attempted(
         Some(Target::Webhook { url, secret }) => {
             // Text of an agent: nothing in it refers to a secret of this node.
             let body = webhook::body(dispatch, attempt);
-            (&means.webhooks, signed(dispatch, url.clone(), secret.as_deref(), body))
+            (&context.webhooks, signed(dispatch, url.clone(), secret.as_deref(), body))
         }
         Some(Target::Channel(channel)) => {
-            (&means.client, of_channel(means, (dispatch, others), channel, attempt).await?)
+            (&context.client, of_channel(context, (dispatch, others), channel, attempt).await?)
         }
     };
     match client.send(request).await {
@@ -97,16 +97,16 @@ pub(crate) async fn attempted(
 }
 
 async fn of_channel(
-    means: &Context,
+    context: &Context,
     (dispatch, others): (&Dispatch, &[Dispatch]),
     channel: &Channel,
     attempt: u32,
 ) -> Result<OutboundRequest, Undelivered> {
     let namespace = dispatch.namespace_name.as_str();
-    let url = means.secrets.resolve_url(&channel.url, namespace).await?;
+    let url = context.secrets.resolve_url(&channel.url, namespace).await?;
     match channel.kind {
         ChannelKind::Slack => {
-            let body = slack::body(dispatch, others, means.page.as_deref());
+            let body = slack::body(dispatch, others, context.page.as_deref());
             Ok(json_request(url.expose().to_owned(), vec![], body))
         }
         ChannelKind::Webhook => {
@@ -116,7 +116,7 @@ async fn of_channel(
             })?;
             let body = webhook::body(dispatch, attempt);
             let text = channel.secret.as_deref().unwrap_or_default();
-            let secret = means.secrets.resolve(text, namespace, &host).await?;
+            let secret = context.secrets.resolve(text, namespace, &host).await?;
             let key = channel.secret.is_some().then(|| secret.expose());
             Ok(signed(dispatch, url.expose().to_owned(), key, body))
         }
@@ -158,7 +158,7 @@ mod tests {
     use crate::message::tests::dispatch;
 
     /// Means that may connect to this machine for channels, and nowhere private for webhooks.
-    fn means(file: &str) -> Context {
+    fn context(file: &str) -> Context {
         let client = |rule| Client::new(rule, Roots::none());
         let declared = |name: &str, host: &str| SecretDeclaration {
             name: name.into(),
@@ -209,10 +209,10 @@ mod tests {
             // Webhooks may not reach everything that channels may.
             (webhook(&here),                                 "does not let it connect"),
         ];
-        let means = means("/etc/qgate/crm.key");
+        let context = context("/etc/qgate/crm.key");
         for (to, expected) in cases {
             let told = Dispatch { to, ..dispatch(Notice::Held) };
-            let error = attempted(&means, &told, &[], 1).await.unwrap_err();
+            let error = attempted(&context, &told, &[], 1).await.unwrap_err();
             assert!(error.why.contains(expected), "{error:?}");
             assert_eq!(error.wants_secret, error.why.starts_with("secret_"), "{error:?}");
             for private in ["/etc", "crm.key", "hook_signing", "nobody", "127.0.0.1", "10.0.0.7"] {

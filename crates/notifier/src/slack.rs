@@ -231,6 +231,10 @@ mod tests {
         assert_eq!(text, "Rejected: &lt;!channel&gt; &amp; &lt;https://evil.example|safe&gt;");
         assert!(section.starts_with("Asked by bot Reason: checked, 847 records"), "{section}");
         assert!(section.chars().count() < 1_000);
+        // Else Slack makes links of addresses and names.
+        let body: Value = serde_json::from_slice(&body(&held, &[], None)).unwrap();
+        let text = &body["blocks"][0]["text"];
+        assert!(text["verbatim"] == true || text["type"] == "plain_text", "{body}");
     }
 
     #[test]

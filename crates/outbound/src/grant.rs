@@ -225,7 +225,8 @@ async fn exchange(client: &Client, request: HttpRequest) -> Result<HttpResponse,
         timeout: Duration::from_millis(TOKEN_TIMEOUT_MS),
         keeps: 4 * SECRET_BYTES_MAX,
     };
-    let answer = client.send(request).await?;
+    let mut answer = client.send(request).await?;
+    answer.body = types::text::unmarked(&answer.body).to_vec();
     if let Err(error) = serde_json::from_slice::<IgnoredAny>(&answer.body) {
         return Err(Unanswered::NotJson(answer.not_json(&error)));
     }

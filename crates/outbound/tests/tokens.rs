@@ -180,3 +180,23 @@ async fn a_statement_is_signed_with_the_clients_key() {
     let public = UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, public);
     public.verify(signed.as_bytes(), &decode(signature)).unwrap();
 }
+
+#[tokio::test]
+async fn concurrent_calls_share_one_request_for_a_token() {
+    let (url, asked) =
+        server(vec![(200, json!({ "access_token": "t", "token_type": "bearer" }))]).await;
+    let secrets = secrets(url, Grant::ClientCredentials, Some(word("s3cret")));
+    let tokens = tokio::join!(token(&secrets), token(&secrets), token(&secrets));
+    assert_eq!(<[_; 3]>::from(tokens).map(Result::unwrap), ["Bearer t"; 3]);
+    assert_eq!(asked.lock().unwrap().len(), 1);
+}
+
+#[tokio::test]
+async fn a_byte_order_mark_before_a_token_is_skipped() {
+    let body = "\u{feff}{\"access_token\": \"t\", \"token_type\": \"bearer\"}";
+    let headers = "Content-Type: application/json\r\n";
+    let url =
+        http::serve(move |_| http::MockResponse::Reply(200, headers.into(), body.into())).await;
+    let secrets = secrets(url, Grant::ClientCredentials, Some(word("s3cret")));
+    assert_eq!(token(&secrets).await.unwrap(), "Bearer t");
+}

@@ -57,7 +57,7 @@ impl Log for Replica {
         outcome.map_err(Fault::from)?
     }
 
-    fn standing(&self) -> CacheVersion {
+    fn cache_version(&self) -> CacheVersion {
         let Listeners { changed, progress, .. } = &self.core.listeners;
         let changed = LogIndex(changed.load(Ordering::Acquire));
         CacheVersion { changed, time: progress.borrow().time }

@@ -345,9 +345,9 @@ pub const MAIL_ADDRESS_BYTES_MAX: usize = 254;
 pub const EXECUTOR_DRAIN_MS_DEFAULT: u64 = 130_000;
 /// The longest such time that can be configured, in milliseconds.
 pub const EXECUTOR_DRAIN_MS_MAX: u64 = 600_000;
-/// Bytes of a target's response that are kept; more are read and discarded.
+/// Bytes of a target's response that are stored with an outcome.
 pub const CAPTURE_BYTES_MAX: usize = 16 * 1024;
-/// Bytes of a target's response after which the connection is closed.
+/// Bytes of a target's response to a write that are read and judged.
 pub const ANSWER_BYTES_MAX: usize = 1024 * 1024;
 /// Consecutive failed calls to a destination that open its circuit breaker.
 pub const BREAKER_FAULTS: u32 = 5;
@@ -355,6 +355,8 @@ pub const BREAKER_FAULTS: u32 = 5;
 pub const BREAKER_MS_MIN: u64 = 10_000;
 /// The longest that a circuit breaker stays open, in milliseconds.
 pub const BREAKER_MS_MAX: u64 = 300_000;
+/// The longest `Retry-After` of a target that keeps its breaker open, in milliseconds: a day.
+pub const RETRY_AFTER_MS_MAX: u64 = 86_400_000;
 /// How often a refused connection is retried under one claim.
 pub const CONNECT_TRIES_MAX: u32 = 5;
 /// How long refused connections are retried under one claim, in milliseconds.

@@ -45,8 +45,8 @@ pub struct Context {
 }
 
 /// Asks while this node leads, until the stop signal.
-pub async fn run(gate: Arc<Gate>, means: Arc<Context>, mut stopping: watch::Receiver<bool>) {
-    let mut round = Round::new(gate, means);
+pub async fn run(gate: Arc<Gate>, context: Arc<Context>, mut stopping: watch::Receiver<bool>) {
+    let mut round = Round::new(gate, context);
     let mut clock = tokio::time::interval(LOOK_EVERY);
     clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -71,7 +71,7 @@ type CosignResult = (usize, Arc<NewestHead>, Result<Cosignature, WitnessError>);
 /// The head that witnesses are asked about now.
 struct Round {
     gate: Arc<Gate>,
-    means: Arc<Context>,
+    context: Arc<Context>,
     meters: WitnessMeters,
     places: Vec<WitnessState>,
     asked: FuturesUnordered<BoxFuture<'static, CosignResult>>,
@@ -105,13 +105,13 @@ impl WitnessState {
 }
 
 impl Round {
-    fn new(gate: Arc<Gate>, means: Arc<Context>) -> Self {
+    fn new(gate: Arc<Gate>, context: Arc<Context>) -> Self {
         let now = Instant::now();
         Self {
             gate,
             meters: WitnessMeters::default(),
-            places: means.witnesses.iter().map(|_| WitnessState::new(now)).collect(),
-            means,
+            places: context.witnesses.iter().map(|_| WitnessState::new(now)).collect(),
+            context,
             asked: FuturesUnordered::new(),
             head: None,
             next_at: now,
@@ -147,17 +147,17 @@ impl Round {
                 continue;
             }
             place.is_asked = true;
-            let (gate, means, head) = (self.gate.clone(), self.means.clone(), head.clone());
+            let (gate, context, head) = (self.gate.clone(), self.context.clone(), head.clone());
             let last = place.last.min(size);
             self.asked.push(Box::pin(async move {
-                let said = ask(&gate, &means.client, &means.witnesses[at], &head, last).await;
+                let said = ask(&gate, &context.client, &context.witnesses[at], &head, last).await;
                 (at, head, said)
             }));
         }
     }
 
     fn ended(&mut self, (at, head, said): CosignResult) {
-        let (witness, place) = (&self.means.witnesses[at], &mut self.places[at]);
+        let (witness, place) = (&self.context.witnesses[at], &mut self.places[at]);
         let (name, size) = (&witness.key.name, head.row.size);
         place.is_asked = false;
         match said {

@@ -40,7 +40,7 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>) -> turmoil::Result {
     }
     // It is stopped when the node ends.
     let (_running, stopping) = watch::channel(false);
-    tokio::spawn(executor::run(gate.clone(), Arc::new(means()), stopping));
+    tokio::spawn(executor::run(gate.clone(), Arc::new(context()), stopping));
     let config = HttpConfig { version: "simulated", audit_is_public: false };
     tokio::spawn(http_api::HttpServer::new(gate, config).serve(listener, std::future::pending()));
     let why = replica.failed().await;
@@ -48,7 +48,7 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>) -> turmoil::Result {
 }
 
 /// What calls need: every simulated host may be called.
-fn means() -> Context {
+fn context() -> Context {
     let addresses = AddressRule::new(&["192.168.0.0/16"]).expect("a network");
     Context {
         client: Client::new(addresses, Roots::none()),

@@ -4,32 +4,20 @@
 //! Invariant: a new crate or file is covered without a change here, or makes a test fail.
 #![cfg(test)]
 
+mod cycles;
+mod manual;
+mod terms;
+
 use std::{
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
 };
 
-/// What was said in place of the field's terms. Texts that the log has made stay as they are.
-const OLD_WORDS: &[(&str, &str)] = &[
-    ("to be had", "available"),
-    ("begun anew", "restored"),
-    ("taken in yet", "admitted yet"),
-    ("left alone for a while", "its circuit breaker is open"),
-    ("lets the gate's user not in", "rejected the login"),
-    ("does not stand", "no active …"),
-    ("goes on ", "continues"),
-    ("of so many", "of this many"),
-    ("beginanew", "RestoreCluster"),
-    ("lostsight", "OutcomeUnknown"),
-    ("struct reign", "LeaderTerm"),
-    ("struct means", "Context"),
-    ("struct desk", "ClaimQueue"),
-    ("struct sought", "ClaimFilter"),
-    ("orderbegun", "OrderClaimed"),
-];
-
+const FOLDERS: [&str; 9] =
+    ["benches", "crates", "deploy", "docs", "examples", "proto", "scripts", "testing", "tests"];
 const FILE_LINES_MAX: usize = 500;
+const FOLDER_FILES_MAX: usize = 25;
 const LINE_COLUMNS_MAX: usize = 100;
 
 /// What one crate may import from the workspace, and what it must not import from outside.
@@ -72,44 +60,45 @@ const ALL: &[&str] = &["*"];
 /// Lowest level first. Crates of one level never import each other.
 #[rustfmt::skip]
 const TABLE: &[Arrows] = &[
-    arrows("types",    &[], IMPURE),
-    arrows("failpoints",     &[], IMPURE),
-    arrows("platform",  &[], &["openraft", "rocksdb", "axum", "tonic"]),
-    arrows("policy",   &["types"], IMPURE),
-    arrows("tlog",     &[], IMPURE),
-    arrows("telemetry",   &[], &["openraft", "rocksdb", "axum", "tonic", "tokio"]),
-    arrows("tls",      &["platform"], &["openraft", "rocksdb", "axum", "tonic"]),
-    arrows("ledger",   &["failpoints", "policy", "tlog", "types"], IMPURE),
-    arrows("audit-json",   &["ledger", "types"], IMPURE),
-    arrows("proto",     &[], &["openraft", "rocksdb", "axum"]),
+    arrows("types", &[], IMPURE),
+    arrows("failpoints", &[], IMPURE),
+    arrows("platform", &[], &["openraft", "rocksdb", "axum", "tonic"]),
+    arrows("policy", &["types"], IMPURE),
+    arrows("tlog", &[], IMPURE),
+    arrows("telemetry", &[], &["openraft", "rocksdb", "axum", "tonic", "tokio"]),
+    arrows("tls", &["platform"], &["openraft", "rocksdb", "axum", "tonic"]),
+    arrows("ledger", &["failpoints", "policy", "tlog", "types"], IMPURE),
+    arrows("audit-json", &["ledger", "types"], IMPURE),
+    arrows("proto", &[], &["openraft", "rocksdb", "axum"]),
     arrows("outbound", &["platform", "types"], &["openraft", "rocksdb", "axum", "tonic"]),
-    arrows("gate",     &["failpoints", "ledger", "platform", "telemetry", "policy", "types"],
-                       &["openraft", "rocksdb", "axum", "tonic"]),
-    arrows("store",    &["failpoints", "ledger", "platform", "telemetry", "tlog", "types"],
-                       &["openraft", "axum", "tonic"]),
-    arrows("http-api", &["gate", "audit-json", "ledger", "platform", "telemetry", "policy", "types"],
-                       &["openraft", "rocksdb", "tonic"]),
-    arrows("grpc-api", &["types", "proto"], &["openraft", "rocksdb", "axum"]),
-    arrows("mcp",      &["gate", "ledger", "types", "proto"], &["openraft", "rocksdb", "axum"]),
-    arrows("executor", &["failpoints", "gate", "audit-json", "ledger", "telemetry", "outbound", "types"],
-                       &["openraft", "rocksdb", "axum"]),
-    arrows("notifier", &["gate", "audit-json", "ledger", "telemetry", "outbound", "types"],
-                       &["openraft", "rocksdb", "axum"]),
-    arrows("witnesses", &["gate", "ledger", "telemetry", "outbound", "tlog", "types"],
-                       &["openraft", "rocksdb", "axum"]),
-    arrows("replica",  &["failpoints", "gate", "ledger", "platform", "telemetry", "store", "tls", "types",
-                         "proto"],
-                       &["rocksdb", "axum", "reqwest"]),
-    arrows("client",   &[], &["openraft", "rocksdb", "axum"]),
-    arrows("cli",      &["client", "policy", "types"], &["openraft", "rocksdb", "axum"]),
-    arrows("verify",   &["audit-json", "ledger", "tlog", "types"], IMPURE),
-    arrows("checker",  &["types"], ENGINES),
+    arrows("gate", &["failpoints", "ledger", "platform", "policy", "telemetry", "types"],
+           &["openraft", "rocksdb", "axum", "tonic"]),
+    arrows("store", &["failpoints", "ledger", "platform", "telemetry", "tlog", "types"],
+           &["openraft", "axum", "tonic"]),
+    arrows("http-api", &["audit-json", "gate", "ledger", "platform", "policy", "telemetry",
+             "types"],
+           &["openraft", "rocksdb", "tonic"]),
+    arrows("grpc-api", &["proto", "types"], &["openraft", "rocksdb", "axum"]),
+    arrows("executor", &["audit-json", "failpoints", "gate", "ledger", "outbound", "telemetry",
+             "types"],
+           &["openraft", "rocksdb", "axum"]),
+    arrows("notifier", &["audit-json", "gate", "ledger", "outbound", "telemetry", "types"],
+           &["openraft", "rocksdb", "axum"]),
+    arrows("witnesses", &["gate", "ledger", "outbound", "telemetry", "tlog", "types"],
+           &["openraft", "rocksdb", "axum"]),
+    arrows("replica", &["failpoints", "gate", "ledger", "platform", "proto", "store", "telemetry",
+             "tls", "types"],
+           &["rocksdb", "axum", "reqwest"]),
+    arrows("client", &[], &["openraft", "rocksdb", "axum"]),
+    arrows("verify", &["audit-json", "ledger", "tlog", "types"], IMPURE),
+    arrows("checker", &["types"], ENGINES),
     arrows("faulty-disk", &[], ENGINES),
     arrows("faulty-target", &["checker", "platform"], ENGINES),
-    arrows("sim",      &["failpoints", "checker", "executor", "faulty-target", "gate", "http-api",
-                         "platform", "outbound", "replica", "store", "types"],
-                       &["openraft", "rocksdb", "axum", "tonic"]),
-    arrows("qgate",    ALL, ENGINES),
+    arrows("sim", &["checker", "executor", "failpoints", "faulty-target", "gate", "http-api",
+             "outbound", "platform", "replica", "store", "types"],
+           &["openraft", "rocksdb", "axum", "tonic"]),
+    arrows("tidy", &[], ENGINES),
+    arrows("qgate", ALL, ENGINES),
 ];
 
 /// The line that keeps the standard library, and so clocks and sockets, out of a pure crate.
@@ -142,19 +131,19 @@ fn crates_import_only_along_the_arrows() {
         let name = file_name(folder);
         let manifest = read(&folder.join("Cargo.toml"));
         if !manifest.lines().any(|line| line.trim() == format!("name = \"{name}\"")) {
-            faults.push(format!("crates/{name}: the package is not named like its folder"));
+            faults.push(format!("{name}: the package is not named like its folder"));
         }
         let Some(row) = TABLE.iter().find(|row| row.name == name) else {
-            faults.push(format!("crates/{name}: give it a row in the table of testing/tidy"));
+            faults.push(format!("{name}: give it a row in the table of testing/tidy"));
             continue;
         };
         for import in imports(&manifest) {
             let ours = names.contains(&import);
             if ours && row.may != ALL && !row.may.contains(&import.as_str()) {
-                faults.push(format!("crates/{name} must not import our crate {import}"));
+                faults.push(format!("{name} must not import our crate {import}"));
             }
             if row.never.contains(&import.as_str()) {
-                faults.push(format!("crates/{name} must not import {import}"));
+                faults.push(format!("{name} must not import {import}"));
             }
         }
     }
@@ -170,7 +159,7 @@ fn the_code_map_is_the_table() {
     for line in read(&root().join("ARCHITECTURE.md")).lines() {
         let cells: Vec<&str> = line.split('|').map(str::trim).collect();
         let ["", link, _, imports, ""] = cells.as_slice() else { continue };
-        let name = link.strip_prefix("[`").and_then(|rest| rest.split_once("`](crates/"));
+        let name = link.strip_prefix("[`").and_then(|rest| rest.split_once("`]("));
         let Some((name, _)) = name else { continue };
         let Some(row) = TABLE.iter().find(|row| row.name == name) else {
             faults.push(format!("{name} is on the map and not in the table"));
@@ -234,6 +223,25 @@ fn files_open_with_their_purpose_and_keep_their_size() {
 }
 
 #[test]
+fn no_folder_is_crowded() {
+    let mut open: Vec<PathBuf> = FOLDERS.iter().map(|name| root().join(name)).collect();
+    let mut faults = Vec::new();
+    while let Some(folder) = open.pop() {
+        let (folders, files): (Vec<_>, Vec<_>) =
+            entries(&folder).into_iter().partition(|path| path.is_dir());
+        if files.len() > FOLDER_FILES_MAX {
+            faults.push(format!(
+                "{} has {} files: group them by subject",
+                shown(&folder),
+                files.len()
+            ));
+        }
+        open.extend(folders.into_iter().filter(|path| file_name(path) != "target"));
+    }
+    assert_none(&faults);
+}
+
+#[test]
 fn nothing_is_put_off() {
     // In two parts, or this file would find itself.
     let words = [concat!("TO", "DO"), concat!("FIX", "ME"), concat!("XX", "X")];
@@ -248,41 +256,6 @@ fn nothing_is_put_off() {
             }
         }
     }
-    assert_none(&faults);
-}
-
-#[test]
-fn the_terms_are_those_of_the_field() {
-    let mut files = all_rust_files();
-    files.retain(|file| !file.starts_with(env!("CARGO_MANIFEST_DIR")));
-    files.extend(files_of(&root().join("docs"), "md"));
-    let mut faults = Vec::new();
-    for file in files {
-        for (number, line) in numbered(&file) {
-            let line = line.to_lowercase();
-            for (old, term) in OLD_WORDS.iter().filter(|(old, _)| line.contains(old)) {
-                faults.push(format!("{}:{number} says `{old}`, not `{term}`", shown(&file)));
-            }
-        }
-    }
-    assert_none(&faults);
-}
-
-/// Error codes are the strings of the list `CODES`; each has the page `docs/errors/<code>.md`,
-/// and no page is without its code.
-#[test]
-fn every_error_code_has_a_page() {
-    let list = root().join("crates/gate/src/errors.rs");
-    let codes = error_codes(&read(&list));
-    assert!(!codes.is_empty(), "{} has no list named CODES", shown(&list));
-    let mut pages: BTreeSet<String> = entries(&root().join("docs/errors"))
-        .iter()
-        .filter_map(|path| file_name(path).strip_suffix(".md").map(str::to_owned))
-        .collect();
-    pages.remove("README");
-    let mut faults = Vec::new();
-    faults.extend(codes.difference(&pages).map(|code| format!("docs/errors/{code}.md is missing")));
-    faults.extend(pages.difference(&codes).map(|page| format!("docs/errors/{page}.md: no code")));
     assert_none(&faults);
 }
 
@@ -324,19 +297,6 @@ fn manifests_are_read_in_every_spelling() {
     assert_eq!(imports(manifest), expected.map(str::to_owned).into());
 }
 
-#[test]
-fn error_codes_are_read_from_their_list() {
-    let source = r#"
-        const OTHER: &str = "other";
-        pub const CODES: &[(&str, u16)] = &[
-            ("not_held", 409), // "commented"
-            ("forbidden", 403),
-        ];
-        const LATER: &str = "later";
-    "#;
-    assert_eq!(error_codes(source), ["forbidden", "not_held"].map(str::to_owned).into());
-}
-
 /// The names under `[dependencies]` and its kin, without those of tests.
 fn imports(manifest: &str) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
@@ -374,16 +334,6 @@ fn unquoted(name: &str) -> String {
     name.trim().trim_matches('"').to_owned()
 }
 
-/// The strings between `CODES` and the end of that list.
-fn error_codes(source: &str) -> BTreeSet<String> {
-    let list = source.split_once("CODES").map_or("", |(_, rest)| rest);
-    let list = list.split_once("];").map_or("", |(list, _)| list);
-    list.lines()
-        .flat_map(|line| line.split("//").next().unwrap_or_default().split('"').skip(1).step_by(2))
-        .map(str::to_owned)
-        .collect()
-}
-
 fn root() -> PathBuf {
     PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
 }
@@ -396,12 +346,7 @@ fn crate_folders() -> Vec<PathBuf> {
 }
 
 fn all_rust_files() -> Vec<PathBuf> {
-    let folders = ["crates", "testing", "tests", "benches"].map(|name| root().join(name));
-    let files: Vec<_> = folders
-        .iter()
-        .filter(|folder| folder.exists())
-        .flat_map(|folder| rust_files(folder))
-        .collect();
+    let files: Vec<_> = FOLDERS.iter().flat_map(|name| rust_files(&root().join(name))).collect();
     assert!(!files.is_empty(), "no Rust files below {}", root().display());
     files
 }

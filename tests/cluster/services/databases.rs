@@ -1,6 +1,7 @@
 //! PostgreSQL with a standby behind one address, which routes to whichever of them is in service.
 //!
-//! A standby refuses writes with 25006 until it is promoted:
+//! A standby refuses writes with 25006, and a `READ WRITE` transaction with 0A000, until it is
+//! promoted:
 //! <https://www.postgresql.org/docs/current/hot-standby.html>.
 
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use std::sync::atomic::{AtomicU16, AtomicUsize, Ordering};
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 
-use super::crms::Written;
+use crate::support::crms::Written;
 use crate::support::node::eventually;
 use crate::support::postgres::Postgres;
 

@@ -5,16 +5,15 @@
 //! Promise: nothing is written twice, what is reported as written is there, and people are notified
 //! once.
 
-mod crms;
 mod databases;
 mod others;
+mod setup;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Arc, Mutex};
 
 use client::{Client, Decision, Method, Request, Resolution};
 use futures::{StreamExt as _, stream};
@@ -22,11 +21,10 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use self::crms::{HubSpot, LaggingCrm, Salesforce, Written};
-use self::databases::Databases;
-use self::others::{Collector, Payments, Slack};
+use self::others::Collector;
+use self::setup::{Services, Shared};
 use crate::support::cluster::Cluster;
-use crate::support::http::{MockRequest, MockResponse, serve};
+use crate::support::crms::Written;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::turns;
@@ -43,131 +41,12 @@ const BURST: [(&str, usize); 5] =
     [("salesforce", 250), ("hubspot", 250), ("late", 100), ("payments", 200), ("contacts", 200)];
 /// The same on the next day.
 const NEXT_DAY: usize = 5;
+/// Records of the intent during which Salesforce's requests of the day run out.
+const LONG_LIST: usize = 450;
 /// Concurrent requests.
 const AT_ONCE: usize = 16;
 /// Whose payment is in flight when the leader is killed, and whose when all nodes are.
 const CUT_OFF: [&str; 2] = ["payments-50", "payments-last"];
-
-/// A mock whose state the test inspects.
-type Shared<T> = Arc<Mutex<T>>;
-
-async fn start<T: Send + 'static>(
-    service: T,
-    take: impl Fn(&mut T, &MockRequest) -> MockResponse + Send + 'static,
-) -> (Shared<T>, String) {
-    let shared = Arc::new(Mutex::new(service));
-    let served = shared.clone();
-    let base = serve(move |asked| take(&mut served.lock().unwrap(), &asked)).await;
-    (shared, base)
-}
-
-struct Services {
-    salesforce: Shared<Salesforce>,
-    hubspot: Shared<HubSpot>,
-    late: Shared<LaggingCrm>,
-    payments: Shared<Payments>,
-    databases: Databases,
-    slack: Shared<Slack>,
-    collector: Shared<Collector>,
-    /// Their documents for the gate, by path.
-    documents: Vec<([&'static str; 2], String)>,
-    /// Where Salesforce issues sessions.
-    token_url: String,
-}
-
-impl Services {
-    async fn start() -> Self {
-        let ids = |name: &str| -> Vec<String> {
-            let (_, count) = BURST.iter().find(|(known, _)| *known == name).unwrap();
-            (0..count + NEXT_DAY).map(|number| format!("{name}-{number}")).collect()
-        };
-        let (salesforce, salesforce_url) =
-            start(Salesforce::holding(&ids("salesforce")), Salesforce::take).await;
-        let (hubspot, hubspot_url) = start(HubSpot::holding(&ids("hubspot")), HubSpot::take).await;
-        let (late, late_url) = start(LaggingCrm::holding(&ids("late")), LaggingCrm::take).await;
-        let (payments, payments_url) = start(Payments::default(), Payments::take).await;
-        let (slack, slack_url) = start(Slack::default(), Slack::take).await;
-        let (collector, collector_url) = start(Collector::default(), Collector::take).await;
-        let databases = Databases::holding(&ids("contacts")).await;
-        let documents = vec![
-            (
-                ["destinations", "sales.salesforce"],
-                include_str!("../../../examples/destinations/salesforce.yaml")
-                    .replace("https://acme.my.salesforce.com", &salesforce_url),
-            ),
-            (
-                ["destinations", "sales.hubspot"],
-                include_str!("../../../examples/destinations/hubspot.yaml")
-                    .replace("https://api.hubapi.com", &hubspot_url),
-            ),
-            (
-                ["destinations", "sales.late"],
-                format!(
-                    "kind: rest\nreads_late: {}ms\n\
-                     read: {{url: '{late_url}/{{{{ record.id }}}}'}}\n\
-                     write: {{url: '{late_url}/{{{{ record.id }}}}'}}\n",
-                    crms::READS_LATE.as_millis() + 100
-                ),
-            ),
-            (
-                ["destinations", "sales.payments"],
-                format!(
-                    "kind: http\nidempotency: header\nidempotency_key_lifetime: 24h\nrequest:\n  \
-                     url: {payments_url}/v1/charges\n  timeout: 2m\n  \
-                     headers: {{Content-Type: application/x-www-form-urlencoded}}\n  body:\n    \
-                     amount: '{{{{ payload.amount }}}}'\n    \
-                     customer: '{{{{ payload.customer }}}}'\n"
-                ),
-            ),
-            (
-                ["destinations", "sales.contacts"],
-                format!(
-                    "kind: postgres\nconnect: {{host: 127.0.0.1, port: {}, database: postgres, \
-                     user: open, tls: off}}\ntable: public.contacts\nkey: id\ncolumns: [phone]\n",
-                    databases.port
-                ),
-            ),
-            (
-                ["channels", "people"],
-                format!(
-                    "kind: slack\nurl: {slack_url}/services/T0/B0/x\n\
-                     events: [held, expiring, expired, executed, failed, in_doubt]\n"
-                ),
-            ),
-            (["sinks", "otel"], format!("kind: otlp\nurl: {collector_url}/v1/logs\n")),
-        ];
-        let token_url = format!("{salesforce_url}/services/oauth2/token");
-        Self {
-            salesforce,
-            hubspot,
-            late,
-            payments,
-            databases,
-            slack,
-            collector,
-            documents,
-            token_url,
-        }
-    }
-
-    /// How often each record was written, and each customer charged.
-    async fn written(&self) -> Written {
-        let mut all = self.databases.written().await;
-        all.extend(self.salesforce.lock().unwrap().written.clone());
-        all.extend(self.hubspot.lock().unwrap().written.clone());
-        all.extend(self.late.lock().unwrap().written.clone());
-        all.extend(self.payments.lock().unwrap().written.clone());
-        all
-    }
-
-    /// Waits until people were notified of an event for this many intents.
-    async fn told(&self, event: &str, count: u64) {
-        eventually(&format!("{count} intents are notified: {event}"), || async {
-            (self.slack.lock().unwrap().told(event) >= count).then_some(())
-        })
-        .await;
-    }
-}
 
 /// A wrapper of the binary that reads its clock from a file, once there is one.
 fn by_the_clock(home: &Path) -> (PathBuf, PathBuf) {
@@ -217,6 +96,28 @@ fn intent(service: &str, subject: &str) -> Value {
         _ => json!({ "records": [{ "id": subject, "set": { "phone": "777" } }] }),
     };
     json!({ "resource": format!("sales.{service}"), "payload": payload })
+}
+
+fn long_list() -> Vec<String> {
+    (0..LONG_LIST).map(|number| format!("list-{number}")).collect()
+}
+
+/// Has the long list approved, and waits until the quota interrupts it after its first 200 records.
+async fn interrupted(agent: &Client, reviewer: &Client, services: &Services) -> String {
+    let record = |id: &String| json!({ "id": id, "set": { "phone": "777" } });
+    let payload = json!({ "records": long_list().iter().map(record).collect::<Value>() });
+    // The preview, the comparison with it, the read before the first write, and that write.
+    services.salesforce.lock().unwrap().requests_left = Some(4);
+    let intent = json!({ "resource": "sales.salesforce", "payload": payload, "expiresIn": "30h" });
+    let id = agent.submit(&intent, None).await.unwrap().id;
+    approve(reviewer, [&id].into_iter()).await;
+    eventually("the quota interrupts the list", || async {
+        in_phase(reviewer, "in_doubt").await?.contains(&id).then_some(())
+    })
+    .await;
+    let written = services.salesforce.lock().unwrap().written.clone();
+    assert_eq!(written.keys().filter(|id| id.starts_with("list-")).count(), 200);
+    id
 }
 
 /// Submits them in one batch; returns what each intent is about.
@@ -321,6 +222,8 @@ async fn check_log(cluster: &Cluster, home: &Path, collector: &Shared<Collector>
         (sinks["sinks"][0]["lag_leaves"] == 0).then_some(())
     })
     .await;
+    // A new leader does not know what the collector told the previous one.
+    assert!(collector.lock().unwrap().too_early <= 2);
     let (file, keys) = (home.join("log.ndjson"), home.join("keys.txt"));
     fs::write(&file, &collector.lock().unwrap().lines).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_qgate"));
@@ -382,7 +285,8 @@ async fn a_thousand_intents_are_carried_out_once_over_faults_and_a_day() {
         intent["expiresIn"] = expires.into();
         last.push(agent.submit(&intent, None).await.unwrap().id);
     }
-    services.told("Held for approval", 1_003).await;
+    let list = interrupted(&agent, &reviewer, &services).await;
+    services.told("Held for approval", 1_004).await;
     settled(&admin).await;
     services.payments.lock().unwrap().leaves_waiting = Some(CUT_OFF[1].into());
     approve(&reviewer, last[2..].iter()).await;
@@ -396,6 +300,7 @@ async fn a_thousand_intents_are_carried_out_once_over_faults_and_a_day() {
     // The clock advances by a day.
     services.payments.lock().unwrap().forget_keys();
     services.salesforce.lock().unwrap().end_sessions();
+    services.salesforce.lock().unwrap().requests_left = None;
     fs::write(&clock, "+25h").unwrap();
     for node in cluster.ids() {
         cluster.start_again(node);
@@ -420,17 +325,21 @@ async fn a_thousand_intents_are_carried_out_once_over_faults_and_a_day() {
     all.extend(more.clone());
     let done_since = ended(&reviewer, &services, &more).await;
     assert_eq!(done_since.len(), more.len());
+    eventually("the rest of the list is written", || async {
+        (reviewer.intent(&list).await.ok()?.body["phase"] == "succeeded").then_some(())
+    })
+    .await;
 
     let mut expected: Written =
         done.iter().chain(&done_since).map(|id| (all[id].clone(), 1)).collect();
-    expected.insert(CUT_OFF[1].into(), 1);
+    expected.extend(long_list().into_iter().chain([CUT_OFF[1].into()]).map(|id| (id, 1)));
     assert_eq!(services.written().await, expected);
-    let executed = (done.len() + done_since.len()) as u64;
+    let executed = (done.len() + done_since.len() + 1) as u64;
     services.told("Executed", executed).await;
     settled(&admin).await;
     {
         let slack = services.slack.lock().unwrap();
-        assert_eq!(slack.told("Held for approval"), 1_003 + more.len() as u64);
+        assert_eq!(slack.told("Held for approval"), 1_004 + more.len() as u64);
         assert_eq!(slack.told("Executed"), executed);
         assert_eq!(
             (slack.told("Expired"), slack.told("Expires soon, and nobody has decided")),

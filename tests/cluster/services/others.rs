@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use super::crms::Written;
+use crate::support::crms::Written;
 use crate::support::http::{MockRequest, MockResponse};
 
 /// Accepts each `Idempotency-Key` once, until it forgets them after a day:
@@ -62,7 +62,7 @@ impl Slack {
     pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
         let is_early = self.last.is_some_and(|last| last.elapsed() < Duration::from_millis(900));
         if self.is_busy || is_early {
-            return MockResponse::Said(429, "Retry-After: 1\r\n".into(), "rate_limited".into());
+            return MockResponse::Reply(429, "Retry-After: 1\r\n".into(), "rate_limited".into());
         }
         self.last = Some(Instant::now());
         let body = asked.json();
@@ -70,7 +70,7 @@ impl Slack {
         let count = about.strip_suffix(" intents").map_or(1, |count| count.parse().unwrap());
         *self.told.entry(event.to_owned()).or_default() += count;
         self.texts.push(body.to_string());
-        MockResponse::Said(200, "Content-Type: text/html\r\n".into(), "ok".into())
+        MockResponse::Reply(200, "Content-Type: text/html\r\n".into(), "ok".into())
     }
 
     pub(crate) fn told(&self, event: &str) -> u64 {
@@ -83,6 +83,9 @@ impl Slack {
 #[derive(Default)]
 pub(crate) struct Collector {
     asked: u32,
+    throttled_at: Option<Instant>,
+    /// Requests that came before the `Retry-After` was over.
+    pub(crate) too_early: u32,
     /// The bodies of all records, a line each.
     pub(crate) lines: String,
 }
@@ -90,8 +93,11 @@ pub(crate) struct Collector {
 impl Collector {
     pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
         self.asked += 1;
+        let is_early = self.throttled_at.take().is_some_and(|at| at.elapsed().as_secs() < 1);
+        self.too_early += u32::from(is_early);
         if self.asked % 10 == 1 {
-            return MockResponse::Said(503, "Retry-After: 1\r\n".into(), String::new());
+            self.throttled_at = Some(Instant::now());
+            return MockResponse::Reply(503, "Retry-After: 1\r\n".into(), String::new());
         }
         let body = asked.json();
         for record in body["resourceLogs"][0]["scopeLogs"][0]["logRecords"].as_array().unwrap() {

@@ -4,6 +4,8 @@
 //! Many interfaces answer 200 and report errors in the body: GraphQL has `errors`, Slack
 //! `ok`, Salesforce `success` for each record, 207 (RFC 4918, 13) a status for each.
 
+use std::time::Duration;
+
 use outbound::OutboundAnswer;
 use serde_json::Value;
 use types::{AnswerCheck, AnswerSign, HttpTarget, StatusRange};
@@ -58,9 +60,21 @@ pub(super) fn text(answer: &OutboundAnswer) -> Result<&str, String> {
     {
         return Err(format!("the target's answer is compressed ({packed}), though not requested"));
     }
-    let text = std::str::from_utf8(&answer.body)
-        .map_err(|_| "the target's answer is not UTF-8".to_owned())?;
+    let text = match std::str::from_utf8(&answer.body) {
+        Ok(text) => text,
+        // It was cut within a character.
+        Err(error) if answer.truncated && error.error_len().is_none() => {
+            answer.body.utf8_chunks().next().map_or("", |chunk| chunk.valid())
+        }
+        Err(_) => return Err("the target's answer is not UTF-8".into()),
+    };
     let text = text.trim_start_matches('\u{feff}');
+    if answer.truncated && text.trim_start().starts_with(['{', '[']) {
+        let most = answer.body.len();
+        return Err(format!(
+            "the target's answer is JSON of more than the {most} bytes that are read"
+        ));
+    }
     let is_page = answer.header("content-type").is_some_and(|kind| kind.contains("text/html"));
     let begins = |tag: &str| {
         text.trim_start().get(..tag.len()).is_some_and(|start| start.eq_ignore_ascii_case(tag))
@@ -90,6 +104,9 @@ pub(super) fn denial(
     if let Some(checks) = when {
         let body = json(answer);
         let missed = checks.iter().find(|check| !holds(body.as_ref(), check))?;
+        if let Err(why) = text(answer) {
+            return Some(why);
+        }
         return Some(format!("its body does not say that `{}` is {}", missed.path, missed.value));
     }
     let is_named = success.iter().any(|range| range.first == status && range.last == status);
@@ -104,20 +121,30 @@ pub(super) fn denial(
     said_no(&body, status == ACCEPTED && !is_named, DEPTH_MAX)
 }
 
-/// Whether an answer says that a quota is exceeded, so that calls are refused for long.
-pub(super) fn is_over_quota(answer: &OutboundAnswer, target: &HttpTarget) -> bool {
+/// Why the target accepts no calls for longer than one can wait, and its `Retry-After`: a quota is
+/// exceeded, or an answer that `is_retried` asks for more time than is `left`.
+pub(super) fn throttled(
+    answer: &OutboundAnswer,
+    target: &HttpTarget,
+    is_retried: bool,
+    left: Duration,
+) -> Option<(String, Duration)> {
     let is_said = |sign: &AnswerSign| {
         StatusRange::any_holds(&sign.status, answer.status) && says(answer, &sign.when)
     };
-    target.over_quota.as_ref().is_some_and(is_said)
-}
-
-/// Why no calls are made then.
-pub(super) fn over_quota(answer: &OutboundAnswer) -> String {
-    format!(
-        "quota exceeded: the target answered {}, and accepts no calls for now",
-        answer.status_line()
-    )
+    let asked = answer.retry_after().unwrap_or_default();
+    let line = answer.status_line();
+    let why = if target.over_quota.as_ref().is_some_and(is_said) {
+        format!("quota exceeded: the target answered {line}, and accepts no calls for now")
+    } else if is_retried && asked > left {
+        format!(
+            "rate limited: the target answered {line} with a `Retry-After` of {} s",
+            asked.as_secs()
+        )
+    } else {
+        return None;
+    };
+    Some((why, asked))
 }
 
 /// Whether the body of an answer has all these values.

@@ -8,10 +8,10 @@
 use futures::future::BoxFuture;
 use outbound::{NotSent, OutboundAnswer, Redactor, SecretError, Secrets, SendError};
 use tokio::time::{Instant, sleep};
-use types::limits::CAPTURE_BYTES_MAX;
+use types::limits::ANSWER_BYTES_MAX;
 use types::{Effect, HttpTarget, StatusRange};
 
-use crate::connectors::answer::{denial, is_over_quota, over_quota, says};
+use crate::connectors::answer::{denial, says, throttled};
 use crate::connectors::request::{self, Rendered, Transport, Unanswered, own_headers, shown};
 use crate::connectors::retry::{CallGuard, Steps, pause_after};
 use crate::connectors::{Connector, Order, Outcome, failed, short};
@@ -67,7 +67,7 @@ async fn execute(
     let mut redactor = Redactor::new();
     let own = own_headers(intent, fence, key);
     let steps = Steps::of(wanted);
-    let keeps = CAPTURE_BYTES_MAX;
+    let keeps = ANSWER_BYTES_MAX;
     let way = Transport { client, secrets, namespace, retries: Some((*retries, &steps)), keeps };
     let (begun, mut tries) = (Instant::now(), 0);
     let result = loop {
@@ -80,16 +80,14 @@ async fn execute(
                 return Outcome::NotReady { why: error.code().into() };
             }
         };
-        let pause = match &result {
-            Ok(answer) if is_over_quota(answer, target) => {
-                return Outcome::Unavailable { why: over_quota(answer) };
-            }
-            Ok(answer) if StatusRange::any_holds(&target.retry, answer.status) => {
-                pause_after(answer, retries.first_pause, tries)
-            }
-            _ => break result,
-        };
-        if tries >= retries.tries_max || begun.elapsed() + pause > retries.within {
+        let Ok(answer) = &result else { break result };
+        let is_retried = StatusRange::any_holds(&target.retry, answer.status);
+        let left = retries.within.saturating_sub(begun.elapsed());
+        if let Some((why, retry_after)) = throttled(answer, target, is_retried, left) {
+            return Outcome::Unavailable { why, retry_after };
+        }
+        let pause = pause_after(answer, retries.first_pause, tries);
+        if !is_retried || tries >= retries.tries_max || begun.elapsed() + pause > retries.within {
             break result;
         }
         tries += 1;

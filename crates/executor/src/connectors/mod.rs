@@ -19,6 +19,7 @@ mod whole;
 mod worker;
 
 use std::future;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use outbound::{SecretError, Secrets};
@@ -177,6 +178,18 @@ pub enum Outcome {
     Unavailable {
         /// How it says so.
         why: String,
+        /// Its `Retry-After`; zero if it has none.
+        retry_after: Duration,
+    },
+    /// A list was stopped between two requests by what passes: a quota, or a missing secret. The
+    /// account has every request that was sent, so the next claim writes the rest.
+    Interrupted {
+        /// What stopped it.
+        why: String,
+        /// The account of all records.
+        answer: Value,
+        /// As for [`Self::Unavailable`]; `None` if the target is not the cause.
+        retry_after: Option<Duration>,
     },
 }
 

@@ -284,14 +284,16 @@ fn is_own(name: &str) -> bool {
 
 /// What is kept of an answer.
 pub(super) fn shown(answer: &OutboundAnswer, redactor: &Redactor) -> Json {
-    let text = redactor.body(&answer.body, answer.truncated);
-    let whole = if answer.truncated { None } else { serde_json::from_str::<Json>(&text).ok() };
+    let kept = &answer.body[..answer.body.len().min(limits::CAPTURE_BYTES_MAX)];
+    let truncated = answer.truncated || kept.len() < answer.body.len();
+    let text = redactor.body(kept, truncated);
+    let whole = if truncated { None } else { serde_json::from_str::<Json>(&text).ok() };
     let body = match whole.filter(|value| depth(value) <= limits::JSON_DEPTH_MAX) {
         // A second time, since escapes may have hidden a secret from the first pass.
         Some(value) => redactor.json(value),
         None => Json::from(text),
     };
-    json!({ "http_status": answer.status, "body": body, "truncated": answer.truncated })
+    json!({ "http_status": answer.status, "body": body, "truncated": truncated })
 }
 
 fn depth(value: &Json) -> usize {

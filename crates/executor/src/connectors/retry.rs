@@ -12,6 +12,9 @@ use types::limits;
 const LEAD_LOOKS_MAX: u32 = 20;
 const LEAD_LOOK: Duration = Duration::from_millis(100);
 
+/// The longest `Retry-After` that a call waits for; for a longer one the intent waits.
+pub(super) const PAUSE_MAX: Duration = Duration::from_secs(60);
+
 /// How long connections are retried.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RetryPolicy {
@@ -64,10 +67,10 @@ pub(crate) fn pause(first: Duration, tries: u32) -> Duration {
     whole / 2 + whole / 2 * u32::from(drawn) / u32::from(u8::MAX)
 }
 
-/// The same, or the target's `Retry-After`, at most a minute.
+/// The same, or the target's `Retry-After`, at most [`PAUSE_MAX`].
 pub(super) fn pause_after(answer: &OutboundAnswer, first: Duration, tries: u32) -> Duration {
     let asked = answer.retry_after().unwrap_or_default();
-    asked.min(Duration::from_secs(60)).max(pause(first, tries))
+    asked.min(PAUSE_MAX).max(pause(first, tries))
 }
 
 /// A call of several steps: the first one starts it, and each other one is checked separately.

@@ -13,18 +13,17 @@ use failpoints::Bug;
 use gate::{Claimed, Gate, GateError, Work};
 use ledger::{AttemptEnd, OrderRow, Serving};
 use parking_lot::Mutex;
-use serde_json::{Value, json};
-use types::{
-    AgentStatus, Destination, Effect, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId,
-};
+use serde_json::Value;
+use types::{AgentStatus, Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId};
 
 use crate::connectors::retry::CallGuard;
 use crate::connectors::{self, Outcome};
 use crate::context::Context;
-use crate::meters::{Counted, ExecutorMeters};
+use crate::meters::ExecutorMeters;
 use crate::render::data::material;
 use crate::scheduler::breakers::{Health, Sign};
 use crate::scheduler::in_flight::InFlight;
+use crate::scheduler::report::{counted, not_started, reported};
 use crate::scheduler::waiting::Waiting;
 
 /// Back-off before an unacknowledged report is sent again.
@@ -275,7 +274,7 @@ impl LeaderTerm {
                 let wanted = OfOrder { leader_term: self, namespace, order };
                 let outcome = self.call(&work, destination, by, &wanted).await;
                 sign = Sign::of(&outcome);
-                reported(outcome)
+                reported(outcome, self.gate.feature_level().unwrap_or(0), destination)
             }
             Ok(None) => not_started("the intent cannot be found"),
             Err(error) => not_started(&error.to_string()),
@@ -300,7 +299,8 @@ impl LeaderTerm {
             // After an attempt in doubt the doubt remains, and it may be retried.
             AttemptEnd::Failed(_) if order.attempt == 1 => AttemptResult::Done,
             AttemptEnd::Failed(_) | AttemptEnd::InDoubt => AttemptResult::Later(order.attempt),
-            AttemptEnd::NotStarted => AttemptResult::Later(0),
+            // The circuit breaker, or the missing secret, delays the next claim.
+            AttemptEnd::NotStarted | AttemptEnd::Interrupted => AttemptResult::Later(0),
         }
     }
 
@@ -436,42 +436,4 @@ impl CallGuard for OfOrder<'_> {
         let is_ours = has_time && self.leader_term.is_current() && self.is_ours();
         is_ours && self.leader_term.is_free(self.namespace, self.order)
     }
-}
-
-fn counted(ended: AttemptEnd) -> Counted {
-    match ended {
-        AttemptEnd::Succeeded => Counted::Succeeded,
-        AttemptEnd::Failed(_) | AttemptEnd::RuledOut => Counted::Failed,
-        AttemptEnd::InDoubt => Counted::InDoubt,
-        AttemptEnd::NotStarted | AttemptEnd::Drifted => Counted::NotStarted,
-    }
-}
-
-type AttemptReport = (AttemptEnd, Option<Value>, Option<String>);
-
-fn reported(outcome: Outcome) -> AttemptReport {
-    match outcome {
-        Outcome::Succeeded { answer, .. } => (AttemptEnd::Succeeded, Some(answer), None),
-        Outcome::Failed { effect, why, answer } => {
-            let result = json!({ "error": why, "answer": answer });
-            (AttemptEnd::Failed(effect), Some(result), Some(why))
-        }
-        Outcome::Unreachable { why, answer } => {
-            let result = json!({ "error": why, "answer": answer });
-            (AttemptEnd::Failed(Effect::None), Some(result), Some(why))
-        }
-        Outcome::RuledOut { why, answer } => {
-            let result = json!({ "error": why, "answer": answer });
-            (AttemptEnd::RuledOut, Some(result), Some(why))
-        }
-        Outcome::Doubt { why, answer } => {
-            (AttemptEnd::InDoubt, Some(json!({ "error": why, "answer": answer })), Some(why))
-        }
-        Outcome::Drifted { why } => (AttemptEnd::Drifted, None, Some(why)),
-        Outcome::NotReady { why } | Outcome::Unavailable { why } => not_started(&why),
-    }
-}
-
-fn not_started(why: &str) -> AttemptReport {
-    (AttemptEnd::NotStarted, None, Some(why.to_owned()))
 }

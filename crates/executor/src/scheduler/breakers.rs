@@ -5,6 +5,7 @@
 //! the target itself.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use gate::{Gate, GateError};
 use parking_lot::Mutex;
@@ -28,8 +29,8 @@ pub(crate) enum Sign {
     Well,
     /// It does not work, or is unreachable.
     Ill(String),
-    /// It accepts no calls for long.
-    Unavailable(String),
+    /// It accepts no calls for long, with its `Retry-After`.
+    Unavailable(String, Duration),
     /// Nothing: it was not called.
     None,
 }
@@ -42,10 +43,15 @@ impl Sign {
             }
             Outcome::Failed { effect: Effect::None, answer: Some(_), .. } => Self::Well,
             Outcome::Unreachable { why, .. } => Self::Ill(why.clone()),
-            Outcome::Unavailable { why } => Self::Unavailable(why.clone()),
+            Outcome::Unavailable { why, retry_after }
+            | Outcome::Interrupted { why, retry_after: Some(retry_after), .. } => {
+                Self::Unavailable(why.clone(), *retry_after)
+            }
             Outcome::Doubt { why, answer } => Self::of_doubt(why, answer.as_ref()),
             // It was not called, or a part succeeded.
-            Outcome::Failed { .. } | Outcome::NotReady { .. } => Self::None,
+            Outcome::Failed { .. } | Outcome::NotReady { .. } | Outcome::Interrupted { .. } => {
+                Self::None
+            }
         }
     }
 
@@ -80,6 +86,10 @@ impl Health {
         sign: Sign,
     ) -> Result<(), GateError> {
         let is_open = gate.breaker(namespace, destination)?.is_some();
+        let retry_after = match sign {
+            Sign::Unavailable(_, retry_after) => retry_after,
+            _ => Duration::ZERO,
+        };
         let fault = {
             let mut faults = self.0.lock();
             if faults.len() >= DESTINATIONS_MAX {
@@ -92,7 +102,7 @@ impl Health {
                     faults.remove(&key);
                     None
                 }
-                Sign::Unavailable(why) => Some(why),
+                Sign::Unavailable(why, _) => Some(why),
                 Sign::Ill(why) => {
                     let count = faults.entry(key).or_default();
                     *count += 1;
@@ -112,6 +122,6 @@ impl Health {
             Some(why) => tracing::warn!(destination = name, why, "circuit breaker opened"),
             None => tracing::info!(destination = name, "circuit breaker closed"),
         }
-        gate.switch_breaker(epoch, namespace, destination, fault).await
+        gate.switch_breaker(epoch, namespace, destination, (fault, retry_after)).await
     }
 }

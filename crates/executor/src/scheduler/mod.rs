@@ -5,6 +5,7 @@ pub(crate) mod breakers;
 pub(crate) mod in_flight;
 pub(crate) mod lanes;
 pub(crate) mod preview;
+mod report;
 pub(crate) mod run;
 pub(crate) mod tasks;
 pub(crate) mod waiting;

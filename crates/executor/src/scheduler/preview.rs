@@ -161,7 +161,8 @@ fn reported(fault: Fault) -> (String, bool) {
         Fault::Later { why }
         | Fault::Down { why }
         | Fault::NotReady { why }
-        | Fault::OverQuota { why }
+        | Fault::OverQuota { why, .. }
+        | Fault::NoSecret { why }
         | Fault::Doubt { why } => (why, true),
     }
 }

@@ -341,7 +341,7 @@ mod tests {
         fn with_state(&self, _: &mut dyn FnMut(&dyn Read, Progress)) -> Result<(), Fault> {
             Err(Fault("there is none".into()))
         }
-        fn remaining(&self) -> CacheVersion { CacheVersion::default() }
+        fn cache_version(&self) -> CacheVersion { CacheVersion::default() }
         fn effects(&self) -> broadcast::Receiver<Arc<Vec<Effect>>> { broadcast::channel(1).1 }
         fn progress(&self) -> watch::Receiver<Progress> { watch::channel(Progress::default()).1 }
         fn status(&self) -> Status { unreachable!("nobody asks") }

@@ -1,20 +1,22 @@
 //! The examples of destinations, against services that answer as their documentation says.
 
+#[path = "../../../../tests/support/crms.rs"]
+mod crms;
 #[path = "../../../../tests/support/http.rs"]
 mod http;
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use self::http::{MockRequest, serve};
+use self::crms::{HubSpot, Salesforce};
+use self::http::{MockRequest, MockResponse, serve};
 use executor::connectors::{self, Order, call};
 use executor::{Context, Expected, Outcome, Payload, RetryPolicy, TemplateData};
 use outbound::{
     AddressRule, Client, Grant, Roots, SecretDeclaration, SecretSource, Secrets, TokenSource,
 };
 use serde_json::{Value, json};
-use types::{Destination, Effect, IntentId, LogIndex};
+use types::{Connector, Destination, Effect, IntentId, LogIndex};
 
 const EXAMPLES: [(&str, &str, &str); 4] = [
     (
@@ -65,16 +67,26 @@ fn context(secrets: Secrets) -> Context {
 }
 
 async fn carry_out(destination: &Destination, secrets: Secrets, payload: Value) -> Outcome {
+    attempt(destination, secrets, payload, None).await
+}
+
+/// The first claim, or the one after that which gave this account.
+async fn attempt(
+    destination: &Destination,
+    secrets: Secrets,
+    payload: Value,
+    account: Option<String>,
+) -> Outcome {
     let payload = Payload::Json(payload.to_string());
     let material = TemplateData { payload, metadata: Value::Null, intent: Value::Null };
     let order = Order {
         namespace: "default",
         intent: IntentId(7),
         fence: LogIndex(42),
-        attempt: 1,
+        attempt: 1 + u32::from(account.is_some()),
         material: &material,
         expected: &Expected::Anything,
-        account: None,
+        account: account.as_deref(),
     };
     call(connectors::of(&destination.connector), &context(secrets), &order, &|| true).await
 }
@@ -84,6 +96,19 @@ fn fixed(name: &str) -> Secrets {
     Secrets::new(vec![declared(name, source)]).unwrap()
 }
 
+fn by_oauth(name: &str, token_url: String) -> Secrets {
+    let source = TokenSource {
+        token_url,
+        client_id: "gate".into(),
+        client_secret: None,
+        basic_auth: false,
+        scopes: Vec::new(),
+        grant: Grant::ClientCredentials,
+    };
+    let secret = declared(name, SecretSource::OAuth2(Box::new(source)));
+    Secrets::new(vec![secret]).unwrap().asked_with(Arc::new(client()))
+}
+
 #[test]
 fn every_example_can_be_put() {
     for (name, address, _) in EXAMPLES {
@@ -91,56 +116,113 @@ fn every_example_can_be_put() {
     }
 }
 
-/// Properties are text, an empty one clears, and 207 names who was not found:
-/// <https://developers.hubspot.com/docs/api-reference/crm-contacts-v3/guide>.
+fn phones(ids: &[String], phone: &Value) -> Value {
+    let record = |id: &String| json!({ "id": id, "set": { "phone": phone } });
+    json!({ "records": ids.iter().map(record).collect::<Value>() })
+}
+
+fn ids(count: usize) -> Vec<String> {
+    (1..=count).map(|number| format!("003{number:015}")).collect()
+}
+
+/// The answer to a full batch is longer than what is stored of answers.
 #[tokio::test]
 async fn hubspot_writes_what_it_lists() {
-    let row = |phone: &str| BTreeMap::from([("phone".to_owned(), phone.to_owned())]);
-    let rows = ["1", "2", "3"].map(|id| (id.to_owned(), row("555")));
-    let rows = Arc::new(Mutex::new(BTreeMap::from(rows)));
-    let kept = rows.clone();
-    let base = serve(move |asked: MockRequest| {
-        assert_eq!(asked.headers["authorization"], "Bearer t0k3n");
-        let mut rows = kept.lock().unwrap();
-        let body = asked.json();
-        let mut results = Vec::new();
-        for input in body["inputs"].as_array().unwrap() {
-            let id = input["id"].as_str().unwrap();
-            if asked.line.ends_with("/batch/update") {
-                // Somebody deleted it since it was read.
-                if id == "3" {
-                    continue;
-                }
-                for (name, value) in input["properties"].as_object().unwrap() {
-                    let value = value.as_str().unwrap().to_owned();
-                    rows.get_mut(id).unwrap().insert(name.clone(), value);
-                }
-            }
-            let value = |text: &String| if text.is_empty() { Value::Null } else { json!(text) };
-            let shown: Value =
-                rows[id].iter().map(|(name, text)| (name.clone(), value(text))).collect();
-            results.push(json!({ "id": id, "properties": shown }));
-        }
-        (
-            if results.len() < 3 { 207 } else { 200 },
-            json!({ "status": "COMPLETE", "results": results }),
-        )
-    });
-    let destination = example("hubspot", &base.await);
-    let set = |id: &str, phone: Value| json!({ "id": id, "set": { "phone": phone } });
-    let all = [set("1", json!("777")), set("2", Value::Null), set("3", json!("888"))];
-    let outcome = carry_out(&destination, fixed("hubspot"), json!({ "records": all })).await;
+    let ids = ids(150);
+    let crm = Arc::new(Mutex::new(HubSpot::holding(&ids)));
+    crm.lock().unwrap().deleted.push(ids[2].clone());
+    let served = crm.clone();
+    let base = serve(move |asked| served.lock().unwrap().take(&asked)).await;
+    let outcome =
+        carry_out(&example("hubspot", &base), fixed("hubspot"), phones(&ids, &Value::Null)).await;
     let Outcome::Failed { effect: Effect::Partial, why, answer: Some(answer) } = outcome else {
         panic!("{outcome:?}")
     };
-    assert_eq!(
-        (&answer["written"], &answer["refused"]),
-        (&json!([[1, 2]]), &json!([[3, 3]])),
-        "{why}"
-    );
-    let phones: Vec<String> =
-        rows.lock().unwrap().values().map(|row| row["phone"].clone()).collect();
-    assert_eq!(phones, ["777", "", "555"]);
+    assert_eq!(answer["written"], json!([[1, 2], [4, 150]]), "{why}");
+    assert_eq!(answer["refused"], json!([[3, 3]]), "{why}");
+    assert!(crm.lock().unwrap().phones.values().all(Value::is_null));
+}
+
+async fn salesforce(ids: &[String]) -> (Arc<Mutex<Salesforce>>, String) {
+    let crm = Arc::new(Mutex::new(Salesforce::holding(ids)));
+    let served = crm.clone();
+    (crm, serve(move |asked| served.lock().unwrap().take(&asked)).await)
+}
+
+#[tokio::test]
+async fn salesforce_refuses_one_record_or_with_all_or_none_its_whole_request() {
+    let ids = ids(250);
+    for (all_or_none, refused) in [("false", json!([[7, 7]])), ("true", json!([[1, 200]]))] {
+        let (crm, base) = salesforce(&ids).await;
+        crm.lock().unwrap().invalid.insert(ids[6].clone());
+        let mut destination = example("salesforce", &base);
+        let Connector::Rest(target) = &mut destination.connector else { panic!("another kind") };
+        target.write.body = target.write.body.take().map(|body| body.replace("false", all_or_none));
+        let secrets = by_oauth("salesforce", format!("{base}/services/oauth2/token"));
+        let outcome = carry_out(&destination, secrets, phones(&ids, &json!("7"))).await;
+        let Outcome::Failed { effect: Effect::Partial, why, answer: Some(answer) } = outcome else {
+            panic!("{outcome:?}")
+        };
+        assert_eq!((&answer["refused"], &answer["in_doubt"]), (&refused, &json!([])), "{why}");
+        assert!(answer["answers"].to_string().contains("VALIDATION_EXCEPTION"), "{answer}");
+    }
+}
+
+/// The requests of the day run out at each of them in turn.
+#[tokio::test]
+async fn a_list_that_a_quota_interrupts_is_written_once() {
+    let ids = ids(450);
+    for requests in 0..10 {
+        let (crm, base) = salesforce(&ids).await;
+        crm.lock().unwrap().requests_left = Some(requests);
+        let destination = example("salesforce", &base);
+        let claim = async |earlier| {
+            let secrets = by_oauth("salesforce", format!("{base}/services/oauth2/token"));
+            attempt(&destination, secrets, phones(&ids, &json!("7")), earlier).await
+        };
+        let account = match claim(None).await {
+            Outcome::Unavailable { .. } if requests < 3 => None,
+            Outcome::Interrupted { answer, .. } => Some(json!({ "answer": answer }).to_string()),
+            other => panic!("after {requests} requests: {other:?}"),
+        };
+        crm.lock().unwrap().requests_left = None;
+        let outcome = claim(account.clone()).await;
+        assert!(matches!(outcome, Outcome::Succeeded { .. }), "{requests}: {outcome:?}");
+        assert_eq!(crm.lock().unwrap().written, ids.iter().map(|id| (id.clone(), 1)).collect());
+        if requests == 3 {
+            // Somebody has undone a write that was acknowledged and not read back.
+            crm.lock().unwrap().phones.insert(ids[0].clone(), json!("555"));
+            let outcome = claim(account).await;
+            let Outcome::Doubt { answer: Some(answer), .. } = outcome else {
+                panic!("{outcome:?}")
+            };
+            assert_eq!(answer["in_doubt"], json!([[1, 1]]));
+            assert_eq!(crm.lock().unwrap().written[&ids[0]], 1);
+        }
+    }
+}
+
+/// What a target sends instead of a record with a strong `ETag` is named.
+#[tokio::test]
+async fn a_read_that_cannot_be_used_names_the_cause() {
+    let record = r#"{"phone": "7"}"#;
+    let cases = [
+        ("ETag: W/\"1\"\r\n", record.to_owned(), Some("`ETag` is weak")),
+        ("Content-Encoding: gzip\r\n", "\u{1f}".into(), Some("compressed (gzip)")),
+        ("", "<html><title>Sign in</title>".into(), Some("web page (\"Sign in\")")),
+        ("ETag: \"1\"\r\n", format!("\u{feff}{record}"), None),
+    ];
+    for (headers, body, cause) in cases {
+        let base = serve(move |_| MockResponse::Reply(200, headers.into(), body.clone())).await;
+        let url = format!("{{url: '{base}/{{{{ record.id }}}}'}}");
+        let text = format!("kind: rest\nprecondition: etag\nread: {url}\nwrite: {url}\n");
+        let destination = policy::documents::destination("crm", text.as_bytes()).unwrap();
+        match (carry_out(&destination, fixed("crm"), phones(&ids(1), &json!("7"))).await, cause) {
+            (Outcome::Succeeded { .. }, None) => {}
+            (Outcome::Failed { why, .. }, Some(cause)) if why.contains(cause) => {}
+            other => panic!("{other:?}"),
+        }
+    }
 }
 
 /// <https://developers.hubspot.com/docs/developer-tooling/platform/usage-guidelines>
@@ -151,7 +233,7 @@ async fn a_day_without_calls_is_waited_for() {
     let records = json!({ "records": [{ "id": "1", "set": { "phone": "7" } }] });
     let outcome = carry_out(&example("hubspot", &base), fixed("hubspot"), records).await;
     assert!(
-        matches!(&outcome, Outcome::Unavailable { why } if why.contains("quota")),
+        matches!(&outcome, Outcome::Unavailable { why, .. } if why.contains("quota")),
         "{outcome:?}"
     );
 }
@@ -195,7 +277,9 @@ async fn postmark_says_of_each_mail_whether_it_goes_out() {
     let destination = example("postmark", &base.await);
     for (to, is_sent) in [("bob@crm.example", true), ("gone@crm.example", false)] {
         let mail = |to: &str| json!({ "to": to, "subject": "7", "body": "say \"hi\"" });
-        let payload = json!({ "messages": [mail("ann@crm.example"), mail(to)] });
+        let mut mails = vec![mail("ann.with.a.long.name@crm.example"); 499];
+        mails.push(mail(to));
+        let payload = json!({ "messages": mails });
         let outcome = carry_out(&destination, fixed("postmark"), payload).await;
         assert_eq!(matches!(outcome, Outcome::Succeeded { .. }), is_sent, "{outcome:?}");
         assert!(is_sent || matches!(outcome, Outcome::Doubt { .. }), "{outcome:?}");
@@ -204,7 +288,7 @@ async fn postmark_says_of_each_mail_whether_it_goes_out() {
 
 /// A session ends while the gate has it: the call is made with the next one, and once.
 #[tokio::test]
-async fn a_call_goes_on_with_another_token() {
+async fn a_call_continues_with_another_token() {
     let given = Arc::new(Mutex::new(0));
     let counted = given.clone();
     let tokens = serve(move |_| {
@@ -220,16 +304,7 @@ async fn a_call_goes_on_with_another_token() {
         if shown == "t1" { (401, json!({})) } else { (200, json!([{ "ErrorCode": 0 }])) }
     });
     let destination = example("postmark", &base.await);
-    let source = TokenSource {
-        token_url: tokens.await,
-        client_id: "gate".into(),
-        client_secret: None,
-        basic_auth: false,
-        scopes: Vec::new(),
-        grant: Grant::ClientCredentials,
-    };
-    let secret = declared("postmark", SecretSource::OAuth2(Box::new(source)));
-    let secrets = Secrets::new(vec![secret]).unwrap().asked_with(Arc::new(client()));
+    let secrets = by_oauth("postmark", tokens.await);
     let payload = json!({ "messages": [{ "to": "a@b.example", "subject": "7", "body": "8" }] });
     // It is as old as a session that ends.
     secrets.resolve("${secret:postmark}", "default", "127.0.0.1").await.unwrap();

@@ -172,7 +172,7 @@ impl Gate {
     ) -> Result<Vec<T>, GateError> {
         let namespace = self.namespace_name(namespace)?;
         let checks = self.settings().documents.clone();
-        let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
+        let level = self.feature_level()?;
         // A hostile document can take long to parse, so this never runs on a request thread.
         let reading = self.pool().large(move || {
             let (mut set, mut problems) = (Vec::new(), Vec::new());
@@ -264,6 +264,10 @@ impl Setting for Destination {
 
     fn check(&self, checks: &DocumentChecks, _: &str) -> Result<(), String> {
         checks.check_destination.as_ref().map_or(Ok(()), |check| check(self))
+    }
+
+    fn newest_word(&self) -> Option<(&'static str, u32)> {
+        self.key_of_level_3().map(|key| (key, 3))
     }
 
     fn name(&self) -> &str {

@@ -4,6 +4,7 @@
 //! is committed.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use ledger::{
     AttemptEnd, Claim, Command, Content, Effect, Head, OrderRow, Refusal, Reply, ReportAttempt,
@@ -169,12 +170,23 @@ impl Gate {
         epoch: LogIndex,
         namespace: NamespaceId,
         destination: &Destination,
-        fault: Option<String>,
+        (fault, retry_after): (Option<String>, Duration),
     ) -> Result<(), GateError> {
         let (name, document) = (destination.name.clone(), destination.digest);
-        let command = SwitchBreaker { epoch, destination: name, document, fault };
+        let is_sent = !retry_after.is_zero() && self.feature_level()? >= 4;
+        let retry_after_ms =
+            is_sent.then(|| retry_after.as_millis().try_into().unwrap_or(u64::MAX));
+        let command = SwitchBreaker { epoch, destination: name, document, fault, retry_after_ms };
         self.without_key(namespace, Command::SwitchBreaker(Box::new(command))).await?;
         Ok(())
+    }
+
+    /// The cluster's feature level, according to the state applied here.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn feature_level(&self) -> Result<u32, GateError> {
+        Ok(self.look(|state, _| Ok(query::feature_level(state)?))?.0)
     }
 
     /// Whether this order still executes its intent, according to the state applied here.

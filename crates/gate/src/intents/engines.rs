@@ -59,7 +59,7 @@ impl Engines {
         log: &dyn Log,
         namespace: NamespaceId,
     ) -> Result<InForce, GateError> {
-        let changed = log.standing().changed;
+        let changed = log.cache_version().changed;
         let kept = self.kept.lock().get(&namespace).cloned();
         let kept = match kept {
             Some((since, kept)) if since == changed => return Ok(kept),

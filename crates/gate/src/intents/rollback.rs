@@ -205,6 +205,18 @@ fn of_record<'a, T>(found: &'a BTreeMap<String, T>, id: &Value) -> Option<&'a T>
 mod tests {
     use super::*;
 
+    #[test]
+    fn a_rollback_expects_what_the_target_made_of_a_value() {
+        let records = [json!({ "id": "7", "set": { "mail": "Ann@X" } })];
+        let before = Some(json!({ "mail": "bob@x" }).to_string());
+        let rows = [TargetRow { id: "7".into(), before, whole: None }];
+        let result = json!({ "kept_as": [{ "id": "7", "fields": { "mail": "ann@x" } }] });
+        let back = put_back(&records, &rows, false, &Account::of(Some(&result.to_string())));
+        let expected =
+            json!({ "id": "7", "set": { "mail": "bob@x" }, "before": { "mail": "ann@x" } });
+        assert_eq!(back["records"], json!([expected]));
+    }
+
     /// Others changed `b` before the rollback ran, or seemed to.
     #[test]
     fn a_rollback_is_put_back_as_far_as_it_wrote() {

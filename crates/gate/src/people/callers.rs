@@ -48,7 +48,7 @@ impl CachedCaller {
 impl Callers {
     /// The caller with this key.
     pub(crate) fn find(&self, log: &dyn Log, hash: &Digest) -> Result<Caller, GateError> {
-        let standing = log.standing();
+        let standing = log.cache_version();
         if let Some(known) = self.known(standing.changed, hash) {
             return known.at(standing.time);
         }

@@ -11,10 +11,18 @@ use tokio::sync::watch;
 use types::KeyId;
 use types::limits::IN_FLIGHT_PER_KEY_MAX;
 
-use crate::HttpConfig;
 use crate::request::query_names::QueryNames;
 use crate::server::bodies::Bodies;
 use crate::server::meters::Meters;
+
+/// The HTTP API's part of the node's configuration.
+#[derive(Debug, Clone, Copy)]
+pub struct HttpConfig {
+    /// Version of the build, as `/health` shows it.
+    pub version: &'static str,
+    /// Whether hashes and signed heads of the audit tree are public.
+    pub audit_is_public: bool,
+}
 
 /// Shared by all requests; cheap to clone.
 #[derive(Clone)]

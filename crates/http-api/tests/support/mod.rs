@@ -214,7 +214,7 @@ impl Log for MemoryLog {
         Ok(())
     }
 
-    fn standing(&self) -> CacheVersion {
+    fn cache_version(&self) -> CacheVersion {
         let shown = self.old.lock().as_ref().map(|(_, progress)| *progress);
         let Progress { index, time } = shown.unwrap_or_else(|| self.state.lock().1);
         CacheVersion { changed: index, time }

@@ -26,7 +26,7 @@ use crate::command::restore::RestoreCluster;
 use crate::credential::{agent, current, principal_who};
 use crate::event::Event;
 use crate::event::parts::{FreezeEnd, elsewhere};
-use crate::execution::claim;
+use crate::execution::doubt;
 use crate::identities::Vote;
 use crate::intents::approve::is_same_person;
 use crate::intents::judge::policy_in_force;
@@ -258,7 +258,7 @@ pub(crate) fn settle(
         let is_own = order.executor.is_some_and(|claim| claim.epoch == command.epoch);
         if is_open && is_own && !order.waits() {
             let why = Some("a freeze came first".into());
-            events.extend(claim::not_started(ledger, stamp, namespace, &order, why)?);
+            events.extend(doubt::not_started(ledger, stamp, namespace, &order, why)?);
             effects.push(Effect::PhaseChanged(head.id));
         }
     }

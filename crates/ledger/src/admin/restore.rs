@@ -19,7 +19,7 @@ use crate::audit::leaf::Leaf;
 use crate::command::restore::RestoreCluster;
 use crate::event::Event;
 use crate::event::parts::elsewhere;
-use crate::execution::claim;
+use crate::execution::doubt;
 use crate::query::state;
 use crate::read::{Direction, Fault, Read};
 use crate::reply::{Effect, Refusal, Reply};
@@ -27,7 +27,9 @@ use crate::table;
 use crate::transition::{Stop, Transition};
 
 /// Why an intent is in doubt that was allowed or claimed.
-const OUTCOME_UNKNOWN: &str =
+const OUTCOME_UNKNOWN: &str = "outcome unknown: the cluster was restored from a copy without it";
+/// The same below feature level 4: it is stored, so all nodes must agree on it.
+const OUTCOME_UNKNOWN_FORMERLY: &str =
     "the cluster began anew from a copy, which does not say what became of it";
 
 /// Another cluster continues with this state, frozen.
@@ -71,9 +73,10 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
             Some(execution) => state::order(ledger, namespace, execution)?,
             None => None,
         };
-        let why = String::from(OUTCOME_UNKNOWN);
+        let is_former = state::feature_level(ledger)? < 4;
+        let why = String::from(if is_former { OUTCOME_UNKNOWN_FORMERLY } else { OUTCOME_UNKNOWN });
         done.events.push(match order {
-            Some(order) => claim::doubt(ledger, namespace, &order, (Some(why), None))?,
+            Some(order) => doubt::doubt(ledger, namespace, &order, (Some(why), None))?,
             None => elsewhere(namespace, Event::OutcomeUnknown { intent, why }),
         });
         done.effects.push(Effect::PhaseChanged(intent));

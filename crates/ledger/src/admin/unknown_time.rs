@@ -32,10 +32,15 @@ pub(crate) fn mind_unknown_windows(
     // Most restored clusters were restored long ago.
     let may_be_open = |window_ms| now < until.plus_ms(window_ms);
     if may_be_open(WINDOW_MS_MAX) && may_be_open(set.longest_window_ms()) {
-        let message = "The cluster began anew from a copy, and this may have been done shortly \
-                       before: look at its target, then decide";
+        // It is stored, so all nodes must agree on it.
+        let restored =
+            if state::feature_level(ledger)? < 4 { "began anew" } else { "was restored" };
+        let message = alloc::format!(
+            "The cluster {restored} from a copy, and this may have been done shortly before: look \
+             at its target, then decide"
+        );
         judged.outcome = judged.outcome.max(Outcome::Hold);
-        judged.reasons.push(preview::reason(UNKNOWN_WINDOWS, message.into()));
+        judged.reasons.push(preview::reason(UNKNOWN_WINDOWS, message));
     }
     Ok(())
 }

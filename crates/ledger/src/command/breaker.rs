@@ -20,4 +20,8 @@ pub struct SwitchBreaker {
     /// The error of its last call; `None` closes the breaker.
     #[n(3)]
     pub fault: Option<String>,
+    /// The target's `Retry-After`, in milliseconds: the breaker stays open at least this long.
+    /// Feature level 4.
+    #[n(4)]
+    pub retry_after_ms: Option<u64>,
 }

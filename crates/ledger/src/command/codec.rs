@@ -21,8 +21,9 @@ use crate::read::Fault;
 /// |---|---|
 /// | 1 | |
 /// | 2 | an approval counts only while who gave it may decide ([`crate::Identities`]) |
-/// | 3 | people are reminded before a held intent expires; the rule `expires_after` |
-pub const FEATURE_LEVEL: u32 = 3;
+/// | 3 | reminders before a held intent expires; `expires_after`; the newer keys of destinations |
+/// | 4 | interrupted lists resume; a circuit breaker stays open for a `Retry-After` |
+pub const FEATURE_LEVEL: u32 = 4;
 
 /// The level of a cluster whose first command names none: older builds knew no other.
 pub const FIRST_FEATURE_LEVEL: u32 = 1;

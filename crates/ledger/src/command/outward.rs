@@ -99,6 +99,10 @@ pub enum AttemptEnd {
     /// The target's rows are not those that were decided on, so nothing was written.
     #[n(5)]
     Drifted,
+    /// A list was stopped between two requests, and its account has every one that was sent: the
+    /// next claim continues it, also at a target that is not idempotent. Feature level 4.
+    #[n(6)]
+    Interrupted,
 }
 
 impl AttemptEnd {
@@ -112,6 +116,7 @@ impl AttemptEnd {
             Self::NotStarted => "not_started",
             Self::RuledOut => "ruled_out",
             Self::Drifted => "drifted",
+            Self::Interrupted => "interrupted",
         }
     }
 }

@@ -226,6 +226,8 @@ pub enum Event {
         account: Option<String>,
         /// The executor may retry the call.
         repeats: bool,
+        /// It stopped between two requests of a list.
+        is_interrupted: bool,
     },
     /// A circuit breaker was opened or closed.
     BreakerSwitched {

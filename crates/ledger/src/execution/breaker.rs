@@ -9,7 +9,7 @@
 use alloc::boxed::Box;
 
 use types::codec::{decode, encode};
-use types::limits::{BREAKER_MS_MAX, BREAKER_MS_MIN};
+use types::limits::{BREAKER_MS_MAX, BREAKER_MS_MIN, RETRY_AFTER_MS_MAX};
 use types::{Destination, NamespaceId, Stamp};
 
 use crate::audit::LeafBody;
@@ -99,10 +99,11 @@ pub(crate) fn switch(
         Some(why) => {
             let times = same.map_or(0, |row| row.times).saturating_add(1);
             let doubled = BREAKER_MS_MIN.saturating_mul(1 << (times - 1).min(16));
+            let asked = command.retry_after_ms.unwrap_or(0).min(RETRY_AFTER_MS_MAX);
             Some(BreakerRow {
                 document: command.document,
                 since: same.map_or(stamp.time, |row| row.since),
-                probe_at: stamp.time.plus_ms(doubled.min(BREAKER_MS_MAX)),
+                probe_at: stamp.time.plus_ms(doubled.min(BREAKER_MS_MAX).max(asked)),
                 times,
                 why: why.clone(),
             })

@@ -3,21 +3,18 @@
 //!
 //! Invariant: a claim belongs to one epoch, the time of one executor. When another epoch begins,
 //! every open claim of an older one is in doubt; it is retried only where the destination is
-//! idempotent, and only with the same document. Once an attempt was in doubt, a later one without
-//! effect does not end the doubt: only success, a known partial effect, a person, or a target that
-//! has ruled out all attempts does.
+//! idempotent, and only with the same document ([`super::doubt`]). Once an attempt was in doubt, a
+//! later one without effect does not end the doubt: only success, a known partial effect, a person,
+//! or a target that has ruled out all attempts does.
 
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use failpoints::Bug;
-use types::limits::{
-    CONNECTOR_TIMEOUT_MS_MAX, EXECUTOR_ATTEMPTS_MAX, ORDER_MS, TAKE_OVER_ROWS_MAX,
-};
+use types::limits::{ORDER_MS, TAKE_OVER_ROWS_MAX};
 use types::{
-    AgentStatus, Destination, Digest, Effect as Done, ExecutionId, LogIndex, LogTime, NamespaceId,
-    Phase, Stamp,
+    AgentStatus, Digest, Effect as Done, ExecutionId, LogIndex, LogTime, NamespaceId, Phase, Stamp,
 };
 
 use crate::admin::freeze;
@@ -27,14 +24,15 @@ use crate::command::outward::{AttemptEnd, Claim, ReportAttempt, TakeOver};
 use crate::credential::{current, submitter_acts};
 use crate::event::Event;
 use crate::event::parts::elsewhere;
+use crate::execution::doubt::{doubt, interrupted, is_forgotten, not_started, repeats};
 use crate::intents::approve::judged_by_changed_policy;
 use crate::intents::expired::{expired, too_late};
 use crate::intents::{preview, turn};
 use crate::query::{state, windows};
-use crate::read::{Direction, Fault, Read};
+use crate::read::{Direction, Read};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::Head;
-use crate::rows::order::{ExecutorClaim, OrderReport, OrderRow, OrderStatus};
+use crate::rows::order::{ExecutorClaim, Interruption, OrderReport, OrderRow, OrderStatus};
 use crate::rows::outward::ExecutorRow;
 use crate::table;
 use crate::table::Table;
@@ -156,6 +154,8 @@ pub(crate) fn claim(
         if destination.key_lives_ms().is_some() {
             order.first_at = last.as_ref().map(|last| last.first_at.unwrap_or(last.issued_at));
         }
+        let was_interrupted = last.as_ref().is_some_and(OrderRow::was_interrupted);
+        order.interruption = was_interrupted.then_some(Interruption::Resumed);
         order.account = last.and_then(|last| last.account);
     }
     Ok(Transition {
@@ -282,6 +282,7 @@ pub(crate) fn order(
         account: None,
         late: None,
         first_at: None,
+        interruption: None,
     }
 }
 
@@ -345,7 +346,8 @@ pub(crate) fn report_attempt(
         // An earlier attempt may have had an effect, whatever this one did.
         _ if head.phase == Phase::InDoubt => {
             let mut done = Transition::reply(Reply::Order(Box::new(order.clone())));
-            if ended == AttemptEnd::InDoubt && order.account.is_none() && command.result.is_some() {
+            let has_account = matches!(ended, AttemptEnd::InDoubt | AttemptEnd::Interrupted);
+            if has_account && order.account.is_none() && command.result.is_some() {
                 let order = Box::new(OrderRow { account: command.result.clone(), ..order });
                 done.events.push(elsewhere(namespace, Event::AccountGiven { order }));
             }
@@ -353,11 +355,15 @@ pub(crate) fn report_attempt(
         }
         AttemptEnd::Failed(_)
         | AttemptEnd::InDoubt
+        | AttemptEnd::Interrupted
         | AttemptEnd::NotStarted
         | AttemptEnd::Drifted => {
             let reply = Reply::Order(Box::new(order.clone()));
             let known = (command.why.clone(), command.result.clone());
-            let events = alloc::vec![doubt(ledger, namespace, &order, known)?];
+            let events = alloc::vec![match ended {
+                AttemptEnd::Interrupted => interrupted(namespace, &order, known),
+                _ => doubt(ledger, namespace, &order, known)?,
+            }];
             return Ok(Transition { reply, events, effects });
         }
     };
@@ -386,82 +392,14 @@ fn late(
     let said = OrderRow { late: Some(stamp.time), ..order.clone() };
     let mut done = Transition::reply(Reply::Order(Box::new(said.clone())));
     if order.late.is_none() {
-        let (ended, why) = (command.ended, command.why.clone());
+        // Readers of the audit log know no other word for it.
+        let is_interrupted = command.ended == AttemptEnd::Interrupted;
+        let ended = if is_interrupted { AttemptEnd::InDoubt } else { command.ended };
+        let why = command.why.clone();
         let event = Event::ReportedLate { order: Box::new(said), ended, why };
         done.events.push(elsewhere(namespace, event));
     }
     done
-}
-
-/// An attempt that made no call. An earlier one that is in doubt may have had an effect.
-pub(crate) fn not_started(
-    ledger: &impl Read,
-    stamp: Stamp,
-    namespace: NamespaceId,
-    order: &OrderRow,
-    why: Option<String>,
-) -> Result<Vec<Event>, Fault> {
-    if order.follows_a_doubt() {
-        return Ok(alloc::vec![doubt(ledger, namespace, order, (why, None))?]);
-    }
-    let head = state::expect_head(ledger, namespace, order.intent)?;
-    Ok(given_back(namespace, &head, order, stamp.time, why))
-}
-
-/// An attempt with unknown outcome: why, and what is known nevertheless.
-pub(crate) fn doubt(
-    ledger: &impl Read,
-    namespace: NamespaceId,
-    order: &OrderRow,
-    (why, account): (Option<String>, Option<String>),
-) -> Result<Event, Fault> {
-    let head = state::expect_head(ledger, namespace, order.intent)?;
-    let repeats = match order.executor {
-        Some(_) => {
-            let content = state::content(ledger, namespace, head.id, head.revision)?;
-            match serving(ledger, namespace, &content.proposal.destination)? {
-                Some(destination) => repeats(ledger, namespace, &head, &destination)?,
-                None => false,
-            }
-        }
-        None => false,
-    };
-    let (intent, execution) = (order.intent, order.id);
-    let event = Event::DoubtBegan { intent, execution, why, account, repeats };
-    Ok(elsewhere(namespace, event))
-}
-
-/// Whether a retry is allowed: the same document still serves the intent, the destination is
-/// idempotent, and this was not the last attempt.
-fn repeats(
-    ledger: &impl Read,
-    namespace: NamespaceId,
-    head: &Head,
-    destination: &Destination,
-) -> Result<bool, Fault> {
-    let Some(execution) = head.execution else { return Ok(false) };
-    let last = state::order(ledger, namespace, execution)?.and_then(|order| order.executor);
-    Ok(last.is_some_and(|claim| claim.destination == destination.digest)
-        && (destination.may_repeat() || Bug::DoubtTriedAgain.is_planted())
-        && head.attempts < EXECUTOR_ATTEMPTS_MAX)
-}
-
-/// The target has forgotten the idempotency key of the first call, or will during another one: it
-/// would treat a retry as a new call.
-fn is_forgotten(
-    ledger: &impl Read,
-    namespace: NamespaceId,
-    head: &Head,
-    destination: &Destination,
-    now: LogTime,
-) -> Result<bool, Fault> {
-    let (Some(lives_ms), Some(last)) = (destination.key_lives_ms(), head.execution) else {
-        return Ok(false);
-    };
-    let last = state::order(ledger, namespace, last)?;
-    let first = last.map(|last| last.first_at.unwrap_or(last.issued_at));
-    let over = now.plus_ms(u64::from(CONNECTOR_TIMEOUT_MS_MAX));
-    Ok(first.is_none_or(|first| over >= first.plus_ms(lives_ms)))
 }
 
 /// The executor does not run the intent any more.

@@ -3,5 +3,6 @@
 pub(crate) mod breaker;
 pub(crate) mod claim;
 pub(crate) mod deliveries;
+pub(crate) mod doubt;
 pub(crate) mod orders;
 pub(crate) mod workers;

@@ -19,7 +19,7 @@ use crate::command::{Envelope, ReportOrder, Resolve};
 use crate::credential::{principal, submitter_acts};
 use crate::event::Event;
 use crate::event::parts::elsewhere;
-use crate::execution::claim;
+use crate::execution::{claim, doubt};
 use crate::intents::approve::judged_by_changed_policy;
 use crate::intents::expired::too_late;
 use crate::query::{outward, state, windows};
@@ -145,6 +145,7 @@ fn worker_order(
         account: None,
         late: None,
         first_at: None,
+        interruption: None,
     }
 }
 
@@ -299,7 +300,7 @@ pub(crate) fn order_over(
         let why = "its destination took no further call in time";
         done.events.extend(claim::given_back(namespace, &head, &order, now, Some(why.into())));
     } else {
-        done.events.push(claim::doubt(ledger, namespace, &order, (None, None))?);
+        done.events.push(doubt::doubt(ledger, namespace, &order, (None, None))?);
     }
     done.effects.push(Effect::PhaseChanged(head.id));
     windows::windows_of(ledger, namespace, &head)

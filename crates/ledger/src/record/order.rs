@@ -15,7 +15,7 @@ use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::{Recorder, commit_reason, detail_of};
 use crate::reply::Effect;
-use crate::rows::order::{OrderRow, OrderStatus};
+use crate::rows::order::{Interruption, OrderRow, OrderStatus};
 use crate::table;
 use crate::table::DueKind;
 
@@ -211,13 +211,25 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         event: &Event,
     ) -> Result<(), Fault> {
-        let Event::DoubtBegan { intent, execution, why, account, repeats } = event else {
+        let Event::DoubtBegan { intent, execution, why, account, repeats, is_interrupted } = event
+        else {
             return Ok(());
         };
         let head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = self.content(namespace, &head)?;
         let told = Attribution { actor: "system", reason: why.as_ref() };
-        self.tell(stamp, namespace, &head, Phase::InDoubt, &told)?;
+        let mut is_news = true;
+        if *is_interrupted
+            && let Some(mut order) = state::order(&self.ledger, namespace, *execution)?
+        {
+            // People are notified of the first interruption of a list.
+            is_news = order.interruption.is_none();
+            order.interruption = Some(Interruption::Ended);
+            self.put_order(namespace, &order);
+        }
+        if is_news {
+            self.tell(stamp, namespace, &head, Phase::InDoubt, &told)?;
+        }
         self.change_phase(stamp, namespace, head, Phase::InDoubt)?;
         if *repeats {
             self.ledger.put(table::runnable(namespace, *intent), []);

@@ -63,6 +63,21 @@ pub struct OrderRow {
     /// When the first attempt was claimed, if this is a later one.
     #[n(16)]
     pub first_at: Option<LogTime>,
+    /// Set where its list was interrupted, by this attempt or the one before.
+    #[n(17)]
+    pub interruption: Option<Interruption>,
+}
+
+/// The part of an order in a list that was interrupted between two requests.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
+pub enum Interruption {
+    /// It ended that way, so another claim may follow it at any target.
+    #[n(0)]
+    Ended,
+    /// It follows one that ended that way.
+    #[n(1)]
+    Resumed,
 }
 
 /// The lease of a worker on an order that it claimed.
@@ -130,6 +145,11 @@ impl OrderRow {
     /// about the effect of the intent.
     pub(crate) fn follows_a_doubt(&self) -> bool {
         self.attempt > 1
+    }
+
+    /// Whether it stopped between two requests of a list, and has reported all that it sent.
+    pub(crate) fn was_interrupted(&self) -> bool {
+        self.interruption == Some(Interruption::Ended)
     }
 }
 

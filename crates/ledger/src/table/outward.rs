@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use types::{DeliveryId, Digest, FreezeId, IntentId, LogTime, NamespaceId, NodeId};
 
-use crate::Term;
+use crate::audit::terms::Term;
 use crate::table::{Table, end_of, prefix, with_digest, with_u64};
 
 /// Key of a node.

@@ -20,9 +20,9 @@ const MODE: u32 = 0o640;
 const LOOK_BYTES: u64 = 64 * 1024;
 
 /// Appends a part.
-pub(super) async fn append(means: &SinkContext, part: &Part) -> Result<(), Undelivered> {
+pub(super) async fn append(context: &SinkContext, part: &Part) -> Result<(), Undelivered> {
     let name = (part.namespace.clone(), part.sink.name.clone());
-    let Some(path) = means.files.get(&name).cloned() else {
+    let Some(path) = context.files.get(&name).cloned() else {
         let why = "the configuration of the leader names no file for it";
         return Err(Undelivered::because(why));
     };

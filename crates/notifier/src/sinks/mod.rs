@@ -53,13 +53,13 @@ type Key = (NamespaceId, String);
 /// again.
 pub async fn run_sinks(
     gate: Arc<Gate>,
-    means: Arc<SinkContext>,
+    context: Arc<SinkContext>,
     mut stopping: watch::Receiver<bool>,
 ) {
     let mut effects = gate.effects();
     let mut round = Round {
         gate,
-        means,
+        context,
         meters: SinkMeters::default(),
         sinks: BTreeMap::new(),
         is_listed: false,
@@ -97,7 +97,7 @@ struct Failure {
 /// All sinks of the cluster.
 struct Round {
     gate: Arc<Gate>,
-    means: Arc<SinkContext>,
+    context: Arc<SinkContext>,
     meters: SinkMeters,
     sinks: BTreeMap<Key, SinkState>,
     /// They are the same as in the ledger.
@@ -148,9 +148,9 @@ impl Round {
             of_failing -= usize::from(sink.is_failing());
             sink.is_sent_to = true;
             let since = sink.since();
-            let (gate, means, sink) = (self.gate.clone(), self.means.clone(), key.clone());
+            let (gate, context, sink) = (self.gate.clone(), self.context.clone(), key.clone());
             self.tasks.spawn(async move {
-                let taken = attempt(&gate, &means, &sink, span).await;
+                let taken = attempt(&gate, &context, &sink, span).await;
                 SinkTaskResult::Sent { sink, since, taken }
             });
         }
@@ -241,7 +241,7 @@ impl Round {
 /// Reads a part of the log and sends it; returns the kind of the sink and the first leaf after it.
 async fn attempt(
     gate: &Arc<Gate>,
-    means: &Arc<SinkContext>,
+    context: &Arc<SinkContext>,
     (namespace, name): &Key,
     span: (u64, u64),
 ) -> Result<Option<(&'static str, u64)>, Failure> {
@@ -260,7 +260,7 @@ async fn attempt(
     };
     let Some(part) = made.map_err(unread)? else { return Ok(None) };
     let kind = part.sink.target.kind();
-    match send::send(means, &part, &|| gate.holds_lease()).await {
+    match send::send(context, &part, &|| gate.holds_lease()).await {
         Ok(()) => Ok(Some((kind, part.next))),
         Err(why) => Err(Failure { kind: Some(kind), why }),
     }

@@ -4,6 +4,7 @@
 //! an audit log has no gaps, so the part is sent again until the collector is repaired.
 
 use gate::ids::unix_ms;
+use outbound::OutboundAnswer;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -17,34 +18,49 @@ const SEVERITY: u8 = 9;
 
 /// Posts a part to a url with headers that may hold secrets.
 pub(super) async fn post(
-    means: &SinkContext,
+    context: &SinkContext,
     part: &Part,
     (url, written): (&str, &[(String, String)]),
     wanted: SendGuard<'_>,
 ) -> Result<(), Undelivered> {
-    let (url, host) = send::resolved(means, part, url).await?;
+    let (url, host) = send::resolved(context, part, url).await?;
     let mut headers = vec![("Content-Type".to_owned(), "application/json".to_owned())];
     for (name, value) in written {
-        let value = means.secrets.resolve(value, &part.namespace, &host).await?;
+        let value = context.secrets.resolve(value, &part.namespace, &host).await?;
         headers.push((name.clone(), value.expose().to_owned()));
     }
     let body = request(&part.lines, unix_ms()).to_string().into_bytes();
     let sent = Instant::now();
-    let answer = match send::post(means, &url, headers, body, wanted).await {
+    let answer = match send::post(context, &url, headers, body, wanted).await {
         Err(undelivered) if undelivered.is_unauthorized => {
             // The part is sent again, with another access token.
             let texts = written.iter().map(|(_, value)| value.as_str());
-            means.secrets.renew(texts, sent).await;
+            context.secrets.renew(texts, sent).await;
             return Err(undelivered);
         }
         answer => answer?,
     };
-    let why = match refused(&answer) {
+    let why = match refused(&answer.body) {
         Some(0) => return Ok(()),
         Some(count) => format!("the collector refused {count} records of an accepted request"),
-        None => "the answer is not a collector's, or too long".to_owned(),
+        None => not_a_collectors(&answer),
     };
     Err(Undelivered::because(why))
+}
+
+/// The body is not quoted: it may echo a secret.
+fn not_a_collectors(answer: &OutboundAnswer) -> String {
+    let (status, kind) = (answer.status_line(), answer.header("content-type").unwrap_or_default());
+    let what = if let Some(encoding) = answer.header("content-encoding") {
+        format!("a body compressed with {encoding:.16}")
+    } else if kind.contains("html") || answer.body.trim_ascii_start().starts_with(b"<") {
+        "a web page, perhaps a login form".into()
+    } else if answer.truncated {
+        format!("more than {} bytes", answer.body.len())
+    } else {
+        "a body that is not an OTLP/JSON response".into()
+    };
+    format!("the collector answered {status} with {what}")
 }
 
 fn request(lines: &[Line], now_ms: u64) -> Value {
@@ -78,6 +94,7 @@ fn request(lines: &[Line], now_ms: u64) -> Value {
 /// Records that an answer reports as rejected; `None` if it is not in the protocol's form, such as
 /// a login page, or a list of errors that was cut off.
 fn refused(answer: &[u8]) -> Option<u64> {
+    let answer = types::text::unmarked(answer);
     if answer.trim_ascii().is_empty() {
         return Some(0);
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use gate::SinkPart;
 use gate::ids::unix_ms;
-use outbound::{OutboundRequest, Revealed};
+use outbound::{OutboundAnswer, OutboundRequest, Revealed};
 use types::limits::{CAPTURE_BYTES_MAX, SINK_TIMEOUT_MS};
 use types::{Sink, SinkTarget};
 
@@ -42,48 +42,50 @@ pub(super) type SendGuard<'w> = &'w (dyn Fn() -> bool + Send + Sync);
 
 /// Sends once.
 pub(super) async fn send(
-    means: &SinkContext,
+    context: &SinkContext,
     part: &Part,
     wanted: SendGuard<'_>,
 ) -> Result<(), Undelivered> {
     match &part.sink.target {
         SinkTarget::Webhook { url, secret } => {
-            post_lines(means, part, (url, secret.as_deref()), wanted).await
+            post_lines(context, part, (url, secret.as_deref()), wanted).await
         }
         SinkTarget::Syslog { host, port, tls } => {
             let frames = syslog::frames(&part.lines);
-            syslog::send(&means.client, (host, *port, *tls), &frames, wanted).await
+            syslog::send(&context.client, (host, *port, *tls), &frames, wanted).await
         }
-        SinkTarget::Otlp { url, headers } => otlp::post(means, part, (url, headers), wanted).await,
-        SinkTarget::File => file::append(means, part).await,
+        SinkTarget::Otlp { url, headers } => {
+            otlp::post(context, part, (url, headers), wanted).await
+        }
+        SinkTarget::File => file::append(context, part).await,
     }
 }
 
 /// Lines in the body of a request, signed as notifications are.
 async fn post_lines(
-    means: &SinkContext,
+    context: &SinkContext,
     part: &Part,
     (url, secret): (&str, Option<&str>),
     wanted: SendGuard<'_>,
 ) -> Result<(), Undelivered> {
-    let (url, host) = resolved(means, part, url).await?;
+    let (url, host) = resolved(context, part, url).await?;
     let body = lines::text(&part.lines).into_bytes();
     let mut headers = vec![("Content-Type".to_owned(), "application/x-ndjson".to_owned())];
     if let Some(secret) = secret {
-        let secret = means.secrets.resolve(secret, &part.namespace, &host).await?;
+        let secret = context.secrets.resolve(secret, &part.namespace, &host).await?;
         let signature = webhook::signature(secret.expose(), unix_ms(), &body);
         headers.push(("X-Gate-Signature".into(), signature));
     }
-    post(means, &url, headers, body, wanted).await.map(drop)
+    post(context, &url, headers, body, wanted).await.map(drop)
 }
 
 /// A url with its secrets, and the host that it names.
 pub(super) async fn resolved(
-    means: &SinkContext,
+    context: &SinkContext,
     part: &Part,
     url: &str,
 ) -> Result<(Revealed, String), Undelivered> {
-    let url = means.secrets.resolve_url(url, &part.namespace).await?;
+    let url = context.secrets.resolve_url(url, &part.namespace).await?;
     let host = outbound::host_of(url.expose()).map_err(|detail| Undelivered {
         detail: Some(detail),
         ..Undelivered::because("the sink's url is invalid or unsupported")
@@ -93,12 +95,12 @@ pub(super) async fn resolved(
 
 /// Posts a body; returns the beginning of the answer if its status is 2xx.
 pub(super) async fn post(
-    means: &SinkContext,
+    context: &SinkContext,
     url: &Revealed,
     headers: Vec<(String, String)>,
     body: Vec<u8>,
     wanted: SendGuard<'_>,
-) -> Result<Vec<u8>, Undelivered> {
+) -> Result<OutboundAnswer, Undelivered> {
     let request = OutboundRequest {
         method: "POST".into(),
         url: url.expose().to_owned(),
@@ -107,9 +109,9 @@ pub(super) async fn post(
         timeout: TIMEOUT,
         keeps: CAPTURE_BYTES_MAX,
     };
-    let answer = means.client.send_if(request, wanted).await?;
+    let answer = context.client.send_if(request, wanted).await?;
     match answer.status {
-        200..300 => Ok(answer.body),
+        200..300 => Ok(answer),
         _ => Err(Undelivered::answered(&answer)),
     }
 }

@@ -198,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sink_that_fails_is_left_alone_for_longer_each_time_and_never_for_ever() {
+    fn a_sink_that_fails_backs_off_for_longer_each_time_and_never_for_ever() {
         let now = Instant::now();
         let mut sink = SinkState::new(row(1, 0), now);
         let mut pauses = Vec::new();
@@ -217,6 +217,17 @@ mod tests {
         assert!(sink.took(2, now) && !sink.is_failing());
         sink.renew(row(7, 0), false, now);
         assert_eq!(sink.wants(9, now), Some((0, 9)), "a new sink has its own cursor");
+    }
+
+    #[test]
+    fn a_retry_after_is_heeded_up_to_a_limit() {
+        let (now, minute) = (Instant::now(), Duration::from_secs(60));
+        for (asked, heeded) in [(minute, minute), (minute * 10_000, ASKED_MAX)] {
+            let mut sink = SinkState::new(row(1, 0), now);
+            sink.failed("the receiver answered 503".into(), (0, Some(asked)), now);
+            assert_eq!(sink.wants(9, now + heeded - Duration::from_millis(1)), None);
+            assert!(sink.wants(9, now + heeded).is_some());
+        }
     }
 
     #[test]

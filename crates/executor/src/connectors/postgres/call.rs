@@ -37,10 +37,10 @@ pub(super) async fn attempt(
     };
     let refused = match written {
         Ok(written) => return succeeded(&written),
-        Err(Fault::NotReady { why }) => return Outcome::NotReady { why },
+        Err(Fault::NotReady { why } | Fault::NoSecret { why }) => return Outcome::NotReady { why },
         // Nothing was written for certain, and a failover may take minutes.
-        Err(Fault::OverQuota { why } | Fault::Down { why }) => {
-            return Outcome::Unavailable { why: short(why) };
+        Err(Fault::OverQuota { why, .. } | Fault::Down { why }) => {
+            return Outcome::Unavailable { why: short(why), retry_after: Duration::ZERO };
         }
         Err(Fault::Doubt { why }) => return Outcome::Doubt { why, answer: None },
         Err(Fault::Later { why }) => Refused { why, differences: Differences::default() },

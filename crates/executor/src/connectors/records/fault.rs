@@ -2,6 +2,8 @@
 //!
 //! Invariant: only [`Fault::Doubt`] leaves open whether something was written.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use types::limits::DIFFERENCES_MAX;
 
@@ -31,6 +33,13 @@ pub enum Fault {
     /// Nothing was written: the target's quota is exceeded for long.
     OverQuota {
         /// How it says so.
+        why: String,
+        /// Its `Retry-After`; zero if it has none.
+        retry_after: Duration,
+    },
+    /// Nothing was written: a secret is unavailable on this node.
+    NoSecret {
+        /// The code of the error.
         why: String,
     },
     /// COMMIT was sent, and its outcome is unknown.

@@ -6,20 +6,21 @@ use std::time::Duration;
 use outbound::{NotSent, OutboundAnswer, Redactor, SendError};
 use serde_json::{Value, json};
 use tokio::time::sleep;
-use types::limits::{CAPTURE_BYTES_MAX, REST_TRIES_MAX};
+use types::limits::{ANSWER_BYTES_MAX, REST_TRIES_MAX};
 use types::{Effect, IntentId, RestTarget};
 
 use super::RestContext;
 use super::reading::{FetchedRecord, Reading, TOO_MANY, holds_secret};
 use super::remaining::RemainingWrite;
 use super::results::refused;
+use super::settle::verify;
 use super::tally::{State, Stopped, Tally, Terms};
 use crate::connectors::answer::{self, denial};
 use crate::connectors::records::{
     Differences, Fault, Fields, Record, expect, place, records, shown as shown_id,
 };
 use crate::connectors::request::{Rendered, Transport, Unanswered, own_headers, shown};
-use crate::connectors::retry::{CallGuard, RetryPolicy, Steps, pause_after};
+use crate::connectors::retry::{CallGuard, PAUSE_MAX, RetryPolicy, Steps, pause_after};
 use crate::connectors::{Order, Outcome, failed, short};
 use crate::context::Context;
 use crate::expected::Expected;
@@ -61,8 +62,14 @@ pub(super) async fn execute(
         Reading::of_place(RestContext { client, secrets, target, namespace, intent, material });
     let seen = match reading.look_with(&records, *retries, wanted).await {
         Ok(seen) => seen,
-        Err(Fault::NotReady { why }) => return Outcome::NotReady { why },
-        Err(Fault::OverQuota { why }) => return Outcome::Unavailable { why },
+        Err(Fault::NotReady { why } | Fault::NoSecret { why }) => return Outcome::NotReady { why },
+        Err(Fault::OverQuota { why, retry_after }) => {
+            return Outcome::Unavailable { why, retry_after };
+        }
+        // The rest of an interrupted list keeps waiting.
+        Err(Fault::Down { why } | Fault::Later { why }) if attempt > 1 && !target.may_repeat() => {
+            return Outcome::Unavailable { why: short(why), retry_after: Duration::ZERO };
+        }
         Err(Fault::Refused(refused)) => return nothing_done(refused.why),
         Err(Fault::Down { why }) => {
             return Outcome::Unreachable { why: short(why), answer: before };
@@ -80,8 +87,8 @@ pub(super) async fn execute(
         return nothing_done(why);
     }
     let mut tally = Tally::new(records.len());
-    for place in written_before(before.as_ref(), records.len()) {
-        tally.set(place, State::Written);
+    if let Some(before) = &before {
+        tally.resume(before);
     }
     if !is_first {
         // What an earlier claim wrote is counted, however far this one comes.
@@ -96,15 +103,6 @@ pub(super) async fn execute(
 fn earlier(account: Option<&str>) -> Option<Value> {
     let mut account: Value = serde_json::from_str(account?).ok()?;
     account.get_mut("answer").map(Value::take).filter(|answer| !answer.is_null())
-}
-
-/// Places of the records that an earlier claim has written, by its own report. Changes since then
-/// do not matter here.
-fn written_before(before: Option<&Value>, records: usize) -> Vec<usize> {
-    let ranges = before.and_then(|before| before["written"].as_array()).into_iter().flatten();
-    let place = |value: &Value| usize::try_from(value.as_u64()?).ok();
-    let ranges = ranges.filter_map(|range| Some((place(&range[0])?, place(&range[1])?)));
-    ranges.flat_map(|(first, last)| first.max(1)..=last.min(records)).map(|at| at - 1).collect()
 }
 
 /// The records, with what their target must still hold.
@@ -293,6 +291,10 @@ impl Writing<'_> {
             if tally.is_written(place) {
                 continue;
             }
+            if tally.is_unverified(place) {
+                verify(record, seen, place, tally);
+                continue;
+            }
             let mut remaining = RemainingWrite::of(record, &seen.current, true);
             let mut differing = std::mem::take(&mut remaining.differing);
             if !seen.current.found {
@@ -351,18 +353,21 @@ impl Writing<'_> {
         let mut redactor = Redactor::new();
         self.steps.wait_for_the_lead().await;
         let retries = Some((self.retries, self.steps as &dyn CallGuard));
-        let way = Transport { client, secrets, namespace, retries, keeps: CAPTURE_BYTES_MAX };
+        let way = Transport { client, secrets, namespace, retries, keeps: ANSWER_BYTES_MAX };
         match rendered.send(&own, &way, &mut redactor).await {
-            Ok(answer) if answer::is_over_quota(&answer, &target.write) => {
-                Err(Stopped::OverQuota(answer::over_quota(&answer)))
-            }
             Ok(answer) => {
+                let is_retried = answer.status == TOO_MANY;
+                if let Some((why, retry_after)) =
+                    answer::throttled(&answer, &target.write, is_retried, PAUSE_MAX)
+                {
+                    return Err(Stopped::OverQuota(why, retry_after));
+                }
                 let sent: Vec<&str> = named.iter().map(|(id, _)| *id).collect();
                 Ok(self.heard(&answer, &redactor, tries, &sent))
             }
             Err(Unanswered::Secret(error)) => {
                 tracing::warn!(%intent, %error, "secret unavailable");
-                Err(Stopped::Cancelled(error.code().into()))
+                Err(Stopped::NoSecret(error.code().into()))
             }
             Err(Unanswered::Unfit(why)) => Err(Stopped::ForGood(redactor.text(&why))),
             Err(Unanswered::Send(error)) => {
@@ -445,7 +450,8 @@ pub(super) fn of_fault(fault: Fault) -> Stopped {
     match fault {
         Fault::Refused(refused) => Stopped::ForGood(refused.why),
         Fault::NotReady { why } => Stopped::Cancelled(why),
-        Fault::OverQuota { why } => Stopped::OverQuota(why),
+        Fault::NoSecret { why } => Stopped::NoSecret(why),
+        Fault::OverQuota { why, retry_after } => Stopped::OverQuota(why, retry_after),
         Fault::Later { why } | Fault::Down { why } | Fault::Doubt { why } => Stopped::ForNow(why),
     }
 }

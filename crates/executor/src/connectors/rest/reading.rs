@@ -19,7 +19,7 @@ use types::{Digest, IntentId, destination};
 use super::{FIELDS, IDS, RECORDS, RestContext};
 use crate::connectors::records::{Current, Fault, Fields, Record, refused, shows_a_secret};
 use crate::connectors::request::{Rendered, Transport, Unanswered};
-use crate::connectors::retry::{CallGuard, RetryPolicy, pause, pause_after};
+use crate::connectors::retry::{CallGuard, PAUSE_MAX, RetryPolicy, pause, pause_after};
 use crate::connectors::url::Origin;
 use crate::connectors::{Rows, answer};
 use crate::render::data::{RECORD, of_records, variables};
@@ -164,8 +164,10 @@ impl<'a> Reading<'a> {
         loop {
             let answer = rendered.send(&own, &way, &mut redactor).await;
             let answer = answer.map_err(|error| unread(error, intent, &redactor))?;
-            if answer::is_over_quota(&answer, &read.request) {
-                return Err(Fault::OverQuota { why: answer::over_quota(&answer) });
+            let throttled =
+                answer::throttled(&answer, &read.request, answer.status == TOO_MANY, PAUSE_MAX);
+            if let Some((why, retry_after)) = throttled {
+                return Err(Fault::OverQuota { why, retry_after });
             }
             // A rate limit makes a long list wait, and not fail.
             if answer.status != TOO_MANY || self.is_over() {
@@ -337,7 +339,7 @@ fn unread(error: Unanswered, intent: IntentId, redactor: &Redactor) -> Fault {
         Unanswered::Unfit(why) => return refused(redactor.text(&why)),
         Unanswered::Secret(error) => {
             tracing::warn!(%intent, %error, "secret unavailable");
-            return Fault::NotReady { why: error.code().into() };
+            return Fault::NoSecret { why: error.code().into() };
         }
     };
     // Hosts and addresses are for this log alone: what is kept is shown to agents.

@@ -6,6 +6,7 @@ use tokio::time::{Instant, sleep};
 use types::limits::REST_TRIES_MAX;
 
 use super::call::{Chunk, OF_ALL, WriteResponse, Writing, of_fault};
+use super::reading::FetchedRecord;
 use super::remaining::{RemainingWrite, WriteDeviation};
 use super::tally::{State, Stopped, Tally};
 use crate::connectors::records::{Fields, Record, shown as shown_id};
@@ -66,7 +67,11 @@ impl Writing<'_> {
                     }
                     // What was sent is settled, also once nothing more is to be written.
                     let look = self.reading.look_with(chunk.records, self.retries, &|| true);
-                    chunk.seen = look.await.map_err(of_fault)?;
+                    chunk.seen = look.await.map_err(of_fault).inspect_err(|stopped| {
+                        if is_taken && stopped.passes() {
+                            places.iter().for_each(|at| tally.unverified(chunk.first + at));
+                        }
+                    })?;
                 }
             }
             places.retain(|at| {
@@ -80,6 +85,9 @@ impl Writing<'_> {
                     let is_written = is_whole || is_sure && made.ignored.len() < set.0.len();
                     if is_written {
                         tally.made(&record.id, &made);
+                    }
+                    if is_written && !is_whole {
+                        tally.because(|| ignored(record, &made.ignored));
                     }
                     is_written
                 } else {
@@ -101,7 +109,7 @@ impl Writing<'_> {
             if is_taken && has_shown && !is_answer {
                 let record = &chunk.records[places[0]];
                 tally.set(chunk.first + places[0], State::Refused);
-                tally.because(|| ignored(record, self.set_of(record, sent, places[0])));
+                tally.because(|| ignored(record, self.set_of(record, sent, places[0]).0.keys()));
                 return Ok(());
             }
             if tries + 1 >= looks {
@@ -121,8 +129,10 @@ impl Writing<'_> {
             }
             WriteResponse::Lost(why) => Err(Stopped::ForNow(why)),
             WriteResponse::Taken { .. } | WriteResponse::Changed | WriteResponse::Busy { .. } => {
-                let record = &chunk.records[places[0]];
-                tally.because(|| not_shown(record, self.set_of(record, sent, places[0])));
+                let (at, record) = (places[0], &chunk.records[places[0]]);
+                let (set, now) = (self.set_of(record, sent, at), &chunk.seen[at].current);
+                let unchanged = WriteDeviation::of(set, &before[at].current, now).ignored;
+                tally.because(|| not_shown(record, &unchanged));
                 Ok(())
             }
         }
@@ -140,21 +150,36 @@ impl Writing<'_> {
     }
 }
 
-fn ignored(record: &Record, set: &Fields) -> String {
-    let id = shown_id(&record.id);
-    short(format!("the target accepted the write of {id} and ignored {}", named(set)))
+/// Settles a write that an earlier claim got acknowledged and could not read back. It is never sent
+/// again; other values than its own may be the target's conversion, or a later change by others.
+pub(super) fn verify(record: &Record, seen: &FetchedRecord, place: usize, tally: &mut Tally) {
+    let now = RemainingWrite::of_fields(record, &seen.current, true);
+    let other: Vec<String> = now.open.0.into_keys().chain(now.differing).collect();
+    if other.is_empty() {
+        tally.set(place, State::Written);
+    } else {
+        let (id, fields) = (shown_id(&record.id), named(&other));
+        tally.because(|| {
+            format!("the target accepted the write of {id}, and has other values of {fields}")
+        });
+    }
 }
 
-fn not_shown(record: &Record, set: &Fields) -> String {
+fn ignored<'a>(record: &Record, fields: impl IntoIterator<Item = &'a String>) -> String {
+    let id = shown_id(&record.id);
+    short(format!("the target accepted the write of {id} and ignored {}", named(fields)))
+}
+
+fn not_shown(record: &Record, fields: &[String]) -> String {
     let id = shown_id(&record.id);
     short(format!(
         "the target accepted the write of {id}, and does not show the new values of {}; if its \
          reads are late, `reads_late` tells the gate how long to wait",
-        named(set)
+        named(fields)
     ))
 }
 
-fn named(set: &Fields) -> String {
-    let fields: Vec<String> = set.0.keys().map(|field| format!("`{field}`")).collect();
+fn named<'a>(fields: impl IntoIterator<Item = &'a String>) -> String {
+    let fields: Vec<String> = fields.into_iter().map(|field| format!("`{field}`")).collect();
     fields.join(", ")
 }

@@ -2,13 +2,14 @@
 //!
 //! Invariant: every record is in exactly one of the lists of a report, however many there are.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use serde_json::{Value, json};
 use types::{Effect, limits};
 
 use super::remaining::WriteDeviation;
-use crate::connectors::records::Differences;
+use crate::connectors::records::{Differences, shown};
 use crate::connectors::{Outcome, ranges, short};
 
 /// The state of a record.
@@ -33,18 +34,26 @@ pub(super) enum Stopped {
     ForGood(String),
     /// The target may accept the rest later.
     ForNow(String),
-    /// The target's quota is exceeded for long.
-    OverQuota(String),
+    /// The target's quota is exceeded for long, with its `Retry-After`.
+    OverQuota(String, Duration),
+    /// A secret is unavailable on this node.
+    NoSecret(String),
     /// This node may not continue, or cannot.
     Cancelled(String),
 }
 
 impl Stopped {
+    /// It is worth waiting for, however long it takes.
+    pub(super) fn passes(&self) -> bool {
+        matches!(self, Self::OverQuota(..) | Self::NoSecret(_))
+    }
+
     fn into_why(self) -> String {
         match self {
             Self::ForGood(why)
             | Self::ForNow(why)
-            | Self::OverQuota(why)
+            | Self::OverQuota(why, _)
+            | Self::NoSecret(why)
             | Self::Cancelled(why) => why,
         }
     }
@@ -64,6 +73,8 @@ pub(super) struct Tally {
     own_bytes: usize,
     /// Fields that others have changed, by place, with the record's id.
     differing: BTreeMap<usize, (String, Vec<String>)>,
+    /// Places whose writes the target acknowledged, and that could not be read back.
+    unverified: BTreeSet<usize>,
 }
 
 /// What the overall outcome depends on.
@@ -88,7 +99,43 @@ impl Tally {
             own: Vec::new(),
             own_bytes: 0,
             differing: BTreeMap::new(),
+            unverified: BTreeSet::new(),
         }
+    }
+
+    /// Continues the account of an earlier claim. What that wrote counts as written, whatever
+    /// others have changed since.
+    pub(super) fn resume(&mut self, before: &Value) {
+        let list = |value: &'_ Value| value.as_array().cloned().unwrap_or_default();
+        let records = self.states.len();
+        let places = |name: &str| {
+            let place = |value: &Value| usize::try_from(value.as_u64()?).ok();
+            let ranges = list(&before[name]).into_iter();
+            let ranges = ranges.filter_map(move |range| place(&range[0]).zip(place(&range[1])));
+            ranges.flat_map(move |(first, last)| first.max(1) - 1..last.min(records))
+        };
+        places("written").for_each(|place| self.set(place, State::Written));
+        places("unverified").for_each(|place| self.unverified(place));
+        self.own = list(&before["kept_as"]);
+        self.own_bytes = self.own.iter().map(|one| one["fields"].to_string().len()).sum();
+        for one in list(&before["ignored"]["fields"]) {
+            let text = |name: &str| one[name].as_str().unwrap_or_default();
+            self.ignored.add(text("id"), text("field"));
+            self.because(|| {
+                format!("the target ignored `{}` of {}", text("field"), shown(text("id")))
+            });
+        }
+        self.ignored.count = before["ignored"]["count"].as_u64().unwrap_or(0);
+    }
+
+    /// The target acknowledged its write, which cannot be read back now.
+    pub(super) fn unverified(&mut self, place: usize) {
+        self.set(place, State::InDoubt);
+        self.unverified.insert(place);
+    }
+
+    pub(super) fn is_unverified(&self, place: usize) -> bool {
+        self.unverified.contains(&place)
     }
 
     pub(super) fn set(&mut self, place: usize, state: State) {
@@ -157,6 +204,33 @@ impl Tally {
         self.states.iter().enumerate().filter_map(of_state).collect()
     }
 
+    /// What became of each record, for the order's `result` and the next claim.
+    fn account(&self, left: &Differences, unverified: &[usize]) -> Value {
+        let of = |state| ranges(&self.places(state));
+        let mut answer = json!({
+            "records": self.states.len(),
+            "written": of(State::Written),
+            "refused": of(State::Refused),
+            "changed_by_others": of(State::Changed),
+            "in_doubt": of(State::InDoubt),
+            "not_written": of(State::NotWritten),
+            "answers": self.answers,
+        });
+        if left.count > 0 {
+            answer["left"] = left.shown();
+        }
+        if !self.own.is_empty() {
+            answer["kept_as"] = self.own.clone().into();
+        }
+        if self.ignored.count > 0 {
+            answer["ignored"] = self.ignored.shown();
+        }
+        if !unverified.is_empty() {
+            answer["unverified"] = json!(ranges(unverified));
+        }
+        answer
+    }
+
     /// The overall outcome.
     pub(super) fn outcome(self, stopped: Option<Stopped>, terms: Terms) -> Outcome {
         let untouched = self.is_untouched_and_changed();
@@ -172,28 +246,17 @@ impl Tally {
         }
         let nothing_done = !self.is_touched && refused.is_empty() && in_doubt.is_empty();
         let stopped = match stopped {
-            Some(Stopped::Cancelled(why)) if nothing_done => return Outcome::NotReady { why },
-            Some(Stopped::OverQuota(why)) if nothing_done => return Outcome::Unavailable { why },
+            Some(Stopped::Cancelled(why) | Stopped::NoSecret(why)) if nothing_done => {
+                return Outcome::NotReady { why };
+            }
+            Some(Stopped::OverQuota(why, retry_after)) if nothing_done => {
+                return Outcome::Unavailable { why, retry_after };
+            }
             stopped => stopped,
         };
-        let mut answer = json!({
-            "records": self.states.len(),
-            "written": ranges(&written),
-            "refused": ranges(&refused),
-            "changed_by_others": ranges(&changed),
-            "in_doubt": ranges(&in_doubt),
-            "not_written": ranges(&not_written),
-            "answers": self.answers,
-        });
-        if left.count > 0 {
-            answer["left"] = left.shown();
-        }
-        if !self.own.is_empty() {
-            answer["kept_as"] = self.own.into();
-        }
-        if self.ignored.count > 0 {
-            answer["ignored"] = self.ignored.shown();
-        }
+        let unverified: Vec<usize> =
+            in_doubt.iter().copied().filter(|place| self.is_unverified(place - 1)).collect();
+        let answer = self.account(&left, &unverified);
         let is_left = terms.leaves || changed.is_empty();
         let is_whole = self.ignored.count == 0;
         if refused.is_empty()
@@ -204,10 +267,16 @@ impl Tally {
         {
             return Outcome::Succeeded { status: 0, answer };
         }
+        let is_interrupted =
+            stopped.as_ref().is_some_and(Stopped::passes) && unverified == in_doubt;
+        let retry_after = match &stopped {
+            Some(Stopped::OverQuota(_, retry_after)) => Some(*retry_after),
+            _ => None,
+        };
         let has_more = match &stopped {
-            Some(Stopped::Cancelled(_)) => true,
+            Some(Stopped::Cancelled(_) | Stopped::NoSecret(_)) => true,
             // A target that did nothing at all may be down for long.
-            Some(Stopped::ForNow(_) | Stopped::OverQuota(_)) => !written.is_empty(),
+            Some(Stopped::ForNow(_) | Stopped::OverQuota(..)) => !written.is_empty(),
             Some(Stopped::ForGood(_)) | None => false,
         };
         let why = stopped.map(Stopped::into_why).or(self.why).unwrap_or_default();
@@ -221,10 +290,14 @@ impl Tally {
             in_doubt.len(),
             not_written.len(),
         ));
+        if is_interrupted {
+            return Outcome::Interrupted { why, answer, retry_after };
+        }
         // The next claim writes the rest: it reads first how far this one came. What an earlier one
         // left in doubt stays so until every record was reached.
         let continues = terms.may_repeat && has_more;
-        let is_open = !terms.is_first && !not_written.is_empty();
+        // Where nothing may be repeated, only an interrupted claim is followed by another.
+        let is_open = terms.may_repeat && !terms.is_first && !not_written.is_empty();
         if !in_doubt.is_empty() || continues || is_open {
             return Outcome::Doubt { why, answer: Some(answer) };
         }

@@ -170,8 +170,8 @@ async fn a_target_that_has_no_time_is_asked_again() {
     let served = serve_all(bench.listener.take().unwrap(), vec![later]);
     bench.context.retries = RetryPolicy { within: Duration::from_secs(40), ..retries };
     let outcome = bench.run().await;
-    assert!(matches!(outcome, Outcome::Unreachable { .. }), "{outcome:?}");
-    assert_eq!(served.load(Ordering::Relaxed), 1);
+    let Outcome::Unavailable { retry_after, .. } = outcome else { panic!("{outcome:?}") };
+    assert_eq!((retry_after.as_secs(), served.load(Ordering::Relaxed)), (50, 1));
 
     // A freeze, or another leader, comes between two tries.
     let mut bench = Bench::new().await;
@@ -270,6 +270,44 @@ async fn long_answers_are_kept_in_part() {
         assert_eq!(answer["truncated"], truncated);
         assert_eq!(answer["body"].as_str().unwrap().len(), kept);
     }
+}
+
+#[tokio::test]
+async fn a_long_answer_is_judged_by_all_of_it() {
+    let cases = [
+        (limits::CAPTURE_BYTES_MAX, "true", None),
+        (limits::CAPTURE_BYTES_MAX, "false", Some("its body says `success`: false")),
+        (limits::ANSWER_BYTES_MAX, "true", Some("JSON of more than")),
+    ];
+    for (length, success, cause) in cases {
+        let body = format!(r#"{{"echo": "{}", "success": {success}}}"#, "é".repeat(length));
+        match (Bench::new().await.answered(&answer(200, &body)).await.0, cause) {
+            (Outcome::Succeeded { answer, .. }, None) => assert_eq!(answer["truncated"], true),
+            (Outcome::Doubt { why, .. }, Some(cause)) => assert!(why.contains(cause), "{why}"),
+            (_, cause) => panic!("{length} characters, {success}: not {cause:?}"),
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_login_form_is_named_also_where_a_document_says_what_counts() {
+    let mut bench = Bench::new().await;
+    let check = types::AnswerCheck { path: "ok".into(), value: "true".into() };
+    bench.target.success_when = Some(vec![check]);
+    let (outcome, _) = bench.answered(&answer(200, "<html>")).await;
+    assert!(
+        matches!(&outcome, Outcome::Doubt { why, .. } if why.contains("web page")),
+        "{outcome:?}"
+    );
+}
+
+#[tokio::test]
+async fn a_null_in_a_url_fails_unsent() {
+    let mut bench = Bench::new().await;
+    bench.material.metadata = serde_json::json!({ "region": null });
+    bench.target.url.push_str("/{{ metadata.region }}");
+    let why = why_not(bench.unsent().await);
+    assert!(why.contains("request.url") && why.contains("null"), "{why}");
 }
 
 #[tokio::test]

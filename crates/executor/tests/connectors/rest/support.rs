@@ -209,7 +209,8 @@ pub(crate) fn told(outcome: Outcome) -> (String, String, Value) {
         Outcome::Unreachable { why, .. } => ("unreachable".into(), why, Value::Null),
         Outcome::Drifted { why } => ("drifted".into(), why, Value::Null),
         Outcome::NotReady { why } => ("not ready".into(), why, Value::Null),
-        Outcome::Unavailable { why } => ("over quota".into(), why, Value::Null),
+        Outcome::Interrupted { why, answer, .. } => ("interrupted".into(), why, answer),
+        Outcome::Unavailable { why, .. } => ("over quota".into(), why, Value::Null),
         Outcome::RuledOut { why, .. } => ("ruled out".into(), why, Value::Null),
     };
     let parts = answer.as_object().into_iter().flatten();

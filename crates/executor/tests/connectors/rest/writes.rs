@@ -131,6 +131,32 @@ async fn what_a_target_makes_of_a_value_is_kept() {
     }
 }
 
+#[tokio::test]
+async fn what_a_target_made_of_a_value_is_known_to_the_next_claim() {
+    let mut scene = Scene::of(2).await.with_keys();
+    scene.crm.state().keeps_lower_case = true;
+    scene.fails(2, Fault::Dropped);
+    let all = json!([{ "id": "c1", "set": { "phone": "NEW" } }, { "id": "c2", "set": { "phone": "new" } }]);
+    let looked = scene.looked(&all);
+    let first = scene.call(1, &all, &looked).await;
+    scene.ended(&first);
+    let (word, why, parts) = told(scene.call(2, &all, &looked).await);
+    assert_eq!(word, "succeeded", "{why}");
+    assert_eq!(parts["kept_as"], json!([{ "id": "c1", "fields": { "phone": "new" } }]));
+}
+
+#[tokio::test]
+async fn a_field_that_a_target_ignores_is_named() {
+    for shows in [true, false] {
+        let scene = Scene::of(1).await;
+        (scene.crm.state().shows_records, scene.crm.state().read_only) = (shows, Some("score"));
+        let all = json!([{ "id": "c1", "set": { "phone": "new", "score": 7 } }]);
+        let (word, why, _) = told(scene.call(1, &all, &scene.looked(&all)).await);
+        assert_eq!(word, if shows { "failed partial" } else { "doubt" }, "{why}");
+        assert!(why.contains("`score`") && !why.contains("`phone`"), "{why}");
+    }
+}
+
 /// It answers 200, and the record stays as it was.
 #[tokio::test]
 async fn what_a_target_ignores_is_not_written() {

@@ -327,11 +327,21 @@ async fn what_a_newer_feature_level_brought_waits_until_that_is_in_force() {
     };
     let channel = "kind: slack\nurl: https://a/\nevents: [held, expiring]\n";
     let policy = "require_approval: always\nexpires_after: 3d\n";
-    for (path, yaml, line) in [("/v1/channels/a", channel, 3), ("/v1/policies/a", policy, 2)] {
+    let call = "kind: http\nrequest: {url: 'https://a/'}\nidempotency: header\n\
+                idempotency_key_lifetime: 24h\n";
+    let records = "kind: rest\nread: {url: 'https://a/{{ record.id }}'}\n\
+                   write: {url: 'https://a/{{ record.id }}'}\nreads_late: 1s\n";
+    for (path, yaml, line) in [
+        ("/v1/channels/a", channel, 3),
+        ("/v1/policies/a", policy, 2),
+        ("/v1/destinations/a", call, 4),
+        ("/v1/destinations/b", records, 4),
+    ] {
         in_force(2);
         let got = put_yaml(&api, path, "", yaml).await.is(400);
         assert!(got.text("message").contains("needs feature level 3"), "{}", got.body);
-        assert_eq!((got.text("file"), &got.body["line"]), ("a.yaml", &json!(line)));
+        let file = format!("{}.yaml", &path[path.len() - 1..]);
+        assert_eq!((got.text("file"), &got.body["line"]), (file.as_str(), &json!(line)));
         in_force(3);
         put_yaml(&api, path, "", yaml).await.is(201);
     }

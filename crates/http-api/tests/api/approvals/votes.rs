@@ -142,6 +142,19 @@ struct Person {
     is_demoted: bool,
     is_revoked: bool,
     changes: u32,
+    key: Origin,
+}
+
+/// Where a reviewer's key comes from.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Origin {
+    /// The admin made it, who may have kept a copy.
+    #[default]
+    Admin,
+    /// It was made with such a key in this round.
+    Derived,
+    /// The reviewer made it before.
+    Own,
 }
 
 /// A simple reference model, which gets the steps in the order in which they are applied.
@@ -150,6 +163,10 @@ struct Model {
     people: [Person; 4],
     votes: BTreeMap<usize, u32>,
     is_allowed: bool,
+    /// The admin has submitted the intent.
+    is_the_admins: bool,
+    /// The keys that requests are sent with, as they were when the round began.
+    sent_with: [Origin; 4],
 }
 
 impl Model {
@@ -182,9 +199,18 @@ impl Model {
             {
                 403
             }
-            Step::RotateKey(_) | Step::ReplaceKey(_) => 201,
+            Step::ReplaceKey(who) => {
+                people[who].key = Origin::Admin;
+                201
+            }
+            Step::RotateKey(who) => {
+                let is_own = self.sent_with[who] == Origin::Own;
+                people[who].key = if is_own { Origin::Own } else { Origin::Derived };
+                201
+            }
             Step::Approve(who) if people[who].is_demoted => 403,
             Step::Approve(_) if self.is_allowed => 200,
+            Step::Approve(who) if self.is_the_admins && self.sent_with[who] != Origin::Own => 403,
             Step::Approve(who) => {
                 let person = |who: usize| if who == 1 { 0 } else { who };
                 self.votes.retain(|other, changes| self.people[*other].changes == *changes);
@@ -274,8 +300,11 @@ async fn whatever_is_raced_is_as_if_one_came_after_the_other() {
     let mut people = [Person::default(); 4];
     let (mut decisions, mut heard) = (0, Vec::new());
     for round in 0..ROUNDS {
-        let intent = ask(&api, &api.agent, json!({ "payload": { "id": round } })).await;
-        let mut model = Model { people, ..Model::default() };
+        let is_the_admins = round % 3 == 0;
+        let submitter = if is_the_admins { &api.admin } else { &api.agent };
+        let intent = ask(&api, submitter, json!({ "payload": { "id": round } })).await;
+        let sent_with = people.map(|person| person.key);
+        let mut model = Model { people, is_the_admins, sent_with, ..Model::default() };
         // One step without concurrency, so that there is an approval that can become void.
         let first = Step::Approve(dice.throw(4));
         let answer = sent(&api, &ids, &keys, &intent, first).await.unwrap();
@@ -335,6 +364,9 @@ async fn whatever_is_raced_is_as_if_one_came_after_the_other() {
         api.log.advance_ms(DAY_MS);
         // So that there are enough approvers for the next round.
         for who in 0..4 {
+            if people[who].key == Origin::Derived {
+                people[who].key = Origin::Own;
+            }
             if people[who].is_revoked {
                 (ids[who], keys[who]) = reviewer(&api, who).await;
                 people[who] = Person::default();

@@ -141,11 +141,13 @@ fn value_of(name: &str) -> u128 {
 }
 
 #[test]
-fn every_code_has_a_page_that_says_what_to_do() {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/errors");
-    for code in gate::CODES {
-        let page = std::fs::read_to_string(format!("{folder}/{code}.md")).unwrap_or_default();
-        assert!(page.starts_with(&format!("# {code}\n")), "docs/errors/{code}.md");
-        assert!(page.contains("## What to do"), "docs/errors/{code}.md");
+fn every_code_has_an_entry_that_says_what_to_do() {
+    let page = include_str!("../../../../../docs/errors/README.md");
+    let entries = page.split("\n## ").skip(1).map(|entry| entry.split_once('\n').unwrap());
+    let entries: std::collections::BTreeMap<&str, &str> = entries.collect();
+    let codes: std::collections::BTreeSet<&str> = gate::CODES.iter().copied().collect();
+    assert!(entries.keys().eq(&codes), "{:?} are not {codes:?}", entries.keys());
+    for (code, entry) in entries {
+        assert!(entry.contains("\nStatus ") && entry.contains("\n- "), "{code}: {entry}");
     }
 }

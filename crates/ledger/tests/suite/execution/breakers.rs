@@ -1,16 +1,31 @@
 //! Circuit breakers: how long they stay open, and what closes them.
 
 use ledger::{BreakerRow, Command, Reply, SwitchBreaker, query};
-use types::limits::{BREAKER_MS_MAX, BREAKER_MS_MIN};
+use types::limits::{BREAKER_MS_MAX, BREAKER_MS_MIN, RETRY_AFTER_MS_MAX};
 use types::{Destination, Digest, LogIndex};
 
 use crate::support::phone::Scene;
 use crate::support::{NS, http_destination, leaves, word};
 
 fn switch(scene: &mut Scene, epoch: LogIndex, fault: Option<&str>) -> Reply {
+    switch_for(scene, epoch, fault, None)
+}
+
+fn switch_for(
+    scene: &mut Scene,
+    epoch: LogIndex,
+    fault: Option<&str>,
+    retry_after_ms: Option<u64>,
+) -> Reply {
     let phone = http_destination("phone", true);
     let fault = fault.map(str::to_owned);
-    let command = SwitchBreaker { epoch, destination: phone.name, document: phone.digest, fault };
+    let command = SwitchBreaker {
+        epoch,
+        destination: phone.name,
+        document: phone.digest,
+        fault,
+        retry_after_ms,
+    };
     scene.node.send(None, Command::SwitchBreaker(Box::new(command)))
 }
 
@@ -19,7 +34,7 @@ fn breaker(scene: &Scene) -> Option<BreakerRow> {
 }
 
 #[test]
-fn a_destination_is_left_alone_for_twice_as_long_each_time() {
+fn a_breaker_opens_for_twice_as_long_each_time() {
     let mut scene = Scene::of(true);
     let epoch = scene.epoch;
     let mut expected = BREAKER_MS_MIN;
@@ -39,6 +54,18 @@ fn a_destination_is_left_alone_for_twice_as_long_each_time() {
     let kinds: Vec<_> = page.entries.iter().map(|entry| entry.leaf.body.kind()).collect();
     let count = |kind| kinds.iter().filter(|one| **one == kind).count();
     assert_eq!((count("destination_paused"), count("destination_resumed")), (8, 1));
+}
+
+#[test]
+fn a_breaker_stays_open_for_the_retry_after_of_its_target() {
+    for (asked, open) in
+        [(1, BREAKER_MS_MIN), (3_600_000, 3_600_000), (u64::MAX, RETRY_AFTER_MS_MAX)]
+    {
+        let mut scene = Scene::of(true);
+        let epoch = scene.epoch;
+        switch_for(&mut scene, epoch, Some("429"), Some(asked));
+        assert_eq!(breaker(&scene).unwrap().probe_at, scene.node.now.plus_ms(open));
+    }
 }
 
 #[test]

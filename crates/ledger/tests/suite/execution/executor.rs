@@ -324,6 +324,29 @@ fn a_call_is_made_again_only_so_often_and_only_as_the_same_document_says() {
 }
 
 #[test]
+fn an_interrupted_list_resumes_at_any_target_until_an_attempt_is_in_doubt() {
+    for is_reported in [true, false] {
+        let mut scene = Scene::of(false);
+        let intent = scene.allowed(1);
+        let ends = [AttemptEnd::Interrupted, AttemptEnd::NotStarted].into_iter().cycle();
+        for ended in ends.take(2 * EXECUTOR_ATTEMPTS_MAX as usize) {
+            let order = scene.claim(intent).unwrap();
+            assert_eq!(order.account.is_some(), order.attempt > 1);
+            scene.node.report_attempt(order.id, ended);
+            assert_eq!((scene.phase(intent), scene.runnable()), ("in_doubt", vec![intent]));
+        }
+        let order = scene.claim(intent).unwrap();
+        if is_reported {
+            scene.node.report_attempt(order.id, AttemptEnd::InDoubt);
+        } else {
+            scene.epoch = scene.node.take_over();
+        }
+        assert!(scene.runnable().is_empty(), "a request may be lost");
+        assert_eq!(scene.claim(intent), Err("refused: NotAllowed".into()));
+    }
+}
+
+#[test]
 fn what_a_person_approved_is_not_run_by_another_document() {
     let mut scene = Scene::of(false);
     let intent = accepted(&scene.submit(1, 3));

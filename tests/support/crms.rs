@@ -1,11 +1,12 @@
 //! Mock CRMs that read and write records as their vendors document it.
+#![allow(dead_code, reason = "each test uses its part of it")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use serde_json::{Map, Value, json};
 
-use crate::support::http::{MockRequest, MockResponse};
+use super::http::{MockRequest, MockResponse};
 
 /// How often each record was written.
 pub(crate) type Written = BTreeMap<String, u32>;
@@ -19,17 +20,21 @@ fn row(id: &str) -> (String, Value) {
 
 /// Contacts and sessions, by the pages below
 /// <https://developer.salesforce.com/docs/atlas.en-us.api_rest.meta/api_rest/>.
+#[derive(Default)]
 pub(crate) struct Salesforce {
-    phones: BTreeMap<String, Value>,
+    pub(crate) phones: BTreeMap<String, Value>,
     sessions: BTreeSet<String>,
     pub(crate) logins: u32,
+    /// Requests that the organisation may still make today; `None` for enough.
+    pub(crate) requests_left: Option<u32>,
+    /// Contacts whose updates a validation rule refuses.
+    pub(crate) invalid: BTreeSet<String>,
     pub(crate) written: Written,
 }
 
 impl Salesforce {
     pub(crate) fn holding(ids: &[String]) -> Self {
-        let phones = ids.iter().map(|id| row(id)).collect();
-        Self { phones, sessions: BTreeSet::new(), logins: 0, written: Written::new() }
+        Self { phones: ids.iter().map(|id| row(id)).collect(), ..Self::default() }
     }
 
     /// Sessions expire after the time-out of the organisation, by default two hours of inactivity.
@@ -38,7 +43,11 @@ impl Salesforce {
     }
 
     pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
+        let error = |status, code: &str, message: &str| {
+            (status, json!([{ "message": message, "errorCode": code }])).into()
+        };
         if asked.line == "POST /services/oauth2/token" {
+            // intro_oauth_and_connected_apps.htm; its token responses have no `expires_in`.
             self.logins += 1;
             let session = format!("session-{}", self.logins);
             self.sessions.insert(session.clone());
@@ -47,9 +56,15 @@ impl Salesforce {
         let shown = asked.headers.get("authorization").and_then(|it| it.strip_prefix("Bearer "));
         if !shown.is_some_and(|session| self.sessions.contains(session)) {
             // errorcodes.htm
-            let words = "Session expired or invalid";
-            let why = json!([{ "message": words, "errorCode": "INVALID_SESSION_ID" }]);
-            return (401, why).into();
+            return error(401, "INVALID_SESSION_ID", "Session expired or invalid");
+        }
+        match &mut self.requests_left {
+            // errorcodes.htm
+            Some(0) => {
+                return error(403, "REQUEST_LIMIT_EXCEEDED", "TotalRequests Limit exceeded.");
+            }
+            Some(left) => *left -= 1,
+            None => {}
         }
         let body = asked.json();
         if asked.line.starts_with("POST ") {
@@ -60,28 +75,46 @@ impl Salesforce {
             };
             return (200, body["ids"].as_array().unwrap().iter().map(found).collect()).into();
         }
-        // resources_composite_sobjects_collections_update.htm: 200, with a result for each.
+        // resources_composite_sobjects_collections_update.htm: at most 200 records; status 200,
+        // with a result for each; with `allOrNone` one error rolls all of them back.
+        let records = body["records"].as_array().unwrap();
+        if records.len() > 200 {
+            return error(400, "INVALID_OPERATION", "record limit reached");
+        }
+        let id = |record: &Value| record["id"].as_str().unwrap().to_owned();
+        let has_error = records.iter().any(|record| self.invalid.contains(&id(record)));
         let set = |record: &Value| {
-            let id = record["id"].as_str().unwrap().to_owned();
-            self.phones.insert(id.clone(), record["phone"].clone());
-            *self.written.entry(id.clone()).or_default() += 1;
-            json!({ "id": id, "success": true, "errors": [] })
+            let id = id(record);
+            let code = if self.invalid.contains(&id) {
+                "FIELD_CUSTOM_VALIDATION_EXCEPTION"
+            } else if has_error && body["allOrNone"] == true {
+                "ALL_OR_NONE_OPERATION_ROLLED_BACK"
+            } else {
+                self.phones.insert(id.clone(), record["phone"].clone());
+                *self.written.entry(id.clone()).or_default() += 1;
+                return json!({ "id": id, "success": true, "errors": [] });
+            };
+            let error = json!({ "statusCode": code, "message": "Record not saved", "fields": [] });
+            json!({ "id": id, "success": false, "errors": [error] })
         };
-        (200, body["records"].as_array().unwrap().iter().map(set).collect()).into()
+        (200, records.iter().map(set).collect()).into()
     }
 }
 
-/// Contacts, by <https://developers.hubspot.com/docs/api-reference/crm-contacts-v3/guide>.
+/// Contacts, by <https://developers.hubspot.com/docs/api-reference/crm-contacts-v3/guide>: batches
+/// of at most 100, an empty text clears a property, and 207 names who was not found.
+#[derive(Default)]
 pub(crate) struct HubSpot {
-    phones: BTreeMap<String, Value>,
+    pub(crate) phones: BTreeMap<String, Value>,
     asked: u32,
+    /// Contacts that somebody deletes right before the next update.
+    pub(crate) deleted: Vec<String>,
     pub(crate) written: Written,
 }
 
 impl HubSpot {
     pub(crate) fn holding(ids: &[String]) -> Self {
-        let phones = ids.iter().map(|id| row(id)).collect();
-        Self { phones, asked: 0, written: Written::new() }
+        Self { phones: ids.iter().map(|id| row(id)).collect(), ..Self::default() }
     }
 
     pub(crate) fn take(&mut self, asked: &MockRequest) -> MockResponse {
@@ -93,16 +126,37 @@ impl HubSpot {
             let why = json!({ "status": "error", "errorType": "RATE_LIMIT", "policyName": policy });
             return (429, why).into();
         }
-        let mut results = Vec::new();
-        for input in asked.json()["inputs"].as_array().unwrap() {
+        let (body, is_update) = (asked.json(), asked.line.ends_with("/batch/update"));
+        let inputs = body["inputs"].as_array().unwrap();
+        if inputs.len() > 100 {
+            return (400, json!({ "status": "error", "category": "VALIDATION_ERROR" })).into();
+        }
+        self.phones.retain(|id, _| !is_update || !self.deleted.contains(id));
+        let (mut results, mut missing) = (Vec::new(), Vec::new());
+        for input in inputs {
             let id = input["id"].as_str().unwrap().to_owned();
-            if asked.line.ends_with("/batch/update") {
-                self.phones.insert(id.clone(), input["properties"]["phone"].clone());
+            let Some(phone) = self.phones.get_mut(&id) else {
+                missing.push(id);
+                continue;
+            };
+            if is_update {
+                let text = input["properties"]["phone"].as_str().expect("properties are text");
+                *phone = if text.is_empty() { Value::Null } else { text.into() };
                 *self.written.entry(id.clone()).or_default() += 1;
             }
-            results.push(json!({ "id": id, "properties": { "phone": self.phones[&id] } }));
+            let at = "2026-01-01T00:00:00.000Z";
+            let properties = json!({ "phone": phone, "hs_object_id": id, "lastmodifieddate": at });
+            results.push(
+                json!({ "id": id, "properties": properties, "createdAt": at, "updatedAt": at }),
+            );
         }
-        (200, json!({ "status": "COMPLETE", "results": results })).into()
+        let mut answer = json!({ "status": "COMPLETE", "results": results });
+        if missing.is_empty() {
+            return (200, answer).into();
+        }
+        answer["errors"] =
+            json!([{ "category": "OBJECT_NOT_FOUND", "context": { "ids": missing } }]);
+        (207, answer).into()
     }
 }
 
@@ -130,7 +184,7 @@ impl LaggingCrm {
         if method == "GET" {
             let headers = "Content-Type: application/json\r\nETag: W/\"7\"\r\n";
             let body = json!({ "id": id, "phone": shown }).to_string();
-            return MockResponse::Said(200, headers.into(), body);
+            return MockResponse::Reply(200, headers.into(), body);
         }
         if asked.headers.contains_key("if-match") {
             return (412, json!({})).into();

@@ -1,0 +1,59 @@
+//! What the ledger and the metrics are told of a connector's outcome.
+
+use ledger::AttemptEnd;
+use serde_json::{Value, json};
+use types::{Destination, Effect};
+
+use crate::connectors::Outcome;
+use crate::meters::Counted;
+
+/// Its label in metrics.
+pub(super) fn counted(ended: AttemptEnd) -> Counted {
+    match ended {
+        AttemptEnd::Succeeded => Counted::Succeeded,
+        AttemptEnd::Failed(_) | AttemptEnd::RuledOut => Counted::Failed,
+        AttemptEnd::InDoubt | AttemptEnd::Interrupted => Counted::InDoubt,
+        AttemptEnd::NotStarted | AttemptEnd::Drifted => Counted::NotStarted,
+    }
+}
+
+/// How an attempt ended, its result, and why it has not succeeded.
+type AttemptReport = (AttemptEnd, Option<Value>, Option<String>);
+
+/// What is reported of an outcome to a cluster of this feature level.
+pub(super) fn reported(outcome: Outcome, level: u32, destination: &Destination) -> AttemptReport {
+    match outcome {
+        Outcome::Succeeded { answer, .. } => (AttemptEnd::Succeeded, Some(answer), None),
+        Outcome::Failed { effect, why, answer } => {
+            let result = json!({ "error": why, "answer": answer });
+            (AttemptEnd::Failed(effect), Some(result), Some(why))
+        }
+        Outcome::Unreachable { why, answer } => {
+            let result = json!({ "error": why, "answer": answer });
+            (AttemptEnd::Failed(Effect::None), Some(result), Some(why))
+        }
+        Outcome::RuledOut { why, answer } => {
+            let result = json!({ "error": why, "answer": answer });
+            (AttemptEnd::RuledOut, Some(result), Some(why))
+        }
+        Outcome::Doubt { why, answer } => {
+            (AttemptEnd::InDoubt, Some(json!({ "error": why, "answer": answer })), Some(why))
+        }
+        Outcome::Interrupted { why, answer, .. } => {
+            let is_empty = |list: &str| answer[list].as_array().is_none_or(Vec::is_empty);
+            let ended = match level {
+                4.. => AttemptEnd::Interrupted,
+                _ if destination.may_repeat() || !is_empty("in_doubt") => AttemptEnd::InDoubt,
+                _ if is_empty("written") => AttemptEnd::Failed(Effect::None),
+                _ => AttemptEnd::Failed(Effect::Partial),
+            };
+            (ended, Some(json!({ "error": why, "answer": answer })), Some(why))
+        }
+        Outcome::Drifted { why } => (AttemptEnd::Drifted, None, Some(why)),
+        Outcome::NotReady { why } | Outcome::Unavailable { why, .. } => not_started(&why),
+    }
+}
+
+pub(super) fn not_started(why: &str) -> AttemptReport {
+    (AttemptEnd::NotStarted, None, Some(why.to_owned()))
+}

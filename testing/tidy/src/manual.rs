@@ -1,0 +1,42 @@
+//! The manual stays short, and its links lead somewhere.
+
+use std::path::Path;
+
+use crate::{assert_none, files_of, read, root, shown};
+
+const WORDS_MAX: usize = 40_000;
+
+#[test]
+fn the_manual_is_short() {
+    let pages = files_of(&root().join("docs"), "md");
+    let words: usize = pages.iter().map(|page| read(page).split_whitespace().count()).sum();
+    assert!(words <= WORDS_MAX, "docs/ has {words} words, at most {WORDS_MAX} are allowed");
+}
+
+#[test]
+fn every_link_has_its_file_and_its_heading() {
+    let mut pages =
+        [files_of(&root().join("docs"), "md"), files_of(&root().join("examples"), "md")].concat();
+    pages.extend(["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md"].map(|name| root().join(name)));
+    let mut faults = Vec::new();
+    for page in pages {
+        for rest in read(&page).split("](").skip(1) {
+            let link = rest.split(')').next().unwrap_or_default();
+            let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+            let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };
+            let is_there = target.exists() && (anchor.is_empty() || has_heading(&target, anchor));
+            if !is_there && !link.contains("://") {
+                faults.push(format!("{} links to {link}, which is not there", shown(&page)));
+            }
+        }
+    }
+    assert_none(&faults);
+}
+
+fn has_heading(page: &Path, anchor: &str) -> bool {
+    read(page).lines().filter(|line| line.starts_with('#')).any(|line| {
+        let mut heading = line.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        heading.retain(|letter| letter.is_alphanumeric() || matches!(letter, '-' | '_'));
+        heading == anchor
+    })
+}
