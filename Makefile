@@ -25,7 +25,8 @@ demo: tools ## replay three incidents on a real gate with real targets, and chec
 
 test: lint alerts ## check the form, then run every test
 	@$(STAGE) build-tests cargo quick $(CARGO_FLAGS) --no-run
-	@$(STAGE) tests cargo quick $(CARGO_FLAGS) --no-fail-fast
+	@$(STAGE) tests scripts/run-tests cargo quick $(CARGO_FLAGS)
+	@$(STAGE) doc-tests cargo quick $(CARGO_FLAGS) --doc --quiet
 	@$(STAGE) crash-tests cargo quick $(CARGO_FLAGS) --features store/crash-points --test crash
 
 alerts: tools ## check alert rules, their tests and the dashboard with promtool
@@ -81,12 +82,12 @@ simulate: simulator ## check that simulated clusters reveal each planted bug, an
 .PHONY: moments measured
 ROUNDS ?= 25
 measured: tools ## measure executing, freezing and previewing on this machine
-	@$(STAGE) build cargo test $(BUILD) --test measured --no-run
-	@FREEZES=100 $(STAGE) measured cargo test $(BUILD) --test measured -- --nocapture --test-threads 1
+	@$(STAGE) build cargo test $(BUILD) --test cluster --no-run
+	@FREEZES=100 $(STAGE) measured cargo test $(BUILD) --test cluster measured:: -- --include-ignored --nocapture
 
 moments: tools ## kill the leader at twelve moments of its calls, 25 times each; ROUNDS=1 changes it
-	@$(STAGE) build cargo test $(BUILD) --test moments --no-run
-	@MOMENTS_ROUNDS=$(ROUNDS) $(STAGE) moments cargo test $(BUILD) --test moments -- --nocapture
+	@$(STAGE) build cargo test $(BUILD) --test cluster --no-run
+	@MOMENTS_ROUNDS=$(ROUNDS) $(STAGE) moments cargo test $(BUILD) --test cluster moments:: -- --nocapture
 
 .PHONY: faults planted-faults
 RUNS ?= 1

@@ -146,7 +146,7 @@ fn metrics(dev: &Dev) {
 fn command_line(dev: &Dev, call: &str) {
     let call_file = fixture("duplicate-call.json");
     let submit = ["intent", "submit", call_file.to_str().unwrap(), "--exit-decision"];
-    let wanted: [(&str, &[&str], i32, &str); 11] = [
+    let wanted: [(&str, &[&str], i32, &str); 12] = [
         ("/agent_key", &submit, 12, call),
         ("/agent_key", &submit[..3], 0, "duplicate_blocked"),
         ("/agent_key", &submit[..3], 0, "duplicate    of int_"),

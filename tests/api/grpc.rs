@@ -358,7 +358,7 @@ async fn follow(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_tail_goes_on_without_gap_or_repeat_when_the_leader_dies() {
+async fn a_tail_continues_without_gap_or_repeat_when_the_leader_dies() {
     let _turn = turns::alone();
     let home = TempDir::new().expect("a directory");
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));

@@ -2,9 +2,12 @@
 #![cfg(test)]
 
 mod audited;
+mod effects;
 mod failover;
 mod kill;
+mod measured;
 mod membership;
+mod moments;
 mod observed;
 mod operated;
 mod outsider;

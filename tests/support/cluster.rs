@@ -212,15 +212,19 @@ impl Cluster {
 
     /// Restarts all nodes with the election time-outs of distant regions, which are seconds long,
     /// so that a busy machine causes no election in a test of something else.
-    pub async fn bear_silence(&mut self) {
+    pub async fn use_long_timeouts(&mut self) {
+        self.restart_with("profile: lan", "profile: regional").await;
+    }
+
+    /// Restarts all nodes with a part of their configuration replaced.
+    pub async fn restart_with(&mut self, old: &str, new: &str) {
         let all = self.ids();
         self.stop(&all);
         for node in &all {
             let config = &self.nodes[node].config;
             let text = fs::read_to_string(config).expect("its configuration");
-            assert!(text.contains("profile: lan"), "{text}");
-            let patient = text.replace("profile: lan", "profile: regional");
-            fs::write(config, patient).expect("written");
+            assert!(text.contains(old), "{text}");
+            fs::write(config, text.replace(old, new)).expect("written");
             self.start_again(*node);
         }
         for node in all {

@@ -113,7 +113,7 @@ fn metadata(body: &LeafBody) -> Value {
             json!({ "node_id": node.0, "size": size })
         }
         LeafBody::Restored(restored) => of_a_beginning(restored),
-        LeafBody::BreakerSwitched(breaker) => json!({
+        LeafBody::DestinationPausedOrResumed(breaker) => json!({
             "destination": breaker.destination, "next_try_at": breaker.probe_at.map(iso),
             "times": breaker.times,
         }),

@@ -264,7 +264,7 @@ pub const CLAIM_DESTINATIONS_MAX: usize = 64;
 /// Allowed intents that a claim examines before it yields to other requests.
 pub const CLAIM_LOOKS_MAX: usize = 256;
 /// Lists of destinations for which one node remembers how far workers have searched.
-pub const DESKS_KEPT_MAX: usize = 256;
+pub const CLAIM_QUEUES_MAX: usize = 256;
 /// How long an approval link is remembered after it has expired, in milliseconds: 7 days.
 pub const LINK_KEPT_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
 /// How long a nonce may be sent with a decision, in milliseconds.

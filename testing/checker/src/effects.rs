@@ -191,7 +191,7 @@ mod tests {
     /// one is reported late, one rejected, one in doubt that was done and one that was not, one
     /// that is reported as done late, one that expired, and one that people reviewed again.
     fn sound() -> Story {
-        use Became::{Doubt, Succeeded};
+        use ExecutionEnd::{Doubt, Succeeded};
         let mut lives = vec![
             life("a", 0, &[Step::Released, claim("a1", 3), ended("a1", Succeeded)]),
             life(

@@ -53,7 +53,7 @@ fn context() -> Context {
     Context {
         client: Client::new(addresses, Roots::none()),
         secrets: Secrets::new(Vec::new()).expect("none"),
-        patience: RetryPolicy::default(),
+        retries: RetryPolicy::default(),
         drain: Duration::ZERO,
     }
 }

@@ -6,9 +6,11 @@ use tempfile::TempDir;
 
 use crate::support::node::{LOOPBACK, Node, refusal};
 use crate::support::target::Target;
+use crate::support::turns;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_allowed_is_called_once_and_its_answer_is_kept() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -62,6 +64,7 @@ fn rows(intent: &Value) -> impl Iterator<Item = &Value> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn on_request_is_called_when_its_agent_says_so() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -104,6 +107,7 @@ async fn on_request_is_called_when_its_agent_says_so() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_destination_that_takes_its_time_holds_up_no_other() {
+    let _turn = turns::together();
     // More than the executor reads in one round.
     const WAITING: usize = 4_200;
     let home = TempDir::new().unwrap();
@@ -147,6 +151,7 @@ async fn a_destination_that_takes_its_time_holds_up_no_other() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_calls_its_own_machine_only_where_its_configuration_says_so() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), "").await;
@@ -167,6 +172,7 @@ async fn a_node_calls_its_own_machine_only_where_its_configuration_says_so() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_admins_may_reach_is_closed_to_the_webhooks_of_agents() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), "outbound: {allow: [\"127.0.0.0/8\"]}\n").await;

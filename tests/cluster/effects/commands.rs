@@ -9,6 +9,7 @@ use tempfile::TempDir;
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::qgate;
 use crate::support::target::Target;
+use crate::support::turns;
 
 /// What a command printed, which must have exited with this code.
 #[track_caller]
@@ -19,6 +20,7 @@ fn ended(output: &Output, code: i32) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_person_has_an_intent_carried_out_and_ends_the_doubt() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -70,6 +72,7 @@ async fn a_person_has_an_intent_carried_out_and_ends_the_doubt() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_sees_what_a_channel_was_told() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut sink = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -106,6 +109,7 @@ async fn an_operator_sees_what_a_channel_was_told() {
 
 #[test]
 fn a_configuration_that_cannot_be_used_leaves_the_disk_as_it_is() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let config = home.path().join("node.yaml");
     #[rustfmt::skip]

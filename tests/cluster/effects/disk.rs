@@ -11,6 +11,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use crate::support::node::{NO_BALLAST, Node, eventually, refusal};
+use crate::support::turns;
 
 const MIB: u32 = 1_048_576;
 
@@ -52,6 +53,7 @@ async fn goes_on_without_new_things(node: &Node, held: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn below_the_reserve_nothing_new_is_taken_until_there_is_room_again() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), "").await;
     let held = node.submit("crm.contacts", json!({ "id": 1 })).await;
@@ -112,6 +114,7 @@ impl Drop for SmallDisk {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_small_disk_that_fills_is_full_before_its_end_and_has_room_when_some_is_freed() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let data = home.path().join("data");
     let Some(disk) = SmallDisk::mounted(&data, 256) else {
@@ -135,6 +138,7 @@ async fn a_small_disk_that_fills_is_full_before_its_end_and_has_room_when_some_i
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_disk_that_is_full_to_its_end_stops_the_node_and_the_ballast_lets_it_start_again() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let data = home.path().join("data");
     let Some(disk) = SmallDisk::mounted(&data, 256) else {
@@ -177,6 +181,7 @@ async fn a_disk_that_is_full_to_its_end_stops_the_node_and_the_ballast_lets_it_s
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_beyond_its_quota_takes_nothing_new() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), "disk_quota_bytes: 268435456\n").await;
     let held = node.submit("crm.contacts", json!({ "id": 1 })).await;

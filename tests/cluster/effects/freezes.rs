@@ -9,6 +9,7 @@ use tokio::net::TcpSocket;
 
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::target::Target;
+use crate::support::turns;
 
 /// What a command that ended well printed as JSON.
 #[track_caller]
@@ -39,6 +40,7 @@ fn lead(number: usize) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_freeze_names_what_is_on_its_way_and_nothing_else_starts_before_it_ends() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -75,6 +77,7 @@ async fn a_freeze_names_what_is_on_its_way_and_nothing_else_starts_before_it_end
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_claimed_call_that_waits_for_a_connection_is_taken_back_and_made_after_the_freeze() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), LOOPBACK).await;
     // Bound and not listening: connections are refused, and no other process takes the port.
@@ -106,6 +109,7 @@ async fn a_claimed_call_that_waits_for_a_connection_is_taken_back_and_made_after
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_frozen_for_a_while_goes_on_by_itself() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;

@@ -15,6 +15,7 @@ use crate::support::cluster::Cluster;
 use crate::support::node::{eventually, refusal};
 use crate::support::ports::base_port;
 use crate::support::target::Target;
+use crate::support::turns;
 
 /// Concurrent requests.
 const AT_ONCE: usize = 1_000;
@@ -23,6 +24,7 @@ const POLICY: &str = "gate:\n  default_policy:\n    - require_approval_over: 50\
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_thousand_have_executed_is_called_once() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut cluster = start(&home).await;
@@ -60,6 +62,7 @@ async fn what_a_thousand_have_executed_is_called_once() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_thousand_report_has_one_outcome_and_other_tokens_have_no_say() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut cluster = start(&home).await;
     let [worker, other] = [worker(&cluster, "one").await, worker(&cluster, "other").await];
@@ -134,7 +137,7 @@ async fn start(home: &TempDir) -> Cluster {
     let mut cluster = Cluster::start(gate, home.path(), &policies, 3, base_port());
     // A leader that loses its term before it calls returns the order, and another one is handed
     // out.
-    cluster.bear_silence().await;
+    cluster.use_long_timeouts().await;
     cluster
 }
 

@@ -16,7 +16,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::databases::{
+use crate::effects::databases::{
     approved, contacts, destination, destination_within, expected, held_up, rows, succeeded,
     trail_with,
 };
@@ -24,6 +24,7 @@ use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::{FaultyProxy, Postgres};
+use crate::support::turns;
 use crate::support::{fixture, incident};
 
 async fn another_leads(cluster: &Cluster, stopped: u64) {
@@ -62,6 +63,7 @@ async fn noted(database: &tokio_postgres::Client, id: &str) -> [Value; 2] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_stood_still_writes_nothing_when_it_goes_on() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let (database, before) = contacts(&server).await;
@@ -96,6 +98,7 @@ async fn a_leader_that_stood_still_writes_nothing_when_it_goes_on() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_statement_that_comes_after_a_newer_claim_is_kept_out_by_its_fence() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let (database, _) = contacts(&server).await;

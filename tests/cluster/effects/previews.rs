@@ -8,11 +8,12 @@ use client::{Client, Decision};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::databases::{contacts, destination, rows, succeeded};
+use crate::effects::databases::{contacts, destination, rows, succeeded};
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::Postgres;
+use crate::support::turns;
 use crate::support::{fixture, incident};
 
 /// The diff of an intent in some revision, once its target was read for that.
@@ -65,6 +66,7 @@ pub(crate) async fn without_writes(database: &tokio_postgres::Client) -> Vec<Val
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_overwritten_crm_is_seen_before_it_happens_and_put_back_after() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let (database, before) = contacts(&server).await;

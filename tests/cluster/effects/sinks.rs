@@ -11,9 +11,10 @@ use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpListener;
 use verify::{Fault, check_stream};
 
-use crate::notices::signed_at;
+use crate::effects::notices::signed_at;
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::target::{Called, Target};
+use crate::support::turns;
 
 const SECRET: &str = "whsec-4712";
 const ARCHIVE: &str = "archive.ndjson";
@@ -110,6 +111,7 @@ fn checked(keys: &Path, lines: &str) -> Result<String, Fault> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_kind_of_sink_gets_the_whole_log() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     fs::write(home.path().join("secret"), SECRET).unwrap();
     let more = format!(
@@ -165,6 +167,7 @@ async fn every_kind_of_sink_gets_the_whole_log() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_outage_loses_nothing_and_holds_up_nobody() {
+    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut siem = Target::start().await;
     let more = format!("{LOOPBACK}sinks: {{files: {{archive: {ARCHIVE}}}}}\n");

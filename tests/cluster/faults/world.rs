@@ -185,7 +185,7 @@ impl World {
 
     /// A client that fails over between all nodes.
     pub(crate) fn client_any(&self, key: &str) -> Client {
-        client_of(&self.clients(), key, PATIENCE)
+        client_of(&self.endpoints(), key, PATIENCE)
     }
 
     pub(crate) async fn is_ready(&self, id: u64) -> bool {

@@ -12,7 +12,7 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
 use serde_json::{Value, json};
 
-use crate::targets::{http, listen, now};
+use crate::moments::targets::{http, listen, now};
 
 /// The time-out of a call: far shorter than the line may hang.
 const TIMEOUT: &str = "1s";

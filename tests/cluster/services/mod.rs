@@ -80,7 +80,7 @@ async fn cluster(home: &Path, services: &Services) -> (Cluster, PathBuf) {
     let (gate, clock) = by_the_clock(home);
     let more = ["--secrets", secrets.to_str().unwrap()];
     let mut cluster = Cluster::start_with(&gate, home, &policies, (3, base_port()), &more);
-    cluster.bear_silence().await;
+    cluster.use_long_timeouts().await;
     let admin = cluster.client("/admin_key", 0);
     for ([kind, name], text) in &services.documents {
         let put = Request::new(Method::Put, &["v1", kind, name]);

@@ -10,7 +10,7 @@ use ledger::query::ClaimFilter;
 use parking_lot::Mutex;
 use tokio::sync::{Mutex as Turn, Notify};
 use types::IntentId;
-use types::limits::QUEUES_MAX;
+use types::limits::CLAIM_QUEUES_MAX;
 
 use crate::errors::GateError;
 use crate::execution::workers::{AGAIN_AFTER, ReservedIntent, ScanCursor, hinted};
@@ -26,11 +26,11 @@ impl ClaimQueues {
         if let Some(queue) = queues.get(&filter) {
             return queue.clone();
         }
-        if queues.len() >= QUEUES_MAX {
+        if queues.len() >= CLAIM_QUEUES_MAX {
             queues.retain(|_, queue| Arc::strong_count(queue) > 1);
         }
         let queue = Arc::new(ClaimQueue::new(filter.clone()));
-        if queues.len() < QUEUES_MAX {
+        if queues.len() < CLAIM_QUEUES_MAX {
             queues.insert(filter, queue.clone());
         }
         queue

@@ -473,9 +473,9 @@ pub enum LeafBody {
     /// See [`crate::Event::RollbackBegan`].
     #[n(41)]
     RollbackBegan(#[n(0)] IntentId),
-    /// See [`crate::Event::BreakerSwitched`].
+    /// See [`crate::Event::DestinationPausedOrResumed`].
     #[n(42)]
-    BreakerSwitched(#[n(0)] Box<LeafBreaker>),
+    DestinationPausedOrResumed(#[n(0)] Box<LeafBreaker>),
     /// See [`crate::TreeEvent`].
     #[n(43)]
     Tree(#[n(0)] LeafTree),

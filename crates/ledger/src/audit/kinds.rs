@@ -81,8 +81,10 @@ impl LeafBody {
             Self::FreezeSettled { .. } => "freeze_settled",
             Self::UnfreezeVoted { .. } => "unfreeze_vote_recorded",
             Self::Unfrozen { .. } => "unfrozen",
-            Self::BreakerSwitched(breaker) if breaker.probe_at.is_some() => "destination_paused",
-            Self::BreakerSwitched(_) => "destination_resumed",
+            Self::DestinationPausedOrResumed(breaker) if breaker.probe_at.is_some() => {
+                "destination_paused"
+            }
+            Self::DestinationPausedOrResumed(_) => "destination_resumed",
             Self::RollbackBegan(_) => "rollback_requested",
             Self::RowsWanted => "preview_requested",
             Self::RowsRead(read) if read.fault.is_none() => "preview_read",

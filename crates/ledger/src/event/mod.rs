@@ -230,7 +230,7 @@ pub enum Event {
         is_interrupted: bool,
     },
     /// A circuit breaker was opened or closed.
-    BreakerSwitched {
+    DestinationPausedOrResumed {
         /// Its name.
         destination: String,
         /// `None` if it was closed.

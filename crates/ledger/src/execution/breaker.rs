@@ -109,7 +109,7 @@ pub(crate) fn switch(
             })
         }
     };
-    let event = Event::BreakerSwitched { destination: command.destination.clone(), row };
+    let event = Event::DestinationPausedOrResumed { destination: command.destination.clone(), row };
     Ok(Transition {
         reply: Reply::Done,
         events: alloc::vec![event],
@@ -118,7 +118,7 @@ pub(crate) fn switch(
 }
 
 impl<R: Read> Recorder<R> {
-    pub(crate) fn breaker_switched(
+    pub(crate) fn destination_paused_or_resumed(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
@@ -130,11 +130,12 @@ impl<R: Read> Recorder<R> {
             Some(row) => self.ledger.put(key, encode(row)),
             None => self.ledger.delete(key),
         }
-        let body = LeafBody::BreakerSwitched(Box::new(crate::audit::leaf::LeafBreaker {
-            destination: destination.into(),
-            probe_at: row.map(|row| row.probe_at),
-            times: row.map_or(0, |row| row.times),
-        }));
+        let body =
+            LeafBody::DestinationPausedOrResumed(Box::new(crate::audit::leaf::LeafBreaker {
+                destination: destination.into(),
+                probe_at: row.map(|row| row.probe_at),
+                times: row.map_or(0, |row| row.times),
+            }));
         let detail = LeafDetail {
             actor_name: Some(claim::EXECUTOR.into()),
             reason: row.map(|row| row.why.clone()),

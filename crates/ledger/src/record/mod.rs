@@ -138,8 +138,8 @@ impl<R: Read> Recorder<R> {
             }
             Event::Retention(event) => self.record_retention(stamp, namespace, event),
             Event::Sink(event) => self.record_sink(stamp, namespace, event),
-            Event::BreakerSwitched { destination, row } => {
-                self.breaker_switched(stamp, namespace, destination, row.as_ref())
+            Event::DestinationPausedOrResumed { destination, row } => {
+                self.destination_paused_or_resumed(stamp, namespace, destination, row.as_ref())
             }
             Event::Frozen { .. }
             | Event::FreezeSettled { .. }

@@ -170,7 +170,7 @@ impl Egress {
         let calls = executor::Context {
             client: client(&self.addresses),
             secrets: self.secrets.clone(),
-            patience: RetryPolicy::default(),
+            retries: RetryPolicy::default(),
             drain,
         };
         let tells = notifier::Context {

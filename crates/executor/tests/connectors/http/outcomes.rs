@@ -292,7 +292,7 @@ async fn a_long_answer_is_judged_by_all_of_it() {
 #[tokio::test]
 async fn a_login_form_is_named_also_where_a_document_says_what_counts() {
     let mut bench = Bench::new().await;
-    let check = types::AnswerCheck { path: "ok".into(), value: "true".into() };
+    let check = AnswerCheck { path: "ok".into(), value: "true".into() };
     bench.target.success_when = Some(vec![check]);
     let (outcome, _) = bench.answered(&answer(200, "<html>")).await;
     assert!(

@@ -39,7 +39,7 @@ async fn each_item_is_a_mail_of_its_own() {
 #[tokio::test]
 #[rustfmt::skip]
 async fn every_mail_is_accounted_for() {
-    use Does::{Leaves, Says};
+    use SmtpFault::{Leaves, Says};
     // outcome, who got a mail, accepted, refused, in doubt, not sent
     type Ends = (&'static str, &'static str, Value, Value, Value, Value);
     let none = || json!([]);

@@ -11,7 +11,7 @@ use super::support::{Bench, at, told};
 #[tokio::test]
 #[rustfmt::skip]
 async fn only_an_answer_to_the_whole_mail_says_more_than_nothing() {
-    use Does::{Leaves, Says};
+    use SmtpFault::{Leaves, Says};
     let cases: [(&str, &str, Script); 18] = [
         ("failed", "refused the session with 554", |_, line| at(line, "", Says("554 no"))),
         ("failed", "refused the session with 421", |_, line| at(line, "", Leaves("421 busy"))),

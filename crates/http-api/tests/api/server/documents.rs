@@ -145,7 +145,7 @@ fn every_code_has_an_entry_that_says_what_to_do() {
     let page = include_str!("../../../../../docs/errors/README.md");
     let entries = page.split("\n## ").skip(1).map(|entry| entry.split_once('\n').unwrap());
     let entries: std::collections::BTreeMap<&str, &str> = entries.collect();
-    let codes: std::collections::BTreeSet<&str> = gate::CODES.iter().copied().collect();
+    let codes: BTreeSet<&str> = gate::CODES.iter().copied().collect();
     assert!(entries.keys().eq(&codes), "{:?} are not {codes:?}", entries.keys());
     for (code, entry) in entries {
         assert!(entry.contains("\nStatus ") && entry.contains("\n- "), "{code}: {entry}");

@@ -130,7 +130,7 @@ fn of_targets() -> Vec<LeafBody> {
     };
     let breaker = |probe_at| {
         let breaker = LeafBreaker { destination: name(), probe_at, times: u32::MAX };
-        LeafBody::BreakerSwitched(Box::new(breaker))
+        LeafBody::DestinationPausedOrResumed(Box::new(breaker))
     };
     let delivered = |status| LeafBody::DeliveryReported {
         delivery: DeliveryId(u64::MAX),

@@ -3,13 +3,8 @@
 //! of a freeze under load, and what the preview of 100,000 records takes.
 //!
 //! The numbers are of one run on one machine, which the targets share with the nodes.
-#![cfg(test)]
 
 mod freezes;
-#[path = "../../support/mod.rs"]
-mod support;
-#[path = "../moments/targets.rs"]
-mod targets;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -21,12 +16,13 @@ use faulty_target::{CallPlan, Target};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::moments::targets::{Leads, http, listen, now};
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::Postgres;
 use crate::support::shown;
-use crate::targets::{Leads, http, listen, now};
+use crate::support::turns;
 
 /// Everything small is carried out at once.
 const POLICY: &str = "gate:\n  default_policy:\n    - require_approval_over: 50\n";
@@ -84,12 +80,14 @@ async fn submit(cluster: &Cluster, resource: &'static str) -> Duration {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "a measurement: make measured"]
 async fn executed_intents_compared_with_submitted_ones() {
+    let _turn = turns::alone();
     let home = TempDir::new().unwrap();
     let (target, document) = quick().await;
     let mut cluster = cluster(&home, 3);
     // After a change of the leader some would end in doubt.
-    cluster.bear_silence().await;
+    cluster.use_long_timeouts().await;
     let document = format!("{document}concurrency: {CALLS}\n");
     put(&cluster.client("/admin_key", 0), "called", document).await;
     // Each runs once before it counts, so that neither includes a warm-up.
@@ -123,6 +121,7 @@ fn memory(process: u32) -> [f64; 2] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_preview_of_many_records() {
+    let _turn = turns::alone();
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let leads = Leads::make(&server).await;

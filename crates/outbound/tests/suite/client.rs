@@ -1,5 +1,4 @@
 //! The client against real sockets on loopback: what is sent, what is refused, what is known.
-#![cfg(test)]
 
 use std::io;
 use std::net::SocketAddr;

@@ -1,8 +1,6 @@
 //! The state store from outside: rows and applied entry change together, snapshots are complete,
 //! and an install replaces everything or nothing.
 
-mod common;
-
 use std::collections::BTreeSet;
 use std::fs;
 use std::ops::ControlFlow;
@@ -13,6 +11,8 @@ use ledger::{Direction, MapState, Read, Writes};
 use store::StoreError;
 use store::state::{MissingFile, Snapshot, StateStore};
 use tempfile::TempDir;
+
+use crate::common;
 
 fn scan(read: &dyn Read, from: &[u8], to: &[u8], direction: Direction) -> Vec<(Vec<u8>, Vec<u8>)> {
     let mut rows = Vec::new();

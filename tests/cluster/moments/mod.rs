@@ -5,12 +5,9 @@
 //! Each round kills it at all twelve moments, and injects every fault of a call at each target: the
 //! number of the round is the seed. The tests run one round; `MOMENTS_ROUNDS=25` asks for more. The
 //! counts are printed.
-#![cfg(test)]
 
 mod phone;
-#[path = "../../support/mod.rs"]
-mod support;
-mod targets;
+pub(crate) mod targets;
 
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,13 +19,14 @@ use serde_json::json;
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
 
-use crate::phone::{Phone, drawn, payload};
+use crate::moments::phone::{Phone, drawn, payload};
+use crate::moments::targets::Leads;
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::{Commit, FaultyProxy, Postgres};
 use crate::support::shown;
-use crate::targets::Leads;
+use crate::support::turns;
 
 /// Milliseconds from when the intents are sent to when the leader is killed.
 const MOMENTS: [u64; 12] = [0, 5, 10, 15, 20, 30, 40, 55, 70, 90, 120, 160];
@@ -80,6 +78,7 @@ struct ReportedOutcome {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_is_killed_leaves_each_effect_once_or_a_doubt() {
+    let _turn = turns::alone();
     let rounds = std::env::var("MOMENTS_ROUNDS").map_or(1, |text| text.parse().expect("a number"));
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);

@@ -2,7 +2,6 @@
 //!
 //! Each test has a node and targets of its own. Tests wait for what targets are asked and for what
 //! the gate answers, each with a deadline.
-#![cfg(test)]
 
 mod breakers;
 mod calls;
@@ -21,5 +20,3 @@ mod previews;
 mod rollbacks;
 mod secrets;
 mod sinks;
-#[path = "../../support/mod.rs"]
-mod support;

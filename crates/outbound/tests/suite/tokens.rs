@@ -1,7 +1,6 @@
 //! Access tokens from an authorization server on loopback: what it is asked, and when.
-#![cfg(test)]
 
-#[path = "../../../tests/support/http.rs"]
+#[path = "../../../../tests/support/http.rs"]
 mod http;
 
 use std::process::Command;

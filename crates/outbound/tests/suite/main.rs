@@ -1,0 +1,5 @@
+//! The HTTP client and access tokens, against servers on loopback.
+#![cfg(test)]
+
+mod client;
+mod tokens;

@@ -1,0 +1,8 @@
+//! The log and the state on real files, and the script that compiles RocksDB.
+#![cfg(test)]
+
+#[path = "../common/mod.rs"]
+mod common;
+mod compiler;
+mod log;
+mod state;
