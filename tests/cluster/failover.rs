@@ -114,7 +114,8 @@ fn each_broken_promise_is_seen() {
             asked[2].told = asked[3].told.clone();
             found.pop();
         }, "0 lost, 0 changed, 0 doubled, 1 undecided, 0 odd"),
-        ("second to nothing", |asked, _| asked[1].told = vec![KeyResult::Duplicate("int_8".to_owned())],
+        ("second to nothing",
+         |asked, _| asked[1].told = vec![KeyResult::Duplicate("int_8".into())],
             "0 lost, 0 changed, 0 doubled, 0 undecided, 1 odd"),
         ("a stranger",        |_, found| found.push(row("int_9", 9, false)),
             "0 lost, 0 changed, 0 doubled, 0 undecided, 1 odd"),

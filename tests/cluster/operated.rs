@@ -34,6 +34,9 @@ const ANSWERS_BETWEEN: usize = 300;
 const PAIRS: usize = 6;
 const EVERY: Duration = Duration::from_millis(20);
 
+/// The beginning of the log is purged soon, so that a node that joins is sent a snapshot.
+const SHORT_LOG: &str = "profile: lan\n  snapshot_entries: 1000\n  log_kept_entries: 500";
+
 const DAY_SECONDS: f64 = 86_400.0;
 /// Validity of the first certificates of `qgate dev`.
 const FIRST_DAYS: u32 = 30;
@@ -43,6 +46,7 @@ const TILE: u64 = 256;
 const LEAF: u64 = 7;
 /// Hexadecimal digits of a large payload, which compresses to half of that.
 const LARGE_CHARS: usize = 4 * 1024 * 1024;
+const LARGE_ONES: usize = 6;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn operators_work_without_a_failed_request() {
@@ -51,6 +55,7 @@ async fn operators_work_without_a_failed_request() {
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let base_port = base_port();
     let mut cluster = Cluster::start(gate, home.path(), &fixture(""), 3, base_port);
+    cluster.restart_with("profile: lan", SHORT_LOG).await;
     let load = Load::start(cluster.pairs(PAIRS), EVERY);
     load.answers(ANSWERS_BETWEEN).await;
 
@@ -103,9 +108,9 @@ async fn replace_certificates(cluster: &Cluster, load: &Load) {
     issue(cluster, &new, &cluster.ids(), 2 * FIRST_DAYS);
     let [old_authority, new_authority] =
         [&ca, &new.join("ca.pem")].map(|path| fs::read_to_string(path).expect("a certificate"));
-    let taken = InForce::of(cluster);
+    let reloads = InForce::of(cluster);
     replace(&ca, &format!("{old_authority}{new_authority}"));
-    taken.wait(cluster).await;
+    reloads.wait(cluster).await;
     load.answers(ANSWERS_BETWEEN).await;
 
     let series = "gate_certificate_expiry_seconds{certificate=\"node\"}";
@@ -123,11 +128,11 @@ async fn replace_certificates(cluster: &Cluster, load: &Load) {
     }
     load.answers(ANSWERS_BETWEEN).await;
 
-    let taken = InForce::of(cluster);
+    let reloads = InForce::of(cluster);
     replace(&ca, &new_authority);
     // Later nodes are certified by the new one.
     fs::copy(new.join("ca.key"), dev.join("ca/ca.key")).expect("copied");
-    taken.wait(cluster).await;
+    reloads.wait(cluster).await;
     load.answers(ANSWERS_BETWEEN).await;
 }
 
@@ -163,19 +168,27 @@ fn replace(path: &Path, text: &str) {
     fs::rename(new, path).expect("in its place");
 }
 
-/// Submits large payloads until every node has purged the beginning of the log; returns their ids.
+/// Submits large payloads, and waits until every node has purged the beginning of the log; returns
+/// their ids.
 async fn fill(cluster: &Cluster) -> HashSet<String> {
     let client = cluster.client("/agent_key", 0);
     let mut ids = HashSet::new();
-    while !cluster.ids().iter().all(|node| cluster.metric(*node, "gate_purged_index") > 0.0) {
+    while ids.len() < LARGE_ONES {
         let submitted = client
             .submit(&large(ids.len()), Some(&format!("large-{}", ids.len())))
             .await
             .expect("an answer");
         assert_eq!(submitted.verdict, Verdict::Allowed, "{}", submitted.answer.body);
         assert!(ids.insert(submitted.id), "each is one of its own");
-        assert!(ids.len() < 500, "nothing is purged after all that");
     }
+    eventually("every node has purged its log", || async {
+        cluster
+            .ids()
+            .iter()
+            .all(|node| cluster.metric(*node, "gate_purged_index") > 0.0)
+            .then_some(())
+    })
+    .await;
     ids
 }
 

@@ -137,7 +137,7 @@ impl Node {
     }
 
     /// Waits until its HTTP listener is closed.
-    pub async fn door_closed(&self) {
+    pub async fn listener_closed(&self) {
         let address = self.http.trim_start_matches("http://").to_owned();
         eventually("the HTTP listener is closed", || async {
             tokio::net::TcpStream::connect(&address).await.is_err().then_some(())

@@ -220,7 +220,7 @@ struct Stop {
     /// Text by which it is recognised.
     words: &'static str,
     left: oneshot::Sender<()>,
-    goes_on: oneshot::Receiver<()>,
+    continues: oneshot::Receiver<()>,
     answer: oneshot::Sender<String>,
 }
 
@@ -249,9 +249,9 @@ impl FaultyProxy {
     /// Delays the next statement that contains this text, and no other.
     pub fn keep_back(&self, words: &'static str) -> DelayedStatement {
         let (left, has_left) = oneshot::channel();
-        let (go_on, goes_on) = oneshot::channel();
+        let (go_on, continues) = oneshot::channel();
         let (answer, answered) = oneshot::channel();
-        *self.late.lock().unwrap() = Some(Stop { words, left, goes_on, answer });
+        *self.late.lock().unwrap() = Some(Stop { words, left, continues, answer });
         DelayedStatement { left: has_left, go_on, answer: answered }
     }
 
@@ -293,7 +293,7 @@ impl Stop {
         server: &mut TcpStream,
     ) -> Option<()> {
         _ = self.left.send(());
-        self.goes_on.await.ok()?;
+        self.continues.await.ok()?;
         server.write_all(statement).await.ok()?;
         let mut answer = Vec::new();
         while !is_whole(&answer) {

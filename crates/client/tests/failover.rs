@@ -114,7 +114,7 @@ const DONE: Act = Act::Answer(200, r#"{"intentId":"int_1","status":"approved"}"#
 const AWAY: Act = Act::Answer(503, r#"{"error":"no_quorum","message":"no leader"}"#);
 
 #[tokio::test]
-async fn every_kind_of_failure_goes_on_with_the_same_keys() {
+async fn every_kind_of_failure_continues_with_the_same_keys() {
     for act in [Act::Close, Act::BreakOff, AWAY] {
         let bad = Scripted::start(vec![act.clone()]).await;
         let good = Scripted::start(vec![DONE]).await;

@@ -224,7 +224,8 @@ mod tests {
         for text in whole {
             assert_eq!(spelled.at(text.as_bytes()), PrefixMatch::Whole(text.len()), "{text}");
             for end in (1..text.len()).filter(|end| text.is_char_boundary(*end)) {
-                assert_eq!(spelled.at(&text.as_bytes()[..end]), PrefixMatch::Cut, "{}", &text[..end]);
+                let found = spelled.at(&text.as_bytes()[..end]);
+                assert_eq!(found, PrefixMatch::Cut, "{}", &text[..end]);
             }
         }
         for other in ["", "b", "a/b-c", "A/b+c", "a%2Gb", "a\\b+c", "a&amp;b", "a%"] {

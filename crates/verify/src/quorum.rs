@@ -108,7 +108,10 @@ impl Reader {
             }
             ["witness", name, key] | ["witness", name, key, _] => {
                 let key = key.parse::<WitnessKey>().map_err(|error| error.to_string())?;
-                let is_same = |who: &QuorumMember| matches!(who, QuorumMember::Witness(one) if one.public == key.public);
+                let is_same = |who: &QuorumMember| match who {
+                    QuorumMember::Witness(one) => one.public == key.public,
+                    QuorumMember::Group(..) => false,
+                };
                 if self.members.iter().any(|one| is_same(&one.who)) {
                     return Err("this witness is defined twice".into());
                 }

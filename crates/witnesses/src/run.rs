@@ -221,7 +221,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_witness_that_is_silent_is_left_alone_for_longer_and_longer() {
+    fn a_witness_that_is_silent_gets_a_growing_back_off() {
         let seconds = [1, 2, 3, 9, 10, 1_000, u32::MAX].map(|faults| rest_after(faults).as_secs());
         assert_eq!(seconds, [1, 2, 4, 256, 300, 300, 300]);
     }

@@ -334,7 +334,8 @@ mod tests {
             }),
             ("is called a duplicate of itself", |history, _| {
                 history.asked[2].calls =
-                    vec![call(SubmitResult::Nothing), call(SubmitResult::Duplicate("int_2".to_owned()))];
+                    vec![call(SubmitResult::Nothing),
+                         call(SubmitResult::Duplicate("int_2".to_owned()))];
             }),
             ("before anybody had requested that", |history, _| {
                 history.asked[0].calls.iter_mut().for_each(|call| {

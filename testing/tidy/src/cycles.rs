@@ -33,7 +33,8 @@ fn no_import_cycle_is_large() {
 
 #[test]
 fn paths_are_read_from_trees_and_expressions() {
-    let source = "use crate::{a::{B, c}, d as e};\nfn f() { super::g::h(); } // crate::i\nmod tests {\nuse j;";
+    let source = "use crate::{a::{B, c}, d as e};\nfn f() { super::g::h(); } // crate::i\n\
+                  mod tests {\nuse j;";
     let found: Vec<String> = paths(source).iter().map(|path| path.join(" ")).collect();
     assert_eq!(found, ["crate a B", "crate a c", "crate d", "super g h"]);
 }

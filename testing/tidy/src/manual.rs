@@ -20,7 +20,10 @@ fn every_link_has_its_file_and_its_heading() {
     pages.extend(["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md"].map(|name| root().join(name)));
     let mut faults = Vec::new();
     for page in pages {
-        for rest in read(&page).split("](").skip(1) {
+        let text = read(&page);
+        // Every second part is code.
+        let prose: String = text.split('`').step_by(2).collect();
+        for rest in prose.split("](").skip(1) {
             let link = rest.split(')').next().unwrap_or_default();
             let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
             let target = if file.is_empty() { page.clone() } else { page.with_file_name(file) };

@@ -44,7 +44,8 @@ fn the_terms_are_those_of_the_field() {
             if EXEMPT.iter().any(|exempt| name.ends_with(exempt) || line.contains(exempt)) {
                 continue;
             }
-            let words = words(&line);
+            // There `let out` declares a variable.
+            let words = words(line.trim_start().strip_prefix("let ").unwrap_or(&line));
             let old = OLD_WORDS.iter().filter(|(old, _)| words.contains(&format!(" {old} ")));
             faults.extend(
                 old.map(|(old, term)| format!("{name}:{number} says `{old}`, not `{term}`")),

@@ -26,7 +26,7 @@ async fn refused(node: &Node) -> Option<Box<Refusal>> {
 }
 
 /// New data is refused, and everything else continues.
-async fn goes_on_without_new_things(node: &Node, held: &str) {
+async fn continues_without_new_things(node: &Node, held: &str) {
     let refused = refused(node).await.expect("new data is refused");
     assert!(refused.status == 507 && refused.is("disk_quota"), "{refused}");
     assert_eq!(refused.body["outcome"], "none", "{refused}");
@@ -64,7 +64,7 @@ async fn below_the_reserve_nothing_new_is_taken_until_there_is_room_again() {
     let line = format!("disk_reserve_bytes: {}\n", 1_u64 << 60);
     node.configure(|text| text + &line);
     node.start_again().await;
-    goes_on_without_new_things(&node, &held).await;
+    continues_without_new_things(&node, &held).await;
     node.stop();
     assert_eq!(node.log().matches("disk_quota").count(), 1, "{}", node.log());
     node.configure(|text| text.replace(&line, ""));
@@ -127,7 +127,7 @@ async fn a_small_disk_that_fills_is_full_before_its_end_and_has_room_when_some_i
     // Half of the reserve is left.
     let filler = disk.fill(32);
     eventually("the disk is full", || refused(&node)).await;
-    goes_on_without_new_things(&node, &held).await;
+    continues_without_new_things(&node, &held).await;
     let ready = node.ready_body().await;
     assert_eq!(ready, json!({ "status": "ok", "degraded": ["takes_new", "disk_has_room"] }));
     fs::remove_file(&filler).unwrap();
@@ -168,7 +168,7 @@ async fn a_disk_that_is_full_to_its_end_stops_the_node_and_the_ballast_lets_it_s
     fs::remove_file(&ballast).unwrap();
     node.start_again().await;
     eventually("the disk is full", || refused(&node)).await;
-    goes_on_without_new_things(&node, &held).await;
+    continues_without_new_things(&node, &held).await;
     fs::remove_file(&filler).unwrap();
     eventually("there is room", || async { refused(&node).await.is_none().then_some(()) }).await;
     eventually("the ballast is recreated", || async {
@@ -193,7 +193,7 @@ async fn data_beyond_its_quota_takes_nothing_new() {
     rustix::fs::fallocate(&file, rustix::fs::FallocateFlags::empty(), 0, 268_435_456).unwrap();
     drop(file);
     node.start_again().await;
-    goes_on_without_new_things(&node, &held).await;
+    continues_without_new_things(&node, &held).await;
     fs::remove_file(&filler).unwrap();
     eventually("there is room", || async { refused(&node).await.is_none().then_some(()) }).await;
     node.stop();

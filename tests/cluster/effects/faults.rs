@@ -261,7 +261,7 @@ async fn a_call_on_its_way_ends_before_its_node_does_and_no_other_begins() {
     let called = target.next().await;
     let second = node.submit("phone.calls", lead(2)).await;
     node.ask_to_stop();
-    node.door_closed().await;
+    node.listener_closed().await;
     called.answer(200, "").await;
     node.stopped();
     target.nothing_more().await;

@@ -108,7 +108,7 @@ async fn a_claimed_call_that_waits_for_a_connection_is_taken_back_and_made_after
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_is_frozen_for_a_while_goes_on_by_itself() {
+async fn what_is_frozen_for_a_while_continues_by_itself() {
     let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;

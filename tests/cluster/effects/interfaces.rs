@@ -85,7 +85,7 @@ async fn an_overwritten_interface_is_seen_before_it_happens_and_put_back_after()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_list_goes_on_under_the_next_leader_where_a_killed_one_was() {
+async fn a_list_continues_under_the_next_leader_where_a_killed_one_was() {
     let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (crm, before) = contacts().await;

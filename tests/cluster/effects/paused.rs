@@ -62,7 +62,7 @@ async fn noted(database: &tokio_postgres::Client, id: &str) -> [Value; 2] {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_stood_still_writes_nothing_when_it_goes_on() {
+async fn a_leader_that_stood_still_writes_nothing_when_it_continues() {
     let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);

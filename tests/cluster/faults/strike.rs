@@ -114,7 +114,7 @@ impl Nemesis<'_> {
             Fault::PowerLost => {
                 let id = self.any();
                 self.cut_power(&[id]).await;
-                self.goes_on_without(id).await;
+                self.continues_without(id).await;
             }
             Fault::Blackout => {
                 let ids = self.world.ids();
@@ -144,11 +144,11 @@ impl Nemesis<'_> {
 
     async fn kill(&mut self, id: u64) {
         self.world.machine_mut(id).kill();
-        self.goes_on_without(id).await;
+        self.continues_without(id).await;
     }
 
     /// Waits until the others answer, then restarts the node.
-    async fn goes_on_without(&mut self, id: u64) {
+    async fn continues_without(&mut self, id: u64) {
         // Others may still be recovering, and then there is no majority without this one.
         if rand::random_bool(0.7) {
             self.world.all_ready(&self.others(id)).await;
@@ -323,7 +323,7 @@ impl Nemesis<'_> {
         if rand::random_bool(0.5) {
             self.cut_disk(id);
         }
-        self.goes_on_without(id).await;
+        self.continues_without(id).await;
     }
 
     async fn clock_jumped(&mut self) {

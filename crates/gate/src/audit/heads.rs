@@ -37,7 +37,7 @@ impl Gate {
     ///
     /// # Errors
     /// [`GateError::Fault`], also for sizes that it has not reached.
-    pub fn goes_on(&self, old: u64, new: u64) -> Result<Vec<[u8; 32]>, GateError> {
+    pub fn consistency_proof(&self, old: u64, new: u64) -> Result<Vec<[u8; 32]>, GateError> {
         let (proof, _) = self.look(|state, _| Ok(query::consistency_proof(state, old, new)))?;
         proof.map_err(|error| match error {
             ProofError::Nodes(fault) => self.without_tree(fault),

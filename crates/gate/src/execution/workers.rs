@@ -167,7 +167,7 @@ pub(crate) async fn hinted(effects: &mut Effects) {
     }
 }
 
-/// An intent that a queue has found. If it is dropped without [`ReservedIntent::keep`], for example because
+/// An intent that a queue has found. If it is dropped without [`Self::keep`], for example because
 /// its worker disconnected, it is found again.
 pub(crate) struct ReservedIntent<'d> {
     pub(crate) queue: &'d ClaimQueue,

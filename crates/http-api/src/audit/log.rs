@@ -74,7 +74,7 @@ pub(crate) async fn entries(mut call: Authed) -> Result<Success, Problem> {
             Ok(json!({
                 "entries": entry_rows(&found.entries),
                 "count": found.entries.len(),
-                "next": found.next.filter(|_| question.goes_on_by_leaf()),
+                "next": found.next.filter(|_| question.continues_by_leaf()),
                 "cursor": cursor,
                 "size": size,
                 "index": progress.index.0,

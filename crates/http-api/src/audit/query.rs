@@ -156,7 +156,7 @@ impl Question {
     }
 
     /// Whether `after` with the last leaf of this page returns the next one too.
-    pub(crate) fn goes_on_by_leaf(&self) -> bool {
+    pub(crate) fn continues_by_leaf(&self) -> bool {
         self.order == Direction::Ascending
     }
 }

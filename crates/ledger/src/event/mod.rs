@@ -192,7 +192,7 @@ pub enum Event {
         order: Box<OrderRow>,
     },
     /// An order was due, and heartbeats have extended its lease. No leaf.
-    LeaseGoesOn {
+    LeaseContinued {
         /// Which order.
         execution: ExecutionId,
         /// When it is due now.

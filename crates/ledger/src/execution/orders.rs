@@ -287,7 +287,7 @@ pub(crate) fn order_over(
     }
     if order.lease.is_some() {
         if now < order.expires_at {
-            let event = Event::LeaseGoesOn { execution: id, ends_at: order.expires_at };
+            let event = Event::LeaseContinued { execution: id, ends_at: order.expires_at };
             done.events.push(elsewhere(namespace, event));
             return Ok(0);
         }

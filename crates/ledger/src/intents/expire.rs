@@ -109,7 +109,7 @@ fn end_of(
             return Ok((None, orders::order_over(ledger, namespace, id, (at, now), done)?));
         }
         DueKind::Words => {
-            done.events.push(redact::goes_on(namespace, subject));
+            done.events.push(redact::continued(namespace, subject));
             return Ok((None, REDACTION_ROWS_MAX));
         }
         DueKind::Pruning => {

@@ -109,7 +109,7 @@ impl<R: Read> Recorder<R> {
             Event::OrderIssued { .. }
             | Event::ExecutionClaimed { .. }
             | Event::LeaseRenewed { .. }
-            | Event::LeaseGoesOn { .. }
+            | Event::LeaseContinued { .. }
             | Event::Reported { .. }
             | Event::DoubtBegan { .. }
             | Event::AccountGiven { .. }

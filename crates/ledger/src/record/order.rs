@@ -34,7 +34,7 @@ impl<R: Read> Recorder<R> {
                 self.put_order(namespace, order);
                 Ok(())
             }
-            Event::LeaseGoesOn { execution, ends_at } => {
+            Event::LeaseContinued { execution, ends_at } => {
                 let subject = execution.0.to_be_bytes();
                 self.schedule.add(*ends_at, namespace, DueKind::OrderEnd, &subject);
                 Ok(())

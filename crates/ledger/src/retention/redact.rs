@@ -91,7 +91,7 @@ pub(crate) fn redact(
 }
 
 /// The remaining texts of an intent are due; the subject says where to continue.
-pub(crate) fn goes_on(namespace: NamespaceId, subject: &[u8]) -> Event {
+pub(crate) fn continued(namespace: NamespaceId, subject: &[u8]) -> Event {
     let intent = subject.get(..8).and_then(table::last_u64).unwrap_or_default();
     let from = table::last_u64(subject).unwrap_or_default();
     let event = RetentionEvent::WordsErased { intent: IntentId(intent), from };

@@ -105,7 +105,7 @@ async fn a_token_is_kept_until_it_ends_or_is_refused() {
 }
 
 #[tokio::test]
-async fn a_server_that_refuses_is_left_alone_for_a_while() {
+async fn a_server_that_refuses_gets_a_back_off() {
     let refused = json!({ "error": "invalid_client", "error_description": "no s3cret\n of mine" });
     let given = json!({ "access_token": "t1", "token_type": "Bearer", "scope": "api full" });
     let (url, asked) = server(vec![(400, refused), (200, given)]).await;

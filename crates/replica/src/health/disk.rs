@@ -297,9 +297,9 @@ mod tests {
             (1_600, true,  true), (200,   false, true), (199,   false, false),
             (0,     false, false), (u64::MAX, true, true),
         ];
-        for (free_bytes, has_room, goes_on) in cases {
+        for (free_bytes, has_room, continues) in cases {
             disk.take(DiskSpace { free_bytes, size_bytes: 1_000_000 });
-            assert_eq!((disk.has_room(), !disk.is_at_end()), (has_room, goes_on), "{free_bytes}");
+            assert_eq!((disk.has_room(), !disk.is_at_end()), (has_room, continues), "{free_bytes}");
         }
     }
 

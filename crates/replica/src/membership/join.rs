@@ -39,7 +39,7 @@ const TELL_EVERY: Duration = Duration::from_secs(1);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
 /// Logged once.
-const TAKEN_IN: &str = "admitted; catching up";
+const ADMITTED: &str = "admitted; catching up";
 
 /// Asks until this node is a member of the cluster. Stops the node if it is refused. A former
 /// member asks only if it does not find itself in the membership.
@@ -56,9 +56,9 @@ pub(crate) async fn run(core: Arc<Core>, plan: JoinPlan, was_there: bool) {
         for (node, peer) in hint.into_iter().chain(listed).filter(|(node, _)| *node != own) {
             match ask(&core, node, &peer, &plan.token).await {
                 Ok(Reply::Joined(Joined {})) => {
-                    if told != TAKEN_IN {
-                        tracing::info!(asked = node, "{TAKEN_IN}");
-                        TAKEN_IN.clone_into(&mut told);
+                    if told != ADMITTED {
+                        tracing::info!(asked = node, "{ADMITTED}");
+                        ADMITTED.clone_into(&mut told);
                     }
                     // Only a committed membership counts: an admission may be lost with the leader
                     // that made it.

@@ -144,7 +144,8 @@ mod tests {
             let found = after(profile, LOOKS_MIN, voters);
             assert_eq!(found.too_far.keys().copied().collect::<Vec<_>>(), too_far, "{voters:?}");
             assert_eq!((found.wanted(), found.could_be), (wanted, could_be), "{voters:?}");
-            assert_eq!(after(profile, LOOKS_MIN - 1, voters), ProfileMismatch::default(), "too few looks");
+            let early = after(profile, LOOKS_MIN - 1, voters);
+            assert_eq!(early, ProfileMismatch::default(), "too few looks");
         }
         assert_eq!(after(Global, 9, &[(2, Some(600_000))]).wanted(), None, "nothing is so far");
     }

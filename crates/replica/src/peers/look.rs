@@ -31,7 +31,7 @@ pub(crate) struct Contact {
     pub(crate) clock: ClockAnchor,
 }
 
-/// Why this node does not stand for election.
+/// Why this node does not campaign.
 #[derive(Debug, Default)]
 pub(crate) struct ElectionBlocks {
     pub(crate) has_just_started: bool,

@@ -96,7 +96,7 @@ async fn a_node_that_cannot_prove_its_tree_to_witnesses_leaves_service() {
     let read = replica.with_state(&mut |view, _| size = query::tree_size(view).expect("a size"));
     read.expect("view");
     assert_eq!(replica.state().damage().what(), None);
-    assert!(gate.goes_on(1, size).is_err());
+    assert!(gate.consistency_proof(1, size).is_err());
     let what = replica.state().damage().what().expect("it is kept in mind");
     assert!(what.starts_with("the audit tree is damaged"), "{what}");
     replica.shutdown().await;
@@ -221,7 +221,7 @@ fn copy(from: &Path, to: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn snapshots_bound_the_log_and_a_restart_goes_on_behind_them() {
+async fn snapshots_bound_the_log_and_a_restart_continues_behind_them() {
     let dir = tempfile::tempdir().expect("dir");
     let small = || Config { snapshot_entries: 20, log_kept_entries: 5, ..config(dir.path()) };
     let replica = start(small()).await;

@@ -60,7 +60,7 @@ fn a_signature_in_another_name_than_its_key_s_is_nobodys() {
 }
 
 #[test]
-fn a_list_is_taken_in_its_one_form() {
+fn a_list_is_accepted_in_its_one_form() {
     let text = keys().to_string();
     assert_eq!(text.parse(), Ok(keys()));
     let second = text.lines().nth(2).expect("a second key").to_owned() + "\n";

@@ -63,7 +63,7 @@ proptest! {
     }
 
     #[test]
-    fn each_verifies_that_a_tree_goes_on_as_the_other_proves_it(
+    fn each_verifies_that_a_tree_continues_as_the_other_proves_it(
         new in 1..700_u64,
         old in 0..700_u64,
         claimed in 0..700_u64,

@@ -62,7 +62,7 @@ fn what_is_no_note_says_why() {
 }
 
 #[test]
-fn a_key_is_taken_in_its_one_form() {
+fn a_key_is_accepted_in_its_one_form() {
     for at in 0..KEY.len() {
         assert_eq!(KEY[..at].parse::<VerifierKey>(), Err(KeyError), "{}", &KEY[..at]);
         let mut bytes = KEY.as_bytes().to_vec();
@@ -73,7 +73,7 @@ fn a_key_is_taken_in_its_one_form() {
 }
 
 #[test]
-fn a_checkpoint_is_taken_in_its_one_form() {
+fn a_checkpoint_is_accepted_in_its_one_form() {
     let checkpoint =
         Checkpoint { origin: "gate.example/1".into(), size: 12, root: tlog::leaf_hash(b"a") };
     let text = checkpoint.text();

@@ -78,7 +78,7 @@ fn asked(leaves: &[Hash], old: u64, size: u64, by: u8) -> (AddCheckpoint, Checkp
 
 #[test]
 #[rustfmt::skip]
-fn a_witness_goes_on_from_what_it_cosigned_last() {
+fn a_witness_continues_from_what_it_cosigned_last() {
     let leaves = leaf_hashes(20);
     let mut forked = leaves.clone();
     forked[4] = leaf_hash(b"another");
@@ -117,7 +117,7 @@ fn a_witness_goes_on_from_what_it_cosigned_last() {
 }
 
 #[test]
-fn a_request_is_taken_in_its_one_form() {
+fn a_request_is_accepted_in_its_one_form() {
     let (request, _) = asked(&leaf_hashes(12), 7, 12, 1);
     let text = request.to_string();
     assert!(text.starts_with("old 7\n"), "{text}");

@@ -274,7 +274,7 @@ fn how_a_stream_was_saved_makes_no_difference() {
 }
 
 #[test]
-fn the_log_goes_on_from_the_head_that_was_believed() {
+fn the_log_continues_from_the_head_that_was_believed() {
     let (files, mut log) = (Files::new(), Log::new());
     let parts: Vec<Vec<String>> = (0..3).map(|_| log.part(10)).collect();
     let check = |lines: Vec<String>| files.check_from(&[lines], Some("trusted.txt")).0;

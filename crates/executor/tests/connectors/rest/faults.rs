@@ -38,7 +38,7 @@ async fn each_record_is_accounted_for() {
 }
 
 #[tokio::test]
-async fn the_next_claim_goes_on_where_one_stopped() {
+async fn the_next_claim_continues_where_one_stopped() {
     for scene in [Scene::of(4).await.with_versions(), Scene::of(4).await.with_keys()] {
         let all = new_phones(4);
         let looked = scene.looked(&all);

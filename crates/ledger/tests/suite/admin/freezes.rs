@@ -66,7 +66,7 @@ fn phone() -> FreezeScope {
 }
 
 #[test]
-fn nothing_is_claimed_under_a_freeze_and_all_of_it_goes_on_after_it() {
+fn nothing_is_claimed_under_a_freeze_and_all_of_it_continues_after_it() {
     let scopes = |agent: KeyId| {
         [
             (FreezeScope::All, true),

@@ -175,7 +175,7 @@ fn doubts_go_on_where_the_last_ones_stopped() {
 }
 
 #[test]
-fn the_next_leaf_says_whose_tree_goes_on() {
+fn the_next_leaf_says_whose_tree_continues() {
     let mut scene = Scene::of(true);
     scene.node.send(None, Command::EndorseKey(EndorseKey { public: [1; 32] }));
     let old = query::cluster(&scene.node.state).unwrap().unwrap();

@@ -19,7 +19,7 @@ fn request(batch: u64) -> serde_json::Value {
 }
 
 #[test]
-fn a_rotated_key_ends_with_the_overlap_and_the_new_one_goes_on() {
+fn a_rotated_key_ends_with_the_overlap_and_the_new_one_continues() {
     let mut node = Node::with_policies(&[("gates.yaml", GATES)]);
     let old = node.register("bot", Role::Agent, None);
     let rotate = RotateKey {

@@ -197,7 +197,8 @@ const NAMES: [(&str, Named); 17] = [
     }),
     ("destination", |scene, destination| {
         let (epoch, document, fault) = (scene.epoch, Digest([1; 32]), Some("no answer".into()));
-        Command::SwitchBreaker(Box::new(SwitchBreaker { epoch, destination, document, fault, retry_after_ms: None }))
+        let switch = SwitchBreaker { epoch, destination, document, fault, retry_after_ms: None };
+        Command::SwitchBreaker(Box::new(switch))
     }),
     ("frozen resource", |_, name| freeze(FreezeScope::Resource(name))),
     ("frozen destination", |_, name| freeze(FreezeScope::Destination(name))),

@@ -35,7 +35,7 @@ fn report(node: &mut Node, since: LogIndex, next: u64, fault: Option<&str>) -> (
 }
 
 #[test]
-fn a_cursor_only_goes_on_and_belongs_to_one_sink() {
+fn a_cursor_only_continues_and_belongs_to_one_sink() {
     let mut node = Node::new();
     apply(&mut node, vec![sink("siem", false), sink("late", true)]);
     let leaves = query::tree(&node.state).unwrap().0;

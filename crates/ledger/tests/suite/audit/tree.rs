@@ -124,7 +124,7 @@ proptest! {
 }
 
 #[test]
-fn a_round_goes_on_where_it_was() {
+fn a_round_continues_where_it_was() {
     let (state, size) = (signed(), head(signed()).size);
     let mut round = Scrub::begin(state, 0).unwrap().expect("it is signed");
     let mut last = 0;

@@ -145,10 +145,10 @@ impl Scan<'_> {
     /// Whether marks may begin and end here: words, calls, paths and assignments continue.
     pub(super) fn stands_free(&self, at: usize, end: usize) -> bool {
         let (before, after) = (&self.text[..at], &self.text[end..]);
-        let goes_on = after.trim_start_matches(' ').starts_with('=')
+        let continues = after.trim_start_matches(' ').starts_with('=')
             || after.starts_with(['[', '(', '{'])
             || after.starts_with(": http");
-        if goes_on {
+        if continues {
             return false;
         }
         let Some(last) = before.chars().next_back() else {

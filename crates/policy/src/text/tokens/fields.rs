@@ -252,7 +252,8 @@ mod tests {
     #[rustfmt::skip]
     fn fields_are_known_by_their_words() {
         let cases: [(Confidence, &[&str]); 4] = [
-            (Confidence::Field, &["first_name", "FNAME", "FIRSTNAME", "firstName", "Contact.FirstName",
+            (Confidence::Field, &["first_name", "FNAME", "FIRSTNAME", "firstName",
+                "Contact.FirstName",
                 "customer.unique_id", "ORDERID", "First Name", "AddressLine1", "user:display-name",
                 "contactfield=firstname|there", "Your Name", "Manager's Name", "unsubscribe_url",
                 "firstname,fallback=", "Field: First Name", "Date of birth",
