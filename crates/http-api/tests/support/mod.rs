@@ -10,11 +10,13 @@ use std::sync::Arc;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderMap, Request, StatusCode};
+use gate::log::{Log as _, Reach};
 use gate::seal::DataKey;
 use gate::{DocumentChecks, Gate, Settings};
 use http_api::{Exporter, HttpConfig};
 use serde_json::{Value, json};
 use tower::ServiceExt;
+use types::NodeId;
 
 pub(crate) use self::log::*;
 
