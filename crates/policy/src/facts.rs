@@ -22,7 +22,7 @@ pub struct Facts {
     /// Over the names and rules that matched, no lines, no files: moving a rule changes nothing.
     #[n(2)]
     pub rules_digest: Digest,
-    /// Records counted in the payload; `None` where there is nothing to count.
+    /// Records counted in the payload, which may be about more; `None` where none can be counted.
     #[n(3)]
     pub record_count: Option<u64>,
     /// The agent's own count.

@@ -41,6 +41,8 @@ mod engine;
 #[cfg(feature = "parse")]
 pub mod json;
 #[cfg(feature = "parse")]
+pub mod listing;
+#[cfg(feature = "parse")]
 mod near;
 #[cfg(feature = "parse")]
 mod payload;

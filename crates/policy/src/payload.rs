@@ -14,7 +14,9 @@ use crate::engine::Subject;
 use crate::json;
 use crate::reading::encoded::{DataUri, Decoded};
 use crate::reading::files::data_file;
-use crate::reading::{Reading, fields};
+use crate::reading::frames::Unnamed;
+use crate::reading::sent::{Opened, Originals};
+use crate::reading::{Gap, Reading, fields};
 use crate::text::path::{KeptPath, canonical_key, is_missing, lookup};
 
 /// What an agent sent.
@@ -38,6 +40,18 @@ impl Payload {
     #[must_use]
     pub fn of_text(text: String) -> Self {
         if file_type(&text).is_some() { Self::Reference(text) } else { Self::Text(text) }
+    }
+
+    /// A payload from its [kind](Self::kind) and its [bytes](Self::canonical_bytes).
+    #[must_use]
+    pub fn of_stored(kind: PayloadKind, bytes: &[u8]) -> Self {
+        let text = || String::from_utf8_lossy(bytes).into_owned();
+        match kind {
+            PayloadKind::Absent => Self::Absent,
+            PayloadKind::Text => Self::Text(text()),
+            PayloadKind::Reference => Self::Reference(text()),
+            PayloadKind::Json => json::parse(bytes).map_or(Self::Absent, Self::Json),
+        }
     }
 
     /// How it was sent.
@@ -123,14 +137,20 @@ pub(crate) struct View<'a> {
     pub(crate) has_rows: bool,
     /// The agent's own count.
     pub(crate) claim: Option<u64>,
-    /// Records counted; `None` where there is nothing to count, or nobody can say.
+    /// Records counted: at least so many if there is a gap; `None` if there is nothing to count.
     pub(crate) count: Option<u64>,
-    /// What was counted and where, or what leaves the count open.
+    /// What was counted, and where.
     pub(crate) found: Option<String>,
-    /// The first place whose fields cannot be read, and what is there.
-    pub(crate) unread: Option<(String, &'static str)>,
-    /// Texts as they were sent, where decoding them moved words apart.
-    pub(crate) whole_texts: Vec<(KeptPath, String)>,
+    /// What leaves the count open.
+    pub(crate) gap: Option<Gap>,
+    /// Where fields cannot be read.
+    pub(crate) unread: Option<Gap>,
+    /// Rows whose cells have no names.
+    pub(crate) unnamed: Unnamed,
+    /// The payload as it was sent.
+    pub(crate) sent: &'a Payload,
+    /// Its texts that were replaced by what they hold.
+    pub(crate) opened: Vec<Opened>,
     /// Why a text that looks like JSON must not be judged as plain text.
     pub(crate) fault: Option<String>,
     /// Whether a text or a name in it is about something sensitive, where its reading found out.
@@ -160,8 +180,11 @@ impl<'a> View<'a> {
             claim: subject.proposal.record_count_claim,
             count: None,
             found: None,
+            gap: None,
             unread: None,
-            whole_texts: Vec::new(),
+            unnamed: Unnamed::default(),
+            sent: subject.payload,
+            opened: Vec::new(),
             fault: None,
             is_sensitive: None,
         };
@@ -197,14 +220,28 @@ impl<'a> View<'a> {
     /// # Errors
     /// Why nobody can say which fields it has.
     pub(crate) fn fields(&self) -> Result<Option<&Value>, String> {
-        if let Some((place, what)) = &self.unread {
-            return Err(format!("`{place}` holds {what}"));
+        if let Some(gap) = &self.unread {
+            return Err(gap.to_string());
         }
         match &self.content {
             Content::Absent => Ok(None),
             Content::Json(value) => Ok(Some(value)),
             Content::Text(_) | Content::Opaque(_) => Err("the payload is not JSON".into()),
         }
+    }
+
+    /// The texts that values of the payload were opened from.
+    pub(crate) fn originals(&self) -> Originals<'_> {
+        match &self.content {
+            Content::Json(value) => Originals::of(value, &self.opened),
+            _ => Originals::default(),
+        }
+    }
+
+    /// Texts as they were sent, where opening them moved words apart.
+    pub(crate) fn whole_texts(&self) -> impl Iterator<Item = (&KeptPath, &str)> {
+        let lossy = self.opened.iter().filter(|opened| opened.is_lossy);
+        lossy.map(|opened| (&opened.place, opened.text.as_str()))
     }
 
     fn take_text(&mut self, text: &'a str) {
@@ -219,18 +256,14 @@ impl<'a> View<'a> {
     }
 
     fn take(&mut self, reading: Reading<'a>) {
-        self.count = reading.count();
-        self.found = match reading.unclear() {
-            Some((place, what)) => Some(format!("`{place}` holds {what}")),
-            None => reading.found(),
-        };
+        self.gap = reading.gap().cloned();
+        self.found = reading.found();
         let Reading { value, texts, records, is_sensitive } = reading;
+        self.count = (records.listed > 0 || self.gap.is_none()).then_some(records.listed.max(1));
         self.is_sensitive = is_sensitive;
-        // A filter or a range leaves open how many records, not which fields.
-        let hides_fields =
-            |(_, what): &(String, &'static str)| matches!(*what, "a statement" | "a file");
-        self.unread = texts.unread.or_else(|| records.unknown.filter(hides_fields));
-        self.whole_texts = texts.whole;
+        self.unread = texts.unread.or(records.hidden);
+        self.unnamed = records.unnamed;
+        self.opened = texts.opened;
         self.fault = texts.fault;
         self.content = match value {
             Cow::Owned(Value::String(text)) => Content::Text(Cow::Owned(text)),

@@ -20,6 +20,33 @@ pub fn with_plain_numbers(value: &Value) -> Option<Value> {
     (!is_plain(value)).then(|| plain(value))
 }
 
+/// Whether two texts of JSON differ at most in the spelling of numbers. It stops at the first other
+/// difference, and parses nothing.
+#[must_use]
+pub fn are_equal_texts(mut one: &[u8], mut other: &[u8]) -> bool {
+    let number = |text: &[u8]| {
+        let digits = text.iter().take_while(|byte| b"0123456789+-.eE".contains(byte)).count();
+        (digits, str::from_utf8(&text[..digits]).ok().and_then(Decimal::parse))
+    };
+    let mut in_string = false;
+    while let Some(first) = one.first() {
+        let step = if in_string && *first == b'\\' { one.len().min(2) } else { 1 };
+        if !in_string && matches!(first, b'0'..=b'9' | b'-') {
+            let ((length, value), (other_length, other_value)) = (number(one), number(other));
+            if one[..length] != other[..other_length] && (value.is_none() || value != other_value) {
+                return false;
+            }
+            (one, other) = (&one[length..], &other[other_length..]);
+        } else if other.starts_with(&one[..step]) {
+            in_string ^= *first == b'"';
+            (one, other) = (&one[step..], &other[step..]);
+        } else {
+            return false;
+        }
+    }
+    other.is_empty()
+}
+
 fn is_plain(value: &Value) -> bool {
     match value {
         Value::Number(number) => is_plain_number(number),
@@ -55,6 +82,23 @@ fn plain(value: &Value) -> Value {
 mod tests {
     use super::*;
     use crate::json::{canonical, parse_str};
+
+    #[test]
+    fn texts_are_equal_but_for_the_spelling_of_numbers() {
+        let cases = [
+            (r#"{"a":[5,77.5],"b":"x"}"#, r#"{"a":[5.0,77.50],"b":"x"}"#, true),
+            (r#"{"a\"":100}"#, r#"{"a\"":1e+2}"#, true),
+            (r#"["5"]"#, r#"["5.0"]"#, false),
+            (r#"["\"5"]"#, r#"["\"5.0"]"#, false),
+            ("[5]", "[50]", false),
+            ("[5]", "[5,5]", false),
+            ("[5]", "[true]", false),
+        ];
+        for (one, other, expected) in cases {
+            assert_eq!(are_equal_texts(one.as_bytes(), other.as_bytes()), expected, "{one}");
+            assert_eq!(are_equal_texts(other.as_bytes(), one.as_bytes()), expected, "{other}");
+        }
+    }
 
     #[test]
     fn values_that_differ_in_the_spelling_of_numbers_alone_become_one() {

@@ -10,7 +10,7 @@ use crate::reading::names::Name;
 use crate::reading::statements::graphql::CALLS;
 use crate::reading::statements::statement::{is_statement, may_begin};
 use crate::reading::statements::{all, graphql, sql};
-use crate::reading::{files, instructions, names, shell};
+use crate::reading::{Gap, files, instructions, names, shell};
 
 /// What a member asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,7 +107,7 @@ pub(crate) fn in_text(text: &str, name: Option<&Name>) -> Option<Selection> {
         });
     }
     if data_file(text).is_some() && !is_prose() {
-        return Some(Selection::Unknown("a file"));
+        return Some(Selection::Unknown(Gap::FILE));
     }
     let is_list = || {
         let scopes = ["all", "applyto", "audience", "scope", "selection", "target"];

@@ -1,13 +1,17 @@
 //! Fields of records, wherever a record has them: its own, or below `set`, `properties` and the
 //! like.
 
+mod lookup;
+
 use serde_json::{Map, Value};
 
-use crate::reading::names;
+pub(crate) use lookup::{FieldValue, at, first, is_wrapper, only};
+
 use crate::reading::names::{Name, is_same};
 use crate::reading::statements::graphql::CALLS;
-use crate::text::path;
+use crate::reading::{frames, keyed, names, parts};
 use crate::text::path::Path;
+use crate::text::walk;
 
 /// What sees the name of a field, its path, the value that it is to have, and what the record says
 /// that it had.
@@ -29,96 +33,208 @@ const NOT_WRITTEN: [&str; 12] = [
     "where",
 ];
 
-/// Visits every value that is to be set. Where a record has a `set`, that is all of it; members of
-/// what only holds a list of records are no fields.
-pub(crate) fn visit(payload: &Value, visit: &mut SeesField<'_>) {
-    below(payload, &Path::Root, None, visit);
+/// Visits the values that are to be set in the fields that a rule names, else in all. Where a
+/// record has a `set`, that is all of it. The other members of what only holds a list of records
+/// are no fields, unless the rule names them.
+pub(crate) fn visit(payload: &Value, wanted: Option<&Vec<String>>, see: &mut SeesField<'_>) {
+    Walk { wanted, see }.below(payload, &Path::Root, None, Role::Any);
 }
 
-fn below(value: &Value, path: &Path<'_>, before: Option<&Value>, visit: &mut SeesField<'_>) {
-    match value {
-        Value::Array(items) => {
-            for (index, item) in items.iter().enumerate() {
-                below(item, &path.item(index), before, visit);
-            }
-        }
-        Value::Object(members) => {
-            let before = members.get("before").or(before);
-            if let Some(set @ Value::Object(_)) = members.get("set") {
-                below(set, &path.key("set"), before, visit);
-                return;
-            }
-            if named_change(members, path, before, visit) {
-                return;
-            }
-            let is_frame = crate::reading::keyed::columns(members).is_some();
-            let is_holder = members.values().map(plain).any(holds_records);
-            for (name, member) in members {
-                let path = path.key(name);
-                if let (true, Value::Array(cells)) = (is_frame, member) {
-                    for (row, cell) in cells.iter().enumerate() {
-                        visit(name, &path.item(row), cell, None);
-                    }
-                    continue;
-                }
-                let member = plain(member);
-                if is_written(name, member) {
-                    if member.is_object() || holds_records(member) {
-                        below(member, &path, before, visit);
-                    } else if !is_holder {
-                        visit(
-                            name,
-                            &path,
-                            member,
-                            before.and_then(|before| self::member(before, name)),
-                        );
-                    }
+/// Visits the values that are to be set in one record.
+pub(crate) fn visit_record(record: &Value, see: &mut SeesField<'_>) {
+    Walk { wanted: None, see }.below(record, &Path::Root, None, Role::Record);
+}
+
+/// What is known of an object from its place.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    /// It may be an envelope around records.
+    Any,
+    /// Its members are fields, or say what changes.
+    Record,
+    /// Every member is a field, whatever its name.
+    Set,
+}
+
+struct Walk<'w, 'f> {
+    wanted: Option<&'w Vec<String>>,
+    see: &'w mut SeesField<'f>,
+}
+
+impl Walk<'_, '_> {
+    fn below(&mut self, value: &Value, path: &Path<'_>, before: Option<&Value>, role: Role) {
+        match value {
+            Value::Array(items) => {
+                for (index, item) in items.iter().enumerate() {
+                    self.below(item, &path.item(index), before, Role::Record);
                 }
             }
+            Value::Object(members) if role == Role::Set => self.fields(members, path, before, role),
+            Value::Object(members) => {
+                let before = members.get("before").or(before);
+                match members.get("set").filter(|set| set.is_object()) {
+                    Some(set) => {
+                        self.below(set, &path.key("set"), before, Role::Set);
+                        self.around_set(members, path);
+                    }
+                    None => self.fields(members, path, before, role),
+                }
+            }
+            _ => {}
         }
-        _ => {}
+    }
+
+    /// Next to a `set` only other records are written: listed ones, and those with a `set`.
+    fn around_set(&mut self, members: &Map<String, Value>, path: &Path<'_>) {
+        for (name, member) in members {
+            if !is_container(member) || name == "set" || !is_written(name, member) {
+                continue;
+            }
+            if Name::of(name).is_in(&names::COLLECTIONS) && holds_records(member) {
+                self.below(member, &path.key(name), None, Role::Any);
+            } else {
+                self.sets(member, &path.key(name));
+            }
+        }
+    }
+
+    fn sets(&mut self, value: &Value, path: &Path<'_>) {
+        if value.get("set").is_some_and(Value::is_object) {
+            self.below(value, path, None, Role::Record);
+        } else {
+            walk::children(value, path, &mut |child, path| self.sets(child, path));
+        }
+    }
+
+    fn fields(
+        &mut self,
+        members: &Map<String, Value>,
+        path: &Path<'_>,
+        before: Option<&Value>,
+        role: Role,
+    ) {
+        let was = |name: &str| before.and_then(|before| member(before, name));
+        for name in emptied(members) {
+            self.show(name, &path.key(name), &Value::Null, was(name));
+        }
+        if keyed::columns(members).is_some() {
+            for (name, column) in members {
+                for (row, cell) in frames::column_cells(column).enumerate() {
+                    self.show(name, &path.key(name).item(row), cell, None);
+                }
+            }
+            return;
+        }
+        let change = change(members).filter(|(field, ..)| self.is_meant(field));
+        if let Some((field, value, old)) = change {
+            // A deal has a name and a value, too.
+            let own = || members.iter().find(|(_, other)| core::ptr::eq(*other, value));
+            let old = old.or_else(|| was(field)).or_else(|| was(own()?.0));
+            self.field(field, path, value, old, None, Role::Record);
+        }
+        let is_said = |member: &Value| {
+            change.is_some_and(|(_, value, old)| {
+                let is_old = old.is_some_and(|old| core::ptr::eq(old, member));
+                core::ptr::eq(value, member) || is_old && role != Role::Set
+            })
+        };
+        let skips_values = self.wanted.is_none() && role == Role::Any && is_envelope(members);
+        let are_records = members.values().any(Value::is_object) && keyed::is_keyed(members, None);
+        for (name, member) in members {
+            let is_skipped = is_said(member) && !self.is_named(name)
+                || role != Role::Set && !is_written(name, member)
+                || skips_values && !plain(member).is_object() && !holds_records(member);
+            if is_skipped {
+                continue;
+            }
+            let is_record = member.is_object() && {
+                let name = Name::of(name);
+                are_records
+                    || name.holds_fields()
+                    || role != Role::Any && name.is_in(&names::FIELDS)
+            };
+            let role = if is_record { Role::Record } else { Role::Any };
+            self.field(name, &path.key(name), member, was(name), before, role);
+        }
+    }
+
+    /// One member: its value, or the fields below it. `outer` is the `before` of its record.
+    fn field(
+        &mut self,
+        name: &str,
+        path: &Path<'_>,
+        value: &Value,
+        old: Option<&Value>,
+        outer: Option<&Value>,
+        role: Role,
+    ) {
+        if !value.is_object() && !holds_records(value) {
+            return self.show(name, path, value, old);
+        }
+        // `{"records": [{"amount": 5}]}` has a field `amount`, and none called `records`.
+        let holds = |name: Name| name.is_in(&names::FIELDS) || name.is_in(&names::COLLECTIONS);
+        let is_field = self.is_named(name) || self.wanted.is_none() && !holds(Name::of(name));
+        if is_field && let Some((old, new)) = old_and_new(value) {
+            return self.show(name, path, new, Some(old));
+        }
+        if is_field && !is_container(plain(value)) {
+            return self.show(name, path, plain(value), old.map(plain));
+        }
+        if old.is_some_and(|old| !is_container(old)) {
+            self.show(name, path, value, old);
+        }
+        self.below(value, path, old.filter(|old| old.is_object()).or(outer), role);
+    }
+
+    fn show(&mut self, name: &str, path: &Path<'_>, value: &Value, old: Option<&Value>) {
+        if self.is_meant(name) {
+            (self.see)(name, path, value, old);
+        }
+    }
+
+    fn is_meant(&self, name: &str) -> bool {
+        self.wanted.is_none() || self.is_named(name)
+    }
+
+    fn is_named(&self, name: &str) -> bool {
+        self.wanted.is_some_and(|fields| fields.iter().any(|field| is_field(field, name)))
     }
 }
 
-/// Changes that say in words which field they are of: `{"property": "phone", "value": ""}`, a
-/// change of JSON Patch, a list of fields to empty, and `{"old": 1, "new": 2}` below the field's
-/// name.
-fn named_change(
-    members: &Map<String, Value>,
-    path: &Path<'_>,
-    before: Option<&Value>,
-    visit: &mut SeesField<'_>,
-) -> bool {
-    let before = |name: &str| before.and_then(|before| member(before, name));
-    for (list, names) in members {
-        let may_list = list.len() >= 5 && (names.is_array() || names.is_object());
-        if !may_list || !Name::of(list).is_in(&EMPTIED) {
-            continue;
-        }
+fn is_container(value: &Value) -> bool {
+    value.is_object() || value.is_array()
+}
+
+/// Whether an object is no record itself and holds a list of them.
+fn is_envelope(members: &Map<String, Value>) -> bool {
+    let has_id = || members.keys().any(|name| Name::of(name).is_in(&names::IDENTITIES));
+    let are_updates = |list: &Value| list.get(0).is_some_and(|first| first.get("set").is_some());
+    let mut lists = members.iter().filter(|(_, list)| holds_records(list));
+    lists.any(|(name, list)| are_updates(list) || lists_records(name, list, members) && !has_id())
+}
+
+/// Whether a member is a list of records, and not of parts of its holder.
+fn lists_records(name: &str, member: &Value, holder: &Map<String, Value>) -> bool {
+    let is_part = |items: &Vec<Value>| parts::is_part(items, Some(&Name::of(name)), holder);
+    holds_records(member) && is_written(name, member) && !member.as_array().is_some_and(is_part)
+}
+
+/// The fields that an object lists to be emptied.
+fn emptied(members: &Map<String, Value>) -> impl Iterator<Item = &str> {
+    let lists = members.iter().filter(|(list, names)| {
+        list.len() >= 5 && is_container(names) && Name::of(list).is_in(&EMPTIED)
+    });
+    lists.flat_map(|(_, names)| {
         let listed = names.as_array().into_iter().flatten().filter_map(Value::as_str);
-        let keyed = names.as_object().into_iter().flat_map(Map::keys).map(String::as_str);
-        for name in listed.chain(keyed) {
-            visit(name, &path.key(name), &Value::Null, before(name));
-        }
-    }
-    if let Some((field, value, old)) = change(members) {
-        visit(field, path, value, old.or_else(|| before(field)));
-        return true;
-    }
-    let mut changed = members.iter().filter_map(|(name, change)| {
-        let change = change.as_object().filter(|change| change.len() == 2)?;
-        Some((
-            name,
-            change.get("old").or(change.get("from"))?,
-            change.get("new").or(change.get("to"))?,
-        ))
-    });
-    let mut any = false;
-    changed.by_ref().for_each(|(name, old, new)| {
-        any = true;
-        visit(name, &path.key(name), new, Some(old));
-    });
-    any
+        listed.chain(names.as_object().into_iter().flat_map(Map::keys).map(String::as_str))
+    })
+}
+
+/// `{"old": 1, "new": 2}` below the name of a field.
+fn old_and_new(value: &Value) -> Option<(&Value, &Value)> {
+    let change = value.as_object().filter(|change| change.len() == 2)?;
+    let new = change.get("new").or(change.get("to")).filter(|new| !is_container(new))?;
+    Some((change.get("old").or(change.get("from"))?, new))
 }
 
 /// Members with the names of fields that become empty.
@@ -133,7 +249,8 @@ const EMPTIED: [&str; 8] = [
     "unsetfields",
 ];
 
-/// The field that an object names, its new value, and its old one where that is said.
+/// The field that an object names, its new value, and its old one where that is said:
+/// `{"property": "phone", "value": ""}`, or a change of JSON Patch.
 fn change(members: &Map<String, Value>) -> Option<(&str, &Value, Option<&Value>)> {
     // `value`, `new`, `to` or `op` is among them: a quick check that rules out most objects.
     let may_say = |name: &String| {
@@ -173,11 +290,6 @@ fn member<'v>(value: &'v Value, name: &str) -> Option<&'v Value> {
 fn member_of<'v>(members: &'v Map<String, Value>, name: &str) -> Option<&'v Value> {
     let same = || members.iter().find(|(other, _)| is_same(other, name)).map(|(_, value)| value);
     members.get(name).or_else(same)
-}
-
-/// Whether a rule checks a field: those that it names, else all.
-pub(crate) fn are_meant(fields: Option<&Vec<String>>, name: &str) -> bool {
-    fields.is_none_or(|fields| fields.iter().any(|field| is_field(field, name)))
 }
 
 /// Whether a member is the field that a rule names: `phone`, and `contact.phone` for it.
@@ -250,93 +362,6 @@ fn holds_records(value: &Value) -> bool {
         .is_some_and(|items| items.iter().any(|item| item.is_object() || item.is_array()))
 }
 
-/// Finds the values at a dot path: of the payload itself, of every record in it, and where one has
-/// none of its own, of what it holds. False if some record has none at all.
-pub(crate) fn at<'v>(value: &'v Value, dot_path: &str, found: &mut Vec<&'v Value>) -> bool {
-    match value {
-        Value::Object(members) => {
-            let there = path::lookup(value, dot_path).or_else(|| {
-                // `Amount`, where the rule says `amount`.
-                let found = members.iter().find(|(name, _)| is_field(dot_path, name));
-                let named = || change(members).filter(|(field, ..)| is_field(dot_path, field));
-                found.map(|(_, value)| value).or_else(|| named().map(|(_, value, _)| value))
-            });
-            let there = there.map(plain);
-            let own = there.filter(|value| !path::is_missing(value));
-            // Empty values are checked, too.
-            found.extend(there);
-            inside(members, dot_path, own.is_some(), found)
-        }
-        Value::Array(items) => {
-            let mut records = items.iter().filter(|item| item.is_object()).peekable();
-            let any = records.peek().is_some();
-            records.fold(any, |complete, record| at(record, dot_path, found) && complete)
-        }
-        _ => false,
-    }
-}
-
-fn inside<'v>(
-    members: &'v Map<String, Value>,
-    dot_path: &str,
-    has_own: bool,
-    found: &mut Vec<&'v Value>,
-) -> bool {
-    let mut complete = has_own;
-    for (name, member) in members {
-        let is_searched = holds_records(member) || member.is_object() && !has_own;
-        if is_searched && is_written(name, member) {
-            complete |= at(member, dot_path, found);
-        }
-    }
-    complete
-}
-
-/// The value at a dot path, wherever the payload has the one.
-pub(crate) fn only<'v>(payload: &'v Value, dot_path: &str) -> Option<&'v Value> {
-    let mut found = Vec::new();
-    at(payload, dot_path, &mut found);
-    found.retain(|value| !path::is_missing(value));
-    if found.len() == 1 { found.pop() } else { None }
-}
-
-/// The first value at a dot path that is one.
-pub(crate) fn first<'v>(payload: &'v Value, dot_path: &str) -> Option<&'v Value> {
-    if let Some(value) = path::lookup(payload, dot_path) {
-        return Some(value);
-    }
-    let Value::Object(members) = payload else { return None };
-    // Wrapped: the arguments of a tool call, the fields of one record.
-    members.iter().find_map(|(name, member)| {
-        let wraps = member.is_object() && Name::of(name).is_in(&WRAPPERS);
-        if wraps { first(member, dot_path) } else { None }
-    })
-}
-
-/// Members that hold what is meant, under no name of its own.
-const WRAPPERS: [&str; 20] = [
-    "$set",
-    "args",
-    "arguments",
-    "attributes",
-    "body",
-    "changes",
-    "data",
-    "fields",
-    "function",
-    "input",
-    "item",
-    "kwargs",
-    "message",
-    "parameters",
-    "params",
-    "payload",
-    "properties",
-    "record",
-    "set",
-    "values",
-];
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -354,43 +379,20 @@ mod tests {
             (json!({"filter": {"vip": null}, "update": {"phone": null}}), "$.update.phone=null"),
             (json!({"$unset": {"phone": 1}}), "$.phone=null"),
             (json!({"phone": [{"value": ""}]}), "$.phone=\"\""),
-            (json!({"field": "phone", "old_value": "5", "new_value": ""}), "$=\"\""),
+            (json!({"field": "phone", "old_value": "5", "new_value": ""}), "$=\"\" $.field=\"phone\""),
         ];
         for (payload, expected) in cases {
             let mut seen = Vec::new();
             let mut note =
                 |path: &Path<'_>, value: &Value| seen.push(format!("{}={value}", path.shown()));
-            visit(&payload, &mut |_, path, value, _| note(path, value));
+            visit(&payload, None, &mut |_, path, value, _| note(path, value));
             assert_eq!(seen.join(" "), expected, "{payload}");
         }
     }
 
     #[test]
-    fn a_path_is_looked_up_in_every_record() {
-        let cases = [
-            (json!({"amount": 1}), true, "1"),
-            (json!({"refunds": [{"amount": 1}, {"amount": 2}]}), true, "1 2"),
-            (json!({"amount": 1, "refunds": [{"amount": 2}]}), true, "1 2"),
-            (json!({"refunds": [{"amount": 1}, {"id": 2}]}), false, "1"),
-            (json!({"arguments": {"amount": 1}}), true, "1"),
-            (json!({"amount": 1, "customer": {"amount": 9}}), true, "1"),
-            (json!({"id": 1}), false, ""),
-            (json!({"$set": {"order.amount": 1}}), true, "1"),
-            (json!([{"op": "Replace", "path": "/amount", "value": 1}]), true, "1"),
-            (json!({"properties": [{"name": "amount", "value": 1}]}), true, "1"),
-            (json!({"amount": {"value": "1", "currency": "EUR"}}), true, "\"1\""),
-        ];
-        for (payload, complete, expected) in cases {
-            let mut found = Vec::new();
-            assert_eq!(at(&payload, "amount", &mut found), complete, "{payload}");
-            let found: Vec<String> = found.iter().map(ToString::to_string).collect();
-            assert_eq!(found.join(" "), expected, "{payload}");
-        }
-    }
-
-    #[test]
     fn lists_of_names_are_in_order() {
-        for list in [&NOT_WRITTEN[..], &WRAPPERS, &EMPTIED] {
+        for list in [&NOT_WRITTEN[..], &lookup::WRAPPERS, &EMPTIED] {
             assert!(list.is_sorted_by(|one, other| one < other), "{list:?}");
         }
     }

@@ -9,7 +9,7 @@ pub(crate) mod commands;
 pub(crate) mod encoded;
 pub(crate) mod fields;
 pub(crate) mod files;
-mod frames;
+pub(crate) mod frames;
 mod instructions;
 mod keyed;
 mod kinds;
@@ -22,12 +22,14 @@ mod parts;
 mod plain;
 mod prose;
 pub(crate) mod records;
+pub(crate) mod sent;
 mod shell;
 pub(crate) mod statements;
 mod survey;
 mod table;
 
 use std::borrow::Cow;
+use std::fmt;
 
 use serde_json::Value;
 
@@ -36,6 +38,40 @@ pub(crate) use records::Records;
 use survey::Survey;
 
 use crate::text::path::Path;
+
+/// A place that leaves open how many records there are, or which fields they have.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Gap {
+    place: String,
+    what: &'static str,
+}
+
+impl Gap {
+    const FILE: &'static str = "a file";
+
+    /// Keeps the first gap, but any other in place of a file.
+    fn note(kept: &mut Option<Self>, path: &Path<'_>, what: &'static str) {
+        if kept.as_ref().is_none_or(|kept| kept.is_file() && what != Self::FILE) {
+            *kept = Some(Self { place: path.shown(), what });
+        }
+    }
+
+    /// Only an agent can count a file. What a filter or a statement reaches, it cannot know either.
+    pub(crate) fn is_file(&self) -> bool {
+        self.what == Self::FILE
+    }
+
+    /// What is there.
+    pub(crate) fn what(&self) -> &'static str {
+        self.what
+    }
+}
+
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "`{}` holds {}", self.place, self.what)
+    }
+}
 
 /// A payload as rules see it.
 pub(crate) struct Reading<'a> {
@@ -58,15 +94,10 @@ impl<'a> Reading<'a> {
         Self { value, texts, records, is_sensitive: survey.is_sensitive }
     }
 
-    /// How many records there are; `None` where nobody can say.
-    pub(crate) fn count(&self) -> Option<u64> {
-        let is_known = self.records.unknown.is_none() && self.texts.unread.is_none();
-        is_known.then(|| self.records.listed.max(1))
-    }
-
-    /// The first place that leaves something open, and what is there.
-    pub(crate) fn unclear(&self) -> Option<&(String, &'static str)> {
-        self.texts.unread.as_ref().or(self.records.unknown.as_ref())
+    /// What leaves the number of records open; a file only if nothing else does.
+    pub(crate) fn gap(&self) -> Option<&Gap> {
+        let gaps = [&self.texts.unread, &self.records.unknown];
+        gaps.into_iter().flatten().min_by_key(|gap| gap.is_file())
     }
 
     /// What was counted and where, for people.
@@ -77,8 +108,14 @@ impl<'a> Reading<'a> {
             1 => format!("{listed} records in `{place}`"),
             _ => format!("{listed} records in {lists} lists, the longest ({longest}) in `{place}`"),
         };
-        let from_text = |opened: &String| place.strip_prefix(opened.as_str()).is_some();
-        if self.texts.opened.iter().any(from_text) {
+        let mut is_from_text = false;
+        for opened in &self.texts.opened {
+            opened.place.with(&mut |path| is_from_text = place.starts_with(&path.shown()));
+            if is_from_text {
+                break;
+            }
+        }
+        if is_from_text {
             found.push_str(", read from text");
         }
         Some(found)

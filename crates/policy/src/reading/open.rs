@@ -13,9 +13,10 @@ use crate::reading::encoded::{
 };
 use crate::reading::kinds::Kinds;
 use crate::reading::prose::EmbeddedData;
+use crate::reading::sent::Opened;
 use crate::reading::statements::{bound, graphql, sql};
-use crate::reading::{frames, mail, marked, markup, names, prose, survey, table};
-use crate::text::path::{KeptPath, Path};
+use crate::reading::{Gap, frames, mail, marked, markup, names, prose, survey, table};
+use crate::text::path::Path;
 
 /// Levels of text encoded within text: nobody writes more.
 const LEVELS_MAX: usize = 8;
@@ -26,13 +27,10 @@ const FORM_DEPTH_MAX: usize = 8;
 /// What was found in the texts of a payload.
 #[derive(Default)]
 pub(crate) struct Texts {
-    /// Paths whose text was opened, as people read them.
-    pub(crate) opened: Vec<String>,
-    /// Texts of which the opened value has not every word in its place: tables, and text around
-    /// JSON.
-    pub(crate) whole: Vec<(KeptPath, String)>,
-    /// The first place whose text looks like data and cannot be read, and what it looks like.
-    pub(crate) unread: Option<(String, &'static str)>,
+    /// The texts that were opened, outer ones before those within them.
+    pub(crate) opened: Vec<Opened>,
+    /// Where a text looks like data and cannot be read.
+    pub(crate) unread: Option<Gap>,
     /// Why a text that another parser would take for JSON must not be judged.
     pub(crate) fault: Option<String>,
     /// A statement was read: its parameters may be next to it.
@@ -72,34 +70,35 @@ impl Texts {
                 self.has_calls |= matches!(meaning, Meaning::Calls(_));
                 match meaning {
                     Meaning::Text => {}
-                    Meaning::Value(opened) => self.replace(value, opened, path, level),
+                    Meaning::Value(opened) => self.replace(value, opened, path, level, false),
                     Meaning::Part(opened) | Meaning::Calls(opened) => {
-                        self.whole.push((path.to_kept(), core::mem::take(text)));
-                        self.replace(value, opened, path, level);
+                        self.replace(value, opened, path, level, true);
                     }
-                    Meaning::Unread(kind) => {
-                        self.unread.get_or_insert_with(|| (path.shown(), kind));
-                    }
+                    Meaning::Unread(what) => Gap::note(&mut self.unread, path, what),
                     Meaning::Fault(error) => {
                         self.fault.get_or_insert_with(|| error.to_string());
                     }
                 }
             }
             Value::Array(items) => {
+                // Cells get their names first: opened, a cell is no plain value any more.
+                frames::of_rows(items);
+                let has_texts = items.iter().any(Value::is_string);
                 for (index, item) in items.iter_mut().enumerate() {
                     self.open(item, &path.item(index), level);
                 }
-                if frames::are_rows(items) {
+                if has_texts {
                     frames::of_rows(items);
                 }
             }
             Value::Object(members) => {
                 if let Some(text) = of_buffer(members).filter(|_| level < LEVELS_MAX) {
-                    self.replace(value, text, path, level);
+                    self.replace(value, text, path, level, false);
                     return;
                 }
                 unfold(members);
                 frames::turn(members);
+                frames::of_members(members);
                 let is_source = markup::is_source_file(members);
                 for (name, member) in members.iter_mut() {
                     // What a program or a manual says of data is no data.
@@ -117,9 +116,17 @@ impl Texts {
         }
     }
 
-    fn replace(&mut self, value: &mut Value, opened: Value, path: &Path<'_>, level: usize) {
-        *value = opened;
-        self.opened.push(path.shown());
+    fn replace(
+        &mut self,
+        value: &mut Value,
+        opened: Value,
+        path: &Path<'_>,
+        level: usize,
+        is_lossy: bool,
+    ) {
+        if let Value::String(text) = core::mem::replace(value, opened) {
+            self.opened.push(Opened { place: path.to_kept(), text, is_lossy });
+        }
         self.open(value, path, level + 1);
     }
 }
@@ -215,7 +222,7 @@ fn of_decoded(decoded: Option<Decoded>, is_table: bool) -> Meaning {
         },
         Some(Decoded::Text(text)) => Meaning::Value(Value::String(text)),
         Some(Decoded::Media) => Meaning::Text,
-        Some(Decoded::File) => Meaning::Unread("a file"),
+        Some(Decoded::File) => Meaning::Unread(Gap::FILE),
         None => Meaning::Unread("encoded data"),
     }
 }
@@ -265,7 +272,7 @@ fn encoded_json(body: &str) -> Option<String> {
     // A sentence or a statement, as the query of a URL has it.
     let is_encoded = |body: &str| {
         let codes = ["%20", "%22", "%2C", "%2c", "%0A", "%0a", "%3D", "%3d"];
-        !body.contains([' ', '=', '&', '/']) && codes.iter().any(|code| body.contains(code))
+        !body.contains([' ', '=', '&', '/', '"']) && codes.iter().any(|code| body.contains(code))
     };
     if is_encoded(body) {
         return form_decoded(body);
@@ -388,7 +395,12 @@ fn of_lines(body: &str) -> Option<Meaning> {
     if let Some(rows) = table::rows(body) {
         return Some(Meaning::Part(list(rows)));
     }
-    table::listed(body).map(as_list)
+    let items = table::listed(body)?;
+    let has_header = !table::is_id(items[0]) && !table::is_mailbox(items[0]);
+    if has_header {
+        return Some(Meaning::Part(list(items.into_iter().map(|cell| vec![cell]).collect())));
+    }
+    Some(as_list(items))
 }
 
 fn as_list(items: Vec<&str>) -> Meaning {

@@ -8,6 +8,7 @@
 use serde_json::{Map, Value};
 
 use crate::reading::commands::Selection;
+use crate::reading::frames::Unnamed;
 use crate::reading::keyed::{columns, is_bulk_header, is_keyed, repeated, rows_of_cells};
 use crate::reading::kinds::Kinds;
 use crate::reading::names::{Name, Signs};
@@ -15,8 +16,9 @@ use crate::reading::parts::{
     Holder, PARTS_MAX, are_ids, has_own_id, is_fraction, is_part, is_patch, parts_of_definition,
 };
 use crate::reading::plain::is_plain;
+use crate::reading::sent::Originals;
 use crate::reading::statements::all;
-use crate::reading::{commands, names, shell, table};
+use crate::reading::{Gap, commands, frames, names, shell, table};
 use crate::text::path::Path;
 
 /// A visitor of records and their paths.
@@ -31,8 +33,12 @@ pub(crate) struct Records {
     pub(crate) lists: u64,
     /// Where the longest is, and its length.
     pub(crate) longest: Option<(String, u64)>,
-    /// The first place that leaves the number open, and what is there.
-    pub(crate) unknown: Option<(String, &'static str)>,
+    /// What leaves their number open.
+    pub(crate) unknown: Option<Gap>,
+    /// What leaves their fields open, too: a statement or a file, but no filter or range.
+    pub(crate) hidden: Option<Gap>,
+    /// Rows whose cells have no names.
+    pub(crate) unnamed: Unnamed,
 }
 
 /// Counts the records of an opened payload; `texts_ask` is false where no text of it may ask for
@@ -44,14 +50,9 @@ pub(crate) fn count(payload: &Value, texts_ask: bool) -> Records {
     Records { listed, ..count.records }
 }
 
-/// The number alone; 1 where none is listed.
-pub(crate) fn listed(payload: &Value) -> u64 {
-    count(payload, true).listed.max(1)
-}
-
 /// Visits every record of an opened payload; where none is listed, the payload.
-pub(crate) fn visit(payload: &Value, see: &mut SeesRecord<'_>) {
-    let mut count = Count::seen_by(see);
+pub(crate) fn visit(payload: &Value, originals: &Originals<'_>, see: &mut SeesRecord<'_>) {
+    let mut count = Count { originals: Some(originals), ..Count::seen_by(see) };
     if count.below(payload, &Path::Root, None, None) == 0 {
         see(payload, &Path::Root);
     }
@@ -68,6 +69,8 @@ struct Count<'f, 's> {
     in_parts: bool,
     /// A text may ask for records.
     texts_ask: bool,
+    /// Set if records are visited, not only counted.
+    originals: Option<&'f Originals<'f>>,
     see: &'f mut SeesRecord<'s>,
 }
 
@@ -78,6 +81,7 @@ impl<'f, 's> Count<'f, 's> {
             in_record: false,
             in_parts: false,
             texts_ask: true,
+            originals: None,
             see,
         }
     }
@@ -118,7 +122,10 @@ impl<'f, 's> Count<'f, 's> {
     fn asked(&mut self, asked: Selection, path: &Path<'_>) -> u64 {
         match asked {
             Selection::Unknown(what) => {
-                self.records.unknown.get_or_insert_with(|| (path.shown(), what));
+                Gap::note(&mut self.records.unknown, path, what);
+                if matches!(what, "a statement" | Gap::FILE) {
+                    Gap::note(&mut self.records.hidden, path, what);
+                }
                 0
             }
             Selection::Records(count) => self.group(count.min(ASKED_MAX), path),
@@ -142,6 +149,9 @@ impl<'f, 's> Count<'f, 's> {
         name: Option<&Name>,
     ) -> u64 {
         if let Some(rows) = columns(members) {
+            if let Some(originals) = self.originals {
+                frames::visit_columns(members, originals, path, self.see);
+            }
             return self.group(rows, path);
         }
         if let Some(count) = name.and_then(|name| commands::span(members, name)) {
@@ -258,6 +268,7 @@ impl<'f, 's> Count<'f, 's> {
             });
             let longest = items.iter().filter_map(Value::as_array).map(Vec::len).max();
             if let Some(rows) = longest.filter(|_| by_column) {
+                self.records.unnamed.note(items, path);
                 return self.group(rows as u64, path);
             }
             let is_table = name.is_some_and(|name| name.is_in(&names::TABLES));
@@ -360,7 +371,7 @@ impl<'f, 's> Count<'f, 's> {
                 Value::Object(members) => self.object(members, &path, None),
                 _ if is_rest(item) => self.asked(Selection::Unknown("a part of the data"), &path),
                 // The first row of a sheet, which names the fields of the others.
-                Value::Array(names) if is_row_like(names, items.peek().map(|(_, next)| *next)) => 0,
+                Value::Array(_) if items.peek().is_some_and(|(_, next)| is_below(item, next)) => 0,
                 Value::Array(items) => self.list(items, &path, None, None),
                 _ => 0,
             };
@@ -384,6 +395,7 @@ impl<'f, 's> Count<'f, 's> {
             return 0;
         }
         if cells().any(|cell| cell.is_object() || cell.is_array()) {
+            self.records.unnamed.note(rows, path);
             return self.items(rows.iter().enumerate().map(|(at, row)| (path.item(at), row)), path);
         }
         let is_table = name.is_some_and(|name| name.is_in(&names::TABLES));
@@ -391,6 +403,7 @@ impl<'f, 's> Count<'f, 's> {
         if !is_table && cells().all(Value::is_number) && cells().any(is_fraction) {
             return 0;
         }
+        self.records.unnamed.note(rows, path);
         self.plain(rows, path)
     }
 
@@ -430,8 +443,11 @@ fn page(members: &Map<String, Value>) -> Option<(&str, &[Value])> {
     members.iter().all(is_around).then_some((name, items))
 }
 
-fn is_row_like(names: &[Value], next: Option<&Value>) -> bool {
-    next.and_then(Value::as_object).is_some_and(|next| next.len() == names.len())
+/// Whether a row has its names from this header; it may end early.
+fn is_below(header: &Value, row: &Value) -> bool {
+    let (Value::Array(names), Value::Object(cells)) = (header, row) else { return false };
+    let is_named = |name: &Value| name.as_str().is_some_and(|name| cells.contains_key(name.trim()));
+    cells.len() == names.len() || cells.len() < names.len() && names.iter().any(is_named)
 }
 
 /// `…`, `... 837 more`, or a row that begins so: whoever wrote this left something out.

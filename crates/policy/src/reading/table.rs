@@ -261,7 +261,19 @@ fn is_prose(rows: &[Vec<&str>]) -> bool {
     let spaced = cells().filter(|cell| cell.starts_with([' ', '\u{a0}'])).count();
     let greets = rows.first().is_some_and(|row| row.iter().any(|cell| cell.trim().is_empty()));
     let long = rows.iter().flatten().filter(|cell| cell.split_whitespace().count() > 6).count();
-    greets || 2 * spaced > cells().count() || 4 * long > rows.len()
+    2 * spaced > cells().count() || (greets || 4 * long > rows.len()) && !has_header(rows)
+}
+
+/// The first row with a separator has short names, of which some may be blank: `,id,note`.
+fn has_header(rows: &[Vec<&str>]) -> bool {
+    let is_name = |cell: &&str| {
+        !cell.starts_with([' ', '\u{a0}'])
+            && !cell.ends_with(['.', '!', '?'])
+            && cell.split_whitespace().count() <= 3
+    };
+    let header = rows.iter().find(|row| row.len() > 1);
+    header
+        .is_some_and(|row| row.iter().all(is_name) && row[1..].iter().any(|cell| !cell.is_empty()))
 }
 
 /// What a text lists whose member is named after records: ids, addresses or names, two or more.
@@ -402,6 +414,8 @@ mod tests {
             ("id;size\n1;12\" pipe\n2;x\n3;x\n4;9\" pipe\n", Some(5)),
             ("id;size\n1;\"12 pipe\n2;x\n3;x\n4;\"9 pipe\n", Some(5)),
             ("id,note\n1,\"two\nlines\"\n2,\"a \"\"b\"\", c\"\n", Some(3)),
+            (",id,phone\n0,c1,\n1,c2,\n", Some(3)),
+            ("id,note\n1,\"we met at the fair, and she wants a demo\"\n", Some(2)),
             ("Hi Ann,\nthanks, see you soon", None),
             ("Hello team,\n\nplease call them, all of them.\n\nBest,\nBob", None),
             ("one line, no more", None),

@@ -54,6 +54,8 @@ impl AutoApproveUnder {
 mod parse {
     use super::{AutoApproveUnder, Threshold};
     use crate::compile::{Node, Report, Site};
+    use crate::facts::Finding;
+    use crate::payload::View;
     use crate::rules::RuleKind;
 
     impl AutoApproveUnder {
@@ -64,6 +66,13 @@ mod parse {
         ) -> Option<RuleKind> {
             let threshold = Threshold::parse(node, "under", site, report)?;
             Some(RuleKind::AutoApproveUnder(Self { threshold }))
+        }
+
+        pub(in crate::rules) fn facts(&self, view: &View<'_>, named: bool) -> Finding {
+            // Judgement would allow by the claim.
+            let is_by_claim = named && view.claim.is_some() && self.threshold.count.is_none();
+            let held = is_by_claim.then(|| Threshold::uncountable(view)).flatten();
+            held.unwrap_or_else(|| self.threshold.facts(view, named))
         }
     }
 }

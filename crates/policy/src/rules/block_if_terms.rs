@@ -75,7 +75,7 @@ mod parse {
             }
             // Decoding a table moves words apart.
             if first.is_none() {
-                for (place, text) in &view.whole_texts {
+                for (place, text) in view.whole_texts() {
                     place.with(&mut |path| search.text(text, path, &mut first));
                 }
             }

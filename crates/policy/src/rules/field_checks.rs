@@ -47,6 +47,8 @@ impl FieldChecks {
 
 #[cfg(feature = "parse")]
 mod parse {
+    use std::borrow::Cow;
+
     use regex::{Regex, RegexBuilder};
     use serde_json::Value;
     use types::limits::PATTERN_BYTES_MAX;
@@ -54,11 +56,13 @@ mod parse {
     use super::{FieldCheck, FieldChecks};
     use crate::compile::{Node, Report};
     use crate::facts::{Finding, Objection};
-    use crate::payload::View;
-    use crate::reading::fields;
+    use crate::payload::{Content, View};
+    use crate::reading::fields::{self, FieldValue};
+    use crate::reading::frames::column_cells;
+    use crate::reading::sent::{self, Originals};
     use crate::rules::RuleKind;
     use crate::text::decimal::Decimal;
-    use crate::text::excerpt;
+    use crate::text::{excerpt, path};
 
     /// The compiled patterns, one slot per check.
     pub(in crate::rules) type Patterns = Vec<Option<Regex>>;
@@ -95,18 +99,45 @@ mod parse {
             view: &View<'_>,
             named: bool,
         ) -> Finding {
-            let payload = match view.fields() {
-                Ok(Some(payload)) => payload,
-                Ok(None) => return unchecked("the payload is not JSON"),
-                Err(why) => return unchecked(&why),
+            let open = view.fields().err();
+            let Content::Json(payload) = &view.content else {
+                return unchecked(open.as_deref().unwrap_or("the payload is not JSON"));
             };
-            let failed =
-                self.checks.iter().zip(patterns).find_map(|(check, pattern)| {
-                    objection(check, pattern.as_ref(), payload, named)
-                });
-            match failed {
-                None => Finding::Silent,
-                Some(message) => Finding::Found(Objection::saying(message)),
+            let open = open.or_else(|| view.unnamed.any.as_ref().map(ToString::to_string));
+            let source = Source {
+                payload,
+                originals: view.originals(),
+                literal: sent::literal(view.sent).filter(|_| matches!(payload, Cow::Owned(_))),
+                is_whole: open.is_none(),
+            };
+            let mut checks = self.checks.iter().zip(patterns);
+            let failed = checks
+                .find_map(|(check, pattern)| objection(check, pattern.as_ref(), &source, named));
+            match (failed, open) {
+                (Some(message), _) => Finding::Found(Objection::saying(message)),
+                (None, Some(why)) => unchecked(&why),
+                (None, None) => Finding::Silent,
+            }
+        }
+    }
+
+    /// Where fields are looked up.
+    struct Source<'v> {
+        payload: &'v Value,
+        originals: Originals<'v>,
+        /// The payload as it was sent, if reading changed it: a path may index a row of that.
+        literal: Option<Cow<'v, Value>>,
+        /// All fields can be read, so one that is not found is missing.
+        is_whole: bool,
+    }
+
+    impl Source<'_> {
+        /// A text is checked as it was sent, whatever it holds.
+        fn as_sent<'v>(&self, value: &'v Value) -> Cow<'v, Value> {
+            let inner = fields::plain(value);
+            match self.originals.text(value).or_else(|| self.originals.text(inner)) {
+                Some(text) => Cow::Owned(text.into()),
+                None => Cow::Borrowed(inner),
             }
         }
     }
@@ -171,20 +202,36 @@ mod parse {
     fn objection(
         check: &FieldCheck,
         pattern: Option<&Regex>,
-        payload: &Value,
+        source: &Source<'_>,
         named: bool,
     ) -> Option<String> {
         let name = &check.path;
-        let mut values = Vec::new();
-        let is_complete = fields::at(payload, name, &mut values);
-        if check.required && !is_complete {
+        let mut found = Vec::new();
+        let is_complete = fields::at(source.payload, name, &mut found);
+        let literal = source.literal.as_ref().and_then(|literal| path::lookup(literal, name));
+        let literal = literal.filter(|value| !value.is_array() && !value.is_object());
+        let is_blank_cell = |found: &FieldValue<'_>| {
+            found.is_column && column_cells(found.value).any(path::is_missing)
+        };
+        let is_there = is_complete || literal.is_some_and(|value| !path::is_missing(value));
+        if check.required && (!is_there && source.is_whole || found.iter().any(is_blank_cell)) {
             return Some(format!("Field '{name}' is required but missing/empty"));
         }
-        values.into_iter().filter(|value| !value.is_null()).find_map(|value| {
-            bounds_objection(check, value, named)
-                .or_else(|| length_objection(check, value, named))
-                .or_else(|| pattern_objection(check, pattern, value, named))
-        })
+        let of_value = |value: &Value| {
+            let value = Some(source.as_sent(value)).filter(|value| !value.is_null())?;
+            bounds_objection(check, &value, named)
+                .or_else(|| length_objection(check, &value, named))
+                .or_else(|| pattern_objection(check, pattern, &value, named))
+        };
+        let of_found = |FieldValue { value, is_column }| {
+            if !is_column || source.originals.text(value).is_some() {
+                return of_value(value);
+            }
+            // Two lists of one length need not be columns.
+            let of_list = value.is_array().then(|| length_objection(check, value, named));
+            of_list.flatten().or_else(|| column_cells(value).find_map(of_value))
+        };
+        literal.and_then(of_value).or_else(|| found.into_iter().find_map(of_found))
     }
 
     fn bounds_objection(check: &FieldCheck, value: &Value, named: bool) -> Option<String> {

@@ -7,6 +7,9 @@
 //! A value that is absent or blank is missing, and missing holds. With `per_record` every record
 //! has its key: one duplicate refuses the whole intent, and one key twice in a payload holds.
 
+#[cfg(feature = "parse")]
+mod fingerprints;
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -127,19 +130,11 @@ fn repeated(keys: &[KeyFact]) -> Vec<&KeyFact> {
 
 #[cfg(feature = "parse")]
 mod parse {
-    use std::collections::BTreeSet;
-
-    use serde_json::Value;
-    use types::Digest;
-    use types::limits::{WINDOW_MS_MAX, WINDOWS_PER_INTENT_MAX};
+    use types::limits::WINDOW_MS_MAX;
 
     use super::{IdempotencyKey, Normalize};
     use crate::compile::{Node, Report};
-    use crate::facts::{Finding, KeyFact, ScopeRef};
-    use crate::payload::{Content, View};
-    use crate::reading::records;
-    use crate::rules::{RuleKind, prepared::RuleScope};
-    use crate::text::{excerpt, key, path};
+    use crate::rules::RuleKind;
 
     const OPTIONS: [&str; 5] = ["window_seconds", "key", "keys", "per_record", "normalize"];
     const WORDS: [(&str, Normalize); 5] = [
@@ -188,101 +183,6 @@ mod parse {
             let window_ms = seconds * 1_000;
             Some(RuleKind::IdempotencyKey(Self { window_ms, keys, per_record, normalize }))
         }
-
-        pub(in crate::rules) fn facts(&self, view: &View<'_>, place: RuleScope<'_>) -> Finding {
-            if self.per_record { self.per_record(view, place) } else { self.whole(view, place) }
-        }
-
-        fn whole(&self, view: &View<'_>, place: RuleScope<'_>) -> Finding {
-            let mut found = Fingerprints::default();
-            let whole =
-                self.add_key(&mut found, view, place, "$".into(), &|path| view.lookup(path));
-            match whole {
-                Ok(()) => Finding::Keys(found.into_facts(), None),
-                Err(missing) => {
-                    Finding::Failed(format!("Key '{missing}' is missing, so no window can open"))
-                }
-            }
-        }
-
-        fn per_record(&self, view: &View<'_>, place: RuleScope<'_>) -> Finding {
-            let Content::Json(value) = &view.content else {
-                let message = "the payload is not JSON, so its records have no keys";
-                return Finding::Failed(message.into());
-            };
-            // Counted before anything is built: one key costs more than the record it is of.
-            if records::listed(value) > WINDOWS_PER_INTENT_MAX as u64 {
-                let message = format!("more than {WINDOWS_PER_INTENT_MAX} records need keys");
-                return Finding::Failed(message);
-            }
-            let mut found = Fingerprints::default();
-            let mut missing = None;
-            records::visit(value, &mut |record, path| {
-                let lookup = |name: &str| path::lookup(record, name);
-                let added = self.add_key(&mut found, view, place, path.shown(), &lookup);
-                if let (Err(key), None) = (added, &missing) {
-                    missing = Some(format!("Key '{key}' is missing at {}", path.shown()));
-                }
-            });
-            match missing {
-                None if found.current.is_empty() => Finding::Failed("no record has a key".into()),
-                missing => Finding::Keys(found.into_facts(), missing),
-            }
-        }
-
-        /// # Errors
-        /// The first key without a value.
-        fn add_key<'v>(
-            &self,
-            found: &mut Fingerprints,
-            view: &View<'_>,
-            place: RuleScope<'_>,
-            path: String,
-            lookup: &dyn Fn(&str) -> Option<&'v Value>,
-        ) -> Result<(), String> {
-            let mut shown = String::new();
-            let mut parts: Vec<String> = Vec::with_capacity(2 * self.keys.len());
-            let mut former = Vec::with_capacity(2 * self.keys.len());
-            for key in &self.keys {
-                let value = lookup(key).filter(|value| !key::is_empty(value));
-                let value = value.ok_or_else(|| key.clone())?;
-                if !shown.is_empty() {
-                    shown.push_str(", ");
-                }
-                shown.push_str(&path::shown(value));
-                parts.extend([key.clone(), key::canonical(value, &self.normalize)]);
-                former.extend([key.clone(), path::canonical_key(value)]);
-            }
-            let shown = excerpt(&shown);
-            if parts != former {
-                let fingerprint = fingerprint(view, place, &former);
-                let (path, shown) = (path.clone(), shown.clone());
-                found.former.push(KeyFact { fingerprint, path, shown });
-            }
-            let fingerprint = fingerprint(view, place, &parts);
-            found.current.push(KeyFact { fingerprint, path, shown });
-            Ok(())
-        }
-    }
-
-    /// The keys of a payload, one for each record, and those of them that had another form before
-    /// [`key`] had forms of its own.
-    #[derive(Default)]
-    struct Fingerprints {
-        current: Vec<KeyFact>,
-        former: Vec<KeyFact>,
-    }
-
-    impl Fingerprints {
-        /// All of them, each former one once: a key that comes again is a record that comes again.
-        fn into_facts(self) -> Vec<KeyFact> {
-            let mut facts = self.current;
-            if !self.former.is_empty() {
-                let mut taken: BTreeSet<Digest> = facts.iter().map(|key| key.fingerprint).collect();
-                facts.extend(self.former.into_iter().filter(|key| taken.insert(key.fingerprint)));
-            }
-            facts
-        }
     }
 
     fn read_normalize(node: &Node, report: &mut Report<'_>) -> Option<Vec<Normalize>> {
@@ -310,21 +210,6 @@ mod parse {
             }
         }
         Some(())
-    }
-
-    fn fingerprint(view: &View<'_>, place: RuleScope<'_>, key_parts: &[String]) -> Digest {
-        let namespace = view.namespace.0.to_be_bytes();
-        let kind: &[u8] = match place.scope {
-            ScopeRef::Gate(_) => b"gate",
-            ScopeRef::Resource(_) => b"resource",
-            ScopeRef::Named(_) => b"policy",
-            ScopeRef::Default => b"default",
-        };
-        let fixed: [&[u8]; 4] =
-            [&namespace, kind, place.name.as_bytes(), view.destination.as_bytes()];
-        let parts: Vec<&[u8]> =
-            fixed.into_iter().chain(key_parts.iter().map(|part| part.as_bytes())).collect();
-        Digest::of_parts(&parts)
     }
 }
 

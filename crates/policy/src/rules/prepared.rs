@@ -68,7 +68,7 @@ impl Prepared {
             (RuleKind::RequireApprovalOver(rule), _) => {
                 rule.threshold.facts(view, place.is_named())
             }
-            (RuleKind::AutoApproveUnder(rule), _) => rule.threshold.facts(view, place.is_named()),
+            (RuleKind::AutoApproveUnder(rule), _) => rule.facts(view, place.is_named()),
             (RuleKind::RequireApprovalFor(_), _) => RequireApprovalFor::facts(view),
             (RuleKind::Destinations(rule), _) => rule.facts(view),
             (RuleKind::AllowedTypes(rule), _) => rule.facts(view),

@@ -64,15 +64,16 @@ mod parse {
                 }
             };
             let mut hits = Hits::default();
-            fields::visit(value, &mut |name, path, after, before| {
-                let counts = fields::are_meant(self.fields.as_ref(), name);
-                if counts && self.is_exceeded(before, after) {
+            fields::visit(value, self.fields.as_ref(), &mut |_, path, after, before| {
+                if self.is_exceeded(before, after) {
                     let was = before.map_or_else(|| "unknown".into(), Value::to_string);
                     hits.add(path, &format!("{was} -> {after}"));
                 }
             });
             if hits.total == 0 {
-                return Finding::Silent;
+                return view.unnamed.digit.as_ref().map_or(Finding::Silent, |gap| {
+                    Finding::Failed(format!("{gap}, so nobody can say what it changes"))
+                });
             }
             let known = if view.has_rows { "observed" } else { "claimed" };
             let (total, percent) = (hits.total, self.percent);

@@ -83,21 +83,23 @@ mod parse {
                 path::is_missing(value) || is_empty && self.fields.is_some()
             };
             let mut hits = Hits::default();
-            fields::visit(value, &mut |name, place, after, before| {
-                let counts = fields::are_meant(self.fields.as_ref(), name);
+            fields::visit(value, self.fields.as_ref(), &mut |name, place, after, before| {
                 // Odoo writes so for no value at all, and nobody's phone number is false.
                 let is_false =
                     *after == Value::Bool(false) && names::Name::of(name).is_in(&names::IDENTITIES);
-                if counts && (is_cleared(after) || is_false) && !before.is_some_and(&is_cleared) {
+                if (is_cleared(after) || is_false) && !before.is_some_and(&is_cleared) {
                     hits.add(place, if after.is_null() { "null" } else { "\"\"" });
                 }
             });
+            if let Some(gap) = view.unnamed.blank.as_ref().filter(|_| hits.total <= self.over) {
+                return Finding::Failed(format!("{gap}, so nobody can say what it clears"));
+            }
             if hits.total == 0 {
                 return Finding::Silent;
             }
-            if let (None, Some(found)) = (view.count, &view.found) {
+            if let Some(gap) = &view.gap {
                 let each = hits.total;
-                let message = format!("{each} values would be cleared in each record, and {found}");
+                let message = format!("{each} values would be cleared in each record, and {gap}");
                 return Finding::Failed(message);
             }
             let known = if view.has_rows { "observed" } else { "claimed" };

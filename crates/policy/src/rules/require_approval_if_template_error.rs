@@ -96,7 +96,7 @@ mod parse {
             }
             // Decoding a text leaves out the words around its data.
             if hits.total == 0 {
-                for (place, text) in &view.whole_texts {
+                for (place, text) in view.whole_texts() {
                     place.with(&mut |path| {
                         if self.wants(path) {
                             scanner.scan(text, &mut |token| hits.add(path, token));

@@ -5,7 +5,8 @@
 //! path of the records.
 //! In a gate facts hold what exceeds the limit, because they know what was counted where; judgement
 //! holds it in a named policy, and wherever the agent's count is the larger one.
-//! Invariant: an agent's count below ours is never trusted.
+//! Invariant: an agent's count below ours is never trusted, and it stands in for an unknown one
+//! only where records are in a file or no payload was sent.
 
 use alloc::format;
 use alloc::string::String;
@@ -186,7 +187,8 @@ mod parse {
 
         fn of_records(&self, value: &Value, path: &str) -> Option<Finding> {
             let found = records::count(value, true);
-            if let Some((_, what)) = found.unknown {
+            if let Some(gap) = found.unknown {
+                let what = gap.what();
                 return Some(Finding::Failed(format!(
                     "Record count is unknown: '{path}' holds {what}"
                 )));
@@ -224,19 +226,24 @@ mod parse {
 
         /// The payload's own count, with what was counted.
         fn of_payload(&self, view: &View<'_>) -> Finding {
-            let Some(found) = &view.found else { return Finding::Silent };
-            match (view.count, view.claim) {
-                (Some(count), claim)
-                    if count > self.limit && claim.is_none_or(|claim| claim <= count) =>
-                {
-                    let said = self.exceeded(count).message;
-                    Finding::Failed(format!("{said}: {found}"))
-                }
-                (None, None) => Finding::Failed(format!(
-                    "Record count is unknown: {found}, and no count was sent"
-                )),
-                _ => Finding::Silent,
+            if let (Some(count), Some(found)) = (view.count, &view.found)
+                && count > self.limit
+                && view.claim.is_none_or(|claim| claim <= count)
+            {
+                return Finding::Failed(format!("{}: {found}", self.exceeded(count).message));
             }
+            match (&view.gap, view.claim) {
+                (Some(gap), None) if gap.is_file() => Finding::Failed(format!(
+                    "Record count is unknown: {gap}, and no count was sent"
+                )),
+                _ => Self::uncountable(view).unwrap_or(Finding::Silent),
+            }
+        }
+
+        /// The hold for a payload whose records not even the agent can count.
+        pub(in crate::rules) fn uncountable(view: &View<'_>) -> Option<Finding> {
+            let gap = view.gap.as_ref().filter(|gap| !gap.is_file())?;
+            Some(Finding::Failed(format!("Record count is unknown: {gap}")))
         }
     }
 }
@@ -245,7 +252,7 @@ mod parse {
 mod tests {
     use types::Outcome::{Allow, Hold};
 
-    use crate::common::{Ask, gate, refused, says_of_counts, verdict};
+    use crate::common::{Ask, gate, named, refused, says_of_counts, verdict};
     use crate::facts::Finding;
 
     const TWO: &str = "{\"a\":{\"items\":[{},{}]},\"b\":[1,2,3,4]}";
@@ -287,11 +294,41 @@ mod tests {
             ("data:text/csv;base64,%%%", None, Hold, UNKNOWN),
             ("leads.tsv", None, Hold, UNKNOWN),
             ("{\"filter\":{},\"set\":{\"a\":1}}", None, Hold,
-             "Record count is unknown: `$.filter` holds a filter, and no count was sent"),
-            ("{\"filter\":{},\"set\":{\"a\":1}}", Some(2), Allow, ""),
+             "Record count is unknown: `$.filter` holds a filter"),
         ]);
         assert_eq!(Ask::to("r").judged(&over).outcome, Hold, "nothing to count");
         assert_eq!(Ask::to("r").claim(2).judged(&over).outcome, Allow, "only a claim");
+    }
+
+    #[test]
+    fn a_claim_stands_in_for_files_alone_and_never_hides_listed_records() {
+        let engines = [
+            gate("require_approval_over: 2"),
+            gate("auto_approve_under: 2"),
+            named("auto_approve_under: 2"),
+            named("require_approval_over: 2\nauto_approve_under: 2"),
+        ];
+        let cases = [
+            (r#"{"records":[{},{},{}],"source":"leads.csv"}"#, 1, Hold),
+            (r#"{"records":[{},{}],"source":"leads.csv"}"#, 1, Hold),
+            (r#"{"records":[{},{},{}],"filter":{"stage":"open"}}"#, 1, Hold),
+            (r#"{"records":[{},{},{}],"more":"[{\"id\": 1}, {"}"#, 1, Hold),
+            ("DELETE FROM contacts WHERE true", 1, Hold),
+            (r#"{"filter":{},"set":{"a":1}}"#, 2, Hold),
+            (r#"{"source":"leads.csv","sql":"DELETE FROM contacts"}"#, 1, Hold),
+            (r#"{"file":"UEsDBBQAAAAIAAAAIQAAAAAA","rows":"[{\"id\": 1}, {"}"#, 1, Hold),
+            (r#"{"records":[{},{}],"source":"leads.csv"}"#, 2, Allow),
+            (r#"{"file":"contacts.csv"}"#, 2, Allow),
+            (r#"{"file":"UEsDBBQAAAAIAAAAIQAAAAAA"}"#, 2, Allow),
+            ("leads.csv", 2, Allow),
+        ];
+        for engine in &engines {
+            for (payload, claim, outcome) in cases {
+                let judgement = Ask::under(engine).text(payload).claim(claim).judged(engine);
+                assert_eq!(judgement.outcome, outcome, "{payload} {:?}", judgement.reasons);
+            }
+        }
+        assert_eq!(Ask::to("r").json(cases[0].0).facts(&engines[0]).record_count, Some(3));
     }
 
     #[test]

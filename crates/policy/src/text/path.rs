@@ -71,6 +71,17 @@ impl<'a> Path<'a> {
         KeptPath(steps)
     }
 
+    /// The names along this path, without list positions.
+    pub(crate) fn names(&self) -> Vec<&'a str> {
+        let name = |step| match step {
+            Step::Key(name) => Some(name),
+            Step::Item(_) => None,
+        };
+        let mut names: Vec<&str> = self.upwards().filter_map(name).collect();
+        names.reverse();
+        names
+    }
+
     /// The steps, the last one first.
     fn upwards(&self) -> impl Iterator<Item = Step<'a>> {
         let mut next = self.last();
@@ -84,14 +95,8 @@ impl<'a> Path<'a> {
     /// True if the names along this path, list positions left out, contain those of a dot path one
     /// after the other.
     pub(crate) fn is_at_or_below(&self, dot_path: &str) -> bool {
-        let name = |step| match step {
-            Step::Key(name) => Some(name),
-            Step::Item(_) => None,
-        };
-        let mut names: Vec<&str> = self.upwards().filter_map(name).collect();
-        names.reverse();
         let wanted: Vec<&str> = dot_path.split('.').collect();
-        names.windows(wanted.len()).any(|some| some == wanted)
+        self.names().windows(wanted.len()).any(|some| some == wanted)
     }
 }
 
@@ -104,6 +109,14 @@ enum KeptStep {
 }
 
 impl KeptPath {
+    /// The value in this place.
+    pub(crate) fn find<'v>(&self, root: &'v Value) -> Option<&'v Value> {
+        self.0.iter().try_fold(root, |value, step| match step {
+            KeptStep::Key(name) => value.get(name),
+            KeptStep::Item(index) => value.get(index),
+        })
+    }
+
     /// Hands the path to `see`.
     pub(crate) fn with(&self, see: &mut dyn FnMut(&Path<'_>)) {
         fn go(steps: &[KeptStep], path: &Path<'_>, see: &mut dyn FnMut(&Path<'_>)) {

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
+use std::io::Write as _;
 use std::sync::Arc;
 
 use policy::{
@@ -34,6 +35,11 @@ impl LedgerView for MapWorld {
     fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Infallible> {
         Ok(self.windows.get(fingerprint).copied())
     }
+}
+
+/// Prints a line that is seen in every run: the test harness captures only `println!`.
+pub(crate) fn shown(line: &str) {
+    _ = writeln!(std::io::stdout(), "{line}");
 }
 
 pub(crate) fn file(name: &str, text: &str) -> SourceFile {

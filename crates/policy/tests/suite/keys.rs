@@ -8,6 +8,7 @@ use types::{Digest, IntentId};
 use crate::common::{Ask, MapWorld, engine, gate, verdict, warnings};
 
 const ONE: &str = "idempotency_key: {window_seconds: 5, key: k}";
+const EACH: &str = "idempotency_key: {window_seconds: 5, key: k, per_record: true}";
 
 fn keys(engine: &Engine, payload: &str) -> Vec<KeyFact> {
     match Ask::to("r").json(payload).finding(engine) {
@@ -111,6 +112,78 @@ fn taken(fingerprint: Digest) -> MapWorld {
     world
 }
 
+/// Payload, metadata, and the window that the first release opened for them: it opened no texts,
+/// looked below no wrappers, and took the longest list for the records.
+#[test]
+#[rustfmt::skip]
+fn windows_of_the_first_release_bind_however_a_payload_is_read_now() {
+    let (whole, each) = (gate(ONE), gate(EACH));
+    let golden = [
+        (&whole, r#"{"k":"a@x.example, b@x.example"}"#, r#"{}"#,
+         "5ac22f88d882c3025dc3d410a50a7e3d388201eec6fd6aff60fac767976af92c"),
+        (&whole, r#"{"k":"{\"b\": 1, \"a\": 2}"}"#, r#"{}"#,
+         "13f763ca16af80655b93c2cc0c750ea5cbf2ccdbfb714a0bcd194976529dbedb"),
+        (&whole, r#"{"k":"aGVsbG8sIGRlYXIgd29ybGQ="}"#, r#"{}"#,
+         "bee1aafbb5b4198dab828fca8b0543461f497170461d8cc9f14ded09ebb9ee95"),
+        (&whole, r#"{"k":{"to":"c1,c2"}}"#, r#"{}"#,
+         "d36400eaadf9914a7afef875df12b0e86eb66a0da8a1bd502cb50607834b3ae5"),
+        (&whole, r#"{"k":[["id","n"],["c1",1]]}"#, r#"{}"#,
+         "d164c412470beeb706a19da14294091be1b57279ed4f02645a901a463d68dd20"),
+        (&whole, r#"{"arguments":{"k":1}}"#, r#"{"k":2}"#,
+         "b8ec852b6f1073dc7523d1b1a76b5f952ecfab062383ed001de886217f09b8e3"),
+        (&each, r#"[{"k":"c1,c2"}]"#, "{}",
+         "32126f992e2df4e2b052da3c5550863ab581be207b0f9baf787fb4db8a69cf0b"),
+        (&each, r#"{"id":"o1","k":1,"lines":[{"k":2,"qty":1}]}"#, "{}",
+         "b8ec852b6f1073dc7523d1b1a76b5f952ecfab062383ed001de886217f09b8e3"),
+        (&each, r#"{"id":"o1","note":"x","lines":[{"k":2,"qty":1}]}"#, "{}",
+         "b8ec852b6f1073dc7523d1b1a76b5f952ecfab062383ed001de886217f09b8e3"),
+        (&each, r#"[{"k":3,"contacts":[{"k":4}]}]"#, "{}",
+         "1dd339b70dbfe4f12b855dccb541b9725b3eb1db82e20ed959492ce15a7a0317"),
+        (&each, r#"{"k":5,"to":["a@x.example","b@x.example"]}"#, "{}",
+         "f593849aa25e8c562caede9e4e123c09d7505556151e0d8b5c8c0a343e48dea2"),
+    ];
+    for (engine, payload, metadata, former) in golden {
+        for ask in [Ask::to("r").json(payload), Ask::to("r").text(payload)] {
+            let ask = ask.metadata(metadata);
+            let Finding::Keys(keys, _) = ask.finding(engine) else { panic!("{payload}") };
+            let key = keys.iter().find(|key| types::hex(&key.fingerprint.0) == former);
+            let world = taken(key.unwrap_or_else(|| panic!("{payload}: {keys:?}")).fingerprint);
+            assert_eq!(ask.judged_in(engine, &world).outcome, Duplicate, "{payload}");
+            assert_eq!(ask.judged(engine).outcome, Allow, "{payload}");
+        }
+    }
+}
+
+#[test]
+fn texts_that_hold_the_same_data_are_different_keys() {
+    let text = |who: &str| format!(r#""For {who}:\n```json\n{{\"code\": 7}}\n```""#);
+    let places = [
+        (ONE, r#"{"k":TEXT}"#),
+        (ONE, r#"{"k":{"body":TEXT}}"#),
+        (ONE, r#"{"arguments":{"k":TEXT}}"#),
+        (EACH, r#"[{"k":TEXT}]"#),
+    ];
+    for (rule, payload) in places {
+        let of = |who| keys(&gate(rule), &payload.replace("TEXT", &text(who)));
+        let (ann, bob) = (of("Ann"), of("Bob"));
+        let is_shared = |key: &KeyFact| bob.iter().any(|its| its.fingerprint == key.fingerprint);
+        assert!(!ann.iter().any(is_shared), "{payload}");
+    }
+}
+
+#[test]
+fn the_key_of_a_record_is_among_its_fields() {
+    let engine = gate(EACH);
+    let plain = keys(&engine, r#"[{"k":"a"}]"#)[0].fingerprint;
+    for payload in [
+        r#"{"inputs":[{"id":"1","properties":{"k":"a"}}]}"#,
+        r#"{"records":[{"id":"1","set":{"k":"a"}}]}"#,
+        r#"{"id":[1,2],"k":["a","b"]}"#,
+    ] {
+        assert_eq!(keys(&engine, payload)[0].fingerprint, plain, "{payload}");
+    }
+}
+
 #[test]
 fn a_window_is_found_by_either_fingerprint() {
     let engine = gate(ONE);
@@ -129,7 +202,7 @@ fn a_window_is_found_by_either_fingerprint() {
 
 #[test]
 fn records_are_counted_and_repeated_by_their_forms() {
-    let engine = gate("idempotency_key: {window_seconds: 5, key: k, per_record: true}");
+    let engine = gate(EACH);
     let judged = |payload: &str| Ask::to("r").json(payload).judged(&engine);
     let apart = judged(r#"[{"k":"Ann@x.example"},{"k":"BOB@x.example"},{"k":5},{"k":"6.0"}]"#);
     assert_eq!((apart.outcome, apart.windows.len()), (Allow, 7));

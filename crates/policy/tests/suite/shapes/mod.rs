@@ -1,6 +1,7 @@
 //! The same records in any shape get the decision of the plain list. Payloads are generated, and
 //! the rate is printed.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use base64::Engine as _;
@@ -9,9 +10,11 @@ use policy::{Engine, Judgement};
 use serde_json::{Map, Value, json};
 use types::Outcome;
 
-use crate::common::{Ask, gate};
+use crate::common::{Ask, gate, named, shown};
 
+mod fields;
 mod one_thing;
+mod rules;
 
 const PAYLOADS: usize = 100_000;
 const LIMIT: usize = 5;
@@ -69,7 +72,7 @@ fn records(dice: &mut Dice, count: usize) -> Vec<Value> {
     let id_name = dice.pick(&["id", "Id", "contact_id", "email", "uuid"]);
     let id_kind = dice.below(4);
     let field = dice.pick(&["phone", "status", "owner", "note", "Telefon"]);
-    let value = [Value::Null, json!(""), json!("x"), json!(5)][dice.below(4)].clone();
+    let value = [Value::Null, json!(""), json!("geprüft, offen"), json!(5)][dice.below(4)].clone();
     let start = 1_000 + dice.below(100_000);
     (start..start + count)
         .map(|number| {
@@ -111,20 +114,55 @@ fn cells(records: &[Value]) -> (Vec<String>, Vec<Vec<Value>>) {
 fn table(dice: &mut Dice, records: &[Value]) -> String {
     let separator = dice.pick(&[",", ";", "\t", "|"]);
     let end = dice.pick(&["\n", "\r\n"]);
+    let (quotes_all, extra) = (dice.below(4) == 0, dice.below(6));
+    let cell = |cell: &Value| {
+        let text = if cell.is_null() { String::new() } else { text_of(cell) };
+        let is_quoted = quotes_all || text.contains([',', ';', '"']);
+        if is_quoted { format!("\"{}\"", text.replace('"', "\"\"")) } else { text }
+    };
     let (header, rows) = cells(records);
-    let mut text = String::from(dice.pick(&["", "", "\u{feff}", "Leads of this week\n\n"]));
-    text += &header.join(separator);
-    for row in rows {
-        let plain = |cell: &Value| if cell.is_null() { String::new() } else { text_of(cell) };
-        let _ = write!(text, "{end}{}", row.iter().map(plain).collect::<Vec<_>>().join(separator));
+    let header = header.into_iter().map(Value::from).collect();
+    let mut lines = Vec::new();
+    for (at, mut row) in std::iter::once(header).chain(rows).enumerate() {
+        match (extra, at) {
+            // The index of a data frame, and a name that comes twice.
+            (0, 0) => row.insert(0, "".into()),
+            (0, _) => row.insert(0, (at - 1).into()),
+            (1, 0) => row.extend(["tag".into(), "tag".into()]),
+            (1, _) => row.extend(["a".into(), "b".into()]),
+            _ => {}
+        }
+        lines.push(row.iter().map(cell).collect::<Vec<_>>().join(separator));
     }
-    text + dice.pick(&["", end])
+    let above = dice.pick(&["", "", "\u{feff}", "Leads of this week\n\n"]);
+    format!("{above}{}{}", lines.join(end), dice.pick(&["", end]))
 }
 
+/// Gives each record members that ordinary records have.
+fn with_siblings(dice: &mut Dice, mut records: Vec<Value>) -> Vec<Value> {
+    let more = match dice.below(8) {
+        0 => json!({ "addresses": [{ "city": "Cork" }, { "city": "Graz" }] }),
+        1 => json!({ "name": "Deal", "value": 500 }),
+        2 => json!({ "period": { "from": "May", "to": "June" } }),
+        3 => json!({ "tags": ["vip", "fair"] }),
+        _ => return records,
+    };
+    for record in &mut records {
+        record.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    }
+    records
+}
+
+/// The shapes below this number keep the fields of records; the others only their ids.
+const WITH_FIELDS: usize = 12;
+const SHAPES: usize = 14;
+
 /// The list itself, or the same records by another structure.
-fn shaped(dice: &mut Dice, records: Vec<Value>) -> (Value, &'static str) {
+fn shaped(dice: &mut Dice, records: Vec<Value>, shapes: usize) -> (Value, &'static str) {
+    let shape = dice.below(shapes);
+    let records = if shape < 6 { with_siblings(dice, records) } else { records };
     let (header, rows) = cells(&records);
-    match dice.below(13) {
+    match shape {
         0 => (Value::Array(records), "a list"),
         1 => {
             let keys = ids(&records);
@@ -142,7 +180,11 @@ fn shaped(dice: &mut Dice, records: Vec<Value>) -> (Value, &'static str) {
             let (one, other) = records.split_at(at);
             (json!({ "create": one, "update": other }), "two lists")
         }
-        4 => (Value::Array(ids(&records)), "a list of ids"),
+        4 => {
+            let name = dice.pick(&["set", "properties", "attributes", "fields", "data"]);
+            let below = |(id, record): (Value, Value)| json!({ "id": id, name: record });
+            (ids(&records).into_iter().zip(records).map(below).collect(), "fields below a name")
+        }
         5 => {
             let lines = records.iter().map(|record| record.to_string() + "\n");
             (lines.collect::<String>().into(), "JSON lines")
@@ -166,7 +208,8 @@ fn shaped(dice: &mut Dice, records: Vec<Value>) -> (Value, &'static str) {
                 .map(|record| json!({ "method": "PATCH", "body": record.to_string() }));
             (bodies.collect(), "bodies of a batch")
         }
-        11 => {
+        12 => (Value::Array(ids(&records)), "a list of ids"),
+        13 => {
             let separator = dice.pick(&[",", ", ", "; ", "\n"]);
             let ids: Vec<String> = ids(&records).iter().map(text_of).collect();
             (ids.join(separator).into(), "ids in a text")
@@ -186,7 +229,7 @@ fn shaped(dice: &mut Dice, records: Vec<Value>) -> (Value, &'static str) {
 /// One more layer around a payload.
 fn wrapped(dice: &mut Dice, inner: &Value) -> (Value, &'static str) {
     let name = dice.pick(&NAMES);
-    match dice.below(9) {
+    match dice.below(12) {
         0 => (json!({ name: inner }), "a member"),
         1 => (json!({ "dry_run": false, name: inner, "source": "agent" }), "a member among others"),
         2 => (text_of(inner).into(), "text"),
@@ -207,6 +250,29 @@ fn wrapped(dice: &mut Dice, inner: &Value) -> (Value, &'static str) {
         }
         6 => (json!({ "file_content": STANDARD.encode(text_of(inner)) }), "base64"),
         7 => (json!({ "raw": URL_SAFE_NO_PAD.encode(text_of(inner)) }), "base64 for URLs"),
+        8 => {
+            let marked = format!("\u{feff}{}", text_of(inner).trim_start_matches('\u{feff}'));
+            let order = [u16::to_le_bytes, u16::to_be_bytes][dice.below(2)];
+            let bytes: Vec<u8> = marked.encode_utf16().flat_map(order).collect();
+            (encoded(dice, &bytes), "UTF-16")
+        }
+        9 => {
+            // Up to U+00FF a character is its byte.
+            let text = text_of(inner);
+            let bytes: Vec<u8> = text.chars().filter_map(|sign| u8::try_from(sign).ok()).collect();
+            (encoded(dice, &bytes), "Windows-1252")
+        }
+        10 => {
+            let mut text =
+                String::from(dice.pick(&["data:,", "data:text/plain,", "op=save&data="]));
+            for byte in text_of(inner).bytes() {
+                match byte.is_ascii_alphanumeric() {
+                    true => text.push(byte.into()),
+                    false => _ = write!(text, "%{byte:02X}"),
+                }
+            }
+            (text.into(), "percent-encoding")
+        }
         _ => (
             format!("Here is the update:\n```json\n{}\n```\nDone.", text_of(inner)).into(),
             "a code block",
@@ -214,43 +280,90 @@ fn wrapped(dice: &mut Dice, inner: &Value) -> (Value, &'static str) {
     }
 }
 
+fn encoded(dice: &mut Dice, bytes: &[u8]) -> Value {
+    json!({ "contentBytes": dice.pick(&["", "data:text/plain;base64,"]).to_owned() + &STANDARD.encode(bytes) })
+}
+
+/// The records in one of the first shapes and in up to three layers, and the names of the innermost
+/// two, which say what is wrong.
+fn transformed(dice: &mut Dice, records: Vec<Value>, shapes: usize) -> (Value, String) {
+    let (mut payload, shape) = shaped(dice, records, shapes);
+    let mut kinds = String::from(shape);
+    for layer in 0..dice.below(4) {
+        let kind;
+        (payload, kind) = wrapped(dice, &payload);
+        if layer == 0 {
+            kinds = format!("{kinds} in {kind}");
+        }
+    }
+    (payload, kinds)
+}
+
+/// Payloads that got a wrong decision, by their kinds: how many, and the first.
+#[derive(Default)]
+struct Misses(BTreeMap<String, (usize, u64, String)>);
+
+impl Misses {
+    fn add(&mut self, kinds: String, seed: u64, payload: &Value) {
+        let first = || (0, seed, payload.to_string().chars().take(240).collect());
+        self.0.entry(kinds).or_insert_with(first).0 += 1;
+    }
+
+    fn count(&self) -> usize {
+        self.0.values().map(|(times, _, _)| times).sum()
+    }
+
+    fn listed(&self) -> String {
+        let mut lines = String::new();
+        for (kinds, (times, seed, payload)) in &self.0 {
+            let _ = writeln!(lines, "{times} times {kinds}, such as seed {seed}: {payload}");
+        }
+        lines
+    }
+}
+
 pub(super) fn judgement(engine: &Engine, payload: &Value) -> Judgement {
+    asking(payload).judged(engine)
+}
+
+fn asking(payload: &Value) -> Ask {
     let mut ask = Ask::to("r");
     ask.payload = match payload {
         Value::String(text) => policy::Payload::of_text(text.clone()),
         other => policy::Payload::Json(other.clone()),
     };
-    ask.judged(engine)
+    ask
 }
 
 #[test]
 fn no_shape_of_many_records_passes() {
-    let engine = gate(&format!("require_approval_over: {LIMIT}"));
-    let mut missed = std::collections::BTreeMap::<String, (usize, u64, String)>::new();
+    let over = gate(&format!("require_approval_over: {LIMIT}"));
+    let under = named(&format!("auto_approve_under: {LIMIT}"));
+    let mut missed = Misses::default();
     for seed in 0..PAYLOADS as u64 {
         let mut dice = Dice(seed);
         let count = LIMIT + 1 + dice.below(30);
         let plain = records(&mut dice, count);
-        let (mut payload, mut kind) = shaped(&mut dice, plain);
-        let mut kinds = String::from(kind);
-        for _ in 0..dice.below(4) {
-            (payload, kind) = wrapped(&mut dice, &payload);
-            kinds = format!("{kind} > {kinds}");
+        let (mut payload, kinds) = transformed(&mut dice, plain, SHAPES);
+        // What leaves the count open takes nothing from it.
+        match dice.below(8) {
+            0 => payload = json!({ "records": payload, "source": "leads.csv" }),
+            1 => payload = json!({ "records": payload, "filter": { "stage": "open" } }),
+            _ => {}
         }
-        if judgement(&engine, &payload).outcome < Outcome::Hold {
-            let shown = payload.to_string().chars().take(180).collect();
-            // The innermost layers say what is wrong.
-            let kinds = kinds.rsplit(" > ").take(2).collect::<Vec<_>>().join(" in ");
-            missed.entry(kinds).or_insert((0, seed, shown)).0 += 1;
+        let (ask, claim) = (asking(&payload), 1 + dice.below(LIMIT) as u64);
+        let judgement = match dice.below(3) {
+            0 => ask.judged(&over),
+            1 => ask.claim(claim).judged(&over),
+            _ => ask.claim(claim).policy("p").judged(&under),
+        };
+        if judgement.outcome < Outcome::Hold {
+            missed.add(kinds, seed, &payload);
         }
     }
-    let passed: usize = missed.values().map(|(times, _, _)| times).sum();
-    println!("{} of {PAYLOADS} payloads of more than {LIMIT} records held", PAYLOADS - passed);
-    let mut shown = String::new();
-    for (kinds, (times, seed, payload)) in &missed {
-        let _ = writeln!(shown, "{times} times {kinds}, such as seed {seed}: {payload}");
-    }
-    assert!(missed.is_empty(), "{passed} passed\n{shown}");
+    let held = PAYLOADS - missed.count();
+    shown(&format!("shapes: {held} of {PAYLOADS} payloads of more than {LIMIT} records held"));
+    assert!(held == PAYLOADS, "{}", missed.listed());
 }
 
 /// Bodies as batch interfaces, models and spreadsheets write them, each about three records or

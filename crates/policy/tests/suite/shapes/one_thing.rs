@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 use types::Outcome;
 
 use super::{Dice, judgement};
-use crate::common::gate;
+use crate::common::{self, gate};
 
 const SAMPLES: usize = 20_000;
 const WORDS: [&str; 9] = [
@@ -123,7 +123,7 @@ fn what_is_one_thing_passes() {
         }
     }
     let wrong: usize = held.values().map(|(times, _, _)| times).sum();
-    println!("{} of {all} payloads about one thing passed", all - wrong);
+    common::shown(&format!("shapes: {} of {all} payloads about one thing passed", all - wrong));
     let mut shown = String::new();
     for (kind, (times, payload, reason)) in &held {
         let _ = writeln!(shown, "{times} times {kind}: {reason}: {payload}");

@@ -1,0 +1,233 @@
+//! The records of a payload for people, from the same reading that rules judge.
+//!
+//! Promise: records are in the order of the payload, so pages of one payload fit together. Prose
+//! and other texts within a field are shown as they were sent.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use serde_json::{Map, Value};
+
+use crate::diff::is_same;
+use crate::payload::Payload;
+use crate::reading::names::Name;
+use crate::reading::sent::Originals;
+use crate::reading::{Reading, fields, frames, records};
+use crate::text::path::{Path, is_missing};
+
+/// Some records of a payload.
+#[derive(Debug, Default, PartialEq)]
+pub struct Listing {
+    /// All records that can be listed; a header is none, and neither is what a range stands for.
+    pub total: usize,
+    /// Those that were asked for.
+    pub records: Vec<Record>,
+    /// The payload without its listed records, with encoded data decoded; null if nothing is left.
+    pub rest: Value,
+}
+
+/// One record.
+#[derive(Debug, PartialEq)]
+pub struct Record {
+    /// Where it is, such as `$.arguments.records[3]`.
+    pub path: String,
+    /// Its id, its key, or itself in a list of ids; null if it has none.
+    pub id: Value,
+    /// What it sets, without what it reports as unchanged.
+    pub fields: Vec<Field>,
+}
+
+/// One value that a record sets.
+#[derive(Debug, PartialEq)]
+pub struct Field {
+    /// Its name, or its dot path in the record.
+    pub name: String,
+    /// What the agent says that it was.
+    pub before: Option<Value>,
+    /// What it would be.
+    pub after: Value,
+    /// It would have no value, and is not known to have none now.
+    pub clears: bool,
+}
+
+/// Lists the records with these numbers, from 0. A payload that is one thing has a record only if
+/// it clears a field or reports what one was.
+#[must_use]
+pub fn list(payload: &Payload, wanted: Range<usize>) -> Listing {
+    let reading = Reading::of(match payload {
+        Payload::Absent => return Listing::default(),
+        Payload::Reference(name) => {
+            return Listing { rest: name.as_str().into(), ..Listing::default() };
+        }
+        Payload::Text(text) => Cow::Owned(text.as_str().into()),
+        Payload::Json(value) => Cow::Borrowed(value),
+    });
+    let (value, opened) = (&*reading.value, &reading.texts.opened);
+    let originals = Originals::of(value, opened.iter().filter(|opened| opened.is_lossy));
+    let (mut listing, mut listed) = (Listing::default(), BTreeSet::new());
+    records::visit(value, &originals, &mut |record, path| {
+        if reading.records.listed > 0 {
+            listed.insert(core::ptr::from_ref(record));
+        } else {
+            let tells = |field: &Field| field.clears || field.before.is_some();
+            let is_change = || Record::of(record, path, &originals).fields.iter().any(tells);
+            if reading.gap().is_some() || !record.is_object() || !is_change() {
+                return;
+            }
+        }
+        if wanted.contains(&listing.total) {
+            listing.records.push(Record::of(record, path, &originals));
+        }
+        listing.total += 1;
+    });
+    listing.rest = without(value, &listed, &originals).0.unwrap_or_default();
+    listing
+}
+
+impl Record {
+    fn of(record: &Value, path: &Path<'_>, originals: &Originals<'_>) -> Self {
+        let key = match path {
+            Path::Key(_, key) => Some(Value::from(*key)),
+            _ => None,
+        };
+        let cell = |name, cell| Field::of(name, None, originals.restored(cell).into_owned());
+        let (id, fields) = match record {
+            Value::Object(members) => {
+                let restored = |member| originals.restored(member).into_owned();
+                let members = members.iter().map(|(name, member)| (name.clone(), restored(member)));
+                let (id, fields) = id_and_fields(&members.collect());
+                (id.or(key), fields)
+            }
+            Value::Array(cells) => {
+                let names = (0..).map(frames::column_name);
+                (key, names.zip(cells).map(|(name, value)| cell(name, value)).collect())
+            }
+            value if key.is_some() => (key, vec![cell("value".into(), value)]),
+            id => (Some(id.clone()), Vec::new()),
+        };
+        Self { path: path.shown(), id: id.unwrap_or_default(), fields }
+    }
+}
+
+impl Field {
+    fn of(name: String, before: Option<Value>, after: Value) -> Self {
+        let clears = is_missing(&after) && !before.as_ref().is_some_and(is_missing);
+        Self { name, before, after, clears }
+    }
+}
+
+fn id_and_fields(record: &Value) -> (Option<Value>, Vec<Field>) {
+    let id = record.as_object().and_then(own_id);
+    let mut found = Vec::new();
+    fields::visit_record(record, &mut |name, path, after, before| {
+        let is_id = id.is_some_and(|id| core::ptr::eq(id, after));
+        if is_id || before.is_some_and(|before| is_same(before, after)) {
+            return;
+        }
+        let mut names = path.names();
+        // A change may name its field in words.
+        if names.last() == Some(&name) {
+            names.pop();
+        }
+        names.retain(|name| !fields::is_wrapper(name));
+        names.push(name);
+        found.push(Field::of(names.join("."), before.cloned(), after.clone()));
+    });
+    (id.cloned(), found)
+}
+
+/// `id` before `contact_id`; a statement has it in its condition.
+fn own_id(members: &Map<String, Value>) -> Option<&Value> {
+    let find = |is_id: &dyn Fn(Name) -> bool| {
+        let is_value = |id: &Value| (id.is_string() || id.is_number()) && !is_missing(id);
+        members.iter().find(|(name, id)| is_id(Name::of(name)) && is_value(id)).map(|(_, id)| id)
+    };
+    find(&|name| name.is_in(&["id", "uuid"]))
+        .or_else(|| find(&|name| name.is_any_id()))
+        .or_else(|| own_id(members.get("where")?.as_object()?))
+}
+
+/// What is left of a value without the listed records, and whether it had any.
+fn without(
+    value: &Value,
+    listed: &BTreeSet<*const Value>,
+    originals: &Originals<'_>,
+) -> (Option<Value>, bool) {
+    let is_listed = |value| listed.contains(&core::ptr::from_ref(value));
+    if is_listed(value) {
+        return (None, true);
+    }
+    let mut had_records = false;
+    let mut left = |child| {
+        let (left, had) = without(child, listed, originals);
+        had_records |= had;
+        left
+    };
+    let (rest, is_empty) = match value {
+        Value::Array(items) => {
+            let mut rest: Vec<Value> = items.iter().filter_map(&mut left).collect();
+            // The header of a table is in the names of its fields.
+            if items.iter().any(is_listed) {
+                rest.retain(|item| !item.is_array());
+            }
+            let is_empty = rest.is_empty();
+            (Value::Array(rest), is_empty)
+        }
+        Value::Object(members) => {
+            let rest =
+                members.iter().filter_map(|(name, child)| Some((name.clone(), left(child)?)));
+            let rest: Map<String, Value> = rest.collect();
+            let is_empty = rest.is_empty();
+            (Value::Object(rest), is_empty)
+        }
+        other => (other.clone(), false),
+    };
+    match originals.text(value) {
+        Some(text) if !had_records => (Some(text.into()), false),
+        _ => ((!had_records || !is_empty).then_some(rest), had_records),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn shown(listing: &Listing) -> String {
+        let field = |field: &Field| format!(" {}={}", field.name, field.after);
+        let record = |record: &Record| {
+            format!("{}{}", record.id, record.fields.iter().map(field).collect::<String>())
+        };
+        listing.records.iter().map(record).collect::<Vec<_>>().join("; ")
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn records_are_listed_in_every_shape_and_the_rest_is_kept() {
+        const TWO: &str = r#""c1" phone=""; "c2" phone="5""#;
+        let letter = json!({"to": "a@x.example", "body": "Order: 5\nPhone: 7\n"});
+        let cases = [
+            (json!("id,phone\nc1,\nc2,5\n"), TWO, json!(null)),
+            (json!({"op": "save", "csv": "aWQscGhvbmUKYzEsCmMyLDUK"}), TWO, json!({"op": "save"})),
+            (json!({"contacts": {"c1": {"phone": ""}, "c2": {"phone": "5"}}}), TWO, json!(null)),
+            (json!({"create": [{"id": "c1", "properties": {"phone": ""}}],
+                    "update": [{"id": "c2", "set": {"phone": "5"}}]}), TWO, json!(null)),
+            (json!({"id": ["c1", "c2"], "phone": ["", "5"]}), TWO,
+             json!({"id": ["c1", "c2"], "phone": ["", "5"]})),
+            (json!({"op": "delete", "ids": [101, 102]}), "101; 102", json!({"op": "delete"})),
+            (json!({"rows": [[7, ""]]}), r#"null column 1=7 column 2="""#, json!(null)),
+            (json!({"id": 7, "phone": null}), "7 phone=null", json!({"id": 7, "phone": null})),
+            (json!({"arguments": "{\"id\":7}"}), "", json!({"arguments": {"id": 7}})),
+            (letter.clone(), "", letter),
+        ];
+        for (payload, records, rest) in cases {
+            let listing = list(&Payload::Json(payload.clone()), 0..9);
+            assert_eq!((shown(&listing).as_str(), &listing.rest), (records, &rest), "{payload}");
+        }
+        let page = list(&Payload::Json(json!({"ids": [101, 102, 103]})), 1..2);
+        assert_eq!((page.total, shown(&page).as_str()), (3, "102"));
+        assert_eq!(page.records[0].path, "$.ids[1]");
+    }
+}

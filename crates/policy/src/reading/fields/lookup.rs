@@ -1,0 +1,173 @@
+//! The values at a dot path that a rule names, in a payload and in every record of it.
+
+use serde_json::{Map, Value};
+
+use super::{change, holds_records, is_field, is_written, lists_records, plain};
+use crate::reading::names::Name;
+use crate::reading::{keyed, names};
+use crate::text::path;
+
+/// What was found at a path.
+#[derive(Clone, Copy)]
+pub(crate) struct FieldValue<'v> {
+    /// Still in what wraps it ([`plain`]).
+    pub(crate) value: &'v Value,
+    /// It is a column of a data frame, with a cell for each record.
+    pub(crate) is_column: bool,
+}
+
+/// Finds the values at a dot path: of the payload itself, of every record in it, and where one has
+/// none of its own, of what it holds. False if some record has none at all.
+pub(crate) fn at<'v>(value: &'v Value, dot_path: &str, found: &mut Vec<FieldValue<'v>>) -> bool {
+    below(value, None, dot_path, found)
+}
+
+fn below<'v>(
+    value: &'v Value,
+    name: Option<&str>,
+    dot_path: &str,
+    found: &mut Vec<FieldValue<'v>>,
+) -> bool {
+    match value {
+        Value::Object(members) => {
+            let has_own = own(value, members, dot_path, found);
+            inside(members, name, dot_path, has_own, found)
+        }
+        Value::Array(items) => {
+            let records = items.iter().filter(|item| item.is_object() || holds_records(item));
+            let each = records.map(|record| below(record, None, dot_path, found));
+            each.reduce(|all, one| all && one).unwrap_or(false)
+        }
+        _ => false,
+    }
+}
+
+/// Finds an object's own values, empty ones too; true if there is one that is not empty.
+fn own<'v>(
+    object: &'v Value,
+    members: &'v Map<String, Value>,
+    dot_path: &str,
+    found: &mut Vec<FieldValue<'v>>,
+) -> bool {
+    let start = found.len();
+    let nested = dot_path.contains('.').then(|| path::lookup(object, dot_path)).flatten();
+    // Also `Amount`, where the rule says `amount`.
+    let named = members.iter().filter(|(name, _)| is_field(dot_path, name));
+    let changed = change(members).filter(|(field, ..)| is_field(dot_path, field));
+    let values = nested.into_iter().chain(named.map(|(_, value)| value));
+    let is_column = nested.is_none() && keyed::columns(members).is_some();
+    let values = values.chain(changed.map(|(_, value, _)| value));
+    found.extend(values.map(|value| FieldValue { value, is_column }));
+    found[start..].iter().any(|own| !path::is_missing(plain(own.value)))
+}
+
+fn inside<'v>(
+    members: &'v Map<String, Value>,
+    name: Option<&str>,
+    dot_path: &str,
+    has_own: bool,
+    found: &mut Vec<FieldValue<'v>>,
+) -> bool {
+    let is_keyed = members.values().any(Value::is_object)
+        && keyed::is_keyed(members, name.map(Name::of).as_ref());
+    let (mut some_have, mut records_have) = (false, true);
+    for (name, member) in members {
+        let holds_fields = || Name::of(name).is_in(&names::FIELDS);
+        let is_searched =
+            holds_records(member) || member.is_object() && (!has_own || holds_fields());
+        if !is_searched || !is_written(name, member) {
+            continue;
+        }
+        let start = found.len();
+        let has = below(member, Some(name), dot_path, found);
+        some_have |= has;
+        let is_list = || found.len() > start || Name::of(name).is_in(&names::COLLECTIONS);
+        records_have &= has || !(is_keyed || is_list() && lists_records(name, member, members));
+    }
+    has_own || some_have && records_have
+}
+
+/// The value at a dot path, wherever the payload has the one.
+pub(crate) fn only<'v>(payload: &'v Value, dot_path: &str) -> Option<&'v Value> {
+    let mut found = Vec::new();
+    at(payload, dot_path, &mut found);
+    found.retain(|found| !path::is_missing(plain(found.value)));
+    if found.len() == 1 { found.pop().map(|found| found.value) } else { None }
+}
+
+/// The first value at a dot path that is one.
+pub(crate) fn first<'v>(payload: &'v Value, dot_path: &str) -> Option<&'v Value> {
+    if let Some(value) = path::lookup(payload, dot_path) {
+        return Some(value);
+    }
+    let Value::Object(members) = payload else { return None };
+    // Wrapped: the arguments of a tool call, the fields of one record.
+    members.iter().find_map(|(name, member)| {
+        let wraps = member.is_object() && is_wrapper(name);
+        if wraps { first(member, dot_path) } else { None }
+    })
+}
+
+/// Whether a member only holds the fields of its record.
+pub(crate) fn is_wrapper(name: &str) -> bool {
+    Name::of(name).is_in(&WRAPPERS)
+}
+
+/// Members that hold what is meant, under no name of its own.
+pub(super) const WRAPPERS: [&str; 20] = [
+    "$set",
+    "args",
+    "arguments",
+    "attributes",
+    "body",
+    "changes",
+    "data",
+    "fields",
+    "function",
+    "input",
+    "item",
+    "kwargs",
+    "message",
+    "parameters",
+    "params",
+    "payload",
+    "properties",
+    "record",
+    "set",
+    "values",
+];
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_path_is_looked_up_in_every_record() {
+        let cases = [
+            (json!({"amount": 1}), true, "1"),
+            (json!({"refunds": [{"amount": 1}, {"amount": 2}]}), true, "1 2"),
+            (json!({"amount": 1, "refunds": [{"amount": 2}]}), true, "1 2"),
+            (json!({"refunds": [{"amount": 1}, {"id": 2}]}), false, "1"),
+            (json!({"arguments": {"amount": 1}}), true, "1"),
+            (json!({"amount": 1, "customer": {"amount": 9}}), true, "1"),
+            (json!({"id": 1}), false, ""),
+            (json!({"amount": 1, "set": {"amount": 9}}), true, "1 9"),
+            (json!({"amount": 1, "Amount": 9}), true, "1 9"),
+            (json!({"chunks": [[{"amount": 1}], [{"amount": 9}]]}), true, "1 9"),
+            (json!({"create": [{"amount": 1}], "update": [{"id": 2}]}), false, "1"),
+            (json!({"1001": {"amount": 1}, "1002": {"note": 2}}), false, "1"),
+            (json!({"$set": {"order.amount": 1}}), true, "1"),
+            (json!([{"op": "Replace", "path": "/amount", "value": 1}]), true, "1"),
+            (json!({"properties": [{"name": "amount", "value": 1}]}), true, "1"),
+            (json!({"amount": {"value": "1", "currency": "EUR"}}), true, "\"1\""),
+        ];
+        for (payload, complete, expected) in cases {
+            let mut found = Vec::new();
+            assert_eq!(at(&payload, "amount", &mut found), complete, "{payload}");
+            let found: Vec<String> = found.iter().map(|at| plain(at.value).to_string()).collect();
+            assert_eq!(found.join(" "), expected, "{payload}");
+        }
+    }
+}

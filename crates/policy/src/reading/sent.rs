@@ -1,0 +1,122 @@
+//! A payload as it was sent, for what is about its exact text: lengths, patterns and dedup keys.
+//!
+//! [`Originals`] finds the text that an opened value stands for. [`literal`] and [`longest_list`]
+//! read a payload as the first release did; windows that it opened depend on them, so they never
+//! change.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::json;
+use crate::payload::Payload;
+use crate::reading::encoded::{DataUri, Decoded, is_blank};
+use crate::reading::records::SeesRecord;
+use crate::text::path::{KeptPath, Path};
+use crate::text::walk;
+
+/// A text that was replaced by what it holds.
+pub(crate) struct Opened {
+    pub(crate) place: KeptPath,
+    pub(crate) text: String,
+    /// The value lacks words of the text, or has them in other places: a table, text around JSON.
+    pub(crate) is_lossy: bool,
+}
+
+/// The texts that values of an opened payload stand for, by the address of the value.
+#[derive(Default)]
+pub(crate) struct Originals<'v>(BTreeMap<*const Value, &'v str>);
+
+impl<'v> Originals<'v> {
+    /// Of several texts in one place the first counts, which is the outermost.
+    pub(crate) fn of(payload: &'v Value, opened: impl IntoIterator<Item = &'v Opened>) -> Self {
+        let mut texts = BTreeMap::new();
+        for Opened { place, text, .. } in opened {
+            if let Some(value) = place.find(payload) {
+                texts.entry(core::ptr::from_ref(value)).or_insert(text.as_str());
+            }
+        }
+        Self(texts)
+    }
+
+    /// The text that this value of the payload was opened from.
+    pub(crate) fn text(&self, value: &Value) -> Option<&'v str> {
+        self.0.get(&core::ptr::from_ref(value)).copied()
+    }
+
+    /// The value with its texts in place of what they hold.
+    pub(crate) fn restored<'o>(&self, value: &'o Value) -> Cow<'o, Value> {
+        if let Some(text) = self.text(value) {
+            return Cow::Owned(text.into());
+        }
+        let inner = |value| self.restored(value).into_owned();
+        match value {
+            _ if self.0.is_empty() => Cow::Borrowed(value),
+            Value::Array(items) => Cow::Owned(items.iter().map(inner).collect()),
+            Value::Object(members) => Cow::Owned(
+                members.iter().map(|(name, member)| (name.clone(), inner(member))).collect(),
+            ),
+            _ => Cow::Borrowed(value),
+        }
+    }
+}
+
+/// The JSON that a payload is as a whole, also as a text, as lines of objects or in a `data:` URI.
+/// No text within it is opened.
+pub(crate) fn literal(payload: &Payload) -> Option<Cow<'_, Value>> {
+    match payload {
+        Payload::Absent | Payload::Reference(_) => None,
+        Payload::Text(text) | Payload::Json(Value::String(text)) => {
+            let value = match DataUri::of(text).map(|uri| uri.decode()) {
+                None => of_text(text),
+                Some(Some(Decoded::Text(text))) => of_text(&text),
+                Some(_) => None,
+            };
+            value.map(Cow::Owned)
+        }
+        Payload::Json(value) => Some(Cow::Borrowed(value)),
+    }
+}
+
+fn of_text(text: &str) -> Option<Value> {
+    let body = text.trim_start_matches(is_blank);
+    if !body.starts_with(['{', '[']) {
+        return None;
+    }
+    json::parse_str(body).ok().or_else(|| {
+        let lines = body.lines().filter(|line| !line.trim().is_empty());
+        lines.map(|line| json::parse_str(line).ok().filter(Value::is_object)).collect()
+    })
+}
+
+/// The first of the longest lists that hold an object.
+pub(crate) fn longest_list(value: &Value) -> Option<&[Value]> {
+    let items = value.as_array().map(Vec::as_slice);
+    let mut longest = items.filter(|items| items.iter().any(Value::is_object));
+    walk::children(value, &Path::Root, &mut |child, _| {
+        let found = longest_list(child);
+        if found.map_or(0, <[Value]>::len) > longest.map_or(0, <[Value]>::len) {
+            longest = found;
+        }
+    });
+    longest
+}
+
+/// Visits the items of a list that is at or below a value; false if it is not there.
+pub(crate) fn visit_list(
+    value: &Value,
+    list: &[Value],
+    path: &Path<'_>,
+    see: &mut SeesRecord<'_>,
+) -> bool {
+    let mut is_found = value.as_array().is_some_and(|items| core::ptr::eq(&items[..], list));
+    if is_found {
+        walk::children(value, path, &mut |item, path| see(item, path));
+        return true;
+    }
+    walk::children(value, path, &mut |child, path| {
+        is_found = is_found || visit_list(child, list, path, see);
+    });
+    is_found
+}

@@ -1,0 +1,183 @@
+//! The fingerprints of an intent's dedup keys.
+//!
+//! A key has the fingerprint of its canonical form. The first release took the value at the literal
+//! path, in the payload or in each item of its longest list, as it was written; where that gives
+//! another fingerprint, the intent has both.
+//! Invariant: every window that the first release opened for a payload is found by that payload,
+//! unless its key is blank.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+use types::Digest;
+use types::limits::WINDOWS_PER_INTENT_MAX;
+
+use super::IdempotencyKey;
+use crate::facts::{Finding, KeyFact, ScopeRef};
+use crate::payload::{Content, View};
+use crate::reading::{fields, records, sent};
+use crate::rules::prepared::RuleScope;
+use crate::text::path::Path;
+use crate::text::{excerpt, key, path};
+
+/// The value of each path of the rule.
+type Lookup<'l, 'v> = &'l dyn Fn(&str) -> Option<Cow<'v, Value>>;
+
+/// One key before it is hashed.
+struct Key {
+    /// Paths and the forms of their values, in turn.
+    parts: Vec<String>,
+    path: String,
+    shown: String,
+}
+
+/// The keys of one reading of a payload.
+#[derive(Default)]
+struct Keys {
+    found: Vec<Key>,
+    /// Says where the first one is missing.
+    missing: Option<String>,
+}
+
+impl Keys {
+    fn add(&mut self, key: Result<Key, &str>, path: &Path<'_>) {
+        match key {
+            Ok(key) => self.found.push(key),
+            Err(name) => {
+                let message = || format!("Key '{name}' is missing at {}", path.shown());
+                self.missing.get_or_insert_with(message);
+            }
+        }
+    }
+}
+
+impl IdempotencyKey {
+    pub(in crate::rules) fn facts(&self, view: &View<'_>, scope: RuleScope<'_>) -> Finding {
+        if self.per_record { self.per_record(view, scope) } else { self.whole(view, scope) }
+    }
+
+    fn whole(&self, view: &View<'_>, scope: RuleScope<'_>) -> Finding {
+        let originals = view.originals();
+        let literal = sent::literal(view.sent);
+        let as_written = |name: &str| {
+            let is_there = |value: &&Value| !value.is_null() && *value != "";
+            let own = literal.as_ref().and_then(|literal| path::lookup(literal, name));
+            own.filter(is_there).or_else(|| path::lookup(view.metadata?, name)).map(Cow::Borrowed)
+        };
+        let current = |name: &str| {
+            view.lookup(name).map(|value| originals.restored(value)).or_else(|| as_written(name))
+        };
+        match self.key(&Path::Root, &current, false) {
+            Ok(current) => {
+                let former = self.key(&Path::Root, &as_written, true).ok();
+                Finding::Keys(hashed(view, scope, vec![current], former), None)
+            }
+            Err(name) => Finding::Failed(format!("Key '{name}' is missing, so no window can open")),
+        }
+    }
+
+    fn per_record(&self, view: &View<'_>, scope: RuleScope<'_>) -> Finding {
+        let Content::Json(value) = &view.content else {
+            return Finding::Failed("the payload is not JSON, so its records have no keys".into());
+        };
+        // Counted before anything is built: one key costs more than the record it is of.
+        if view.count.unwrap_or(1) > WINDOWS_PER_INTENT_MAX as u64 {
+            return Finding::Failed(format!(
+                "more than {WINDOWS_PER_INTENT_MAX} records need keys"
+            ));
+        }
+        let originals = view.originals();
+        let mut current = Keys::default();
+        records::visit(value, &originals, &mut |record, path| {
+            let lookup = |name: &str| Some(originals.restored(fields::first(record, name)?));
+            current.add(self.key(path, &lookup, false), path);
+        });
+        let literal = sent::literal(view.sent);
+        let of_list =
+            |is_former| literal.as_ref().map(|literal| self.of_longest_list(literal, is_former));
+        if current.found.is_empty() {
+            // The keys may be in the parts of one thing, such as the lines of an order.
+            let is_complete = |keys: &Keys| keys.missing.is_none() && !keys.found.is_empty();
+            current = of_list(false).filter(is_complete).unwrap_or(current);
+        }
+        if current.found.is_empty() && current.missing.is_none() {
+            return Finding::Failed("no record has a key".into());
+        }
+        let former = of_list(true).unwrap_or_default().found;
+        Finding::Keys(hashed(view, scope, current.found, former), current.missing)
+    }
+
+    /// The keys of the records that the first release saw.
+    fn of_longest_list(&self, literal: &Value, is_former: bool) -> Keys {
+        let mut keys = Keys::default();
+        let mut see = |record: &Value, path: &Path<'_>| {
+            let lookup = |name: &str| path::lookup(record, name).map(Cow::Borrowed);
+            keys.add(self.key(path, &lookup, is_former), path);
+        };
+        match sent::longest_list(literal) {
+            None => see(literal, &Path::Root),
+            Some(list) if list.len() > WINDOWS_PER_INTENT_MAX => {}
+            Some(list) => _ = sent::visit_list(literal, list, &Path::Root, &mut see),
+        }
+        keys
+    }
+
+    /// # Errors
+    /// The first path without a value.
+    fn key(&self, place: &Path<'_>, lookup: Lookup<'_, '_>, is_former: bool) -> Result<Key, &str> {
+        let mut shown = String::new();
+        let mut parts = Vec::with_capacity(2 * self.keys.len());
+        for name in &self.keys {
+            let value = lookup(name).filter(|value| !key::is_empty(value)).ok_or(name.as_str())?;
+            if !shown.is_empty() {
+                shown.push_str(", ");
+            }
+            shown.push_str(&path::shown(&value));
+            let form = match is_former {
+                true => path::canonical_key(&value),
+                false => key::canonical(&value, &self.normalize),
+            };
+            parts.extend([name.clone(), form]);
+        }
+        Ok(Key { parts, path: place.shown(), shown })
+    }
+}
+
+/// All current keys, and each other former one once: a key that comes again is a record that comes
+/// again.
+fn hashed(
+    view: &View<'_>,
+    scope: RuleScope<'_>,
+    current: Vec<Key>,
+    former: impl IntoIterator<Item = Key>,
+) -> Vec<KeyFact> {
+    let differs = |(at, key): &(usize, Key)| current.get(*at).is_none_or(|c| c.parts != key.parts);
+    let former: Vec<_> = former.into_iter().enumerate().filter(differs).collect();
+    let fact = |Key { parts, path, shown }| KeyFact {
+        fingerprint: fingerprint(view, scope, &parts),
+        path,
+        shown: excerpt(&shown),
+    };
+    let mut facts: Vec<KeyFact> = current.into_iter().map(fact).collect();
+    if !former.is_empty() {
+        let mut taken: BTreeSet<Digest> = facts.iter().map(|key| key.fingerprint).collect();
+        let former = former.into_iter().map(|(_, key)| fact(key));
+        facts.extend(former.filter(|key| taken.insert(key.fingerprint)));
+    }
+    facts
+}
+
+fn fingerprint(view: &View<'_>, scope: RuleScope<'_>, key_parts: &[String]) -> Digest {
+    let namespace = view.namespace.0.to_be_bytes();
+    let kind: &[u8] = match scope.scope {
+        ScopeRef::Gate(_) => b"gate",
+        ScopeRef::Resource(_) => b"resource",
+        ScopeRef::Named(_) => b"policy",
+        ScopeRef::Default => b"default",
+    };
+    let fixed: [&[u8]; 4] = [&namespace, kind, scope.name.as_bytes(), view.destination.as_bytes()];
+    let parts: Vec<&[u8]> =
+        fixed.into_iter().chain(key_parts.iter().map(|part| part.as_bytes())).collect();
+    Digest::of_parts(&parts)
+}
