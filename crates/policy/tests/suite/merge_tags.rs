@@ -5,7 +5,7 @@
 
 use types::Outcome;
 
-use crate::common::{Ask, gate};
+use crate::common::{Ask, gate, shown};
 
 const UNFILLED: &str = include_str!("../merge-tags/unfilled.txt");
 const INNOCENT: &str = include_str!("../merge-tags/innocent.txt");
@@ -56,18 +56,43 @@ fn judged(corpus: &str, expected: Outcome) -> ([Rate; 2], Vec<String>) {
 }
 
 #[test]
-#[allow(clippy::print_stdout, reason = "the rates are what it is for")]
 fn unfilled_templates_are_held_and_ordinary_text_passes() {
     let (unfilled, missed) = judged(UNFILLED, Outcome::Hold);
     let (innocent, false_holds) = judged(INNOCENT, Outcome::Allow);
     for (name, index) in [("tuned", 0), ("kept out", 1)] {
         let (recall, held) = (unfilled[index].percent(), innocent[index].percent());
-        println!("{name} kinds: recall {recall}, false holds {held}");
+        shown(&format!("merge tags, {name} kinds: recall {recall}, false holds {held}"));
     }
-    println!("missed: {missed:#?}\nfalsely held: {false_holds:#?}");
     let texts = |rates: &[Rate; 2]| rates[0].texts + rates[1].texts;
     let (unfilled, innocent) = (texts(&unfilled), texts(&innocent));
     assert!(unfilled >= 250 && innocent >= 250, "{unfilled} and {innocent} texts");
-    assert!(missed.len() * 100 <= unfilled * 2, "recall is below 98 %");
-    assert!(false_holds.len() * 100 <= innocent, "more than 1 % is held falsely");
+    assert!(missed.len() * 100 <= unfilled * 2, "recall is below 98 %: {missed:#?}");
+    assert!(false_holds.len() * 100 <= innocent, "more than 1 % is held falsely: {false_holds:#?}");
+}
+
+#[test]
+fn every_kind_names_its_source() {
+    let kinds = UNFILLED.lines().filter_map(|line| line.strip_prefix("== "));
+    let kinds: Vec<_> = kinds.map(|kind| kind.split_once(" | ").unwrap_or((kind, ""))).collect();
+    let is_page = |source: &str| source.trim_start_matches("third party: ").starts_with("http");
+    let without: Vec<_> = kinds.iter().filter(|(_, source)| !is_page(source)).copied().collect();
+    assert_eq!(without, [("zoho campaigns", "not verified"), ("percent-encoded", "not verified")]);
+    let own = [
+        ("mailchimp", "mailchimp.com"),
+        ("sendgrid substitution tags", "twilio.com"),
+        ("salesforce classic", "help.salesforce.com"),
+        ("marketing cloud", "help.salesforce.com"),
+        ("hubspot", "developers.hubspot.com"),
+        ("brevo", "help.brevo.com"),
+        ("word mail merge", "support.microsoft.com"),
+        ("liquid", "shopify.github.io"),
+        ("handlebars", "github.com/handlebars-lang"),
+        ("erb", "docs.ruby-lang.org"),
+    ];
+    for (name, site) in own {
+        let cites = |(kind, source): &(&str, &str)| {
+            *kind == name && source.starts_with(&format!("https://{site}/"))
+        };
+        assert!(kinds.iter().any(cites), "{name} does not cite {site}");
+    }
 }
