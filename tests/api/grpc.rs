@@ -12,7 +12,7 @@ use proto::gate::audit_client::AuditClient;
 use proto::gate::intents_client::IntentsClient;
 use proto::gate::tail_reply::News;
 use proto::gate::{
-    AuditEntry, CheckpointRequest, ConsistencyRequest, ExecuteRequest, GetRequest,
+    AuditEntry, CheckpointRequest, ConsistencyRequest, EqualIntent, ExecuteRequest, GetRequest,
     InclusionRequest, LeafFilter, QueryRequest, ReportRequest, SubmitRequest, TailReply,
     TailRequest,
 };
@@ -132,6 +132,19 @@ async fn pages(audit: &mut AuditClient<Caller>, filter: LeafFilter) -> Vec<Audit
             return found;
         }
     }
+}
+
+#[tokio::test]
+async fn equal_intents_are_named() {
+    let _turn = turns::together();
+    let home = TempDir::new().expect("a directory");
+    let dev = Dev::start(home.path(), &fixture(""), base_port());
+    let mut agent = intents(&dev, dev.text("/agent_key"));
+    let held = SubmitRequest { resource: "not.covered".into(), ..a_submit(1, 0) };
+    let first = agent.submit(held.clone()).await.expect("an answer").into_inner();
+    let second = agent.submit(held).await.expect("an answer").into_inner();
+    assert_eq!(first.equal_intents, []);
+    assert_eq!(second.equal_intents, [EqualIntent { id: first.id, phase: "held".into() }]);
 }
 
 #[tokio::test]

@@ -1,7 +1,9 @@
 //! The service `Intents`: submitting, reading, executing and reporting.
 
 use proto::gate::intents_server::Intents;
-use proto::gate::{ExecuteRequest, GetRequest, Intent, Order, ReportRequest, SubmitRequest};
+use proto::gate::{
+    EqualIntent, ExecuteRequest, GetRequest, Intent, Order, ReportRequest, SubmitRequest,
+};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
@@ -114,10 +116,19 @@ struct IntentView {
     policy_version: u64,
     created_at: Time,
     expires_at: Time,
+    #[serde(default)]
+    equal_intents: Vec<EqualView>,
+}
+
+#[derive(Deserialize)]
+struct EqualView {
+    id: String,
+    phase: String,
 }
 
 fn intent(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
     let view: IntentView = answer.read()?;
+    let equal = |EqualView { id, phase }| EqualIntent { id, phase };
     Ok(answer.reply(Intent {
         id: view.id,
         phase: view.phase,
@@ -131,6 +142,7 @@ fn intent(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
         created_at: Some(view.created_at.0),
         expires_at: Some(view.expires_at.0),
         document: answer.document(),
+        equal_intents: view.equal_intents.into_iter().map(equal).collect(),
     }))
 }
 

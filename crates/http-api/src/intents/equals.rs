@@ -3,19 +3,28 @@
 //!
 //! Invariant: a second equal intent is approved only with an explicit `repeat: true`.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
 use axum::http::StatusCode;
 use gate::log::Consistency;
 use gate::{Freshness, Gate, GateError, may_approve};
-use ledger::query::{self, IntentFilter};
-use ledger::{Content, Head, Read};
+use ledger::query::{self, IntentFilter, LeafSearch};
+use ledger::{Content, Direction, Head, LeafBody, Read, Term};
+use policy::json::are_equal_texts;
 use serde_json::{Value, json};
-use types::{Effect, IntentId, LogIndex, NamespaceId, Outcome, Phase, Proposal};
+use types::{Effect, IntentId, LogIndex, NamespaceId, Outcome, PayloadKind, Phase, Proposal};
 
 use crate::request::call::bounded;
 use crate::response::problem::Problem;
 
-/// How many of the agent's newest intents are searched for equal ones.
+/// How many of the agent's newest intents are searched, whatever became of them.
 const NEWEST: usize = 100;
+/// How many of the newest held intents are searched, and how many of the agent's that were approved
+/// since. Other intents in between cost nothing.
+const SEARCHED_MAX: usize = 1_000;
+/// Bytes of other payloads that are read to compare their numbers by value.
+const COMPARED_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// The agent's equal intents that were held at the same time as this one, newest first.
 ///
@@ -30,19 +39,69 @@ pub(crate) fn equals(
     if content.decision.outcome != Outcome::Hold {
         return Ok(Vec::new());
     }
-    let filter = IntentFilter { agent: Some(head.agent), limit: NEWEST, ..IntentFilter::default() };
-    let mut found = query::intents(state, namespace, filter)?.heads;
+    let held = IntentFilter { phases: &[Phase::Held], limit: SEARCHED_MAX, ..Default::default() };
+    let newest = IntentFilter { agent: Some(head.agent), limit: NEWEST, ..Default::default() };
+    let mut found = approved_since(state, namespace, head, &content.proposal.destination)?;
+    found.extend(query::intents(state, namespace, newest)?.heads);
+    found.extend(query::intents(state, namespace, held)?.heads);
+    let mut seen = BTreeSet::from([head.id]);
     found.retain(|other| {
-        other.id != head.id && waited_until(other, head) && waited_until(head, other)
+        let overlaps = waited_until(other, head) && waited_until(head, other);
+        other.agent == head.agent && overlaps && seen.insert(other.id)
     });
-    let mut equal = Vec::new();
+    let own = query::payload(state, namespace, head.id, head.revision)?.unwrap_or_default();
+    let (mut equal, mut compared_bytes) = (Vec::new(), 0);
     for other in found {
         let asked = query::content(state, namespace, other.id, other.revision)?;
-        if asked.decision.outcome == Outcome::Hold && is_same(&asked.proposal, &content.proposal) {
+        if asked.decision.outcome != Outcome::Hold || !is_alike(&asked.proposal, &content.proposal)
+        {
+            continue;
+        }
+        let mut is_equal = asked.proposal.payload_digest == content.proposal.payload_digest;
+        if !is_equal && compared_bytes < COMPARED_BYTES_MAX && is_json(&content.proposal, &own) {
+            let its = query::payload(state, namespace, other.id, other.revision)?;
+            compared_bytes += its.as_ref().map_or(0, Vec::len);
+            is_equal = its.is_some_and(|its| are_equal_texts(&own, &its));
+        }
+        if is_equal {
             equal.push(other);
         }
     }
+    equal.sort_by_key(|other| Reverse(other.number));
     Ok(equal)
+}
+
+/// The agent's intents for a resource that people approved after this one was submitted.
+fn approved_since(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+    resource: &str,
+) -> Result<Vec<Head>, Problem> {
+    let search = LeafSearch {
+        namespaces: &[namespace],
+        terms: &[
+            Term::kind(LeafBody::Allowed.kind()),
+            Term::agent(head.agent),
+            Term::resource(resource),
+        ],
+        intent: None,
+        from: head.first_leaf,
+        to: u64::MAX,
+        order: Direction::Descending,
+        limit: SEARCHED_MAX,
+    };
+    let mut heads = Vec::new();
+    for id in query::search(state, search)?.entries.iter().filter_map(|entry| entry.leaf.intent) {
+        heads.extend(query::head(state, namespace, id)?);
+    }
+    Ok(heads)
+}
+
+/// Older clients send JSON as a text.
+fn is_json(proposal: &Proposal, payload: &[u8]) -> bool {
+    proposal.payload_kind == PayloadKind::Json
+        || matches!(payload.trim_ascii_start(), [b'{' | b'[', ..])
 }
 
 /// Whether one was still undecided when the other was submitted.
@@ -50,11 +109,15 @@ fn waited_until(one: &Head, other: &Head) -> bool {
     one.decided.as_ref().is_none_or(|decided| decided.at >= other.submitted_at)
 }
 
-/// Whether two proposals are equal except for expiry and, if there is a payload, metadata such as a
-/// run number. Intents with different idempotency keys are different.
-fn is_same(one: &Proposal, other: &Proposal) -> bool {
-    let mut other = Proposal { expires_in_ms: one.expires_in_ms, ..other.clone() };
-    if one.payload_digest.is_some() {
+/// Whether two proposals are equal except for the payload's bytes, expiry and, if there is a
+/// payload, metadata such as a run number. Intents with different idempotency keys are different.
+fn is_alike(one: &Proposal, other: &Proposal) -> bool {
+    let Proposal { expires_in_ms, payload_digest, .. } = *one;
+    let mut other = Proposal { expires_in_ms, payload_digest, ..other.clone() };
+    let metadata = one.metadata.as_ref().zip(other.metadata.as_ref());
+    if payload_digest.is_some()
+        || metadata.is_some_and(|(one, other)| are_equal_texts(one.as_bytes(), other.as_bytes()))
+    {
         other.metadata.clone_from(&one.metadata);
     }
     *one == other

@@ -26,3 +26,29 @@ async fn the_second_of_equal_intents_is_not_approved_unseen() {
     assert_eq!(wrong.is(400).text("error"), "invalid_request");
     api.post(&approve(&second), &api.reviewer, json!({ "repeat": true })).await.is(200);
 }
+
+#[tokio::test]
+async fn equal_intents_are_found_behind_many_others_and_with_numbers_in_any_spelling() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    let paying = |amount: &str| {
+        let mut body = basic(500);
+        body["payload"] = serde_json::from_str(&format!("{{\"amount\":{amount}}}")).unwrap();
+        body
+    };
+    let many_others = || async {
+        for _ in 0..110 {
+            api.submit(basic(1)).await;
+        }
+    };
+    let first = api.submit(paying("5")).await;
+    many_others().await;
+    let other = api.post("/v1/intents", &api.agent, paying("50")).await.is(200);
+    assert!(other.body.get("equal_intents").is_none(), "{}", other.body);
+    let answer = api.post("/v1/intents", &api.agent, paying("5.0")).await.is(200);
+    assert_eq!(answer.body["equal_intents"][0]["id"], json!(first));
+    let approve = |id: &str| format!("/v1/intents/{id}/approve");
+    api.post(&approve(&first), &api.reviewer, json!({})).await.is(200);
+    many_others().await;
+    let refused = api.post(&approve(answer.text("intentId")), &api.reviewer, json!({})).await;
+    assert_eq!(refused.is(409).text("equal_intent"), first);
+}
