@@ -54,8 +54,7 @@ class Page {
                 ask("GET", ["v1", "intents", id], { signal }), readDiff(id, from, signal),
             ]);
             if (found.approval_digest !== diff.approval_digest) continue;
-            const list = found.payload?.records;
-            const total = Array.isArray(list) && list.some((record) => record?.set) ? list.length : 0;
+            const { total } = diff;
             const [counts, later, order] = await Promise.all([
                 countChanges(diff, total, signal), readTrail(id, found.audit_next, signal),
                 readOrder(found, signal),

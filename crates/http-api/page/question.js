@@ -43,10 +43,10 @@ function reason({ gate, policy, rule, outcome, message, file, line, hits, hits_t
 }
 
 /** Payload and metadata, as people read them and as they were sent. */
-export function asked({ intent, total }) {
+export function asked({ intent, diff, total }) {
     const { payload, metadata, trigger } = intent;
-    // Records with a diff are shown above, field by field.
-    const shown = payload !== null && total === 0 ? readable(payload) : null;
+    // Its records are shown above, field by field.
+    const shown = readable(diff.rest);
     return el("section", { "aria-labelledby": "asked-for" },
         el("h2", { id: "asked-for" }, "What the agent sent"),
         payload === null ? el("p", { class: "quiet" }, "No payload.")

@@ -4,6 +4,7 @@
 
 import { ask } from "./api.js";
 import { el, fill, long, problem, prose } from "./dom.js";
+import { letters } from "./payload.js";
 import { count, counted, exact, short, utc, when } from "./words.js";
 
 /** Records of a page: fewer on small screens. */
@@ -84,7 +85,7 @@ export function records({ diff, counts, total, from, turn, changed }) {
             const page = await turn(to);
             if (page.approval_digest !== diff.approval_digest) return changed();
             show(page, to);
-            pages.querySelector("table").focus();
+            pages.querySelector("[tabindex]").focus();
         } catch (error) {
             pages.prepend(problem(error));
         }
@@ -112,8 +113,11 @@ function body({ page, first, total, go }) {
         go(number.valueAsNumber - 1);
     };
     const isRead = page.state === "observed";
+    const mails = letters(page.records);
     return [
-        el("table", { role: "table", class: "diff", tabindex: "-1", "aria-label": label },
+        mails ? el("div", { role: "group", tabindex: "-1", "aria-label": label }, mails) : el("table", {
+            role: "table", class: "diff", tabindex: "-1", "aria-label": label,
+        },
             el("thead", { role: "rowgroup" }, el("tr", { role: "row" },
                 ["Record", "Field", isRead ? "Current" : "Current, as reported", "New"].map((title) =>
                     el("th", { role: "columnheader", scope: "col" }, title)))),
@@ -128,10 +132,10 @@ function body({ page, first, total, go }) {
 }
 
 /** One record: its id is next to the first of its fields. */
-function group({ id, exists, fields }, isRead) {
+function group({ id, exists, fields, path }, isRead) {
     const isGone = exists === false;
     const head = el("th", { role: "rowheader", scope: "rowgroup", rowspan: Math.max(fields.length, 1) },
-        el("code", null, typeof id === "string" ? id : exact(id)),
+        el("code", null, typeof id === "string" ? id : (id === null && path) || exact(id)),
         isGone && el("span", { class: "mark bad" }, "not found"));
     const rows = fields.map((field, at) => el("tr", { role: "row", class: tone(field) },
         at === 0 && head,
@@ -139,7 +143,7 @@ function group({ id, exists, fields }, isRead) {
         values(field, isRead)));
     if (rows.length === 0) {
         const why = isGone ? "The target has no such record, so nothing of this intent can be written."
-            : "nothing changes";
+            : path === undefined ? "nothing changes" : "listed without new values";
         rows.push(el("tr", { role: "row" }, head,
             el("td", { role: "cell", colspan: 3, class: "quiet" }, why)));
     }

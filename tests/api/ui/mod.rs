@@ -5,6 +5,8 @@ mod browser;
 
 use std::fs;
 
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
 use browser::Browser;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -74,6 +76,41 @@ async fn an_overwritten_crm_is_seen_field_by_field_and_approved() {
     assert_eq!(crm.state().writes, 829, "each record that changes is written once");
     let intent = node.in_phase(&id, "succeeded").await;
     assert_eq!(intent["votes"][0]["name"], "the-reviewer");
+    browser.had_no_trouble().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn records_of_any_shape_are_a_table_and_mails_are_mails() {
+    let _turn = turns::together();
+    let home = TempDir::new().unwrap();
+    let node = Node::start(home.path(), "").await;
+    let rows: String = (1..=60).map(|number| format!("c{number};Ann;\n")).collect();
+    let file = BASE64_STANDARD.encode(format!("id;name;phone\n{rows}"));
+    let mail =
+        |to| json!({ "to": to, "subject": "Your order", "body": "<p>It is on its way.</p>" });
+    let mails = json!({ "messages": [mail("ann@x.example"), mail("bob@x.example")] });
+    let browser = signed_in(&node, &node.keys[0]).await;
+    for (payload, words) in [
+        (
+            json!({ "mode": "overwrite", "file": file }),
+            ["Would be empty 60", "c1 name unknown \"Ann\"", "1 to 50 of 60", "mode overwrite"],
+        ),
+        (
+            json!({ "action": "delete", "ids": [101, 102] }),
+            ["Records 2", "102 listed without new values", "1 to 2 of 2", "action delete"],
+        ),
+        (
+            json!({ "arguments": mails.to_string() }),
+            ["Records 2", "to bob@x.example", "subject Your order", " It is on its way. "],
+        ),
+    ] {
+        let id = node.submit("crm.contacts", payload).await;
+        browser.go(&format!("{}/#/intent/{id}", node.http)).await;
+        browser.sees(&id).await;
+        for words in words {
+            browser.sees(words).await;
+        }
+    }
     browser.had_no_trouble().await;
 }
 

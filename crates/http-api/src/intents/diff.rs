@@ -1,18 +1,23 @@
 //! The diff of an intent, record by record; refreshing its preview, and rolling it back.
 //!
 //! Promise: `observed` values were read from the target and are in the log; all others are marked
-//! as claims of the agent.
+//! as claims of the agent. Updates (`records` with `set`) come first, then all other records that
+//! policy reads in the payload.
+
+use std::collections::BTreeMap;
 
 use audit_json::diff_counts;
 use axum::extract::State;
 use axum::http::StatusCode;
 use ledger::{Head, PreviewRow, Read, Redaction, Reply, TargetRow, query};
+use policy::Payload;
 use policy::diff::put_back;
+use policy::listing::{self, Listing};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 use types::limits::PAGE_ROWS_DEFAULT;
-use types::{IntentId, NamespaceId, Role};
+use types::{IntentId, NamespaceId, PayloadKind, Role};
 
 use crate::intents::read::{intent_id, visible};
 use crate::intents::submit::told;
@@ -36,6 +41,7 @@ const FORBIDDEN: &str = "refreshing a preview needs a key of role reviewer or ad
 struct Page {
     head: Head,
     preview: Option<PreviewRow>,
+    kind: PayloadKind,
     payload: Option<Vec<u8>>,
     rows: Vec<TargetRow>,
     first: usize,
@@ -51,6 +57,13 @@ struct Page {
 struct Records<'p> {
     #[serde(borrow, default)]
     records: Vec<&'p RawValue>,
+}
+
+/// A record in the form that destinations write.
+#[derive(Deserialize)]
+struct Update<'p> {
+    #[serde(borrow)]
+    set: Option<&'p RawValue>,
 }
 
 /// `GET /v1/intents/{id}/diff`.
@@ -75,8 +88,8 @@ pub(crate) async fn diff(call: Authed) -> Result<Success, Problem> {
             };
             let content = query::content(state, namespace, id, head.revision)?;
             let puts_back = content.proposal.undoes.is_some();
-            let redacted = content.redacted;
-            Ok(Page { head, preview, payload, rows, first, limit, puts_back, redacted })
+            let (kind, redacted) = (content.proposal.payload_kind, content.redacted);
+            Ok(Page { head, preview, kind, payload, rows, first, limit, puts_back, redacted })
         })
         .await?;
     let bytes = page.payload.as_ref().map_or(0, Vec::len);
@@ -108,28 +121,72 @@ fn rows(
 impl Page {
     fn print(&self) -> Value {
         let Self { head, preview, payload, rows, first, limit, .. } = self;
+        let payload = payload.as_deref().unwrap_or_default();
+        let next = first.saturating_add(*limit);
         // Parses only the records of the page, since there may be a hundred thousand.
-        let listed = serde_json::from_slice(payload.as_deref().unwrap_or_default());
-        let Records { records } = listed.unwrap_or_default();
+        let Records { records } = serde_json::from_slice(payload).unwrap_or_default();
+        let has_set = |record: &&RawValue| {
+            let update = serde_json::from_str::<Update<'_>>(record.get());
+            record.get().starts_with('{') && update.is_ok_and(|update| update.set.is_some())
+        };
+        let is_json_object = payload.trim_ascii_start().starts_with(b"{");
+        let are_updates = is_json_object && (preview.is_some() || records.iter().any(has_set));
+        let updates = if are_updates { records } else { Vec::new() };
         let is_observed = preview.as_ref().is_some_and(|row| row.rows.is_some());
-        let shown = records.iter().enumerate().skip(*first).take(*limit).map(|(at, record)| {
+        let shown = updates.iter().enumerate().skip(*first).take(*limit).map(|(at, record)| {
             let row = rows.get(at - first).filter(|_| is_observed);
             let record: Value = serde_json::from_str(record.get()).unwrap_or_default();
             record_view(&record, row, self.puts_back)
         });
+        // A destination that reads its target writes nothing but these updates.
+        let others = if are_updates && preview.is_some() {
+            Listing::default()
+        } else {
+            let wanted = first.saturating_sub(updates.len())..next.saturating_sub(updates.len());
+            listing::list(&self.other_than_updates(payload, are_updates), wanted)
+        };
+        let total = updates.len() + others.total;
+        let shown = shown.chain(others.records.iter().map(listed_view));
         let mut body = summary(preview.as_ref());
         body.insert("intent_id".into(), head.id.to_string().into());
         body.insert("revision".into(), head.revision.into());
         body.insert("approval_digest".into(), head.approval.digest.to_string().into());
         body.insert("records".into(), shown.collect());
-        let next = first.saturating_add(*limit);
-        body.insert("next".into(), (next < records.len()).then_some(next).into());
+        body.insert("next".into(), (next < total).then_some(next).into());
+        body.insert("total".into(), total.into());
+        body.insert("rest".into(), others.rest);
         if let Some(redaction) = &self.redacted {
             body.insert("state".into(), REDACTED.into());
             body.insert(REDACTED.into(), redaction_view(redaction));
         }
         Value::Object(body)
     }
+
+    fn other_than_updates(&self, bytes: &[u8], has_updates: bool) -> Payload {
+        if self.payload.is_none() {
+            return Payload::Absent;
+        }
+        if !has_updates {
+            return Payload::of_stored(self.kind, bytes);
+        }
+        let members: BTreeMap<String, &RawValue> =
+            serde_json::from_slice(bytes).unwrap_or_default();
+        let others = members.into_iter().filter(|(name, _)| name != "records");
+        let others: Map<String, Value> = others
+            .map(|(name, value)| (name, serde_json::from_str(value.get()).unwrap_or_default()))
+            .collect();
+        if others.is_empty() { Payload::Absent } else { Payload::Json(others.into()) }
+    }
+}
+
+/// A record that policy found in a payload of any shape.
+fn listed_view(record: &listing::Record) -> Value {
+    let field = |field: &listing::Field| {
+        let listing::Field { name, before, after, clears } = field;
+        json!({ "field": name, "before": before, "after": after, "clears": clears })
+    };
+    let fields: Value = record.fields.iter().map(field).collect();
+    json!({ "id": record.id, "exists": null, "fields": fields, "path": record.path })
 }
 
 fn record_view(record: &Value, row: Option<&TargetRow>, puts_back: bool) -> Value {
