@@ -379,7 +379,8 @@ mod tests {
             (json!({"filter": {"vip": null}, "update": {"phone": null}}), "$.update.phone=null"),
             (json!({"$unset": {"phone": 1}}), "$.phone=null"),
             (json!({"phone": [{"value": ""}]}), "$.phone=\"\""),
-            (json!({"field": "phone", "old_value": "5", "new_value": ""}), "$=\"\" $.field=\"phone\""),
+            (json!({"field": "phone", "old_value": "5", "new_value": ""}),
+             "$=\"\" $.field=\"phone\""),
         ];
         for (payload, expected) in cases {
             let mut seen = Vec::new();

@@ -70,7 +70,12 @@ impl IdempotencyKey {
         };
         match self.key(&Path::Root, &current, false) {
             Ok(current) => {
-                let former = self.key(&Path::Root, &as_written, true).ok();
+                // Most keys have one form, and this runs for every intent.
+                let differs = current.parts.chunks_exact(2).any(|part| {
+                    as_written(&part[0]).is_some_and(|value| path::canonical_key(&value) != part[1])
+                });
+                let former =
+                    differs.then(|| self.key(&Path::Root, &as_written, true).ok()).flatten();
                 Finding::Keys(hashed(view, scope, vec![current], former), None)
             }
             Err(name) => Finding::Failed(format!("Key '{name}' is missing, so no window can open")),

@@ -281,7 +281,8 @@ fn wrapped(dice: &mut Dice, inner: &Value) -> (Value, &'static str) {
 }
 
 fn encoded(dice: &mut Dice, bytes: &[u8]) -> Value {
-    json!({ "contentBytes": dice.pick(&["", "data:text/plain;base64,"]).to_owned() + &STANDARD.encode(bytes) })
+    let head = dice.pick(&["", "data:text/plain;base64,"]);
+    json!({ "contentBytes": format!("{head}{}", STANDARD.encode(bytes)) })
 }
 
 /// The records in one of the first shapes and in up to three layers, and the names of the innermost

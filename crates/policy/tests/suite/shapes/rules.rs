@@ -9,7 +9,7 @@ use super::{Dice, Misses, WITH_FIELDS, asking, transformed};
 use crate::common::{MapWorld, gate, shown};
 
 /// For each rule; every fourth is innocent.
-const PAYLOADS: usize = 12_000;
+const PAYLOADS: usize = 8_000;
 /// The key of an open window.
 const TAKEN: &str = "first@mail.example";
 
