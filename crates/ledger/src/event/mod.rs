@@ -226,9 +226,11 @@ pub enum Event {
         account: Option<String>,
         /// The executor may retry the call.
         repeats: bool,
+        /// It stopped between two requests of a list.
+        is_interrupted: bool,
     },
     /// A circuit breaker was opened or closed.
-    BreakerSwitched {
+    DestinationPausedOrResumed {
         /// Its name.
         destination: String,
         /// `None` if it was closed.

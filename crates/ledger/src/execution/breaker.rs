@@ -9,7 +9,7 @@
 use alloc::boxed::Box;
 
 use types::codec::{decode, encode};
-use types::limits::{BREAKER_MS_MAX, BREAKER_MS_MIN};
+use types::limits::{BREAKER_MS_MAX, BREAKER_MS_MIN, RETRY_AFTER_MS_MAX};
 use types::{Destination, NamespaceId, Stamp};
 
 use crate::audit::LeafBody;
@@ -99,16 +99,17 @@ pub(crate) fn switch(
         Some(why) => {
             let times = same.map_or(0, |row| row.times).saturating_add(1);
             let doubled = BREAKER_MS_MIN.saturating_mul(1 << (times - 1).min(16));
+            let asked = command.retry_after_ms.unwrap_or(0).min(RETRY_AFTER_MS_MAX);
             Some(BreakerRow {
                 document: command.document,
                 since: same.map_or(stamp.time, |row| row.since),
-                probe_at: stamp.time.plus_ms(doubled.min(BREAKER_MS_MAX)),
+                probe_at: stamp.time.plus_ms(doubled.min(BREAKER_MS_MAX).max(asked)),
                 times,
                 why: why.clone(),
             })
         }
     };
-    let event = Event::BreakerSwitched { destination: command.destination.clone(), row };
+    let event = Event::DestinationPausedOrResumed { destination: command.destination.clone(), row };
     Ok(Transition {
         reply: Reply::Done,
         events: alloc::vec![event],
@@ -117,7 +118,7 @@ pub(crate) fn switch(
 }
 
 impl<R: Read> Recorder<R> {
-    pub(crate) fn breaker_switched(
+    pub(crate) fn destination_paused_or_resumed(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
@@ -129,11 +130,12 @@ impl<R: Read> Recorder<R> {
             Some(row) => self.ledger.put(key, encode(row)),
             None => self.ledger.delete(key),
         }
-        let body = LeafBody::BreakerSwitched(Box::new(crate::audit::leaf::LeafBreaker {
-            destination: destination.into(),
-            probe_at: row.map(|row| row.probe_at),
-            times: row.map_or(0, |row| row.times),
-        }));
+        let body =
+            LeafBody::DestinationPausedOrResumed(Box::new(crate::audit::leaf::LeafBreaker {
+                destination: destination.into(),
+                probe_at: row.map(|row| row.probe_at),
+                times: row.map_or(0, |row| row.times),
+            }));
         let detail = LeafDetail {
             actor_name: Some(claim::EXECUTOR.into()),
             reason: row.map(|row| row.why.clone()),

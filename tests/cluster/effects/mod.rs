@@ -1,0 +1,22 @@
+//! What the gate does outside, with real processes, real targets on loopback and real faults.
+//!
+//! Each test has a node and targets of its own. Tests wait for what targets are asked and for what
+//! the gate answers, each with a deadline.
+
+mod breakers;
+mod calls;
+mod canary;
+mod commands;
+mod databases;
+mod disk;
+mod faults;
+mod freezes;
+mod interfaces;
+mod mails;
+mod notices;
+mod orders;
+mod paused;
+mod previews;
+mod rollbacks;
+mod secrets;
+mod sinks;
