@@ -234,15 +234,13 @@ impl Unnamed {
             let is_digit = |sign: char| sign.is_ascii_digit();
             cell.is_number() || cell.as_str().is_some_and(|text| text.contains(is_digit))
         };
-        let kinds: [(_, &dyn Fn(&Value) -> bool); 3] = [
-            (&mut self.any, &|_| true),
-            (&mut self.blank, &|cell| is_missing(cell) || *cell == Value::Bool(false)),
-            (&mut self.digit, &has_digit),
-        ];
-        for (kept, is_of_kind) in kinds {
+        let note = |kept: &mut Option<Gap>, is_of_kind: &dyn Fn(&Value) -> bool| {
             if kept.is_none() && all().any(is_of_kind) {
                 Gap::note(kept, path, "a table whose columns have no names");
             }
-        }
+        };
+        note(&mut self.any, &|_| true);
+        note(&mut self.blank, &|cell| is_missing(cell) || *cell == Value::Bool(false));
+        note(&mut self.digit, &has_digit);
     }
 }
