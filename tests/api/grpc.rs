@@ -140,7 +140,8 @@ async fn equal_intents_are_named() {
     let home = TempDir::new().expect("a directory");
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let mut agent = intents(&dev, dev.text("/agent_key"));
-    let held = SubmitRequest { resource: "not.covered".into(), ..a_submit(1, 0) };
+    let held =
+        SubmitRequest { resource: "crm.notes".into(), record_count: Some(847), ..a_submit(1, 0) };
     let first = agent.submit(held.clone()).await.expect("an answer").into_inner();
     let second = agent.submit(held).await.expect("an answer").into_inner();
     assert_eq!(first.equal_intents, []);

@@ -44,6 +44,16 @@ pub(crate) fn equals(
     let mut found = approved_since(state, namespace, head, &content.proposal.destination)?;
     found.extend(query::intents(state, namespace, newest)?.heads);
     found.extend(query::intents(state, namespace, held)?.heads);
+    equal_among(found, state, namespace, head, content)
+}
+
+fn equal_among(
+    mut found: Vec<Head>,
+    state: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+    content: &Content,
+) -> Result<Vec<Head>, Problem> {
     let mut seen = BTreeSet::from([head.id]);
     found.retain(|other| {
         let overlaps = waited_until(other, head) && waited_until(head, other);
@@ -69,6 +79,21 @@ pub(crate) fn equals(
     }
     equal.sort_by_key(|other| Reverse(other.number));
     Ok(equal)
+}
+
+/// An equal intent that was approved while this one was held, and may have an effect.
+fn approved_equal(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+    content: &Content,
+) -> Result<Option<Head>, Problem> {
+    if content.decision.outcome != Outcome::Hold {
+        return Ok(None);
+    }
+    let mut found = approved_since(state, namespace, head, &content.proposal.destination)?;
+    found.retain(has_effect);
+    Ok(equal_among(found, state, namespace, head, content)?.into_iter().next())
 }
 
 /// The agent's intents for a resource that people approved after this one was submitted.
@@ -192,8 +217,7 @@ pub(crate) async fn refuse_unseen_repeat(
             return Ok(Ok(None));
         };
         let content = query::content(state, namespace, id, head.revision)?;
-        let approved = |equal: Vec<Head>| equal.into_iter().find(has_effect);
-        Ok(equals(state, namespace, &head, &content).map(approved))
+        Ok(approved_equal(state, namespace, &head, &content))
     });
     match bounded(read).await?.0? {
         None => Ok(()),
