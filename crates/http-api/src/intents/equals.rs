@@ -20,11 +20,12 @@ use crate::response::problem::Problem;
 
 /// How many of the agent's newest intents are searched, whatever became of them.
 const NEWEST: usize = 100;
-/// How many of the newest held intents are searched, and how many of the agent's that were approved
-/// since. Other intents in between cost nothing.
-const SEARCHED_MAX: usize = 1_000;
+/// How many of the newest held intents are searched; every held submit pays for this.
+const HELD_MAX: usize = 200;
+/// How many of the agent's intents are searched that were approved while one was held.
+const APPROVED_MAX: usize = 1_000;
 /// Bytes of other payloads that are read to compare their numbers by value.
-const COMPARED_BYTES_MAX: usize = 4 * 1024 * 1024;
+const COMPARED_BYTES_MAX: usize = 1024 * 1024;
 
 /// The agent's equal intents that were held at the same time as this one, newest first.
 ///
@@ -39,11 +40,13 @@ pub(crate) fn equals(
     if content.decision.outcome != Outcome::Hold {
         return Ok(Vec::new());
     }
-    let held = IntentFilter { phases: &[Phase::Held], limit: SEARCHED_MAX, ..Default::default() };
+    let held = IntentFilter { phases: &[Phase::Held], limit: HELD_MAX, ..Default::default() };
     let newest = IntentFilter { agent: Some(head.agent), limit: NEWEST, ..Default::default() };
-    let mut found = approved_since(state, namespace, head, &content.proposal.destination)?;
+    let mut found = query::intents(state, namespace, held)?.heads;
     found.extend(query::intents(state, namespace, newest)?.heads);
-    found.extend(query::intents(state, namespace, held)?.heads);
+    if head.phase == Phase::Held {
+        found.extend(approved_since(state, namespace, head, &content.proposal.destination)?);
+    }
     equal_among(found, state, namespace, head, content)
 }
 
@@ -59,21 +62,22 @@ fn equal_among(
         let overlaps = waited_until(other, head) && waited_until(head, other);
         other.agent == head.agent && overlaps && seen.insert(other.id)
     });
+    if found.is_empty() {
+        return Ok(found);
+    }
     let own = query::payload(state, namespace, head.id, head.revision)?.unwrap_or_default();
-    let (mut equal, mut compared_bytes) = (Vec::new(), 0);
+    let mut bytes_left = if is_json(&content.proposal, &own) { COMPARED_BYTES_MAX } else { 0 };
+    let mut equal = Vec::new();
     for other in found {
-        let asked = query::content(state, namespace, other.id, other.revision)?;
-        if asked.decision.outcome != Outcome::Hold || !is_alike(&asked.proposal, &content.proposal)
-        {
-            continue;
-        }
-        let mut is_equal = asked.proposal.payload_digest == content.proposal.payload_digest;
-        if !is_equal && compared_bytes < COMPARED_BYTES_MAX && is_json(&content.proposal, &own) {
-            let its = query::payload(state, namespace, other.id, other.revision)?;
-            compared_bytes += its.as_ref().map_or(0, Vec::len);
-            is_equal = its.is_some_and(|its| are_equal_texts(&own, &its));
-        }
-        if is_equal {
+        let (asked, payload) = match bytes_left {
+            0 => (query::content(state, namespace, other.id, other.revision)?, None),
+            _ => query::content_and_payload(state, namespace, other.id, other.revision)?,
+        };
+        bytes_left = bytes_left.saturating_sub(payload.as_ref().map_or(0, Vec::len));
+        let has_payload = asked.proposal.payload_digest == content.proposal.payload_digest
+            || payload.is_some_and(|payload| are_equal_texts(&own, &payload));
+        let was_held = asked.decision.outcome == Outcome::Hold;
+        if has_payload && was_held && is_alike(&asked.proposal, &content.proposal) {
             equal.push(other);
         }
     }
@@ -114,7 +118,7 @@ fn approved_since(
         from: head.first_leaf,
         to: u64::MAX,
         order: Direction::Descending,
-        limit: SEARCHED_MAX,
+        limit: APPROVED_MAX,
     };
     let mut heads = Vec::new();
     for id in query::search(state, search)?.entries.iter().filter_map(|entry| entry.leaf.intent) {
