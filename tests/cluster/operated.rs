@@ -156,9 +156,7 @@ impl InForce {
 }
 
 fn said(cluster: &Cluster, node: u64) -> usize {
-    let log = cluster.home.join(format!("dev/node-{node}/node.log"));
-    let log = fs::read_to_string(log).expect("its log");
-    log.matches("new certificates are active").count()
+    cluster.log(node).matches("new certificates are active").count()
 }
 
 /// Replaces a file atomically.

@@ -23,6 +23,8 @@ pub struct Cluster {
     pub file: Value,
     nodes: BTreeMap<u64, ClusterNode>,
     starts: u32,
+    /// The log files of restarted nodes.
+    logs: BTreeMap<u64, PathBuf>,
     /// The last field, so that it is dropped last: its child processes end with it.
     _launcher: Process,
 }
@@ -85,7 +87,15 @@ impl Cluster {
             places.insert(number("id"), place);
         }
         let (gate, home) = (gate.to_owned(), home.to_owned());
-        Self { gate, home, file, nodes: places, starts: 0, _launcher: launcher }
+        Self {
+            gate,
+            home,
+            file,
+            nodes: places,
+            starts: 0,
+            logs: BTreeMap::new(),
+            _launcher: launcher,
+        }
     }
 
     /// The binary.
@@ -200,10 +210,17 @@ impl Cluster {
         nodes.iter().for_each(|node| self.gone(*node));
     }
 
+    /// What a node has logged since it was restarted.
+    pub fn log(&self, node: u64) -> String {
+        fs::read_to_string(&self.logs[&node]).expect("its log")
+    }
+
     /// Restarts a node on its own files; it may not answer yet.
     pub fn start_again(&mut self, node: u64) {
         self.starts += 1;
-        let log = log_file(&self.home, &format!("serve-{}.log", self.starts));
+        let name = format!("serve-{}.log", self.starts);
+        let log = log_file(&self.home, &name);
+        self.logs.insert(node, self.home.join(name));
         let place = self.nodes.get_mut(&node).expect("a node");
         let mut serve = Command::new(&self.gate);
         serve.arg("serve").arg("--config").arg(&place.config);

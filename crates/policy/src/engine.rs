@@ -7,31 +7,16 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use types::limits::ENVIRONMENT_CHARS_MAX;
-use types::{Digest, NamespaceId, Proposal, codec};
+use types::{Digest, Proposal, codec};
 
 use crate::coverage::{Coverage, coverage};
 use crate::facts::{Facts, Finding, ScopeFacts, ScopeRef};
 use crate::near::{self, NearMatch, WatchedNames};
-use crate::payload::{Payload, View};
+use crate::payload::{Subject, View};
 use crate::profiles;
 use crate::risk;
 use crate::rules::{Prepared, RuleKind, RuleScope};
 use crate::set::{PolicySet, Rule, RuleList};
-
-/// An intent as the edge knows it.
-#[derive(Debug, Clone, Copy)]
-pub struct Subject<'a> {
-    /// Where it is judged.
-    pub namespace: NamespaceId,
-    /// What the agent proposes.
-    pub proposal: &'a Proposal,
-    /// What it sent along.
-    pub payload: &'a Payload,
-    /// The agent's metadata.
-    pub metadata: Option<&'a Value>,
-    /// The `before` of its records was read from the target; else it is the agent's claim.
-    pub has_rows: bool,
-}
 
 /// A policy set, prepared for the extraction of facts.
 pub struct Engine {
@@ -298,9 +283,10 @@ fn digest_of(mut digests: Vec<Digest>, flags: [bool; 2]) -> Digest {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use types::PayloadKind;
+    use types::{NamespaceId, PayloadKind};
 
     use super::*;
+    use crate::payload::Payload;
 
     /// Hands a proposal and the view of a text payload to a test.
     pub(crate) fn view_of<T>(

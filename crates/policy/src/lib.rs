@@ -65,8 +65,8 @@ pub use compile::{
     nearest, needs_level, people_needed, plain_yaml, policy_id, reindented,
 };
 #[cfg(feature = "parse")]
-pub use engine::{Engine, Subject};
+pub use engine::Engine;
 #[cfg(feature = "parse")]
-pub use payload::Payload;
+pub use payload::{Payload, Subject};
 #[cfg(feature = "parse")]
 pub use text::person_name;

@@ -8,9 +8,8 @@
 use std::borrow::Cow;
 
 use serde_json::Value;
-use types::{Digest, NamespaceId, PayloadKind};
+use types::{Digest, NamespaceId, PayloadKind, Proposal};
 
-use crate::engine::Subject;
 use crate::json;
 use crate::reading::encoded::{DataUri, Decoded};
 use crate::reading::files::data_file;
@@ -18,6 +17,21 @@ use crate::reading::frames::Unnamed;
 use crate::reading::sent::{Opened, Originals};
 use crate::reading::{Gap, Reading, fields};
 use crate::text::path::{KeptPath, canonical_key, is_missing, lookup};
+
+/// An intent as the edge knows it.
+#[derive(Debug, Clone, Copy)]
+pub struct Subject<'a> {
+    /// Where it is judged.
+    pub namespace: NamespaceId,
+    /// What the agent proposes.
+    pub proposal: &'a Proposal,
+    /// What it sent along.
+    pub payload: &'a Payload,
+    /// The agent's metadata.
+    pub metadata: Option<&'a Value>,
+    /// The `before` of its records was read from the target; else it is the agent's claim.
+    pub has_rows: bool,
+}
 
 /// What an agent sent.
 #[derive(Debug, Clone, PartialEq)]

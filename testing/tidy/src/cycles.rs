@@ -83,7 +83,14 @@ fn imports(sources: &Path) -> BTreeMap<Module, BTreeSet<Module>> {
 /// The paths that a source imports, or writes out from `crate` or `super`.
 fn paths(source: &str) -> Vec<Module> {
     let lines = source.lines().take_while(|line| *line != "mod tests {");
-    let code: Vec<&str> = lines.map(|line| line.split("//").next().unwrap_or_default()).collect();
+    let mut is_inline = false;
+    let code = lines.map(|line| {
+        is_inline = line.starts_with("mod ") && line.ends_with('{') || is_inline && line != "}";
+        // Visibility imports nothing, and the parent of an inline module is this file.
+        let line = line.split("//").next().unwrap_or_default().replace("(in crate::", "(");
+        if is_inline { line.replacen("super::", "self::", 1) } else { line }
+    });
+    let code: Vec<String> = code.collect();
     let mut spaced = code.join(" ");
     for sign in ["{", "}", ",", ";"] {
         spaced = spaced.replace(sign, &format!(" {sign} "));

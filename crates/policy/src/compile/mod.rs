@@ -6,10 +6,10 @@
 mod cluster;
 mod document;
 mod indent;
-mod node;
+pub(crate) mod node;
 mod pasted;
 mod problem;
-mod report;
+pub(crate) mod report;
 mod rules;
 
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ pub use cluster::{beyond_level, beyond_people, needs_level, people_needed};
 pub use node::plain_yaml;
 pub(crate) use node::{Node, position, read as read_tree};
 pub use problem::{Problem, distance, nearest};
-pub(crate) use report::{Fields, Report, Site};
+pub(crate) use report::{Fields, Report};
 
 use crate::set::{Document, PolicySet, RuleList};
 use document::Contents;
@@ -281,7 +281,7 @@ impl Building {
                         file: file.clone(),
                         line: node.line,
                         column: node.column,
-                        message: format!("the {what} `{name}` stands already at {earlier}"),
+                        message: format!("the {what} `{name}` is already defined at {earlier}"),
                         nearest: None,
                     });
                 }

@@ -226,9 +226,9 @@ fn message_of(mut error: &Error) -> String {
         },
         Error::AliasReplayLimitExceeded { .. } => "anchors expand beyond the limits".into(),
         Error::DuplicateMappingKey { key: Some(key), .. } => {
-            format!("the key `{}` stands here twice", excerpt(key))
+            format!("duplicate key `{}`", excerpt(key))
         }
-        Error::DuplicateMappingKey { key: None, .. } => "a key stands here twice".into(),
+        Error::DuplicateMappingKey { key: None, .. } => "duplicate key".into(),
         other => plain_yaml(&other.to_string()),
     }
 }
@@ -240,10 +240,10 @@ const PLAIN_WORDS: [(&str, &str); 5] = [
      "the line belongs to no entry of the list above: indent it like the entry, or begin it with \
       `-`"),
     ("did not find expected key",
-     "the line belongs to no mapping above: keys of one mapping stand in one column"),
+     "the line belongs to no mapping above: keys of one mapping start in one column"),
     ("tabs disallowed", "a tab cannot indent; use spaces"),
     ("mapping values are not allowed",
-     "a `:` where no key can stand: check the indentation, or put the text in quotes"),
+     "a `:` where no key is allowed: check the indentation, or put the text in quotes"),
     ("invalid indentation", "the indentation fits nothing above"),
 ];
 

@@ -36,7 +36,7 @@ pub(super) fn look(file: &SourceFile) -> Option<Cleaned> {
             None => (line, ""),
         };
         let (kept, what) = match is_outside(at) && !line.trim().is_empty() {
-            true => (String::new(), Some("this stands outside of the code and is no YAML")),
+            true => (String::new(), Some("text outside the code block, which is not YAML")),
             false => cleaned(line, is_quoted),
         };
         if let Some(what) = what {

@@ -83,7 +83,7 @@ fn read_events(node: &Node, report: &mut Report<'_>) -> Option<Vec<Notice>> {
         return None;
     };
     if items.is_empty() {
-        report.error(node, "a channel that is told of nothing is of no use; name an event");
+        report.error(node, "`events` is empty; name at least one event");
         return None;
     }
     // Repeats are refused, so a longer list has problems enough.
@@ -95,7 +95,7 @@ fn read_events(node: &Node, report: &mut Report<'_>) -> Option<Vec<Notice>> {
         let found = Notice::ALL.into_iter().find(|notice| notice.name() == word);
         match found {
             Some(notice) if !events.contains(&notice) => events.push(notice),
-            _ => report.error(item, &format!("`{word}` stands here twice")),
+            _ => report.error(item, &format!("duplicate entry `{word}`")),
         }
     }
     Some(events)

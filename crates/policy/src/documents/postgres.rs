@@ -170,7 +170,7 @@ fn read_columns(node: &Node, key: Option<&str>, report: &mut Report<'_>) -> Vec<
         if key == Some(name.as_str()) {
             report.error(item, "the key says which record it is; it is never written");
         } else if columns.contains(&name) {
-            report.error(item, &format!("`{name}` stands here twice"));
+            report.error(item, &format!("duplicate entry `{name}`"));
         }
         columns.push(name);
     }

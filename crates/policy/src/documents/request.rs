@@ -125,7 +125,7 @@ fn header_fault(name: &str, twice: bool) -> Option<String> {
     if lower.starts_with("gate-") || OWN_HEADERS.contains(&lower.as_str()) {
         return Some(format!("`{name}` is set by the gate itself; leave it out"));
     }
-    twice.then(|| format!("the header `{name}` stands here twice"))
+    twice.then(|| format!("duplicate header `{name}`"))
 }
 
 fn header_value_fault(value: &str) -> Option<String> {

@@ -127,7 +127,7 @@ fn read_password(node: &Node, report: &mut Report<'_>) -> Option<String> {
 fn read_from(node: &Node, report: &mut Report<'_>) -> Option<String> {
     let text = read_line(node, report)?;
     if url::has_template(&text) {
-        report.error(node, "the sender stands in the document as it is, without a template");
+        report.error(node, "the sender must be literal, without a template");
     }
     Some(text)
 }
@@ -141,6 +141,6 @@ fn read_line(node: &Node, report: &mut Report<'_>) -> Option<String> {
 
 fn no_secret(node: &Node, text: &str, report: &mut Report<'_>) {
     if secret::is_meant(text) {
-        report.error(node, "a mail goes to people, so no secret stands in it");
+        report.error(node, "a mail goes to people, so it cannot contain a secret");
     }
 }

@@ -56,7 +56,7 @@ fn authority_fault(authority: &str) -> Option<String> {
         return Some("a url holds no user and no password; send a header instead".into());
     }
     if authority.contains(['{', '}', '$']) {
-        let message = "host and port stand in the url as they are, without template or secret";
+        let message = "host and port of the url must be literal, without template or secret";
         return Some(message.into());
     }
     let (host, port) = match authority.strip_prefix('[') {

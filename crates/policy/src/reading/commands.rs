@@ -5,12 +5,13 @@ use memchr::memchr;
 use serde_json::{Map, Value};
 
 use crate::reading::files::data_file;
+use crate::reading::gap::Gap;
 use crate::reading::kinds::Kinds;
 use crate::reading::names::Name;
 use crate::reading::statements::graphql::CALLS;
 use crate::reading::statements::statement::{is_statement, may_begin};
 use crate::reading::statements::{all, graphql, sql};
-use crate::reading::{Gap, files, instructions, names, shell};
+use crate::reading::{files, instructions, names, shell};
 
 /// What a member asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -9,10 +9,11 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
+use crate::reading::gap::Gap;
 use crate::reading::names::Name;
 use crate::reading::records::SeesRecord;
 use crate::reading::sent::Originals;
-use crate::reading::{Gap, names, table};
+use crate::reading::{names, table};
 use crate::text::path::{Path, is_blank, is_missing};
 
 /// A larger table stays a list of lists: it is counted, and rules that ask for fields hold.

@@ -11,11 +11,12 @@ use crate::json;
 use crate::reading::encoded::{
     DataUri, Decoded, form_decoded, in_base64, in_hexadecimal, is_blank, of_bytes,
 };
+use crate::reading::gap::Gap;
 use crate::reading::kinds::Kinds;
 use crate::reading::prose::EmbeddedData;
 use crate::reading::sent::Opened;
 use crate::reading::statements::{bound, graphql, sql};
-use crate::reading::{Gap, frames, mail, marked, markup, names, prose, survey, table};
+use crate::reading::{frames, mail, marked, markup, names, prose, survey, table};
 use crate::text::path::Path;
 
 /// Levels of text encoded within text: nobody writes more.

@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 
 use crate::reading::commands::Selection;
 use crate::reading::frames::Unnamed;
+use crate::reading::gap::Gap;
 use crate::reading::keyed::{columns, is_bulk_header, is_keyed, repeated, rows_of_cells};
 use crate::reading::kinds::Kinds;
 use crate::reading::names::{Name, Signs};
@@ -18,7 +19,7 @@ use crate::reading::parts::{
 use crate::reading::plain::is_plain;
 use crate::reading::sent::Originals;
 use crate::reading::statements::all;
-use crate::reading::{Gap, commands, frames, names, shell, table};
+use crate::reading::{commands, frames, names, shell, table};
 use crate::text::path::Path;
 
 /// A visitor of records and their paths.

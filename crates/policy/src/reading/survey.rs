@@ -6,7 +6,7 @@ use crate::reading::encoded::DataUri;
 use crate::reading::kinds::Kinds;
 use crate::reading::statements::{graphql, sql};
 use crate::reading::{commands, frames, names, prose};
-use crate::risk;
+use crate::text::sensitive;
 use crate::text::walk;
 
 /// The result of the check.
@@ -65,7 +65,7 @@ impl Survey {
     }
 
     fn note_sensitive(&mut self, text: &str) {
-        if self.is_sensitive == Some(false) && risk::is_sensitive(text) {
+        if self.is_sensitive == Some(false) && sensitive::is_sensitive(text) {
             self.is_sensitive = Some(true);
         }
     }

@@ -23,19 +23,19 @@ impl AllowedTypes {
 #[cfg(feature = "parse")]
 mod parse {
     use super::AllowedTypes;
-    use crate::compile::{Node, Report};
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
     use crate::facts::{Finding, Objection};
     use crate::payload::View;
-    use crate::rules::RuleKind;
 
     impl AllowedTypes {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let written = report.text_list(node)?;
             let allowed = written
                 .iter()
                 .map(|name| name.trim_start_matches('.').to_ascii_lowercase())
                 .collect();
-            Some(RuleKind::AllowedTypes(Self { allowed }))
+            Some(Self { allowed })
         }
 
         pub(in crate::rules) fn facts(&self, view: &View<'_>) -> Finding {

@@ -8,7 +8,8 @@ use alloc::format;
 use minicbor::{Decode, Encode};
 use types::Outcome;
 
-use super::{RuleResult, Threshold};
+use super::result::RuleResult;
+use super::threshold::Threshold;
 use crate::facts::{Facts, Finding};
 
 /// The rule.
@@ -53,19 +54,19 @@ impl AutoApproveUnder {
 #[cfg(feature = "parse")]
 mod parse {
     use super::{AutoApproveUnder, Threshold};
-    use crate::compile::{Node, Report, Site};
+    use crate::compile::node::Node;
+    use crate::compile::report::{Report, Site};
     use crate::facts::Finding;
     use crate::payload::View;
-    use crate::rules::RuleKind;
 
     impl AutoApproveUnder {
         pub(in crate::rules) fn parse(
             node: &Node,
             site: Site,
             report: &mut Report<'_>,
-        ) -> Option<RuleKind> {
+        ) -> Option<Self> {
             let threshold = Threshold::parse(node, "under", site, report)?;
-            Some(RuleKind::AutoApproveUnder(Self { threshold }))
+            Some(Self { threshold })
         }
 
         pub(in crate::rules) fn facts(&self, view: &View<'_>, named: bool) -> Finding {

@@ -26,11 +26,11 @@ impl BlockIfTerms {
 #[cfg(feature = "parse")]
 mod parse {
     use super::BlockIfTerms;
-    use crate::compile::{Node, Report};
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
     use crate::facts::Finding;
     use crate::payload::{Content, View};
     use crate::reading::encoded::percent_decoded;
-    use crate::rules::RuleKind;
     use crate::text::fold::{self, Folder};
     use crate::text::html;
     use crate::text::path::Path;
@@ -40,7 +40,7 @@ mod parse {
     pub(in crate::rules) type FoldedTerms = Vec<String>;
 
     impl BlockIfTerms {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let terms = report.sought_texts(node)?;
             let list = node.list().unwrap_or_default();
             for (term, item) in terms.iter().zip(list) {
@@ -50,7 +50,7 @@ mod parse {
                     return None;
                 }
             }
-            Some(RuleKind::BlockIfTerms(Self { terms }))
+            Some(Self { terms })
         }
 
         pub(in crate::rules) fn prepare(&self) -> FoldedTerms {

@@ -20,15 +20,15 @@ impl Destinations {
 #[cfg(feature = "parse")]
 mod parse {
     use super::Destinations;
-    use crate::compile::{Node, Report};
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
     use crate::facts::{Finding, Objection};
     use crate::payload::View;
-    use crate::rules::RuleKind;
 
     impl Destinations {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let allowed = report.text_list(node)?;
-            Some(RuleKind::Destinations(Self { allowed }))
+            Some(Self { allowed })
         }
 
         pub(in crate::rules) fn facts(&self, view: &View<'_>) -> Finding {

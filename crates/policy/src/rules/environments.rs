@@ -6,7 +6,7 @@
 
 use alloc::format;
 
-use super::RuleResult;
+use super::result::RuleResult;
 use crate::set::Environment;
 use types::Outcome;
 
@@ -25,7 +25,8 @@ mod parse {
     use alloc::vec::Vec;
 
     use super::{Environment, KEY, format};
-    use crate::compile::{Node, Report};
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
     use crate::set::Rule;
     use types::limits::ENVIRONMENTS_MAX;
 
@@ -80,7 +81,7 @@ mod parse {
             };
             let draft = read(rules, report);
             if overlays.iter().any(|other| other.name == text) {
-                report.error(name, &format!("environment `{text}` stands here twice"));
+                report.error(name, &format!("duplicate environment `{text}`"));
             }
             if overlays.len() == ENVIRONMENTS_MAX {
                 report.error(name, &format!("more than {ENVIRONMENTS_MAX} {KEY}"));
@@ -131,7 +132,7 @@ mod tests {
                 "environments: {prod: {environments: {dev: {}}}}\n",
                 "1:23: an environment cannot contain environments",
             ),
-            ("environments: {prod: {}, prod: {}}\n", "1:26: the key `prod` stands here twice"),
+            ("environments: {prod: {}, prod: {}}\n", "1:26: duplicate key `prod`"),
         ]);
     }
 

@@ -22,13 +22,13 @@ mod parse {
     use types::limits::EXPIRES_IN_MS_MAX;
 
     use super::ExpiresAfter;
-    use crate::compile::{Node, Report};
-    use crate::rules::RuleKind;
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
 
     impl ExpiresAfter {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let after_ms = report.span(node, "the time", EXPIRES_IN_MS_MAX)?;
-            Some(RuleKind::ExpiresAfter(Self { after_ms }))
+            Some(Self { after_ms })
         }
     }
 }

@@ -54,13 +54,13 @@ mod parse {
     use types::limits::PATTERN_BYTES_MAX;
 
     use super::{FieldCheck, FieldChecks};
-    use crate::compile::{Node, Report};
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
     use crate::facts::{Finding, Objection};
     use crate::payload::{Content, View};
     use crate::reading::fields::{self, FieldValue};
     use crate::reading::frames::column_cells;
     use crate::reading::sent::{self, Originals};
-    use crate::rules::RuleKind;
     use crate::text::decimal::Decimal;
     use crate::text::{excerpt, path};
 
@@ -68,7 +68,7 @@ mod parse {
     pub(in crate::rules) type Patterns = Vec<Option<Regex>>;
 
     impl FieldChecks {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let Some(list) = node.list() else {
                 report.error(node, "`field_checks` needs a list of checks");
                 return None;
@@ -81,7 +81,7 @@ mod parse {
                 report.error(node, "`field_checks` has no checks");
                 return None;
             }
-            Some(RuleKind::FieldChecks(Self { checks }))
+            Some(Self { checks })
         }
 
         /// `None` if a pattern does not compile here.

@@ -14,7 +14,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::RuleResult;
+use super::result::RuleResult;
 use minicbor::{Decode, Encode};
 use types::limits::HITS_MAX;
 use types::{Hit, Outcome};
@@ -133,8 +133,8 @@ mod parse {
     use types::limits::WINDOW_MS_MAX;
 
     use super::{IdempotencyKey, Normalize};
-    use crate::compile::{Node, Report};
-    use crate::rules::RuleKind;
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
 
     const OPTIONS: [&str; 5] = ["window_seconds", "key", "keys", "per_record", "normalize"];
     const WORDS: [(&str, Normalize); 5] = [
@@ -148,7 +148,7 @@ mod parse {
     impl IdempotencyKey {
         pub(in crate::rules) const OPTIONS: [&str; 5] = OPTIONS;
 
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let fields = report.fields(node, &OPTIONS)?;
             let window = report.required(node, &fields, "window_seconds")?;
             let seconds = report.whole_number(window, WINDOW_MS_MAX / 1_000)?;
@@ -181,7 +181,7 @@ mod parse {
                 None => Vec::new(),
             };
             let window_ms = seconds * 1_000;
-            Some(RuleKind::IdempotencyKey(Self { window_ms, keys, per_record, normalize }))
+            Some(Self { window_ms, keys, per_record, normalize })
         }
     }
 
@@ -192,7 +192,7 @@ mod parse {
             let word = report.word(item, "normalize", &WORDS.map(|(word, _)| word))?;
             let (_, normalize) = WORDS.into_iter().find(|(known, _)| *known == word)?;
             if read.contains(&normalize) {
-                report.error(item, &format!("`{word}` stands here twice"));
+                report.error(item, &format!("duplicate entry `{word}`"));
                 return None;
             }
             read.push(normalize);
@@ -205,7 +205,7 @@ mod parse {
         let items = node.list().unwrap_or_default();
         for (at, (path, item)) in paths.iter().zip(items).enumerate() {
             if paths[..at].contains(path) {
-                report.error(item, &format!("the key `{path}` stands here twice"));
+                report.error(item, &format!("duplicate key `{path}`"));
                 return None;
             }
         }
@@ -231,7 +231,7 @@ mod tests {
     fn a_window_and_its_keys_are_asked_for() {
         refused(&[
             ("idempotency_key: {window_seconds: 5, keys: [a, b, a]}\n",
-             "1:51: the key `a` stands here twice"),
+             "1:51: duplicate key `a`"),
             ("idempotency_key: {window_seconds: 0, key: a}\n",
              "1:35: a window of 0 seconds never refuses anything"),
             ("idempotency_key: {window_seconds: 5}\n",

@@ -20,16 +20,14 @@ mod require_approval_if_template_error;
 mod require_approval_over;
 mod require_approvals;
 mod require_profile;
+mod result;
 mod threshold;
 
 #[cfg(feature = "parse")]
 mod prepared;
 
-use alloc::string::String;
-use alloc::vec::Vec;
-
 use minicbor::{Decode, Encode};
-use types::{Hit, Outcome};
+use types::Outcome;
 
 pub use allowed_types::AllowedTypes;
 pub use auto_approve_under::AutoApproveUnder;
@@ -47,12 +45,13 @@ pub use require_approval_if_template_error::RequireApprovalIfTemplateError;
 pub use require_approval_over::RequireApprovalOver;
 pub use require_approvals::RequireApprovals;
 pub use require_profile::RequireProfile;
+pub(crate) use result::RuleResult;
 pub use threshold::Threshold;
 
 #[cfg(feature = "parse")]
 pub(crate) use prepared::{Prepared, RULE_KEYS, RuleScope, options_of, parse_rule};
 
-use crate::facts::{Finding, Objection};
+use crate::facts::Finding;
 use crate::judge::{Bench, LedgerView, RulePlace};
 
 /// What one rule asks for.
@@ -106,29 +105,6 @@ pub enum RuleKind {
     /// How long a held intent waits for people; from feature level 3 on.
     #[n(15)]
     ExpiresAfter(#[n(0)] ExpiresAfter),
-}
-
-/// The result of a rule.
-pub(crate) struct RuleResult {
-    pub(crate) outcome: Outcome,
-    pub(crate) message: String,
-    pub(crate) hits: Vec<Hit>,
-    pub(crate) total: u64,
-}
-
-impl RuleResult {
-    pub(crate) fn new(outcome: Outcome, message: String) -> Self {
-        Self { outcome, message, hits: Vec::new(), total: 0 }
-    }
-
-    pub(crate) fn found(outcome: Outcome, found: &Objection) -> Self {
-        Self {
-            outcome,
-            message: found.message.clone(),
-            hits: found.hits.clone(),
-            total: found.total,
-        }
-    }
 }
 
 impl RuleKind {

@@ -11,7 +11,8 @@ use super::{
     RequireApprovalIfClears, RequireApprovalIfTemplateError, RequireApprovalOver, RequireApprovals,
     RequireProfile, RuleKind,
 };
-use crate::compile::{Node, Report, Site};
+use crate::compile::node::Node;
+use crate::compile::report::{Report, Site};
 use crate::facts::{Finding, ScopeRef};
 use crate::payload::View;
 use crate::text::tokens::Scanner;
@@ -121,22 +122,34 @@ pub(crate) fn parse_rule(
     report: &mut Report<'_>,
 ) -> Option<RuleKind> {
     match key {
-        RequireApprovalOver::KEY => RequireApprovalOver::parse(node, site, report),
-        AutoApproveUnder::KEY => AutoApproveUnder::parse(node, site, report),
-        RequireApproval::KEY => RequireApproval::parse(node, report),
-        RequireApprovalFor::KEY => RequireApprovalFor::parse(node, report),
-        RequireApprovals::KEY => RequireApprovals::parse(node, report),
-        IdempotencyKey::KEY => IdempotencyKey::parse(node, report),
-        RequireApprovalIfTemplateError::KEY => RequireApprovalIfTemplateError::parse(node, report),
-        RequireApprovalIfClears::KEY => RequireApprovalIfClears::parse(node, report),
-        RequireApprovalIfChangesOver::KEY => RequireApprovalIfChangesOver::parse(node, report),
-        BlockIfTerms::KEY => BlockIfTerms::parse(node, report),
-        Destinations::KEY => Destinations::parse(node, report),
-        AllowedTypes::KEY => AllowedTypes::parse(node, report),
-        FieldChecks::KEY => FieldChecks::parse(node, report),
-        RateLimits::KEY => RateLimits::parse(node, report),
-        RequireProfile::KEY => RequireProfile::parse(node, report),
-        ExpiresAfter::KEY => ExpiresAfter::parse(node, report),
+        RequireApprovalOver::KEY => {
+            RequireApprovalOver::parse(node, site, report).map(RuleKind::RequireApprovalOver)
+        }
+        AutoApproveUnder::KEY => {
+            AutoApproveUnder::parse(node, site, report).map(RuleKind::AutoApproveUnder)
+        }
+        RequireApproval::KEY => RequireApproval::parse(node, report).map(RuleKind::RequireApproval),
+        RequireApprovalFor::KEY => {
+            RequireApprovalFor::parse(node, report).map(RuleKind::RequireApprovalFor)
+        }
+        RequireApprovals::KEY => {
+            RequireApprovals::parse(node, report).map(RuleKind::RequireApprovals)
+        }
+        IdempotencyKey::KEY => IdempotencyKey::parse(node, report).map(RuleKind::IdempotencyKey),
+        RequireApprovalIfTemplateError::KEY => RequireApprovalIfTemplateError::parse(node, report)
+            .map(RuleKind::RequireApprovalIfTemplateError),
+        RequireApprovalIfClears::KEY => {
+            RequireApprovalIfClears::parse(node, report).map(RuleKind::RequireApprovalIfClears)
+        }
+        RequireApprovalIfChangesOver::KEY => RequireApprovalIfChangesOver::parse(node, report)
+            .map(RuleKind::RequireApprovalIfChangesOver),
+        BlockIfTerms::KEY => BlockIfTerms::parse(node, report).map(RuleKind::BlockIfTerms),
+        Destinations::KEY => Destinations::parse(node, report).map(RuleKind::Destinations),
+        AllowedTypes::KEY => AllowedTypes::parse(node, report).map(RuleKind::AllowedTypes),
+        FieldChecks::KEY => FieldChecks::parse(node, report).map(RuleKind::FieldChecks),
+        RateLimits::KEY => RateLimits::parse(node, report).map(RuleKind::RateLimits),
+        RequireProfile::KEY => RequireProfile::parse(node, report).map(RuleKind::RequireProfile),
+        ExpiresAfter::KEY => ExpiresAfter::parse(node, report).map(RuleKind::ExpiresAfter),
         _ => None,
     }
 }

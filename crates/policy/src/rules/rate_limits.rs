@@ -8,7 +8,7 @@ use alloc::format;
 use minicbor::{Decode, Encode};
 use types::Outcome;
 
-use super::RuleResult;
+use super::result::RuleResult;
 use crate::judge::{Bench, LedgerView};
 
 const HOUR_MS: u64 = 60 * 60 * 1_000;
@@ -64,11 +64,11 @@ mod parse {
     use types::limits::RATE_LIMIT_MAX;
 
     use super::RateLimits;
-    use crate::compile::{Node, Report};
-    use crate::rules::RuleKind;
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
 
     impl RateLimits {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let fields = report.fields(node, &["per_agent_per_hour", "per_agent_per_day"])?;
             if fields.is_empty() {
                 report
@@ -82,7 +82,7 @@ mod parse {
                 }
             }
             let [per_agent_per_hour, per_agent_per_day] = limits;
-            Some(RuleKind::RateLimits(Self { per_agent_per_hour, per_agent_per_day }))
+            Some(Self { per_agent_per_hour, per_agent_per_day })
         }
     }
 }

@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 use types::Outcome;
 
-use super::RuleResult;
+use super::result::RuleResult;
 
 /// The rule.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -20,13 +20,13 @@ impl RequireApproval {
 #[cfg(feature = "parse")]
 mod parse {
     use super::RequireApproval;
-    use crate::compile::{Node, Report};
-    use crate::rules::RuleKind;
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
 
     impl RequireApproval {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             if node.text() == Some("always") {
-                return Some(RuleKind::RequireApproval(Self {}));
+                return Some(Self {});
             }
             let message = "the only value of `require_approval` is `always`; leave the rule out \
                            where nobody must decide";

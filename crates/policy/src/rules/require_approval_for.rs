@@ -15,15 +15,15 @@ mod parse {
     use serde_json::Value;
 
     use super::RequireApprovalFor;
-    use crate::compile::{Node, Report};
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
     use crate::facts::{Finding, Objection};
     use crate::payload::View;
-    use crate::rules::RuleKind;
 
     impl RequireApprovalFor {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             if node.text() == Some("org_wide") {
-                return Some(RuleKind::RequireApprovalFor(Self {}));
+                return Some(Self {});
             }
             let message = "the only value of `require_approval_for` is `org_wide`";
             report.error_near(node, message, "org_wide");

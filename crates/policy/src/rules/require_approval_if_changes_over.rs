@@ -29,11 +29,11 @@ mod parse {
     use serde_json::Value;
 
     use super::RequireApprovalIfChangesOver;
-    use crate::compile::{Node, Report};
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
     use crate::facts::Finding;
     use crate::payload::View;
     use crate::reading::fields;
-    use crate::rules::RuleKind;
     use crate::text::decimal::Decimal;
     use crate::text::path;
     use crate::text::walk::Hits;
@@ -44,7 +44,7 @@ mod parse {
     impl RequireApprovalIfChangesOver {
         pub(in crate::rules) const OPTIONS: [&'static str; 2] = ["percent", "fields"];
 
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let fields = report.fields(node, &Self::OPTIONS)?;
             let percent = report.required(node, &fields, "percent")?;
             let percent = report.whole_number(percent, PERCENT_MAX)?;
@@ -52,7 +52,7 @@ mod parse {
                 Some(names) => Some(report.field_names(names)?),
                 None => None,
             };
-            Some(RuleKind::RequireApprovalIfChangesOver(Self { percent, fields: names }))
+            Some(Self { percent, fields: names })
         }
 
         pub(in crate::rules) fn facts(&self, view: &View<'_>) -> Finding {

@@ -9,7 +9,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::RuleResult;
+use super::result::RuleResult;
 use minicbor::{Decode, Encode};
 use types::Outcome;
 
@@ -45,19 +45,19 @@ mod parse {
     use serde_json::Value;
 
     use super::RequireApprovalIfClears;
-    use crate::compile::{Node, Report};
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
     use crate::facts::Finding;
     use crate::payload::View;
     use crate::reading::{fields, names};
-    use crate::rules::RuleKind;
     use crate::text::path;
     use crate::text::walk::Hits;
 
     impl RequireApprovalIfClears {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let mut rule = Self { over: 0, fields: None };
             if node.is_null() {
-                return Some(RuleKind::RequireApprovalIfClears(rule));
+                return Some(rule);
             }
             let fields = report.fields(node, &["over", "fields"])?;
             if let Some(over) = fields.get("over") {
@@ -66,7 +66,7 @@ mod parse {
             if let Some(names) = fields.get("fields") {
                 rule.fields = Some(report.field_names(names)?);
             }
-            Some(RuleKind::RequireApprovalIfClears(rule))
+            Some(rule)
         }
 
         pub(in crate::rules) fn facts(&self, view: &View<'_>) -> Finding {

@@ -29,10 +29,10 @@ impl RequireApprovalIfTemplateError {
 #[cfg(feature = "parse")]
 mod parse {
     use super::RequireApprovalIfTemplateError;
-    use crate::compile::{Node, Report};
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
     use crate::facts::Finding;
     use crate::payload::{Content, View};
-    use crate::rules::RuleKind;
     use crate::text::path::Path;
     use crate::text::tokens::{Pattern, Scanner};
     use crate::text::walk::{self, Hits};
@@ -42,10 +42,10 @@ mod parse {
     impl RequireApprovalIfTemplateError {
         pub(in crate::rules) const OPTIONS: [&str; 2] = OPTIONS;
 
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let mut rule = Self { patterns: None, fields: None };
             if node.is_null() {
-                return Some(RuleKind::RequireApprovalIfTemplateError(rule));
+                return Some(rule);
             }
             let fields = report.fields(node, &OPTIONS)?;
             if let Some(list) = fields.get("patterns") {
@@ -61,7 +61,7 @@ mod parse {
             if let Some(names) = fields.get("fields") {
                 rule.fields = Some(report.paths(names)?);
             }
-            Some(RuleKind::RequireApprovalIfTemplateError(rule))
+            Some(rule)
         }
 
         /// `None` if a pattern has no literal text.

@@ -5,7 +5,8 @@
 
 use minicbor::{Decode, Encode};
 
-use super::{RuleResult, Threshold};
+use super::result::RuleResult;
+use super::threshold::Threshold;
 use crate::facts::{Facts, Finding};
 
 /// The rule.
@@ -37,17 +38,17 @@ impl RequireApprovalOver {
 #[cfg(feature = "parse")]
 mod parse {
     use super::{RequireApprovalOver, Threshold};
-    use crate::compile::{Node, Report, Site};
-    use crate::rules::RuleKind;
+    use crate::compile::node::Node;
+    use crate::compile::report::{Report, Site};
 
     impl RequireApprovalOver {
         pub(in crate::rules) fn parse(
             node: &Node,
             site: Site,
             report: &mut Report<'_>,
-        ) -> Option<RuleKind> {
+        ) -> Option<Self> {
             let threshold = Threshold::parse(node, "over", site, report)?;
-            Some(RuleKind::RequireApprovalOver(Self { threshold }))
+            Some(Self { threshold })
         }
     }
 }

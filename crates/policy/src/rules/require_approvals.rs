@@ -21,11 +21,11 @@ mod parse {
     use types::limits::APPROVALS_MAX;
 
     use super::RequireApprovals;
-    use crate::compile::{Node, Report};
-    use crate::rules::RuleKind;
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
 
     impl RequireApprovals {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             if node.is_map() {
                 report.fields(node, &["all_of"])?;
                 let message = "approvals per group are not supported yet; write a number of people";
@@ -38,7 +38,7 @@ mod parse {
                 return None;
             }
             let count = u32::try_from(count).ok()?;
-            Some(RuleKind::RequireApprovals(Self { count }))
+            Some(Self { count })
         }
     }
 }

@@ -22,20 +22,20 @@ impl RequireProfile {
 #[cfg(feature = "parse")]
 mod parse {
     use super::RequireProfile;
-    use crate::compile::{Node, Report};
+    use crate::compile::node::Node;
+    use crate::compile::report::Report;
     use crate::facts::{Finding, Objection};
     use crate::payload::View;
     use crate::profiles::{IDS, required_fields};
-    use crate::rules::RuleKind;
 
     impl RequireProfile {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RuleKind> {
+        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
             let profile = report.text(node)?;
             if required_fields(&profile).is_none() {
                 report.unknown_word(node, "profile", &profile, &IDS);
                 return None;
             }
-            Some(RuleKind::RequireProfile(Self { profile }))
+            Some(Self { profile })
         }
 
         pub(in crate::rules) fn facts(&self, view: &View<'_>) -> Finding {

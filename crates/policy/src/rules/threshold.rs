@@ -11,7 +11,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::RuleResult;
+use super::result::RuleResult;
 use minicbor::{Decode, Encode};
 use types::Outcome;
 
@@ -84,7 +84,8 @@ mod parse {
     use serde_json::Value;
 
     use super::Threshold;
-    use crate::compile::{Node, Report, Site};
+    use crate::compile::node::Node;
+    use crate::compile::report::{Report, Site};
     use crate::facts::Finding;
     use crate::payload::View;
     use crate::reading::fields::plain;

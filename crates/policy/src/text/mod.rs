@@ -7,6 +7,7 @@ pub(crate) mod html;
 pub(crate) mod key;
 pub(crate) mod path;
 mod record_id;
+pub(crate) mod sensitive;
 pub(crate) mod tokens;
 pub(crate) mod walk;
 

@@ -77,7 +77,7 @@ fn a_problem_has_its_place() {
         (with("s.t", "t"),                          "3:8: a table is written with its schema"),
         (with("s.t", "a.b.c"),                      "3:8: a table is written with its schema"),
         (with("key: id", "key: id\ncolumns: [id]"), "5:11: the key says which record it is"),
-        (with("key: id", "key: id\ncolumns: [a, a]"), "5:14: `a` stands here twice"),
+        (with("key: id", "key: id\ncolumns: [a, a]"), "5:14: duplicate entry `a`"),
         (with("key: id", "key: id\ncolumns: []"),   "5:10: expected 1 to 256 entries"),
         (with("key: id", "key: id\neffects: s.t"),  "5:10: the effects have a table of their own"),
         (with("key: id", "key: id\nrequest: {}"),   "5:1: unknown key `request`"),

@@ -198,7 +198,7 @@ fn a_problem_names_line_column_and_the_nearest_word() {
         ("kind: http\nrequest: {url: 'ftp://a/'}\n",
          "2:16: a url begins with `https://` or `http://`, written out"),
         ("kind: http\nrequest: {url: 'https://{{ payload.host }}/'}\n",
-         "2:16: host and port stand in the url as they are, without template or secret"),
+         "2:16: host and port of the url must be literal, without template or secret"),
         ("kind: http\nrequest: {url: 'https://a/${secret:}'}\n",
          "2:16: a secret is referred to as `${secret:NAME}`, NAME of letters, digits, `.`, `_` \
           and `-`, at most 64"),
@@ -220,7 +220,7 @@ fn a_problem_names_line_column_and_the_nearest_word() {
          "2:36: a secret is referred to as `${secret:NAME}`, NAME of letters, digits, `.`, `_` \
           and `-`, at most 64"),
         ("kind: http\nrequest:\n  url: https://a/\n  headers:\n    A: b\n    a: c\n",
-         "6:5: the header `a` stands here twice"),
+         "6:5: duplicate header `a`"),
         ("kind: http\nrequest:\n  url: https://a/\n  headers:\n    A B: c\n",
          "5:5: a header's name has letters, digits and `-`, no blanks"),
         ("kind: http\nrequest:\n  url: https://a/\n  headers:\n    A: \"b\\r\\nC: d\"\n",
@@ -264,8 +264,8 @@ fn a_problem_names_line_column_and_the_nearest_word() {
           retry: [420-429, 503]\n",
          "4:9: 420-429 cannot mean both: 429 means that nothing was done at 3:30"),
         ("kind: http\n  request: {}\n",
-         "2:10: a `:` where no key can stand: check the indentation, or put the text in quotes"),
-        ("kind: http\nkind: http\n", "2:1: the key `kind` stands here twice"),
+         "2:10: a `:` where no key is allowed: check the indentation, or put the text in quotes"),
+        ("kind: http\nkind: http\n", "2:1: duplicate key `kind`"),
         ("", "1:1: the document is empty"),
         ("http\n", "1:1: expected a mapping at the top, found text"),
         ("kind: \0\n", "1:7: NUL in the document"),

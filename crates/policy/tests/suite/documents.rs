@@ -22,10 +22,10 @@ fn a_problem_names_line_column_and_the_nearest_word() {
          "3:4: the line belongs to no entry of the list above: indent it like the entry, or begin \
           it with `-`"),
         ("a:\n  b: 1\n c: 2\n",
-         "3:2: the line belongs to no mapping above: keys of one mapping stand in one column"),
+         "3:2: the line belongs to no mapping above: keys of one mapping start in one column"),
         ("gates:\n\t- name: a\n", "2:2: a tab cannot indent; use spaces"),
         ("notes: a: b\n",
-         "1:9: a `:` where no key can stand: check the indentation, or put the text in quotes"),
+         "1:9: a `:` where no key is allowed: check the indentation, or put the text in quotes"),
         ("require_approval_over: 1e400\n", "1:24: expected a whole number from 0, found 1e400"),
         ("gates:\n- {name: a, resource: x, policies: []}\n",
          "2:36: no rules: everything that matches would be allowed; where that is meant, say up to \
@@ -34,11 +34,11 @@ fn a_problem_names_line_column_and_the_nearest_word() {
          "1:34: no rules: everything that matches would be allowed; where that is meant, say up to \
           what size, such as `require_approval_over: 100000`"),
         ("require_approval_over: 5\nrequire_approval_over: 6\n",
-         "2:1: the key `require_approval_over` stands here twice"),
+         "2:1: duplicate key `require_approval_over`"),
         ("on_no_response: auto_approve_if_low_risk\n",
          "1:17: a time-out never approves; write `reject`"),
         ("gate:\n  default_policy: require_approval_over: 50\n",
-         "2:40: a `:` where no key can stand: check the indentation, or put the text in quotes"),
+         "2:40: a `:` where no key is allowed: check the indentation, or put the text in quotes"),
         ("gates:\n- {name: a, policies: []}\n", "2:3: `resource` is missing; `\"*\"` means any"),
         ("a: *x\n", "1:4: alias references unknown anchor"),
         ("a: b\n---\na: c\n", "2:1: more than one document in a file"),
@@ -240,19 +240,19 @@ fn equal_names_are_refused_naming_both_places() {
     };
     assert_eq!(
         problem(&[("b.yaml", GATE), ("a.yaml", GATE)]),
-        ["b.yaml:2:9: the gate `a` stands already at a.yaml:2:9"]
+        ["b.yaml:2:9: the gate `a` is already defined at a.yaml:2:9"]
     );
     assert_eq!(
         problem(&[("a.yaml", default), ("b.yml", default)]),
         [
-            "b.yml:2:19: the policy `default_policy` stands already at a.yaml:2:19",
-            "b.yml:3:15: the resource `r` stands already at a.yaml:3:15",
+            "b.yml:2:19: the policy `default_policy` is already defined at a.yaml:2:19",
+            "b.yml:3:15: the resource `r` is already defined at a.yaml:3:15",
         ]
     );
     let days = "gate: {retain_payload_days: 30}";
     assert_eq!(
         problem(&[("a.yaml", days), ("b.yaml", days)]),
-        ["b.yaml:1:29: the setting `retain_payload_days` stands already at a.yaml:1:29"]
+        ["b.yaml:1:29: the setting `retain_payload_days` is already defined at a.yaml:1:29"]
     );
     assert_eq!(
         problem(&[("a.yaml", GATE), ("a.yml", "require_approval: always")]),

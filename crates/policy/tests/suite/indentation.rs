@@ -107,7 +107,7 @@ fn marks_of_chats_and_mails_are_named_and_taken_out() {
         (format!("```\n{}```", flat(&text)), "p.yaml:1:1: a code fence"),
         (
             format!("Here is the policy:\n\n```yaml\n{text}```\nSave it.\n"),
-            "p.yaml:1:1: this stands outside of the code",
+            "p.yaml:1:1: text outside the code block",
         ),
     ];
     for (pasted, expected) in cases {

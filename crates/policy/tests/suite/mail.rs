@@ -96,13 +96,13 @@ fn a_problem_names_line_and_column() {
         (with("html: ''"),                        vec![
             "7:7: expected text, found empty text; leave the key out"]),
         (with("html: '${secret:a}'"),             vec![
-            "7:7: a mail goes to people, so no secret stands in it"]),
+            "7:7: a mail goes to people, so it cannot contain a secret"]),
         (with("timeout: 3m"),                     vec![
             "7:10: a time-out is from 1ms up to 120s, found 3m"]),
         (with("").replace("a@b.example", "'{{ payload.from }}'"), vec![
-            "3:7: the sender stands in the document as it is, without a template"]),
+            "3:7: the sender must be literal, without a template"]),
         (with("").replace("c@b.example", "'${ secret:a}'"), vec![
-            "4:5: a mail goes to people, so no secret stands in it"]),
+            "4:5: a mail goes to people, so it cannot contain a secret"]),
     ];
     for (text, expected) in cases {
         let found = destination("a", text.as_bytes()).expect_err(&text);

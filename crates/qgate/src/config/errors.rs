@@ -63,7 +63,7 @@ impl<'t> Spot<'t> {
         match error {
             _ if self.is_blank => "the file is empty".into(),
             Error::DuplicateMappingKey { key: Some(key), .. } => {
-                format!("duplicate key `{key}`")
+                format!("duplicate key: `{key}` stands here twice")
             }
             Error::DuplicateMappingKey { key: None, .. } => "duplicate key".into(),
             Error::NullIntoString { .. } | Error::InvalidCharNull { .. } => {

@@ -85,7 +85,7 @@ fn a_value_that_cannot_be_read_is_told_by_its_key() {
         ("node:\n  id:\n",                       "`id` is empty"),
     ];
     let more = [
-        ("http: {listen: \"127.0.0.1:1\"}\n",   "4:1: duplicate key `http`"),
+        ("http: {listen: \"127.0.0.1:1\"}\n",   "4:1: duplicate key: `http` stands here twice"),
         ("disk_ballast_bytes: 1GB\n",
          "4:21: `disk_ballast_bytes` is a whole number of bytes; 1GB: write 1073741824"),
         ("disk_quota_bytes: 1.5 TiB\n",          "write 1649267441664"),

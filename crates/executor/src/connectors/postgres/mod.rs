@@ -193,7 +193,7 @@ fn check(target: &PostgresTarget, records: &[Record]) -> Result<(), Fault> {
         };
         if let Some(column) = record.set.0.keys().find(|column| !may_be_written(column)) {
             let record = place(at, record);
-            let why = format!("{record}: the destination lets nobody write `{column}`");
+            let why = format!("{record}: the destination does not allow writes to `{column}`");
             return Err(refused(why));
         }
     }
