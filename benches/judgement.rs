@@ -89,15 +89,20 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// The median of facts from this many records, in milliseconds.
+/// The median of facts from this many records, in milliseconds. Smaller payloads are read in turn
+/// with copies, so that each size comes from as much memory, and none from the processor's cache.
 fn growth(engine: &Engine, records: usize) -> f64 {
     let record = r#"{"id":"c-1","set":{"lead_score":71,"owner":"rep-7","tier":"b"}}"#;
     let payload = format!("[{}]", vec![record; records].join(","));
-    let case = case("many records", "crm.contacts", "write", &payload, Outcome::Hold);
-    let mut millis: Vec<f64> = (0..READINGS)
-        .map(|_| {
+    let copy = |_| case("many records", "crm.contacts", "write", &payload, Outcome::Hold);
+    let copies: Vec<Case> = (0..MANY[1] / records).map(copy).collect();
+    let mut millis: Vec<f64> = copies
+        .iter()
+        .cycle()
+        .take(READINGS)
+        .map(|case| {
             let began = Instant::now();
-            black_box(engine.facts(black_box(&subject(&case))));
+            black_box(engine.facts(black_box(&subject(case))));
             began.elapsed().as_secs_f64() * 1_000.0
         })
         .collect();

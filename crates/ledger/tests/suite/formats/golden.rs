@@ -13,7 +13,7 @@ use serde_json::json;
 use types::codec::{decode, encode};
 use types::*;
 
-use crate::formats::reminded::reminded;
+use crate::formats::levels::{interrupted, reminded};
 use crate::support::worker::claimed;
 use crate::support::{
     ADMIN, NS, Node, accepted, channel, http_destination, postgres_destination, smtp_destination,
@@ -420,6 +420,7 @@ fn durable_forms_stay_as_they_are() {
         ("frozen.", frozen()),
         ("claimed.", claimed(GATES)),
         ("reminded.", reminded(GATES)),
+        ("interrupted.", interrupted()),
     ];
     for (history, node) in [("", node)].into_iter().chain(others) {
         for (number, entry) in node.entries.iter().enumerate() {
@@ -462,7 +463,7 @@ fn durable_forms_stay_as_they_are() {
 #[test]
 fn an_older_log_gives_the_same_state() {
     let kept = std::fs::read_to_string(FILE).unwrap();
-    let others = ["outward.", "asked.", "nodes.", "frozen.", "claimed."];
+    let others = ["outward.", "asked.", "nodes.", "frozen.", "claimed.", "interrupted."];
     let of_none = |line: &&str| others.iter().all(|other| !line.starts_with(other));
     assert_same_state(kept.lines().filter(of_none));
     for other in others {

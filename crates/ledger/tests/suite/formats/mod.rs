@@ -2,6 +2,6 @@
 
 pub(crate) mod golden;
 pub(crate) mod golden_decisions;
+pub(crate) mod levels;
 pub(crate) mod packing;
-pub(crate) mod reminded;
 pub(crate) mod replay;
