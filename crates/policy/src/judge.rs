@@ -126,23 +126,23 @@ pub fn judge<W: LedgerView>(
     context: &Context,
     world: &W,
 ) -> Result<Judgement, W::Error> {
-    let mut bench = Bench::new(facts, set, context, world);
+    let mut evaluation = Evaluation::new(facts, set, context, world);
     if facts.set_digest == set.digest {
         for scope in &facts.findings {
-            bench.hear_scope(scope)?;
+            evaluation.hear_scope(scope)?;
         }
-        bench.hear_own_rules();
+        evaluation.hear_own_rules();
     } else {
-        bench.misfit();
+        evaluation.misfit();
     }
-    Ok(bench.rule())
+    Ok(evaluation.rule())
 }
 
 /// Code of the hold for facts that were made for another set.
 const FACTS_MISMATCH: &str = "facts_mismatch";
 
 /// Collects the results of the rules.
-pub(crate) struct Bench<'a, W> {
+pub(crate) struct Evaluation<'a, W> {
     pub(crate) facts: &'a Facts,
     pub(crate) context: &'a Context,
     pub(crate) world: &'a W,
@@ -171,7 +171,7 @@ impl RulePlace<'_> {
     }
 }
 
-impl<'a, W: LedgerView> Bench<'a, W> {
+impl<'a, W: LedgerView> Evaluation<'a, W> {
     fn new(facts: &'a Facts, set: &'a PolicySet, context: &'a Context, world: &'a W) -> Self {
         Self {
             facts,
@@ -197,22 +197,23 @@ impl<'a, W: LedgerView> Bench<'a, W> {
             self.misfit();
             return Ok(());
         }
-        let seat = RulePlace { scope: scope.scope, list, line: list.line };
-        self.hear_overlay(seat, scope.environment);
-        if seat.is_named() {
-            return self.hear_named(seat, rules, &scope.findings);
+        let rule_place = RulePlace { scope: scope.scope, list, line: list.line };
+        self.hear_overlay(rule_place, scope.environment);
+        if rule_place.is_named() {
+            return self.hear_named(rule_place, rules, &scope.findings);
         }
         for (rule, finding) in rules.iter().zip(&scope.findings) {
-            self.hear_rule(RulePlace { line: rule.line, ..seat }, rule, finding)?;
+            self.hear_rule(RulePlace { line: rule.line, ..rule_place }, rule, finding)?;
         }
         Ok(())
     }
 
-    fn hear_overlay(&mut self, seat: RulePlace<'_>, environment: Option<u32>) {
-        let overlay = environment.and_then(|index| seat.list.environments.get(index as usize));
+    fn hear_overlay(&mut self, rule_place: RulePlace<'_>, environment: Option<u32>) {
+        let overlay =
+            environment.and_then(|index| rule_place.list.environments.get(index as usize));
         if let Some(overlay) = overlay {
-            let seat = RulePlace { line: overlay.line, ..seat };
-            self.say(seat, environments::KEY, environments::judge(overlay));
+            let rule_place = RulePlace { line: overlay.line, ..rule_place };
+            self.say(rule_place, environments::KEY, environments::judge(overlay));
         }
     }
 
@@ -220,7 +221,7 @@ impl<'a, W: LedgerView> Bench<'a, W> {
     /// any case, and a step that could not be evaluated always holds.
     fn hear_named(
         &mut self,
-        seat: RulePlace<'_>,
+        rule_place: RulePlace<'_>,
         rules: &[Rule],
         findings: &[Finding],
     ) -> Result<(), W::Error> {
@@ -230,12 +231,13 @@ impl<'a, W: LedgerView> Bench<'a, W> {
             if step && ended && !matches!(finding, Finding::Failed(_)) {
                 continue;
             }
-            let spoke = self.hear_rule(RulePlace { line: rule.line, ..seat }, rule, finding)?;
+            let spoke =
+                self.hear_rule(RulePlace { line: rule.line, ..rule_place }, rule, finding)?;
             ended |= step && spoke && !matches!(finding, Finding::Failed(_));
         }
         if !ended {
             let message = String::from("Awaiting review");
-            self.say(seat, "awaiting_review", RuleResult::new(Outcome::Hold, message));
+            self.say(rule_place, "awaiting_review", RuleResult::new(Outcome::Hold, message));
         }
         Ok(())
     }
@@ -243,7 +245,7 @@ impl<'a, W: LedgerView> Bench<'a, W> {
     /// True if the rule had a result.
     fn hear_rule(
         &mut self,
-        seat: RulePlace<'_>,
+        rule_place: RulePlace<'_>,
         rule: &Rule,
         finding: &Finding,
     ) -> Result<bool, W::Error> {
@@ -259,11 +261,11 @@ impl<'a, W: LedgerView> Bench<'a, W> {
         }
         let saying = match finding {
             Finding::Failed(message) => Some(RuleResult::new(Outcome::Hold, message.clone())),
-            _ => rule.kind.judge(self, seat, finding)?,
+            _ => rule.kind.judge(self, rule_place, finding)?,
         };
         let spoke = saying.is_some();
         if let Some(saying) = saying {
-            self.say(seat, rule.kind.key(), saying);
+            self.say(rule_place, rule.kind.key(), saying);
         }
         Ok(spoke)
     }
@@ -324,15 +326,15 @@ impl<'a, W: LedgerView> Bench<'a, W> {
 
     pub(crate) fn duplicate(
         &mut self,
-        seat: RulePlace<'_>,
+        rule_place: RulePlace<'_>,
         rule: &str,
         open: OpenWindow,
         fingerprint: Digest,
     ) {
-        let gate = self.set.name(seat.scope).unwrap_or_default().into();
+        let gate = self.set.name(rule_place.scope).unwrap_or_default().into();
         self.duplicates.push((
-            seat.list.document,
-            seat.line,
+            rule_place.list.document,
+            rule_place.line,
             DuplicateOf {
                 first: open.first,
                 gate,
@@ -343,17 +345,17 @@ impl<'a, W: LedgerView> Bench<'a, W> {
         ));
     }
 
-    fn say(&mut self, seat: RulePlace<'_>, rule: &str, saying: RuleResult) {
+    fn say(&mut self, rule_place: RulePlace<'_>, rule: &str, saying: RuleResult) {
         let reason = Reason {
-            source: self.set.source(seat.scope).unwrap_or(RuleSource::System),
+            source: self.set.source(rule_place.scope).unwrap_or(RuleSource::System),
             rule: rule.into(),
             outcome: saying.outcome,
             message: saying.message,
-            place: self.set.place(seat.list.document, seat.line),
+            place: self.set.place(rule_place.list.document, rule_place.line),
             hits: saying.hits,
             hits_total: saying.total,
         };
-        self.said.push((seat.list.document, reason));
+        self.said.push((rule_place.list.document, reason));
     }
 
     fn say_own(&mut self, outcome: Outcome, rule: &str, message: String) {

@@ -129,9 +129,9 @@ pub enum WorkerBehaviour {
     /// It is not done, and never reported.
     Dropped,
     /// It is done, and never reported.
-    Unsaid,
+    Unreported,
     /// It does it, and reports that too late.
-    SaidLate,
+    ReportedLate,
 }
 
 /// What a worker does with the order of a turn.
@@ -140,8 +140,8 @@ pub fn fate(turn: u64) -> WorkerBehaviour {
     match turn % 16 {
         3 => WorkerBehaviour::Refused,
         6 => WorkerBehaviour::Dropped,
-        9 => WorkerBehaviour::Unsaid,
-        12 => WorkerBehaviour::SaidLate,
+        9 => WorkerBehaviour::Unreported,
+        12 => WorkerBehaviour::ReportedLate,
         _ => WorkerBehaviour::Done,
     }
 }

@@ -82,7 +82,7 @@ async fn carry_out(cluster: &Cluster, numbers: &mut StdRng, order: &Value, fate:
     let succeeded = match fate {
         WorkerBehaviour::Dropped => return,
         WorkerBehaviour::Refused => false,
-        WorkerBehaviour::Done | WorkerBehaviour::Unsaid | WorkerBehaviour::SaidLate => {
+        WorkerBehaviour::Done | WorkerBehaviour::Unreported | WorkerBehaviour::ReportedLate => {
             if !holds(numbers, &execution, &token).await {
                 return;
             }
@@ -93,8 +93,8 @@ async fn carry_out(cluster: &Cluster, numbers: &mut StdRng, order: &Value, fate:
         }
     };
     match fate {
-        WorkerBehaviour::Unsaid => return,
-        WorkerBehaviour::SaidLate => tokio::time::sleep(LEASE + FRESH).await,
+        WorkerBehaviour::Unreported => return,
+        WorkerBehaviour::ReportedLate => tokio::time::sleep(LEASE + FRESH).await,
         _ => {}
     }
     let said = match succeeded {

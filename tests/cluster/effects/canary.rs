@@ -60,7 +60,7 @@ static PLACES: [(Surface, &str); 16] = [
     (Surface::Export("intent receipt INTENT --out"),        "phone.calls"),
     (Surface::Export("audit export --out"),                 "phone.calls"),
     (Surface::Metrics,                                      "gate_executions_total"),
-    (Surface::Files("serve-1.log"),                         "not succeeded"),
+    (Surface::Files("serve-1.log"),                         "execution in doubt"),
     (Surface::Files("data/raft"),                           MARKER),
     (Surface::Files("data/state"),                          "phone.calls"),
     (Surface::State,                                        MARKER),

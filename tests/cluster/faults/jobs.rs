@@ -64,7 +64,7 @@ impl Work {
         let succeeded = match fate {
             WorkerBehaviour::Dropped => return,
             WorkerBehaviour::Refused => false,
-            WorkerBehaviour::Done | WorkerBehaviour::Unsaid | WorkerBehaviour::SaidLate => {
+            WorkerBehaviour::Done | WorkerBehaviour::Unreported | WorkerBehaviour::ReportedLate => {
                 if !holds(clients, &execution).await {
                     return;
                 }
@@ -75,8 +75,8 @@ impl Work {
             }
         };
         match fate {
-            WorkerBehaviour::Unsaid => return,
-            WorkerBehaviour::SaidLate => sleep(LEASE + FRESH).await,
+            WorkerBehaviour::Unreported => return,
+            WorkerBehaviour::ReportedLate => sleep(LEASE + FRESH).await,
             _ => {}
         }
         let said = match succeeded {

@@ -96,7 +96,7 @@ async fn execute(
     if let Err(error) = &result {
         // Hosts and addresses are for this log alone: what is kept is shown to agents.
         let error = redactor.text(&error.to_string());
-        tracing::info!(%intent, attempt, error, "no answer");
+        tracing::info!(%intent, attempt, error, "request failed");
     }
     outcome(target, result, &redactor)
 }

@@ -12,8 +12,6 @@ mod http;
 mod request;
 mod rest;
 mod smtp;
-mod smtp_mails;
-mod smtp_tally;
 mod url;
 mod whole;
 mod worker;

@@ -21,9 +21,9 @@ use crate::connectors::{self, Outcome};
 use crate::context::Context;
 use crate::meters::ExecutorMeters;
 use crate::render::data::material;
-use crate::scheduler::breakers::{Health, Sign};
+use crate::scheduler::breakers::{Health, HealthSignal};
 use crate::scheduler::in_flight::InFlight;
-use crate::scheduler::report::{counted, not_started, reported};
+use crate::scheduler::report::{counted, log, not_started, reported};
 use crate::scheduler::waiting::Waiting;
 
 /// Back-off before an unacknowledged report is sent again.
@@ -267,13 +267,13 @@ impl LeaderTerm {
         if !self.begun.lock().insert(order.id) {
             return AttemptResult::Done;
         }
-        let (began, mut sign) = (Instant::now(), Sign::None);
+        let (began, mut signal) = (Instant::now(), HealthSignal::None);
         let (ended, result, why) = match self.gate.work(namespace, order.intent) {
             Ok(Some(work)) => {
                 let by = CallClaim::of(order);
                 let wanted = OfOrder { leader_term: self, namespace, order };
                 let outcome = self.call(&work, destination, by, &wanted).await;
-                sign = Sign::of(&outcome);
+                signal = HealthSignal::of(&outcome);
                 reported(outcome, self.gate.feature_level().unwrap_or(0), destination)
             }
             Ok(None) => not_started("the intent cannot be found"),
@@ -281,15 +281,14 @@ impl LeaderTerm {
         };
         self.meters.ended(destination.connector.kind(), counted(ended), began.elapsed());
         if let Some(why) = &why {
-            let (intent, execution) = (order.intent, order.id);
-            tracing::info!(%intent, %execution, attempt = order.attempt, why, "not succeeded");
+            log(ended, order, &destination.name, why);
         }
         if self.report(namespace, order, ended, result, why).await {
             self.begun.lock().remove(&order.id);
             self.in_flight.end(order.id);
         }
         let by = (self.gate.as_ref(), self.epoch);
-        if let Err(error) = self.health.take_note(by, namespace, destination, sign).await {
+        if let Err(error) = self.health.take_note(by, namespace, destination, signal).await {
             tracing::debug!(%error, "the circuit breaker's state is not stored yet");
         }
         match ended {

@@ -24,25 +24,25 @@ pub(crate) struct Health(Mutex<HashMap<(NamespaceId, Digest), u32>>);
 
 /// What a call shows of its target.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Sign {
+pub(crate) enum HealthSignal {
     /// It works.
-    Well,
+    Healthy,
     /// It does not work, or is unreachable.
-    Ill(String),
+    Failing(String),
     /// It accepts no calls for long, with its `Retry-After`.
     Unavailable(String, Duration),
     /// Nothing: it was not called.
     None,
 }
 
-impl Sign {
+impl HealthSignal {
     pub(crate) fn of(outcome: &Outcome) -> Self {
         match outcome {
             Outcome::Succeeded { .. } | Outcome::RuledOut { .. } | Outcome::Drifted { .. } => {
-                Self::Well
+                Self::Healthy
             }
-            Outcome::Failed { effect: Effect::None, answer: Some(_), .. } => Self::Well,
-            Outcome::Unreachable { why, .. } => Self::Ill(why.clone()),
+            Outcome::Failed { effect: Effect::None, answer: Some(_), .. } => Self::Healthy,
+            Outcome::Unreachable { why, .. } => Self::Failing(why.clone()),
             Outcome::Unavailable { why, retry_after }
             | Outcome::Interrupted { why, retry_after: Some(retry_after), .. } => {
                 Self::Unavailable(why.clone(), *retry_after)
@@ -62,14 +62,14 @@ impl Sign {
         if status
             .is_some_and(|status| (400..500).contains(&status) && ![408, 429].contains(&status))
         {
-            return Self::Well;
+            return Self::Healthy;
         }
         // A list that was stopped between two steps shows nothing.
         let in_doubt = member("in_doubt");
         if in_doubt.and_then(Value::as_array).is_some_and(Vec::is_empty) {
             return Self::None;
         }
-        Self::Ill(why.to_owned())
+        Self::Failing(why.to_owned())
     }
 }
 
@@ -83,11 +83,11 @@ impl Health {
         (gate, epoch): (&Gate, LogIndex),
         namespace: NamespaceId,
         destination: &Destination,
-        sign: Sign,
+        signal: HealthSignal,
     ) -> Result<(), GateError> {
         let is_open = gate.breaker(namespace, destination)?.is_some();
-        let retry_after = match sign {
-            Sign::Unavailable(_, retry_after) => retry_after,
+        let retry_after = match signal {
+            HealthSignal::Unavailable(_, retry_after) => retry_after,
             _ => Duration::ZERO,
         };
         let fault = {
@@ -96,14 +96,14 @@ impl Health {
                 faults.clear();
             }
             let key = (namespace, destination.digest);
-            match sign {
-                Sign::None => return Ok(()),
-                Sign::Well => {
+            match signal {
+                HealthSignal::None => return Ok(()),
+                HealthSignal::Healthy => {
                     faults.remove(&key);
                     None
                 }
-                Sign::Unavailable(why, _) => Some(why),
-                Sign::Ill(why) => {
+                HealthSignal::Unavailable(why, _) => Some(why),
+                HealthSignal::Failing(why) => {
                     let count = faults.entry(key).or_default();
                     *count += 1;
                     // While it is open one call is tried, and its failure is enough.
@@ -119,6 +119,9 @@ impl Health {
         }
         let name = &destination.name;
         match &fault {
+            Some(why) if is_open => {
+                tracing::info!(destination = name, why, "circuit breaker stays open");
+            }
             Some(why) => tracing::warn!(destination = name, why, "circuit breaker opened"),
             None => tracing::info!(destination = name, "circuit breaker closed"),
         }

@@ -1,11 +1,27 @@
-//! What the ledger and the metrics are told of a connector's outcome.
+//! What the ledger, the log and the metrics are told of a connector's outcome.
 
-use ledger::AttemptEnd;
+use ledger::{AttemptEnd, OrderRow};
 use serde_json::{Value, json};
 use types::{Destination, Effect};
 
 use crate::connectors::Outcome;
 use crate::meters::Counted;
+
+/// Logs an attempt that has not succeeded.
+pub(super) fn log(ended: AttemptEnd, order: &OrderRow, destination: &str, why: &str) {
+    let OrderRow { intent, id: execution, attempt, .. } = *order;
+    macro_rules! line {
+        ($level:ident, $message:literal) => {
+            tracing::$level!(%intent, %execution, destination, attempt, why, $message)
+        };
+    }
+    match counted(ended) {
+        Counted::Failed => line!(warn, "execution failed"),
+        Counted::InDoubt => line!(warn, "execution in doubt"),
+        Counted::NotStarted => line!(info, "execution not started"),
+        Counted::Succeeded => {}
+    }
+}
 
 /// Its label in metrics.
 pub(super) fn counted(ended: AttemptEnd) -> Counted {

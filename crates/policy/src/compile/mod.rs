@@ -105,12 +105,12 @@ fn with_text(file: &SourceFile, text: &str) -> SourceFile {
 fn explain(file: &SourceFile, problems: &mut Vec<Problem>) {
     if let Some(cleaned) = pasted::look(file) {
         let file = with_text(file, &cleaned.text);
-        let mut left = alone(&file).err().unwrap_or_default();
-        if !left.is_empty() {
-            explain_indentation(&file, &mut left);
+        let mut remaining = alone(&file).err().unwrap_or_default();
+        if !remaining.is_empty() {
+            explain_indentation(&file, &mut remaining);
         }
         *problems = vec![cleaned.problem];
-        problems.append(&mut left);
+        problems.append(&mut remaining);
         return;
     }
     explain_indentation(file, problems);

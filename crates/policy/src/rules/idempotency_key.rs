@@ -20,7 +20,7 @@ use types::limits::HITS_MAX;
 use types::{Hit, Outcome};
 
 use crate::facts::KeyFact;
-use crate::judge::{Bench, LedgerView, RulePlace, WindowToOpen};
+use crate::judge::{Evaluation, LedgerView, RulePlace, WindowToOpen};
 
 /// The rule.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -65,20 +65,21 @@ impl IdempotencyKey {
 
     pub(super) fn judge<W: LedgerView>(
         &self,
-        bench: &mut Bench<'_, W>,
-        seat: RulePlace<'_>,
+        evaluation: &mut Evaluation<'_, W>,
+        rule_place: RulePlace<'_>,
         keys: &[KeyFact],
         missing: Option<&str>,
     ) -> Result<Option<RuleResult>, W::Error> {
         let mut taken = Vec::new();
         for key in keys {
-            if let Some(open) = bench.world.window(&key.fingerprint)? {
+            if let Some(open) = evaluation.world.window(&key.fingerprint)? {
                 if taken.is_empty() {
-                    bench.duplicate(seat, Self::KEY, open, key.fingerprint);
+                    evaluation.duplicate(rule_place, Self::KEY, open, key.fingerprint);
                 }
                 taken.push((key, open));
             }
-            bench.open(WindowToOpen { fingerprint: key.fingerprint, window_ms: self.window_ms });
+            evaluation
+                .open(WindowToOpen { fingerprint: key.fingerprint, window_ms: self.window_ms });
         }
         if let Some((key, open)) = taken.first() {
             let message = format!(

@@ -52,7 +52,7 @@ pub use threshold::Threshold;
 pub(crate) use prepared::{Prepared, RULE_KEYS, RuleScope, options_of, parse_rule};
 
 use crate::facts::Finding;
-use crate::judge::{Bench, LedgerView, RulePlace};
+use crate::judge::{Evaluation, LedgerView, RulePlace};
 
 /// What one rule asks for.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -183,21 +183,23 @@ impl RuleKind {
     /// The rule's result for its finding. A finding of another rule's kind holds.
     pub(crate) fn judge<W: LedgerView>(
         &self,
-        bench: &mut Bench<'_, W>,
-        seat: RulePlace<'_>,
+        evaluation: &mut Evaluation<'_, W>,
+        rule_place: RulePlace<'_>,
         finding: &Finding,
     ) -> Result<Option<RuleResult>, W::Error> {
         match (self, finding) {
             (Self::RequireApprovalOver(rule), Finding::Silent | Finding::Count(_)) => {
-                Ok(rule.judge(bench.facts, seat.is_named(), finding))
+                Ok(rule.judge(evaluation.facts, rule_place.is_named(), finding))
             }
             (Self::AutoApproveUnder(rule), Finding::Silent | Finding::Count(_)) => {
-                Ok(rule.judge(bench.facts, seat.is_named(), finding))
+                Ok(rule.judge(evaluation.facts, rule_place.is_named(), finding))
             }
             (Self::RequireApproval(rule), Finding::Silent) => Ok(Some(rule.judge())),
-            (Self::RateLimits(rule), Finding::Silent) => rule.judge(bench, seat.is_named()),
+            (Self::RateLimits(rule), Finding::Silent) => {
+                rule.judge(evaluation, rule_place.is_named())
+            }
             (Self::IdempotencyKey(rule), Finding::Keys(keys, missing)) => {
-                rule.judge(bench, seat, keys, missing.as_deref())
+                rule.judge(evaluation, rule_place, keys, missing.as_deref())
             }
             (Self::RequireApprovalIfClears(rule), Finding::Cleared(found)) => Ok(rule.judge(found)),
             (
@@ -228,7 +230,7 @@ impl RuleKind {
                 Finding::Silent,
             ) => Ok(None),
             _ => {
-                bench.misfit();
+                evaluation.misfit();
                 Ok(None)
             }
         }

@@ -9,7 +9,7 @@ use minicbor::{Decode, Encode};
 use types::Outcome;
 
 use super::result::RuleResult;
-use crate::judge::{Bench, LedgerView};
+use crate::judge::{Evaluation, LedgerView};
 
 const HOUR_MS: u64 = 60 * 60 * 1_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
@@ -30,7 +30,7 @@ impl RateLimits {
 
     pub(super) fn judge<W: LedgerView>(
         &self,
-        bench: &Bench<'_, W>,
+        evaluation: &Evaluation<'_, W>,
         named: bool,
     ) -> Result<Option<RuleResult>, W::Error> {
         let limits =
@@ -39,8 +39,8 @@ impl RateLimits {
             let Some(limit) = limit.filter(|limit| *limit > 0 || !named) else {
                 continue;
             };
-            if limit == 0 || Self::is_reached(bench, limit, span_ms)? {
-                let agent = bench.context.agent;
+            if limit == 0 || Self::is_reached(evaluation, limit, span_ms)? {
+                let agent = evaluation.context.agent;
                 let message = format!("Rate limit exceeded: {limit}/{span} for agent {agent}");
                 return Ok(Some(RuleResult::new(Outcome::Block, message)));
             }
@@ -50,12 +50,12 @@ impl RateLimits {
 
     /// The n-th last intent lies inside the span, so n of them do.
     fn is_reached<W: LedgerView>(
-        bench: &Bench<'_, W>,
+        evaluation: &Evaluation<'_, W>,
         limit: u64,
         span_ms: u64,
     ) -> Result<bool, W::Error> {
-        let time = bench.world.nth_last_submit(limit)?;
-        Ok(time.is_some_and(|time| bench.context.now.since_ms(time) <= span_ms))
+        let time = evaluation.world.nth_last_submit(limit)?;
+        Ok(time.is_some_and(|time| evaluation.context.now.since_ms(time) <= span_ms))
     }
 }
 

@@ -343,11 +343,14 @@ fn banner(file: &DevFile, env: &Path) -> String {
         r#""payload":{"records":[{"id":"c-1","set":{"phone":""}}]}}"#
     );
     let all: Vec<&str> = file.nodes.iter().map(|node| node.http.as_str()).collect();
+    let log = env.with_file_name("node-1").join("node.log");
+    let log = log.display();
     let (all, env) = (all.join(" "), env.display());
     format!(
         "\
 The gate answers at {all} - Ctrl-C stops it
 People decide on the review page, {http}/ - sign in with a reviewer's key
+Node 1 logs to {log}
 
 Development keys, for this machine only:
   admin      {admin_key}

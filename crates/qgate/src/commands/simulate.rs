@@ -14,7 +14,7 @@ use http_api::read_intent;
 use ledger::Refusal;
 use policy::{Context, Engine, LedgerView, OpenWindow, Subject};
 use serde_json::{Map, Value, json};
-use types::{AgentId, Digest, LogTime, NamespaceId, Outcome as Said, Reason, RuleSource};
+use types::{AgentId, Digest, LogTime, NamespaceId, Outcome as PolicyOutcome, Reason, RuleSource};
 
 use crate::commands::policy::checked;
 use crate::commands::{read_json, reasons};
@@ -116,16 +116,16 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
     let context = Context { now: LogTime(0), agent: AgentId(0) };
     let Ok(judgement) = ::policy::judge(&facts, engine.set(), &context, &EmptyWorld);
     let status = match judgement.outcome {
-        Said::Allow => "approved",
-        Said::Hold => "pending_approval",
-        Said::Duplicate => "duplicate_blocked",
-        Said::Block => "blocked",
+        PolicyOutcome::Allow => "approved",
+        PolicyOutcome::Hold => "pending_approval",
+        PolicyOutcome::Duplicate => "duplicate_blocked",
+        PolicyOutcome::Block => "blocked",
     };
     Ok(json!({
         "outcome": judgement.outcome.name(),
         "status": status,
         "required_approvals":
-            if judgement.outcome == Said::Hold { judgement.approvals.count } else { 0 },
+            if judgement.outcome == PolicyOutcome::Hold { judgement.approvals.count } else { 0 },
         "record_count": facts.count(),
         "covered": facts.covered,
         "reasons": judgement.reasons.iter().map(reason).collect::<Vec<_>>(),

@@ -109,7 +109,7 @@ pub struct Write<'a> {
 pub enum Differing {
     /// Nothing at all is written.
     Refuse,
-    /// They are left alone; all others are written.
+    /// They are skipped; all others are written.
     Leave,
 }
 
@@ -120,7 +120,7 @@ pub struct Written {
     pub records: u64,
     /// An older attempt had written them: this one wrote nothing.
     pub before: bool,
-    /// Fields that were left alone; not known if an older attempt did it.
+    /// Fields that were skipped; not known if an older attempt did it.
     pub left: Differences,
 }
 
@@ -259,7 +259,7 @@ async fn prepare(
 }
 
 /// Compares all rows with what is expected; returns what is to be written where differing fields
-/// are left alone.
+/// are skipped.
 async fn compare<'r>(
     session: &Session,
     table: &Table<'_>,

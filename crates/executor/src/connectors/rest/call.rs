@@ -374,7 +374,7 @@ impl Writing<'_> {
                 // Hosts and addresses are for this log alone: what is kept is shown to agents.
                 let why = short(redactor.text(&error.public()));
                 let shown = redactor.text(&error.to_string());
-                tracing::info!(%intent, record = chunk.first + 1, error = shown, "no answer");
+                tracing::info!(%intent, record = chunk.first + 1, error = shown, "request failed");
                 match error {
                     SendError::Lost(_) => Ok(WriteResponse::Lost(why)),
                     SendError::NotSent(NotSent::Cancelled) => Err(Stopped::Cancelled(why)),

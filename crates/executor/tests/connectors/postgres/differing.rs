@@ -57,7 +57,7 @@ async fn current_values_are_read_as_the_server_has_them_and_no_others() {
 }
 
 #[tokio::test]
-async fn what_somebody_changed_meanwhile_stops_everything_or_is_left_alone() {
+async fn what_somebody_changed_meanwhile_stops_everything_or_is_skipped() {
     let scene = Scene::of(200).await;
     let all: Vec<Value> = (1..=200)
         .map(|id| json!({"id": id, "set": {"phone": "0", "score": 1.5, "email": null}}))

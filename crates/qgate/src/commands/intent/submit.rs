@@ -98,7 +98,7 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     }
     output.fields(&submitted.answer.body, SUBMITTED);
     if submitted.verdict == Verdict::Held {
-        output.say(&format!("approvals    {}", submitted.answer.body["requiredApprovals"]));
+        output.say(&format!("approvals    {} needed", submitted.answer.body["requiredApprovals"]));
         if let Some(equal) = equal(&submitted.answer.body) {
             output.say(&format!("equal to     {equal}; approve one of them"));
         }

@@ -102,7 +102,7 @@ fn why(body: &Value, events: &[Value]) -> Option<String> {
         }
         Value::Null => None,
         Value::String(words) => Some(words.clone()),
-        other => Some(other.to_string()),
+        other => Some(other["error"].as_str().map_or_else(|| other.to_string(), str::to_owned)),
     }
 }
 

@@ -5,6 +5,9 @@
 //! and any error of the server, the sender or the login ends the rest.
 //! Invariant: a mail whose last line was written is never written again.
 
+mod mails;
+mod tally;
+
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -16,8 +19,7 @@ use tokio::time::{Instant, sleep};
 use types::{IntentId, SmtpTarget, destination, limits};
 
 use crate::connectors::retry::{CallGuard, RetryPolicy, Steps, pause};
-use crate::connectors::smtp_mails as mails;
-use crate::connectors::smtp_tally::Tally;
+use crate::connectors::smtp::tally::Tally;
 use crate::connectors::{Connector, Order, Outcome, failed};
 use crate::context::Context;
 
