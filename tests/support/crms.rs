@@ -27,6 +27,8 @@ pub(crate) struct Salesforce {
     pub(crate) logins: u32,
     /// Requests that the organisation may still make today; `None` for enough.
     pub(crate) requests_left: Option<u32>,
+    /// The next update is the last request of the day.
+    pub(crate) is_last_update: bool,
     /// Contacts whose updates a validation rule refuses.
     pub(crate) invalid: BTreeSet<String>,
     pub(crate) written: Written,
@@ -80,6 +82,9 @@ impl Salesforce {
         let records = body["records"].as_array().unwrap();
         if records.len() > 200 {
             return error(400, "INVALID_OPERATION", "record limit reached");
+        }
+        if std::mem::take(&mut self.is_last_update) {
+            self.requests_left = Some(0);
         }
         let id = |record: &Value| record["id"].as_str().unwrap().to_owned();
         let has_error = records.iter().any(|record| self.invalid.contains(&id(record)));

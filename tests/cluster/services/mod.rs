@@ -106,8 +106,7 @@ fn long_list() -> Vec<String> {
 async fn interrupted(agent: &Client, reviewer: &Client, services: &Services) -> String {
     let record = |id: &String| json!({ "id": id, "set": { "phone": "777" } });
     let payload = json!({ "records": long_list().iter().map(record).collect::<Value>() });
-    // The preview, the comparison with it, the read before the first write, and that write.
-    services.salesforce.lock().unwrap().requests_left = Some(4);
+    services.salesforce.lock().unwrap().is_last_update = true;
     let intent = json!({ "resource": "sales.salesforce", "payload": payload, "expiresIn": "30h" });
     let id = agent.submit(&intent, None).await.unwrap().id;
     approve(reviewer, [&id].into_iter()).await;

@@ -233,9 +233,11 @@ fn is_control(character: char) -> bool {
 
 /// Starts like an archive, a spreadsheet or a database file.
 fn is_packed(bytes: &[u8]) -> bool {
-    const MARKS: [&[u8]; 9] = [
+    const MARKS: [&[u8]; 11] = [
         b"PK\x03\x04",
         b"\x1f\x8b",
+        b"\x78\x9c",
+        b"\x78\xda",
         b"\xd0\xcf\x11\xe0",
         b"PAR1",
         b"BZh",

@@ -13,9 +13,29 @@ const HEADERS: [&str; 9] =
 /// The mail that a text is.
 pub(super) fn opened(text: &str) -> Option<Value> {
     if !is_mail(text) {
-        return None;
+        return upload(text);
     }
     MessageParser::default().parse(text).map(|mail| Value::Object(members(&mail)))
+}
+
+/// The fields of a multipart body. Its files are what it is about, unlike those of a mail.
+fn upload(text: &str) -> Option<Value> {
+    let (boundary, part) = text.strip_prefix("--")?.split_once('\n')?;
+    part.get(..8).filter(|name| name.eq_ignore_ascii_case("content-"))?;
+    let boundary = boundary.trim_end();
+    let whole = format!("Content-Type: multipart/mixed; boundary=\"{boundary}\"\r\n\r\n{text}");
+    let form = MessageParser::default().parse(&whole)?;
+    let mut fields = Map::new();
+    for (at, part) in form.parts.iter().enumerate().filter(|(_, part)| !part.is_multipart()) {
+        let name = part.content_disposition().and_then(|header| header.attribute("name"));
+        let name = name.filter(|name| !fields.contains_key(*name));
+        let value = match of_bytes(part.contents()) {
+            Decoded::Text(text) => text.into(),
+            Decoded::Media | Decoded::File => json!({ "file": part.attachment_name() }),
+        };
+        fields.insert(name.map_or_else(|| format!("part {at}"), str::to_owned), value);
+    }
+    (!fields.is_empty()).then_some(Value::Object(fields))
 }
 
 /// Decodes encoded words and quoted-printable text of mails: `=?utf-8?B?…?=`, `=7B=7Bname=7D=7D`.
@@ -85,7 +105,8 @@ fn members(mail: &Message<'_>) -> Map<String, Value> {
             },
             PartType::Multipart(_) => continue,
         };
-        if is_file {
+        // No part takes the place of another.
+        if is_file || members.contains_key("text") {
             files.push(json!({ "filename": part.attachment_name(), "content": content }));
         } else {
             members.insert("text".into(), content);

@@ -5,6 +5,8 @@
 //! distinguished from data, and one row too many holds while one too few allows. Prose is no table:
 //! its lines differ in their separators, and spaces follow its commas.
 
+mod regular;
+
 use crate::reading::names::Name;
 
 /// Most lists of addresses and cells use one of these; a table may use any. The last one occurs in
@@ -33,7 +35,11 @@ pub(crate) fn rows(text: &str) -> Option<Vec<Vec<&str>>> {
     let lines = text.bytes().filter(|byte| *byte == b'\n').count() + 1;
     for separator in SEPARATORS {
         let is_speech = match separator {
-            ',' | ';' => lines < ROWS_CERTAIN && is_speech(text, separator),
+            ',' | ';' => {
+                lines < ROWS_CERTAIN
+                    && is_speech(text, separator)
+                    && !regular::may_be_headed(text, separator)
+            }
             ':' => best.is_some() || text.matches(':').take(2 * lines).count() < lines,
             _ => false,
         };
@@ -42,9 +48,11 @@ pub(crate) fn rows(text: &str) -> Option<Vec<Vec<&str>>> {
         }
         let table = split(text, separator);
         let (width, regular) = table.usual_width();
+        let is_headed = separator != ':' && regular::is_headed(&table.rows);
         // A title, or the sign that something was cut off, may be the one that differs. Where
         // cells have commas without quotes, each line still begins with its id.
-        let is_regular = begin_with_ids(&table.rows)
+        let is_regular = is_headed
+            || begin_with_ids(&table.rows)
             || regular * 10 >= table.rows.len() * REGULAR_TENTHS
             || regular >= 3 && regular + 1 == table.rows.len();
         if width < 2 || !is_regular || table.rows.len() < 2 {
@@ -55,14 +63,23 @@ pub(crate) fn rows(text: &str) -> Option<Vec<Vec<&str>>> {
         }
         let is_sign =
             separator == ',' || separator == ';' && text.contains("; ") && !text.contains(" ;");
-        if is_sign && table.rows.len() < ROWS_CERTAIN && is_prose(&table.rows) {
+        if is_sign && !is_headed && table.rows.len() < ROWS_CERTAIN && is_prose(&table.rows) {
             continue;
         }
         if best.as_ref().is_none_or(|(most, _)| width > *most) {
             best = Some((width, table.rows));
         }
     }
-    best.map(|(_, rows)| without_frame(rows)).or_else(|| printed(text))
+    let best = best.map(|(_, rows)| without_blanks(without_frame(rows)));
+    best.or_else(|| printed(text)).or_else(|| regular::by_ids(text))
+}
+
+/// A blank after a separator belongs to it.
+fn without_blanks(mut rows: Vec<Vec<&str>>) -> Vec<Vec<&str>> {
+    rows.iter_mut().flat_map(|row| row.iter_mut().skip(1)).for_each(|cell| {
+        *cell = cell.strip_prefix(' ').unwrap_or(cell);
+    });
+    rows
 }
 
 /// `| 5 | 750 |` has nothing before the first separator and after the last.
@@ -188,6 +205,9 @@ fn split_quoted(text: &str, separator: char, mut quotes: bool) -> Table<'_> {
     let mut row = Vec::new();
     let mut rest = text;
     loop {
+        if quotes && !row.is_empty() && rest.starts_with(" \"") {
+            rest = &rest[1..];
+        }
         let quoted = if quotes && rest.starts_with('"') {
             let end = quoted_end(&rest[1..], separator);
             // Without an end once, there is none further on either.
