@@ -86,8 +86,11 @@ async fn execute(
         if let Some((why, retry_after)) = throttled(answer, target, is_retried, left) {
             return Outcome::Unavailable { why, retry_after };
         }
+        if !is_retried {
+            break result;
+        }
         let pause = pause_after(answer, retries.first_pause, tries);
-        if !is_retried || tries >= retries.tries_max || begun.elapsed() + pause > retries.within {
+        if tries >= retries.tries_max || begun.elapsed() + pause > retries.within {
             break result;
         }
         tries += 1;

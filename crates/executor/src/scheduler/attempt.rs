@@ -274,7 +274,7 @@ impl LeaderTerm {
                 let wanted = OfOrder { leader_term: self, namespace, order };
                 let outcome = self.call(&work, destination, by, &wanted).await;
                 signal = HealthSignal::of(&outcome);
-                reported(outcome, self.gate.feature_level().unwrap_or(0), destination)
+                reported(outcome, &self.gate, destination)
             }
             Ok(None) => not_started("the intent cannot be found"),
             Err(error) => not_started(&error.to_string()),

@@ -1,5 +1,6 @@
 //! What the ledger, the log and the metrics are told of a connector's outcome.
 
+use gate::Gate;
 use ledger::{AttemptEnd, OrderRow};
 use serde_json::{Value, json};
 use types::{Destination, Effect};
@@ -36,8 +37,8 @@ pub(super) fn counted(ended: AttemptEnd) -> Counted {
 /// How an attempt ended, its result, and why it has not succeeded.
 type AttemptReport = (AttemptEnd, Option<Value>, Option<String>);
 
-/// What is reported of an outcome to a cluster of this feature level.
-pub(super) fn reported(outcome: Outcome, level: u32, destination: &Destination) -> AttemptReport {
+/// What is reported of an outcome, in words that the cluster's feature level has.
+pub(super) fn reported(outcome: Outcome, gate: &Gate, destination: &Destination) -> AttemptReport {
     match outcome {
         Outcome::Succeeded { answer, .. } => (AttemptEnd::Succeeded, Some(answer), None),
         Outcome::Failed { effect, why, answer } => {
@@ -57,7 +58,7 @@ pub(super) fn reported(outcome: Outcome, level: u32, destination: &Destination) 
         }
         Outcome::Interrupted { why, answer, .. } => {
             let is_empty = |list: &str| answer[list].as_array().is_none_or(Vec::is_empty);
-            let ended = match level {
+            let ended = match gate.feature_level().unwrap_or(0) {
                 4.. => AttemptEnd::Interrupted,
                 _ if destination.may_repeat() || !is_empty("in_doubt") => AttemptEnd::InDoubt,
                 _ if is_empty("written") => AttemptEnd::Failed(Effect::None),

@@ -237,7 +237,7 @@ impl Gate {
         // A hostile document can take long to compile, so this never runs on a request thread.
         let compiled = self.pool().large(move || policy::compile(&sources)).await?;
         let mut compiled = compiled.map_err(GateError::InvalidPolicy)?;
-        let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
+        let level = self.feature_level()?;
         let too_new = policy::beyond_level(&compiled.set, level);
         if !too_new.is_empty() {
             return Err(GateError::InvalidPolicy(too_new));
