@@ -1,0 +1,442 @@
+"""The plain client, written once. It runs on the I/O thread; `Gate` and `AsyncGate` expose it."""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import math
+import re
+import time
+from collections.abc import AsyncGenerator, Mapping, Sequence
+from contextlib import aclosing
+from typing import Any, Literal
+
+from ._http import Malformed
+from ._json import dump, encode
+from ._settings import Settings, check_seconds
+from ._transport import (
+    Request,
+    Response,
+    Transport,
+    is_temporary,
+    random_key,
+    read_object,
+    refusal,
+)
+from ._watcher import Watcher
+from .errors import Duplicate, Expired, Frozen, GateError, Misconfigured, Refused, Unavailable
+from .models import (
+    IDENTIFIER,
+    OPEN_PHASES,
+    Intent,
+    Order,
+    Simulation,
+    identifier,
+    intent_url,
+    member,
+    read_intent,
+    read_order,
+    read_simulation,
+)
+
+_POLL_SECONDS = 20
+
+
+def header_key(key: str) -> str:
+    """A caller's key as an `Idempotency-Key`, which takes 1 to 255 visible ASCII characters."""
+    if not isinstance(key, str) or not key:
+        raise Misconfigured("a key must be a text that is not empty")
+    if re.fullmatch(r"[!-~]{1,255}", key):
+        return key
+    return "sha256:" + hashlib.sha256(key.encode(errors="surrogatepass")).hexdigest()
+
+
+class Api:
+    def __init__(self, settings: Settings) -> None:
+        self.transport = Transport(settings)
+        self.watcher = Watcher(self.transport, self.intent)
+        self._own_id: str | None = None
+
+    async def submit(
+        self,
+        resource: str,
+        payload: Any,
+        *,
+        trigger: str = "write",
+        key: str | None = None,
+        join: bool = False,
+        expires_in: str = "3d",
+        policy: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+        record_count: int | None = None,
+    ) -> Intent:
+        """Asks for a write; `phase` has the decision. Raises `Duplicate` for a duplicate.
+
+        The same `key` names the same intent, whose present phase is returned. With `join`, so does
+        an equal intent of this agent that is still open.
+        """
+        body = _intent_body(resource, payload, trigger, policy, metadata, record_count)
+        body |= {"expiresIn": expires_in} | ({"join": True} if join else {})
+        key = random_key() if key is None else header_key(key)
+
+        def read(response: Response) -> tuple[Intent, bool]:
+            return read_intent(response.json(), response.endpoint), response.is_replay
+
+        try:
+            request = Request("POST", "/v1/intents", dump(body), key=key)
+            intent, is_replay = await self.transport.send(request, read)
+        except Refused as error:
+            raise self._specific(error) from None
+        return await self.intent(intent.id) if is_replay or intent.raw.get("joined") else intent
+
+    async def batch(self, intents: Sequence[Mapping[str, Any]]) -> list[Intent | GateError]:
+        """Submits up to 1,000 bodies of `POST /v1/intents`; returns an intent or an error for each.
+
+        Give each a `request_key` to be able to send those again that were `Unavailable`.
+        """
+        if not intents:
+            return []
+        lines = [dump({"request_key": random_key()} | encode(item, "intent")) for item in intents]
+
+        def read(response: Response) -> list[Intent | GateError]:
+            answers = [read_object(line) for line in response.content.splitlines()]
+            if len(answers) != len(lines):
+                raise Malformed("the answer lacks lines")
+            return [self._batch_item(answer, response.endpoint) for answer in answers]
+
+        body, ndjson = b"\n".join([*lines, b""]), "application/x-ndjson"
+        request = Request("POST", "/v1/intents/batch", body, content_type=ndjson)
+        items = await self.transport.send(request, read)
+        for index, item in enumerate(items):
+            if isinstance(item, Intent) and item.raw.get("idempotency_replayed"):
+                items[index] = await self.intent(item.id)
+        return items
+
+    async def simulate(
+        self,
+        resource: str,
+        payload: Any,
+        *,
+        trigger: str = "write",
+        policy: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+        record_count: int | None = None,
+    ) -> Simulation:
+        """What policy would decide. Nothing is stored."""
+        body = dump(_intent_body(resource, payload, trigger, policy, metadata, record_count))
+        request = Request("POST", "/v1/policies/simulate", body)
+        return await self.transport.send(request, lambda answer: read_simulation(answer.json()))
+
+    async def intent(self, intent_id: str) -> Intent:
+        """The intent as it is now, with its payload."""
+        return await self._read_intent(Request("GET", _intent_path(intent_id)), intent_id)
+
+    async def intents(self, *, phase: str | None = None) -> AsyncGenerator[Intent, None]:
+        """The intents that this key may read, newest first."""
+
+        def read(response: Response) -> tuple[list[Intent], Any]:
+            body = response.json()
+            rows = member(body, "intents", list)
+            return [read_intent(row, response.endpoint) for row in rows], body.get("next")
+
+        before = None
+        while True:
+            query = {"phase": phase, "limit": 1000, "before": before}
+            page, before = await self.transport.send(Request("GET", "/v1/intents", None, query), read)
+            for intent in page:
+                yield intent
+            if before is None:
+                return
+
+    async def wait(
+        self,
+        intent_id: str,
+        *,
+        until: Literal["decided", "done"] = "decided",
+        timeout: float | None = None,
+    ) -> Intent:
+        """The intent once it is decided, or has ended; after `timeout` seconds as it is then.
+
+        All waits for an agent's own intents share one connection.
+        """
+        if until not in ("decided", "done"):
+            raise Misconfigured('until must be "decided" or "done"')
+        pending = OPEN_PHASES if until == "done" else {"held"}
+        left = math.inf if timeout is None else check_seconds("timeout", timeout)
+        deadline = time.monotonic() + left
+        intent = await self.intent(intent_id)
+        if intent.phase in pending and intent.raw.get("sender_agent_id") == await self._whoami():
+            return await self.watcher.wait(intent, lambda now: now.phase not in pending, timeout)
+        # The feed has only the caller's own intents.
+        while intent.phase in pending and (left := deadline - time.monotonic()) > 0:
+            wait = min(left, _POLL_SECONDS)
+            query = {"wait": _duration(wait), "until": "done" if until == "done" else None}
+            request = Request("GET", _intent_path(intent_id), None, query, wait=wait)
+            intent = await self._read_intent(request, intent_id)
+        return intent
+
+    async def approve(
+        self,
+        intent_id: str,
+        *,
+        digest: str | None = None,
+        reason: str | None = None,
+        repeat: bool = False,
+    ) -> Intent:
+        """Votes for a held intent. With `digest` the vote counts only for what you have seen.
+
+        `repeat` approves it although an equal intent was approved already.
+        """
+        return await self._act(intent_id, "approve", digest=digest, reason=reason, repeat=repeat or None)
+
+    async def reject(
+        self, intent_id: str, *, digest: str | None = None, reason: str | None = None
+    ) -> Intent:
+        """Refuses a held intent."""
+        return await self._act(intent_id, "reject", digest=digest, reason=reason)
+
+    async def cancel(self, intent_id: str, *, reason: str | None = None) -> Intent:
+        """Withdraws an intent that has not started."""
+        return await self._act(intent_id, "cancel", reason=reason)
+
+    async def revise(
+        self,
+        intent_id: str,
+        payload: Any,
+        *,
+        digest: str | None = None,
+        reason: str | None = None,
+        record_count: int | None = None,
+    ) -> Intent:
+        """Replaces a held intent's payload. Approving it then needs its new `approval_digest`."""
+        return await self._act(
+            intent_id, "revise", payload=payload, digest=digest, reason=reason, recordCount=record_count
+        )
+
+    async def resolve(
+        self,
+        intent_id: str,
+        outcome: Literal["succeeded", "failed"],
+        *,
+        reason: str,
+        effect: Literal["none", "partial", "unknown"] | None = None,
+    ) -> Intent:
+        """Records what really happened to an intent that is in doubt."""
+        return await self._act(intent_id, "resolve", outcome=outcome, reason=reason, effect=effect)
+
+    async def execute(self, intent_id: str, *, lease: float = 60) -> Order:
+        """Claims an allowed intent. Write only if the order's `run_by` is `caller`.
+
+        Send a heartbeat within every `lease` seconds, then report.
+        """
+
+        def read(response: Response) -> Order:
+            order = read_order(response.json())
+            if order.intent_id != intent_id:
+                raise Malformed("the order is for another intent")
+            return order
+
+        # A random key: whoever repeats a claim's key gets its order, and would write again.
+        path, body = _intent_path(intent_id, "/execute"), dump({"lease": _duration(lease)})
+        try:
+            return await self.transport.send(Request("POST", path, body, key=random_key()), read)
+        except Refused as error:
+            raise self._specific(error, intent_id) from None
+
+    async def claim(
+        self, destinations: Sequence[str] | None = None, *, wait: float = 0, lease: float = 60
+    ) -> Order | None:
+        """For workers: claims the oldest allowed intent, if there is one within `wait` seconds."""
+        named = [destinations] if isinstance(destinations, str) else destinations
+        body = _given(destinations=named, wait=_duration(wait), lease=_duration(lease))
+        request = Request("POST", "/v1/executions/claim", dump(body), key=random_key(), wait=wait)
+        return await self.transport.send(
+            request, lambda answer: None if answer.status == 204 else read_order(answer.json())
+        )
+
+    async def heartbeat(self, order: Order) -> None:
+        """Renews the lease. `Refused` with the code `order_over` means: stop the work."""
+        await self._on_order(order, "heartbeat", {})
+
+    async def report(
+        self,
+        order: Order,
+        status: Literal["succeeded", "failed"],
+        *,
+        result: Mapping[str, Any] | None = None,
+        effect: Literal["none", "partial", "unknown"] | None = None,
+    ) -> None:
+        """Ends an order. A failure's `effect` is unknown unless you say otherwise."""
+        await self._on_order(order, "report", _given(status=status, result=result, effect=effect))
+
+    async def execution(self, execution_id: str) -> dict[str, Any]:
+        """An order as the gate has it now, with its `status` and `result`."""
+
+        def read(response: Response) -> dict[str, Any]:
+            body = response.json()
+            if identifier(body, "execution_id") != execution_id:
+                raise Malformed("the answer is about another order")
+            return body
+
+        path = f"/v1/executions/{_segment(execution_id)}"
+        return await self.transport.send(Request("GET", path), read)
+
+    async def changes(self, *, after: int | None = None) -> AsyncGenerator[dict[str, Any], None]:
+        """Follows the phase changes of this agent's intents, after a `sequence` or from now."""
+        while True:
+            page, after = await self.watcher.changes(after, 0 if after is None else _POLL_SECONDS)
+            for change in page:
+                yield change
+
+    async def audit(self, **filters: str | int) -> AsyncGenerator[dict[str, Any], None]:
+        """Entries of the audit log, by the filters of `GET /v1/audit/entries`, over all pages."""
+
+        def read(response: Response) -> tuple[list[dict[str, Any]], Any]:
+            body = response.json()
+            return member(body, "entries", list), body.get("cursor")
+
+        query: dict[str, object] = {"limit": 1000, **filters}
+        while True:
+            request = Request("GET", "/v1/audit/entries", None, query)
+            page, cursor = await self.transport.send(request, read)
+            for entry in page:
+                yield entry
+            if cursor is None:
+                return
+            query = {**query, "after": None, "cursor": cursor}
+
+    async def tail(
+        self, *, after: int | None = None, **filters: str
+    ) -> AsyncGenerator[dict[str, Any], None]:
+        """Follows the audit log across nodes, without gaps or repeats.
+
+        It starts after the entry with the `sequence` `after`, else when you ask for the first one.
+        """
+        if after is None:
+            request = Request("GET", "/v1/audit/checkpoint")
+            after = await self.transport.send(request, lambda a: member(a.json(), "size", int)) - 1
+        heard_at = time.monotonic()
+        while time.monotonic() - heard_at <= self.transport.settings.max_outage + 15:
+            request = Request("GET", "/v1/audit/stream", None, {**filters, "after": after})
+            try:
+                async with aclosing(self.transport.events(request)) as events:
+                    async for event in events:
+                        if re.fullmatch(r"[0-9]{1,20}", event.get("id", "")):
+                            if "event" not in event:
+                                yield read_object(event.get("data", "").encode())
+                            after, heard_at = int(event["id"]), time.monotonic()
+            except (Unavailable, Malformed):
+                pass
+            await asyncio.sleep(0.1)
+        raise Unavailable(f"no node streams the audit log; continue with after={after}")
+
+    async def request(
+        self,
+        method: Literal["GET", "POST", "PUT", "DELETE"],
+        path: str,
+        body: Any = None,
+        *,
+        query: Mapping[str, object] | None = None,
+    ) -> dict[str, Any]:
+        """Any other route that speaks JSON, with the same fail-over and safe retries."""
+        if method not in ("GET", "POST", "PUT", "DELETE") or not re.fullmatch(r"/[!-~]*", path):
+            raise Misconfigured("expected GET, POST, PUT or DELETE, and a path such as /v1/freezes")
+        key = random_key() if method == "POST" else None
+        content = None if body is None else dump(encode(body, "body"))
+        return await self.transport.send(
+            Request(method, path, content, query or {}, key),
+            lambda answer: {} if answer.status == 204 else answer.json(),
+        )
+
+    async def close(self) -> None:
+        """Closes idle connections now instead of in a few seconds. The client stays usable."""
+        self.transport.close_idle()
+
+    async def _read_intent(self, request: Request, intent_id: str) -> Intent:
+        def read(response: Response) -> Intent:
+            intent = read_intent(response.json(), response.endpoint)
+            if intent.id != intent_id:
+                raise Malformed("the answer is about another intent")
+            return intent
+
+        return await self.transport.send(request, read)
+
+    async def _act(self, intent_id: str, verb: str, **members: Any) -> Intent:
+        path, body = _intent_path(intent_id, f"/{verb}"), dump(_given(**members))
+        await self.transport.send(Request("POST", path, body, key=random_key()), Response.json)
+        return await self.intent(intent_id)
+
+    async def _on_order(self, order: Order, verb: str, body: dict[str, Any]) -> None:
+        def read(response: Response) -> None:
+            if identifier(response.json(), "execution_id") != order.id:
+                raise Malformed("the answer is about another order")
+
+        # Without a key: the gate answers a repeated heartbeat or an equal report like the first.
+        path = f"/v1/executions/{_segment(order.id)}/{verb}"
+        request = Request("POST", path, dump(body), token=order.token, urgent=True)
+        await self.transport.send(request, read)
+
+    async def _whoami(self) -> str:
+        if self._own_id is None:
+            request = Request("GET", "/v1/agents/self")
+            self._own_id = await self.transport.send(request, lambda a: identifier(a.json(), "id"))
+        return self._own_id
+
+    def _batch_item(self, answer: dict[str, Any], endpoint: str) -> Intent | GateError:
+        status = member(answer, "status", int)
+        if is_temporary(status):
+            return Unavailable(f"status {status}: {answer.get('message')}")
+        if status >= 400:
+            return self._specific(refusal(status, answer))
+        return read_intent(answer, endpoint)
+
+    def _specific(self, error: Refused, intent_id: str | None = None) -> GateError:
+        """The error class of its own that a refusal has, if any."""
+        kind = Expired if error.status == 410 else _REFUSALS.get(error.code)
+        if kind is None:
+            return error
+        if kind is Duplicate:
+            first = str(error.body.get("duplicate_of") or error.body.get("held_by") or "")
+            intent_id = first if IDENTIFIER.fullmatch(first) else intent_id
+        url = intent_url(self.transport.endpoint, intent_id) if intent_id else None
+        detail = error.body.get("message") or error.body.get("block_reason") or ""
+        return kind(str(detail), intent_id=intent_id, url=url)
+
+
+_REFUSALS: dict[str, type[GateError]] = {
+    "duplicate_blocked": Duplicate,
+    "window_held": Duplicate,
+    "frozen": Frozen,
+}
+
+
+def _intent_body(
+    resource: str,
+    payload: Any,
+    trigger: str,
+    policy: str | None,
+    metadata: Mapping[str, Any] | None,
+    record_count: int | None,
+) -> dict[str, Any]:
+    body = _given(
+        resource=resource, trigger=trigger, policy=policy, metadata=metadata, recordCount=record_count
+    )
+    return body | {"payload": encode(payload, "payload")}
+
+
+def _given(**members: Any) -> dict[str, Any]:
+    return {name: encode(value, name) for name, value in members.items() if value is not None}
+
+
+def _duration(seconds: float) -> str:
+    return f"{math.ceil(check_seconds('a duration', seconds) * 1000)}ms"
+
+
+def _intent_path(intent_id: str, rest: str = "") -> str:
+    return f"/v1/intents/{_segment(intent_id)}{rest}"
+
+
+def _segment(text: str) -> str:
+    if not isinstance(text, str) or not IDENTIFIER.fullmatch(text):
+        raise Misconfigured("expected an id such as int_2c2846cac3071a90")
+    return text

@@ -1,0 +1,169 @@
+"""The gate's side of one call: submit, wait, claim, and afterwards report.
+
+Invariant: `begin` yields a lease only for an order that this attempt's own claim created. Whoever
+finds the intent claimed waits for its outcome instead.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from . import _io
+from ._api import Api
+from ._lease import Lease, Report, log
+from .call import Call
+from .errors import AlreadyDone, GateError, Held, InDoubt, NotDone, Refused, Unavailable
+from .models import Intent, Simulation
+
+# A claim is refused and tried again only when policy changes at that moment.
+_CLAIMS_MAX = 8
+
+
+@dataclass(frozen=True)
+class Recorded:
+    """The result of a write that somebody else carried out."""
+
+    value: Any
+    is_returned: bool
+    """Whether a guarded function returned it, rather than a connector's target."""
+
+
+async def submit(api: Api, call: Call) -> Intent:
+    return await api.submit(
+        call.resource,
+        call.arguments,
+        trigger=call.trigger,
+        key=call.idempotency_key,
+        join=call.join,
+        expires_in=call.expires_in,
+        policy=call.policy,
+        metadata=call.metadata,
+        record_count=call.record_count,
+    )
+
+
+class Attempt:
+    """Its coroutines run on the I/O thread."""
+
+    def __init__(self, api: Callable[[], Api], call: Call) -> None:
+        self._connect = api
+        self._call = call
+        self._claiming: asyncio.Task[Lease | None] | None = None
+        self._is_abandoned = False
+        self._started = time.monotonic()
+        self.intent: Intent | None = None
+
+    async def begin(self) -> Lease | Recorded | Simulation:
+        api, call = self._connect(), self._call
+        if call.dry_run:
+            return await api.simulate(
+                call.resource,
+                call.arguments,
+                trigger=call.trigger,
+                policy=call.policy,
+                metadata=call.metadata,
+                record_count=call.record_count,
+            )
+        self.intent = await submit(api, call)
+        try:
+            return await self._proceed(api, self.intent)
+        except GateError as error:
+            if error.intent_id in (None, self.intent.id):
+                error.intent_id, error.url = self.intent.id, self.intent.url
+            raise
+
+    async def abandon(self, report: Report | None) -> None:
+        """The caller is gone. Without a report its write has not started, and never will."""
+        self._is_abandoned = True
+        if self._claiming is None:
+            return
+        try:
+            lease = await asyncio.shield(self._claiming)
+        except GateError:
+            return
+        if lease is not None:
+            await lease.finish(report or Report.of_error(NotDone("interrupted before it started")))
+
+    async def _proceed(self, api: Api, intent: Intent) -> Lease | Recorded:
+        for _ in range(_CLAIMS_MAX):
+            if intent.phase == "held" and self._call.hold == "wait":
+                held = intent.error()
+                assert isinstance(held, Held), "the phase is held"
+                log.warning("%s Waiting for a decision at %s", held.summary, intent.url)
+                intent = await self._wait_while(api, intent, "held")
+            if intent.phase != "allowed":
+                return await self._outcome(api, intent)
+            if self._is_abandoned:
+                raise asyncio.CancelledError
+            # A claim that was sent must be followed to its end, or it would become a doubt.
+            self._claiming = _io.spawn(self._claim(api, intent))
+            try:
+                if lease := await asyncio.shield(self._claiming):
+                    return lease
+            except Refused as error:
+                if error.status != 409:
+                    raise
+                intent = await api.intent(intent.id)
+                if intent.phase == "allowed" and error.code not in ("policy_changed", "not_allowed"):
+                    raise
+            else:
+                intent = await self._await_writer(api, intent, "allowed", "claimed")
+                if intent.phase != "held":
+                    return await self._outcome(api, intent)
+        raise Unavailable("it shows the intent as allowed, but refuses to hand it out")
+
+    async def _claim(self, api: Api, intent: Intent) -> Lease | None:
+        """None if a connector writes."""
+        asked_at = time.monotonic()
+        order = await api.execute(intent.id, lease=self._call.lease)
+        if order.run_by == "gate":
+            return None
+        if order.resource != self._call.resource or order.token is None:
+            raise Unavailable("its order is not for this call")
+        lease = Lease(api, order, self._call.lease)
+        # After retries the order may be a replay whose lease has ended since.
+        is_late = time.monotonic() - asked_at > self._call.lease / 3
+        if is_late or order.raw.get("status") != "scheduled":
+            await lease.confirm()
+        return lease
+
+    async def _outcome(self, api: Api, intent: Intent) -> Recorded:
+        if intent.phase == "claimed":
+            intent = await self._await_writer(api, intent, "claimed")
+        if intent.phase in ("allowed", "claimed"):
+            raise intent.explain(InDoubt, "it is still being carried out; a repeat waits for that")
+        error = intent.error()
+        if error is not None and intent.phase != "failed":
+            raise error
+        try:
+            order_id = intent.raw.get("execution_id")
+            order = await api.execution(order_id) if order_id else {}
+        except Unavailable as unavailable:
+            raise error or intent.explain(AlreadyDone, "its result cannot be read now") from unavailable
+        result = order.get("result")
+        members = result if isinstance(result, dict) else {}
+        if error is not None:
+            raise intent.explain(type(error), str(members.get("error") or error.detail))
+        if members.keys() == {"value"}:
+            return Recorded(members["value"], is_returned=True)
+        if result is None or members.keys() == {"omitted"}:
+            raise intent.explain(AlreadyDone, str(members.get("omitted") or "no result was recorded"))
+        return Recorded(result, is_returned=False)
+
+    async def _await_writer(self, api: Api, intent: Intent, *phases: str) -> Intent:
+        try:
+            return await self._wait_while(api, intent, *phases)
+        except (Unavailable, Refused) as error:
+            # Somebody else is writing, so "nothing was written" would be wrong.
+            detail = "it was being carried out when the gate stopped answering"
+            raise intent.explain(InDoubt, detail) from error
+
+    async def _wait_while(self, api: Api, intent: Intent, *phases: str) -> Intent:
+        left = self._call.timeout
+        if left is not None:
+            left -= time.monotonic() - self._started
+        return await api.watcher.wait(intent, lambda now: now.phase not in phases, left)

@@ -1,0 +1,156 @@
+"""Python values as JSON. Equal values give equal JSON in every process; nothing is guessed."""
+
+from __future__ import annotations
+
+import base64
+import dataclasses
+import datetime
+import enum
+import json
+import math
+import uuid
+from collections import deque
+from collections.abc import Mapping, Set
+from decimal import Decimal
+from pathlib import PurePath
+from typing import Any
+
+from .errors import Unencodable
+
+# The gate's limits; a payload is one level inside its request.
+_DEPTH_MAX = 63
+_VALUES_MAX = 1_000_000
+
+
+def encode(value: object, place: str = "the value") -> Any:
+    """A copy made of dicts, lists, texts, finite numbers, booleans and None."""
+    try:
+        return _Encoder().encode(value, 0)
+    except _Invalid as invalid:
+        path = "".join(f"[{step!r}]" for step in reversed(invalid.path[-8:]))
+        raise Unencodable(f"{place}{path} {invalid}") from None
+
+
+def dump(plain: Any) -> bytes:
+    """The bytes of what `encode` returned."""
+    try:
+        return json.dumps(plain, ensure_ascii=False, separators=(",", ":")).encode()
+    except UnicodeEncodeError:
+        raise Unencodable("a text contains a lone surrogate") from None
+    except ValueError:
+        raise Unencodable("a number has too many digits") from None
+
+
+def canonical(plain: Any) -> str:
+    return json.dumps(plain, sort_keys=True)
+
+
+def same(one: Any, other: Any) -> bool:
+    """Equality of JSON: 5 is 5.0, but unlike in Python 1 is not true."""
+    if isinstance(one, dict) and isinstance(other, dict):
+        return one.keys() == other.keys() and all(same(one[name], other[name]) for name in one)
+    if isinstance(one, list) and isinstance(other, list):
+        return len(one) == len(other) and all(map(same, one, other))
+    return isinstance(one, bool) == isinstance(other, bool) and bool(one == other)
+
+
+def is_model(kind: Any) -> bool:
+    """Whether a class is a Pydantic model, without importing Pydantic."""
+    return hasattr(kind, "model_dump") and hasattr(kind, "model_validate_json")
+
+
+def encode_key(key: object) -> str:
+    plain = encode(key, "a key")
+    if isinstance(plain, dict | list):
+        raise Unencodable(f"a key of type {type(key).__name__} has no JSON form")
+    return plain if isinstance(plain, str) else json.dumps(plain)
+
+
+class _Invalid(Exception):
+    def __init__(self, what: str) -> None:
+        super().__init__(what)
+        self.path: list[object] = []
+
+
+class _Encoder:
+    def __init__(self) -> None:
+        self._values = 0
+
+    def encode(self, value: Any, depth: int) -> Any:
+        self._values += 1
+        if self._values > _VALUES_MAX:
+            raise _Invalid(f"is past the limit of {_VALUES_MAX:,} values")
+        if value is None or type(value) in (str, int, bool):
+            return value
+        if depth >= _DEPTH_MAX:
+            raise _Invalid(f"contains itself, or is nested deeper than {_DEPTH_MAX} levels")
+        if isinstance(value, enum.Enum):
+            return self.encode(value.value, depth + 1)
+        if is_model(type(value)):
+            return self.encode(_dump_model(value), depth)
+        if dataclasses.is_dataclass(value) and not isinstance(value, type):
+            value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+        elif isinstance(value, tuple) and hasattr(value, "_asdict"):
+            value = value._asdict()
+        if isinstance(value, Mapping):
+            members = {
+                key if type(key) is str else encode_key(key): self._item(key, item, depth)
+                for key, item in value.items()
+            }
+            if len(members) < len(value):
+                raise _Invalid("has keys that are equal as text")
+            return members
+        if isinstance(value, list | tuple | deque | Set):
+            items = [self._item(index, item, depth) for index, item in enumerate(value)]
+            return sorted(items, key=canonical) if isinstance(value, Set) else items
+        return _scalar(value)
+
+    def _item(self, step: object, item: object, depth: int) -> Any:
+        try:
+            return self.encode(item, depth + 1)
+        except _Invalid as invalid:
+            invalid.path.append(step)
+            raise
+
+
+def _dump_model(model: Any) -> Any:
+    try:
+        return _in_order(model.model_dump(mode="json"), model.model_dump())
+    except (TypeError, ValueError) as error:
+        raise _Invalid(f"is a {type(model).__name__} without a JSON form: {error}") from None
+
+
+def _in_order(plain: Any, rich: Any) -> Any:
+    """Sorts what were sets: their order differs between processes, and a key binds the body."""
+    if isinstance(rich, float) and not math.isfinite(rich):
+        raise _Invalid("contains a number that is not finite")
+    if isinstance(rich, Set) and isinstance(plain, list):
+        return sorted(plain, key=canonical)
+    if isinstance(rich, dict) and isinstance(plain, dict) and len(rich) == len(plain):
+        return dict(zip(plain, map(_in_order, plain.values(), rich.values()), strict=True))
+    if isinstance(rich, list | tuple) and isinstance(plain, list) and len(rich) == len(plain):
+        return list(map(_in_order, plain, rich))
+    return plain
+
+
+def _scalar(value: object) -> Any:
+    if isinstance(value, str):
+        return str.__str__(value)
+    if isinstance(value, int):
+        return int(value)
+    if isinstance(value, float) and math.isfinite(value):
+        return float(value)
+    if isinstance(value, Decimal) and value.is_finite():
+        # As text, since most readers of JSON round numbers; rules on amounts read both.
+        return format(value, "f") if abs(value.adjusted()) < 100 else str(value)
+    if isinstance(value, float | Decimal):
+        raise _Invalid(f"is {value}, which JSON does not have")
+    if isinstance(value, datetime.date | datetime.time):
+        return value.isoformat()
+    if isinstance(value, datetime.timedelta):
+        return value.total_seconds()
+    if isinstance(value, uuid.UUID | PurePath):
+        return str(value)
+    if isinstance(value, bytes | bytearray):
+        return base64.b64encode(value).decode()
+    raise _Invalid(f"is of type {type(value).__name__}, which has no JSON form")

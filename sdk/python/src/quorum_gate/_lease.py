@@ -1,0 +1,122 @@
+"""An order that this process holds: heartbeats while the write runs, then exactly one report."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from dataclasses import dataclass, field
+from typing import Any, Literal
+
+from . import _io
+from ._api import Api
+from ._json import dump, encode
+from .errors import GateError, NotDone, Refused, Unavailable, one_line
+from .models import Order
+
+log = logging.getLogger("quorum_gate")
+
+# A result is replicated, and kept in the audit log.
+RESULT_BYTES_MAX = 1024 * 1024
+_ORDER_SECONDS = 15 * 60
+
+
+@dataclass(frozen=True)
+class Report:
+    status: Literal["succeeded", "failed"]
+    result: dict[str, Any] = field(repr=False)
+    effect: Literal["none", "unknown"] | None = None
+
+    @staticmethod
+    def of_value(value: object, keep: bool) -> Report:
+        """Never fails: a result that cannot be kept must not lose the report."""
+        if not keep and value is not None:
+            return Report("succeeded", {"omitted": "keep_result is off"})
+        try:
+            result = encode({"value": value})
+            if len(dump(result)) > RESULT_BYTES_MAX:
+                result = {"omitted": "the result is larger than 1 MiB"}
+        except Exception:
+            result = {"omitted": "the result has no JSON form"}
+        return Report("succeeded", result)
+
+    @staticmethod
+    def of_error(error: BaseException) -> Report:
+        # With an intent it is about another write, nested in this one, and proves nothing here.
+        if isinstance(error, NotDone) and error.intent_id is None:
+            return Report("failed", {"error": one_line(str(error.detail))}, "none")
+        # Only the class: messages quote URLs and connection strings, and would reach the audit log.
+        return Report("failed", {"error": type(error).__name__}, "unknown")
+
+
+class Lease:
+    """Lives on the I/O thread."""
+
+    def __init__(self, api: Api, order: Order, seconds: float) -> None:
+        self.order = order
+        self._api = api
+        self._seconds = seconds
+        self._heartbeats = _io.spawn(self._beat())
+        self._reporting: asyncio.Task[None] | None = None
+
+    async def confirm(self) -> None:
+        """Raises `NotDone`, and reports so, unless the order is still valid."""
+        try:
+            await self._api.heartbeat(self.order)
+        except GateError as error:
+            failure = NotDone(f"the order could not be confirmed before the write: {error.detail}")
+            self._start_report(Report.of_error(failure))
+            failure.intent_id = self.order.intent_id
+            raise failure from error
+
+    async def finish(self, report: Report) -> None:
+        """Reports, once. If the gate is slow, that continues after this has returned."""
+        reporting = self._start_report(report)
+        await asyncio.wait([reporting], timeout=self._api.transport.settings.timeout)
+        if not reporting.done():
+            log.warning(
+                "%s %s, but the gate has not confirmed the report. It is retried while this "
+                "process runs; without it the intent is in doubt.",
+                self.order.intent_id,
+                report.status,
+            )
+
+    def _start_report(self, report: Report) -> asyncio.Task[None]:
+        if self._reporting is None:
+            self._reporting = _io.spawn(self._report(report))
+        return self._reporting
+
+    async def _beat(self) -> None:
+        deadline = time.monotonic() + _ORDER_SECONDS
+        pause = self._seconds / 3
+        while time.monotonic() < deadline:
+            await asyncio.sleep(pause)
+            try:
+                await self._api.heartbeat(self.order)
+                pause = self._seconds / 3
+            except Unavailable:
+                pause = 0
+            except Refused:
+                break
+        self.order.lost.set()
+        if self._reporting is None:
+            log.warning("%s is in doubt until its write ends: the order is over", self.order.intent_id)
+
+    async def _report(self, report: Report) -> None:
+        deadline = time.monotonic() + _ORDER_SECONDS
+        result, plain = report.result, {"omitted": "the gate refused the result"}
+        try:
+            while time.monotonic() < deadline:
+                try:
+                    await self._api.report(self.order, report.status, result=result, effect=report.effect)
+                    return
+                except Unavailable:
+                    continue
+                except GateError as error:
+                    is_about_result = not isinstance(error, Refused) or error.status in (400, 413)
+                    if result is plain or not is_about_result:
+                        log.warning("%s was not reported: %s", self.order.intent_id, error)
+                        return
+                    result = plain
+        finally:
+            self._heartbeats.cancel()

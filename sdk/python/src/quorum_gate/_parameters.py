@@ -1,0 +1,185 @@
+"""A function's arguments as a payload by parameter name, and an approved payload as arguments."""
+
+from __future__ import annotations
+
+import copy
+import functools
+import inspect
+import types
+import typing
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
+from inspect import Parameter
+from typing import Any
+
+from ._json import encode
+from ._restore import MISSING, Mismatch, restore
+from .errors import Misconfigured, Unencodable
+
+# What frameworks hand to tools besides the model's arguments, by top-level package and class.
+_CONTEXTS = {
+    "agent_framework": {"FunctionInvocationContext"},
+    "agents": {"RunContextWrapper"},
+    "autogen_core": {"CancellationToken"},
+    "fastmcp": {"Context"},
+    "langchain": {"ToolRuntime"},
+    "langchain_core": {"RunnableConfig", "InjectedToolArg", "BaseRunManager", "BaseCallbackManager"},
+    "langgraph": {"ToolRuntime", "Runtime", "BaseStore"},
+    "mcp": {"Context"},
+    "pydantic_ai": {"RunContext"},
+}
+
+
+@dataclass(frozen=True)
+class Snapshot:
+    """The arguments of one call as they were when it was made."""
+
+    context: dict[str, Any]
+    """What stays out of the payload; not copied."""
+    values: dict[str, Any]
+    """Private copies of the rest, so that the caller may change its own while the call is held."""
+    payload: dict[str, Any]
+
+
+class Parameters:
+    def __init__(self, function: Callable[..., Any], exclude: Collection[str]) -> None:
+        self._function = function
+        self._signature = inspect.signature(function)
+        self._parameters = self._signature.parameters
+        variadic = (p.name for p in self._parameters.values() if p.kind is Parameter.VAR_KEYWORD)
+        self._keywords = next(variadic, None)
+        self._excluded = {exclude} if isinstance(exclude, str) else set(exclude)
+        if self._keywords is None and (unknown := self._excluded - self._parameters.keys()):
+            raise Misconfigured(f"exclude names {min(unknown)!r}, which is no parameter")
+        self._excluded |= {"self", "cls"}.intersection(list(self._parameters)[:1])
+
+    def by_name(self, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> dict[str, Any]:
+        """All arguments with their defaults; those of `**kwargs` under their own names."""
+        bound = self._signature.bind(*args, **kwargs)
+        bound.apply_defaults()
+        named = dict(bound.arguments)
+        extra = named.pop(self._keywords) if self._keywords else {}
+        if twice := named.keys() & extra.keys():
+            raise Unencodable(f"two arguments are named {min(twice)!r}")
+        return named | extra
+
+    def snapshot(self, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Snapshot:
+        passed = self._signature.bind(*args, **kwargs).arguments
+        context, values, payload = {}, {}, {}
+        for name, value in self.by_name(args, kwargs).items():
+            if self._is_context(name, value):
+                context[name] = value
+            elif name in passed or not self._is_declared(name) or self._shows_default(name):
+                payload[name] = encode(value, name)
+                values[name] = _copy(value, name)
+        return Snapshot(context, values, payload)
+
+    def arguments(
+        self, snapshot: Snapshot, approved: Any
+    ) -> tuple[tuple[Any, ...], dict[str, Any]]:
+        """What to call the function with, so that it writes what was approved."""
+        if not isinstance(approved, dict):
+            raise Mismatch("the payload is no object")
+        named = dict(snapshot.context)
+        for name, value in approved.items():
+            declared = name if self._is_declared(name) else self._keywords
+            if declared is None or name in snapshot.context or self._is_context(name, None):
+                raise Mismatch(f"there is no parameter {name!r}")
+            hint = self._hints[declared]
+            if self._parameters[declared].kind is Parameter.VAR_POSITIONAL:
+                hint = types.GenericAlias(tuple, (hint, ...))
+            named[name] = restore(value, hint, snapshot.values.get(name, MISSING), name)
+        bound = self._signature.bind_partial()
+        for name, parameter in self._parameters.items():
+            if parameter.kind is Parameter.VAR_KEYWORD:
+                bound.arguments[name] = {n: v for n, v in named.items() if not self._is_declared(n)}
+            elif name in named:
+                bound.arguments[name] = named[name]
+            elif parameter.kind is Parameter.VAR_POSITIONAL:
+                bound.arguments[name] = ()
+            elif parameter.default is Parameter.empty or self._shows_default(name):
+                raise Mismatch(f"{name} is missing")
+            elif parameter.kind is not Parameter.KEYWORD_ONLY:
+                bound.arguments[name] = parameter.default
+        return bound.args, bound.kwargs
+
+    def are_approved(self, snapshot: Snapshot, approved: Mapping[str, Any]) -> bool:
+        """Whether the arguments are these, as a framework converts them and fills in defaults."""
+        for name, value in snapshot.values.items():
+            parameter = self._parameters.get(name)
+            if name not in approved:
+                if parameter is None or value != parameter.default:
+                    return False
+                continue
+            try:
+                if restore(approved[name], self._hints.get(name, Any), value, name) != value:
+                    return False
+            except Mismatch:
+                return False
+        return approved.keys() <= snapshot.values.keys()
+
+    def result(self, recorded: Any) -> Any:
+        """A recorded result as the return annotation says, or as JSON if it does not fit."""
+        try:
+            return restore(recorded, self._hints["return"], MISSING, "the result")
+        except Mismatch:
+            return recorded
+
+    def _is_declared(self, name: str) -> bool:
+        return name in self._parameters and name != self._keywords
+
+    def _shows_default(self, name: str) -> bool:
+        """Rules and reviewers must see a default that is data. None means "not given"."""
+        default = self._parameters[name].default
+        try:
+            return encode(default) is not None
+        except Unencodable:
+            return False
+
+    def _is_context(self, name: str, value: object) -> bool:
+        return name in self._injected or _is_framework_class(type(value))
+
+    @functools.cached_property
+    def _injected(self) -> set[str]:
+        return self._excluded | {n for n in self._parameters if _is_injected(self._hints[n])}
+
+    @functools.cached_property
+    def _hints(self) -> dict[str, Any]:
+        # At the first call and one by one: a name may be defined later, or only for type checkers.
+        function = inspect.unwrap(self._function)
+        namespace = getattr(getattr(function, "func", function), "__globals__", {})
+        annotations = {name: parameter.annotation for name, parameter in self._parameters.items()}
+        annotations["return"] = self._signature.return_annotation
+        return {name: _resolve(annotation, namespace) for name, annotation in annotations.items()}
+
+
+def _resolve(annotation: Any, namespace: dict[str, Any]) -> Any:
+    if annotation is Parameter.empty:
+        return Any
+    holder = types.SimpleNamespace(__annotations__={"value": annotation})
+    try:
+        return typing.get_type_hints(holder, namespace, include_extras=True)["value"]
+    except Exception:
+        return Any
+
+
+def _is_injected(hint: Any) -> bool:
+    origin = typing.get_origin(hint)
+    if origin in (typing.Annotated, typing.Union, types.UnionType):
+        return any(_is_injected(part) for part in typing.get_args(hint))
+    kind = origin or hint
+    return _is_framework_class(kind if isinstance(kind, type) else type(kind))
+
+
+def _is_framework_class(kind: type) -> bool:
+    return any(
+        base.__name__ in _CONTEXTS.get(str(base.__module__).partition(".")[0], ())
+        for base in kind.__mro__
+    )
+
+
+def _copy(value: Any, name: str) -> Any:
+    try:
+        return copy.deepcopy(value)
+    except Exception as error:
+        raise Unencodable(f"{name} cannot be copied ({error})") from error

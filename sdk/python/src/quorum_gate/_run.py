@@ -1,0 +1,160 @@
+"""The caller's side of one call: the write itself, in the caller's own thread or task."""
+
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import inspect
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from dataclasses import dataclass, replace
+from typing import Any
+
+from . import _io
+from ._api import Api
+from ._attempt import Attempt, Recorded
+from ._json import encode, same
+from ._lease import Lease, Report
+from .call import Call, Options, Permit, current_scope, scope
+from .errors import GateError, InDoubt, NotDone
+from .models import Simulation
+
+# How long an interrupted or cancelled caller stays for its report.
+_FAREWELL_SECONDS = 2.0
+
+
+@dataclass(frozen=True)
+class Write:
+    perform: Callable[[dict[str, Any]], Any]
+    """Takes the approved payload."""
+    convert: Callable[[Any], Any] = lambda recorded: recorded
+    """Makes a recorded result look like a fresh one."""
+    permit_for: object = None
+    """The gate whose guard of the same call may use this claim."""
+
+
+def snapshot(call: Call) -> Call:
+    """The call as it is sent, detached from the caller's objects."""
+    return replace(
+        call,
+        arguments=encode(call.arguments, "arguments"),
+        metadata=encode(call.metadata, "metadata"),
+        # Joining the write that it is part of, a call would wait for itself.
+        join=call.join and call.resource not in current_scope().running,
+    )
+
+
+def run(api: Callable[[], Api], call: Call, write: Write) -> Any:
+    run = _Run(api, call, write)
+    try:
+        begun = _io.block_on(run.attempt.begin())
+        if not isinstance(begun, Lease):
+            return run.without_write(begun)
+        try:
+            approved = run.approved(begun)
+            with run.writing(approved):
+                run.returned(write.perform(approved))
+        except Exception as error:
+            run.raised(error)
+        _io.block_on(begun.finish(run.final_report()))
+        return run.result()
+    except BaseException as error:
+        if farewell := run.abandon(error):
+            concurrent.futures.wait([farewell], _FAREWELL_SECONDS)
+        raise
+
+
+async def arun(api: Callable[[], Api], call: Call, write: Write) -> Any:
+    run = _Run(api, call, write)
+    try:
+        begun = await _io.wait_on(run.attempt.begin())
+        if not isinstance(begun, Lease):
+            return run.without_write(begun)
+        try:
+            approved = run.approved(begun)
+            with run.writing(approved):
+                value = write.perform(approved)
+                run.returned(await value if inspect.isawaitable(value) else value)
+        except Exception as error:
+            run.raised(error)
+        await _io.wait_on(begun.finish(run.final_report()))
+        return run.result()
+    except BaseException as error:
+        farewell = run.abandon(error)
+        if farewell and not isinstance(error, GeneratorExit):
+            await asyncio.wait([asyncio.wrap_future(farewell)], timeout=_FAREWELL_SECONDS)
+        raise
+
+
+def refuse_lazy(value: object) -> None:
+    """A coroutine or generator would do its write after the report, outside of the claim."""
+    if inspect.iscoroutine(value) or inspect.isgenerator(value):
+        value.close()
+    elif not inspect.isasyncgen(value):
+        return
+    raise TypeError(
+        f"the write returned a {type(value).__name__}: guard the async function itself, "
+        "and return lists instead of generators"
+    )
+
+
+class _Run:
+    """What `run` and `arun` share."""
+
+    def __init__(self, api: Callable[[], Api], call: Call, write: Write) -> None:
+        self._call = snapshot(call)
+        self._write = write
+        self.attempt = Attempt(api, self._call)
+        self._is_started = False
+        self._report: Report | None = None
+        self._value: Any = None
+        self._error: Exception | None = None
+
+    def without_write(self, begun: Recorded | Simulation) -> Any:
+        if isinstance(begun, Simulation):
+            return begun.for_model if self._call.hold == "tell" else begun
+        return self._write.convert(begun.value) if begun.is_returned else begun.value
+
+    def approved(self, lease: Lease) -> dict[str, Any]:
+        if lease.order.lost.is_set():
+            raise NotDone("the order ended before the write could start")
+        payload = lease.order.payload
+        if not isinstance(payload, dict):
+            raise NotDone("the approved payload is no object")
+        # The gate sorts members; an unchanged payload keeps the caller's order.
+        return dict(self._call.arguments) if same(payload, self._call.arguments) else payload
+
+    def writing(self, approved: dict[str, Any]) -> AbstractContextManager[None]:
+        gate = self._write.permit_for
+        permit = None if gate is None else Permit(gate, self._call, encode(approved))
+        self._is_started = True
+        running = current_scope().running | {self._call.resource}
+        return scope(Options(running=running, permit=permit))
+
+    def returned(self, value: object) -> None:
+        refuse_lazy(value)
+        self._value, self._report = value, Report.of_value(value, self._call.keep_result)
+
+    def raised(self, error: Exception) -> None:
+        self._error, self._report = error, Report.of_error(error)
+
+    def final_report(self) -> Report:
+        assert self._report is not None, "the write returned or raised"
+        return self._report
+
+    def result(self) -> Any:
+        error, intent = self._error, self.attempt.intent
+        if error is None:
+            return self._value
+        assert intent is not None, "a write has an intent"
+        if isinstance(error, NotDone) and self.final_report().effect == "none":
+            error.intent_id, error.url = intent.id, intent.url
+            raise error
+        raise intent.explain(InDoubt, f"the write raised {type(error).__name__}") from error
+
+    def abandon(self, error: BaseException) -> concurrent.futures.Future[None] | None:
+        """After an interrupt or a cancellation, reports what is known."""
+        if isinstance(error, GateError):
+            return None
+        report = self._report or (Report.of_error(error) if self._is_started else None)
+        return _io.start(self.attempt.abandon(report))

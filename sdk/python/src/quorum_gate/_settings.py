@@ -1,0 +1,50 @@
+"""Where the gate is and how to speak to it, from arguments or the environment."""
+
+from __future__ import annotations
+
+import math
+import os
+import re
+import ssl
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from ._http import Endpoint
+from .errors import Misconfigured
+
+DEFAULT_ENDPOINT = "http://127.0.0.1:4000"
+
+
+@dataclass(frozen=True)
+class Settings:
+    endpoints: tuple[Endpoint, ...]
+    api_key: str = field(repr=False)
+    timeout: float
+    max_outage: float
+    ssl_context: ssl.SSLContext | None
+
+
+def read_endpoints(given: str | Sequence[str] | None) -> tuple[Endpoint, ...]:
+    if given is None:
+        given = os.environ.get("QGATE_ENDPOINT") or DEFAULT_ENDPOINT
+    urls = given.split(",") if isinstance(given, str) else given
+    if not urls:
+        raise Misconfigured("name at least one endpoint")
+    return tuple(Endpoint.parse(url) for url in urls)
+
+
+def read_api_key(given: str | None) -> str:
+    """The key, or an empty text if there is none."""
+    key = (os.environ.get("QGATE_API_KEY", "") if given is None else given).strip()
+    if not re.fullmatch(r"[!-~]*", key):
+        raise Misconfigured("the API key contains blanks or characters other than ASCII")
+    return key
+
+
+def check_seconds(name: str, seconds: float, least: float = 0, most: float = math.inf) -> float:
+    if not isinstance(seconds, int | float) or not math.isfinite(seconds):
+        raise Misconfigured(f"{name} must be a number of seconds")
+    if not least <= seconds <= most:
+        upper = f" and at most {most:g}" if math.isfinite(most) else ""
+        raise Misconfigured(f"{name} must be at least {least:g}{upper} seconds")
+    return seconds

@@ -1,0 +1,127 @@
+"""One long poll on `/v1/changes` for all intents that a client waits for.
+
+Invariant: a waiter reads its intent only after the feed has a cursor, so no change is missed. The
+feed only wakes waiters; what they act on is always a linearizable read.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import time
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from . import _io
+from ._transport import Request, Response, Transport
+from .errors import GateError, Unavailable
+from .models import Intent, member
+
+_POLL_SECONDS = 20
+
+
+class _Waiter:
+    def __init__(self) -> None:
+        self.changed = asyncio.Event()
+        self.error: GateError | None = None
+
+
+class Watcher:
+    """Lives on the I/O thread, and polls only while somebody waits."""
+
+    def __init__(self, transport: Transport, read: Callable[[str], Awaitable[Intent]]) -> None:
+        self._transport = transport
+        self._read = read
+        self._waiters: dict[str, set[_Waiter]] = {}
+        self._task: asyncio.Task[None] | None = None
+        self._cursor: int | None = None
+
+    async def wait(
+        self, intent: Intent, is_ready: Callable[[Intent], bool], timeout: float | None
+    ) -> Intent:
+        """The intent once it is ready, or as last seen when the time is up."""
+        waiter = _Waiter()
+        self._waiters.setdefault(intent.id, set()).add(waiter)
+        if self._task is None or self._task.done():
+            self._cursor = None
+            self._task = _io.spawn(self._follow())
+        if self._cursor is not None:
+            waiter.changed.set()
+        deadline = None if timeout is None else time.monotonic() + timeout
+        failing_since = None
+        try:
+            while not is_ready(intent):
+                left = None if deadline is None else deadline - time.monotonic()
+                if left is not None and left <= 0:
+                    break
+                try:
+                    await _io.within(left, waiter.changed.wait())
+                except TimeoutError:
+                    break
+                if waiter.error is not None:
+                    raise waiter.error
+                waiter.changed.clear()
+                try:
+                    intent, failing_since = await self._read(intent.id), None
+                except Unavailable:
+                    failing_since = failing_since or time.monotonic()
+                    if self._is_too_long(failing_since):
+                        raise
+                    if self._cursor is not None:
+                        waiter.changed.set()
+            return intent
+        finally:
+            self._leave(intent.id, waiter)
+
+    async def changes(self, after: int | None, wait: int) -> tuple[list[dict[str, Any]], int]:
+        """One page of the feed, and the cursor for the next."""
+
+        def read(response: Response) -> tuple[list[dict[str, Any]], int]:
+            body = response.json()
+            changes = member(body, "changes", list)
+            for change in changes:
+                member(change, "intent_id", str)
+            return changes, member(body, "next", int)
+
+        query = {"after": after, "wait": f"{wait}s", "limit": 1000}
+        return await self._transport.send(Request("GET", "/v1/changes", None, query, wait=wait), read)
+
+    async def _follow(self) -> None:
+        failing_since = None
+        while True:
+            try:
+                await self._poll()
+                failing_since = None
+            except GateError as error:
+                # The cluster may come back restored, with a log in which the cursor means nothing.
+                self._cursor = None
+                failing_since = failing_since or time.monotonic()
+                if not isinstance(error, Unavailable) or self._is_too_long(failing_since):
+                    for waiter in self._all():
+                        waiter.error = copy.copy(error)
+                        waiter.changed.set()
+                    return
+
+    async def _poll(self) -> None:
+        if self._cursor is None:
+            _, self._cursor = await self.changes(None, 0)
+            woken = self._all()
+        else:
+            changes, self._cursor = await self.changes(self._cursor, _POLL_SECONDS)
+            woken = [w for change in changes for w in self._waiters.get(change["intent_id"], ())]
+        for waiter in woken:
+            waiter.changed.set()
+
+    def _all(self) -> list[_Waiter]:
+        return [waiter for waiters in self._waiters.values() for waiter in waiters]
+
+    def _is_too_long(self, failing_since: float) -> bool:
+        return time.monotonic() - failing_since >= self._transport.settings.max_outage
+
+    def _leave(self, intent_id: str, waiter: _Waiter) -> None:
+        self._waiters[intent_id].discard(waiter)
+        if not self._waiters[intent_id]:
+            del self._waiters[intent_id]
+        if not self._waiters and self._task is not None:
+            self._task.cancel()
+            self._task = None

@@ -1,0 +1,145 @@
+"""One call that needs the gate's permission, and what adapters tell the guards below them."""
+
+from __future__ import annotations
+
+import itertools
+import json
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import KW_ONLY, dataclass, field, replace
+from typing import Any, Literal
+
+from ._api import header_key
+from ._settings import check_seconds
+from .errors import Misconfigured
+
+Hold = Literal["wait", "raise", "tell"]
+
+
+@dataclass(frozen=True)
+class Call:
+    """A write for `Gate.run` and `Gate.check`.
+
+    Attributes:
+        resource: what is written to, as policies name it.
+        arguments: the payload.
+        trigger: the kind of action.
+        key: names the call across retries and restarts, within its resource, trigger and API key.
+            A repeat gets the first one's outcome until a day after that ended. Any text.
+        hold: what a held call does. `wait` for the decision; `raise` `Held`; or `tell`, which
+            returns the `for_model` text of `Held`, and of every other `GateError`.
+        timeout: seconds to wait for people, a connector or another process that runs this call.
+            Then it raises `Held` or `InDoubt`, and a repeat continues it.
+        join: whether it continues an equal call of this agent that is still open.
+        keep_result: whether the gate stores the result. If not, a repeat raises `AlreadyDone`.
+        dry_run: returns a `Simulation`, and writes nothing.
+        expires_in: how long people may take, at most `30d`.
+        lease: seconds after this process dies until the write is in doubt, from 5 to 900.
+        policy: a named policy to apply in addition to the gates.
+        metadata: context for rules; it must be the same in a repeat.
+        record_count: the number of records, if the payload does not have them.
+    """
+
+    resource: str
+    arguments: Mapping[str, Any] = field(repr=False)
+    _: KW_ONLY
+    trigger: str = "write"
+    key: str | None = None
+    hold: Hold = "wait"
+    timeout: float | None = None
+    join: bool = True
+    keep_result: bool = True
+    dry_run: bool = False
+    expires_in: str = "3d"
+    lease: float = 30
+    policy: str | None = None
+    metadata: Mapping[str, Any] | None = None
+    record_count: int | None = None
+
+    def __post_init__(self) -> None:
+        if not isinstance(self.resource, str) or not self.resource:
+            raise Misconfigured('name a resource, as in @gate.guard(resource="crm.contacts")')
+        if not isinstance(self.arguments, Mapping):
+            raise Misconfigured("a payload must be a mapping of names to values")
+        if self.hold not in ("wait", "raise", "tell"):
+            raise Misconfigured('hold must be "wait", "raise" or "tell"')
+        if self.key is not None:
+            header_key(self.key)
+        if self.timeout is not None:
+            check_seconds("timeout", self.timeout)
+        check_seconds("lease", self.lease, 5, 900)
+
+    @property
+    def idempotency_key(self) -> str | None:
+        """What the gate gets as `Idempotency-Key`: two tools may use the same order number."""
+        if self.key is None:
+            return None
+        parts = [self.resource, self.trigger, self.key]
+        return header_key(json.dumps(parts, separators=(",", ":")))
+
+
+@contextmanager
+def call_options(*, key: str | None = None, hold: Hold | None = None) -> Iterator[None]:
+    """Gives the guarded functions that are called inside the block a key and a hold mode.
+
+    The first call gets `key`, further ones `key#2` and so on; a guard's own `key=` wins. Guarded
+    functions that those call in turn are not affected.
+    """
+    with scope(Options(key, hold, current_scope().running)):
+        yield
+
+
+@dataclass(frozen=True)
+class Options:
+    """What `call_options` set."""
+
+    key: str | None = None
+    hold: Hold | None = None
+    running: frozenset[str] = frozenset()
+    """The resources of the writes that this code is part of."""
+    permit: Permit | None = None
+    _calls: Iterator[int] = field(default_factory=lambda: itertools.count(1))
+
+    def apply(self, call: Call) -> Call:
+        key = call.key
+        if key is None and self.key is not None:
+            number = next(self._calls)
+            key = self.key if number == 1 else f"{self.key}#{number}"
+        return replace(call, key=key, hold=self.hold or call.hold)
+
+
+class Permit:
+    """The claim that `Gate.run` holds, for the guard of the same call to use instead of asking."""
+
+    def __init__(self, gate: object, call: Call, approved: Mapping[str, Any]) -> None:
+        self.gate = gate
+        self.call = call
+        self.approved = approved
+        self._unused = [True]
+
+    def take(self) -> bool:
+        """True at most once, whichever threads ask."""
+        try:
+            return self._unused.pop()
+        except IndexError:
+            return False
+
+
+_scope: ContextVar[Options | None] = ContextVar("quorum_gate_scope", default=None)
+
+
+def current_scope() -> Options:
+    return _scope.get() or Options()
+
+
+@contextmanager
+def scope(options: Options) -> Iterator[None]:
+    token = _scope.set(options)
+    try:
+        yield
+    finally:
+        _scope.reset(token)
+        # Tasks that were started inside keep a copy of the context, and may outlive the claim.
+        if options.permit is not None:
+            options.permit.take()

@@ -1,0 +1,390 @@
+"""`Gate` and `AsyncGate`. Both guard sync and async functions; they differ in the plain client."""
+
+from __future__ import annotations
+
+import functools
+import os
+import ssl
+from collections.abc import (
+    AsyncGenerator,
+    Awaitable,
+    Callable,
+    Collection,
+    Coroutine,
+    Generator,
+    Mapping,
+    Sequence,
+)
+from dataclasses import replace
+from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, overload
+
+from . import _attempt, _io, _run
+from ._api import Api
+from ._settings import Settings, check_seconds, read_api_key, read_endpoints
+from ._worker import Flag, Worker
+from .call import Call, Hold
+from .errors import GateError, Misconfigured
+from .guard import Guard
+from .models import Intent, Order
+
+P = ParamSpec("P")
+T = TypeVar("T")
+Self = TypeVar("Self", bound="BaseGate")
+
+
+class BaseGate:
+    """A client of one gate with one API key. Share it between threads, event loops and forks.
+
+    Args:
+        endpoint: nodes, as a list or separated by commas; the first that answers is used.
+            Default: `QGATE_ENDPOINT`, else `http://127.0.0.1:4000`.
+        api_key: default: `QGATE_API_KEY`. If that is not set yet, the environment is read again
+            at the first request.
+        timeout: seconds for one request, with all its retries.
+        max_outage: seconds for which calls keep waiting for a decision while no node answers.
+        ssl_context: for https, if the system's certificate authorities will not do.
+    """
+
+    def __init__(
+        self,
+        endpoint: str | Sequence[str] | None = None,
+        api_key: str | None = None,
+        *,
+        timeout: float = 15,
+        max_outage: float = 300,
+        ssl_context: ssl.SSLContext | None = None,
+    ) -> None:
+        self._given = (endpoint, api_key)
+        self._settings = Settings(
+            read_endpoints(endpoint),
+            read_api_key(api_key),
+            check_seconds("timeout", timeout, 0.001),
+            check_seconds("max_outage", max_outage),
+            ssl_context,
+        )
+        self._apis: dict[tuple[int, Settings], Api] = {}
+
+    def __repr__(self) -> str:
+        urls = ",".join(endpoint.url for endpoint in self._settings.endpoints)
+        return f"{type(self).__name__}({urls!r})"
+
+    def __deepcopy__(self: Self, memo: object) -> Self:
+        # Frameworks copy their tools, and with them whatever those refer to.
+        return self
+
+    def __getstate__(self) -> object:
+        raise TypeError("a Gate is not pickled, since it holds an API key: create one per process")
+
+    @overload
+    def guard(
+        self,
+        resource: str,
+        *,
+        trigger: str = ...,
+        hold: Literal["wait", "raise"] = ...,
+        key: str | Callable[..., str | None] | None = ...,
+        payload: Callable[..., Mapping[str, Any]] | None = ...,
+        exclude: Collection[str] = ...,
+        timeout: float | None = ...,
+        join: bool = ...,
+        keep_result: bool = ...,
+        dry_run: Literal[False] = ...,
+        expires_in: str = ...,
+        lease: float = ...,
+        policy: str | None = ...,
+        metadata: Mapping[str, Any] | None = ...,
+    ) -> Callable[[Callable[P, T]], Callable[P, T]]: ...
+
+    @overload
+    def guard(
+        self,
+        resource: str,
+        *,
+        trigger: str = ...,
+        hold: Hold = ...,
+        key: str | Callable[..., str | None] | None = ...,
+        payload: Callable[..., Mapping[str, Any]] | None = ...,
+        exclude: Collection[str] = ...,
+        timeout: float | None = ...,
+        join: bool = ...,
+        keep_result: bool = ...,
+        dry_run: bool = ...,
+        expires_in: str = ...,
+        lease: float = ...,
+        policy: str | None = ...,
+        metadata: Mapping[str, Any] | None = ...,
+    ) -> Callable[[Callable[P, Any]], Callable[P, Any]]: ...
+
+    def guard(
+        self,
+        resource: str,
+        *,
+        trigger: str = "write",
+        hold: Hold = "wait",
+        key: str | Callable[..., str | None] | None = None,
+        payload: Callable[..., Mapping[str, Any]] | None = None,
+        exclude: Collection[str] = (),
+        timeout: float | None = None,
+        join: bool = True,
+        keep_result: bool = True,
+        dry_run: bool = False,
+        expires_in: str = "3d",
+        lease: float = 30,
+        policy: str | None = None,
+        metadata: Mapping[str, Any] | None = None,
+    ) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
+        """Decorates a sync or async function or method, so that it runs only as the gate allows.
+
+        Its arguments are the payload, by parameter name, with defaults other than None. It runs at
+        most once for each intent, on copies of the approved arguments. If it raises anything but
+        `NotDone`, the caller gets `InDoubt`. Where a connector serves the resource it does not
+        run, and the call returns the connector's result.
+
+        Args:
+            key: a template over the arguments, as `"refund-{order_id}"`, or a function of them.
+            payload: makes the payload from the arguments, if they are not data themselves. The
+                function runs only if they still map to what was approved.
+            exclude: parameters that stay out of the payload. `self`, `cls` and the context objects
+                of agent frameworks always do.
+
+        The other options are those of `Call`.
+        """
+        template = Call(
+            resource,
+            {},
+            trigger=trigger,
+            hold=hold,
+            timeout=timeout,
+            join=join,
+            keep_result=keep_result,
+            dry_run=dry_run,
+            expires_in=expires_in,
+            lease=lease,
+            policy=policy,
+            metadata=metadata,
+        )
+        return lambda function: Guard(self, function, template, key, payload, exclude).wrap()
+
+    def run(self, call: Call, perform: Callable[[dict[str, Any]], Any]) -> Any:
+        """Submits, waits as `call.hold` says, claims, calls `perform` and reports.
+
+        `perform` gets the approved arguments as JSON values. Returns what it returned, or for a
+        repeat the recorded result, as JSON; raises a `GateError` otherwise.
+
+        If `perform` calls a guarded function with the same resource, trigger and arguments, that
+        runs once under this claim. Any other guarded call asks the gate by itself.
+        """
+        try:
+            return _run.run(self._api, call, _run.Write(perform, permit_for=self))
+        except GateError as error:
+            if call.hold == "tell":
+                return error.for_model
+            raise
+
+    async def arun(self, call: Call, perform: Callable[[dict[str, Any]], Any]) -> Any:
+        """`run` without blocking the event loop. What `perform` returns is awaited if it can be."""
+        try:
+            return await _run.arun(self._api, call, _run.Write(perform, permit_for=self))
+        except GateError as error:
+            if call.hold == "tell":
+                return error.for_model
+            raise
+
+    def check(self, call: Call) -> Intent:
+        """Submits the call, or finds it by its key, and returns its intent without claiming it.
+
+        `intent.phase == "held"` answers a framework's "needs approval?"; `run` with the same call
+        continues it. Raises `Duplicate`, `Refused` and `Unavailable`, but nothing for a phase.
+        """
+        return _io.block_on(self._check(_run.snapshot(call)))
+
+    async def acheck(self, call: Call) -> Intent:
+        """`check` without blocking the event loop."""
+        return await _io.wait_on(self._check(_run.snapshot(call)))
+
+    async def _check(self, call: Call) -> Intent:
+        if call.dry_run:
+            raise Misconfigured("a dry run has no intent to check: use run or simulate")
+        return await _attempt.submit(self._api(), call)
+
+    def _resolved(self) -> Settings:
+        if not self._settings.api_key:
+            endpoint, api_key = self._given
+            found = read_api_key(api_key)
+            if not found:
+                raise Misconfigured(
+                    "there is no API key. Set QGATE_API_KEY or pass api_key=; for a local gate, "
+                    "run `. .qgate/dev/env`"
+                )
+            self._settings = replace(self._settings, endpoints=read_endpoints(endpoint), api_key=found)
+        return self._settings
+
+    def _api(self) -> Api:
+        """On the I/O thread. A forked child gets connections of its own."""
+        owner = (os.getpid(), self._resolved())
+        if owner not in self._apis:
+            self._apis[owner] = Api(owner[1])
+        return self._apis[owner]
+
+    def _is_same_agent(self, other: object) -> bool:
+        if not isinstance(other, BaseGate):
+            return False
+        mine, theirs = self._resolved(), other._resolved()
+        return (mine.endpoints, mine.api_key) == (theirs.endpoints, theirs.api_key)
+
+
+async def _call(gate: BaseGate, method: Callable[..., Awaitable[T]], args: Any, kwargs: Any) -> T:
+    return await method(gate._api(), *args, **kwargs)
+
+
+class _Stream:
+    """An async generator that runs on the I/O thread, item by item."""
+
+    END: Any = object()
+
+    def __init__(self, start: Callable[[], AsyncGenerator[Any, None]]) -> None:
+        self._start = start
+        self._items: AsyncGenerator[Any, None] | None = None
+
+    async def next(self) -> Any:
+        # Once it is dropped, the I/O thread's event loop closes the generator and its connection.
+        self._items = self._items or self._start()
+        return await anext(self._items, self.END)
+
+
+def _blocking(
+    method: Callable[Concatenate[Api, P], Awaitable[T]],
+) -> Callable[Concatenate[BaseGate, P], T]:
+    @functools.wraps(method)
+    def call(self: BaseGate, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return _io.block_on(_call(self, method, args, kwargs))
+
+    return call
+
+
+def _awaitable(
+    method: Callable[Concatenate[Api, P], Awaitable[T]],
+) -> Callable[Concatenate[BaseGate, P], Coroutine[Any, Any, T]]:
+    @functools.wraps(method)
+    async def call(self: BaseGate, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await _io.wait_on(_call(self, method, args, kwargs))
+
+    return call
+
+
+def _iterator(
+    method: Callable[Concatenate[Api, P], AsyncGenerator[T, None]],
+) -> Callable[Concatenate[BaseGate, P], Generator[T, None, None]]:
+    @functools.wraps(method)
+    def call(self: BaseGate, /, *args: P.args, **kwargs: P.kwargs) -> Generator[T, None, None]:
+        stream = _Stream(lambda: method(self._api(), *args, **kwargs))
+        while (item := _io.block_on(stream.next())) is not stream.END:
+            yield item
+
+    return call
+
+
+def _async_iterator(
+    method: Callable[Concatenate[Api, P], AsyncGenerator[T, None]],
+) -> Callable[Concatenate[BaseGate, P], AsyncGenerator[T, None]]:
+    @functools.wraps(method)
+    async def call(self: BaseGate, /, *args: P.args, **kwargs: P.kwargs) -> AsyncGenerator[T, None]:
+        stream = _Stream(lambda: method(self._api(), *args, **kwargs))
+        while (item := await _io.wait_on(stream.next())) is not stream.END:
+            yield item
+
+    return call
+
+
+class Gate(BaseGate):
+    """Guards, and the plain client with methods that block. `BaseGate` has the arguments."""
+
+    submit = _blocking(Api.submit)
+    batch = _blocking(Api.batch)
+    simulate = _blocking(Api.simulate)
+    intent = _blocking(Api.intent)
+    intents = _iterator(Api.intents)
+    wait = _blocking(Api.wait)
+    changes = _iterator(Api.changes)
+    approve = _blocking(Api.approve)
+    reject = _blocking(Api.reject)
+    revise = _blocking(Api.revise)
+    cancel = _blocking(Api.cancel)
+    resolve = _blocking(Api.resolve)
+    execute = _blocking(Api.execute)
+    claim = _blocking(Api.claim)
+    heartbeat = _blocking(Api.heartbeat)
+    report = _blocking(Api.report)
+    execution = _blocking(Api.execution)
+    audit = _iterator(Api.audit)
+    tail = _iterator(Api.tail)
+    request = _blocking(Api.request)
+    close = _blocking(Api.close)
+
+    def work(
+        self,
+        handle: Callable[[Order], Any],
+        destinations: Sequence[str] | None = None,
+        *,
+        lease: float = 30,
+        stop: Flag | None = None,
+        limit: int | None = None,
+    ) -> int:
+        """A worker's loop: claims orders, calls `handle` with heartbeats, and reports each.
+
+        It continues after failed orders and outages, until `stop` is set or `limit` orders are
+        handled, and returns their number. Exceptions count as in a guarded function.
+        """
+        return Worker(self._api, handle, destinations, lease, stop, limit).run()
+
+    def __enter__(self) -> Gate:
+        return self
+
+    def __exit__(self, *error: object) -> None:
+        if self._apis:
+            self.close()
+
+
+class AsyncGate(BaseGate):
+    """Guards, and the plain client for asyncio. `BaseGate` has the arguments."""
+
+    submit = _awaitable(Api.submit)
+    batch = _awaitable(Api.batch)
+    simulate = _awaitable(Api.simulate)
+    intent = _awaitable(Api.intent)
+    intents = _async_iterator(Api.intents)
+    wait = _awaitable(Api.wait)
+    changes = _async_iterator(Api.changes)
+    approve = _awaitable(Api.approve)
+    reject = _awaitable(Api.reject)
+    revise = _awaitable(Api.revise)
+    cancel = _awaitable(Api.cancel)
+    resolve = _awaitable(Api.resolve)
+    execute = _awaitable(Api.execute)
+    claim = _awaitable(Api.claim)
+    heartbeat = _awaitable(Api.heartbeat)
+    report = _awaitable(Api.report)
+    execution = _awaitable(Api.execution)
+    audit = _async_iterator(Api.audit)
+    tail = _async_iterator(Api.tail)
+    request = _awaitable(Api.request)
+    close = _awaitable(Api.close)
+
+    async def work(
+        self,
+        handle: Callable[[Order], Any],
+        destinations: Sequence[str] | None = None,
+        *,
+        lease: float = 30,
+        stop: Flag | None = None,
+        limit: int | None = None,
+    ) -> int:
+        """`Gate.work` for an async `handle`. Run several to carry out orders concurrently."""
+        return await Worker(self._api, handle, destinations, lease, stop, limit).arun()
+
+    async def __aenter__(self) -> AsyncGate:
+        return self
+
+    async def __aexit__(self, *error: object) -> None:
+        if self._apis:
+            await self.close()

@@ -1,0 +1,218 @@
+"""Why a call did not end with a result. Every error says what happened and what to do next."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, ClassVar
+
+_DETAIL_CHARS_MAX = 1_000
+
+
+def one_line(text: str) -> str:
+    """Foreign text made safe for terminals, logs and prompts: printable, and of bounded length."""
+    shown = "".join(c if c.isprintable() else " " for c in text[:_DETAIL_CHARS_MAX])
+    return shown + "..." if len(text) > _DETAIL_CHARS_MAX else shown
+
+
+@dataclass(frozen=True)
+class Reason:
+    """One rule that applied, with its place in the policy."""
+
+    rule: str
+    outcome: str
+    message: str
+    file: str | None = None
+    line: int | None = None
+
+
+class GateError(Exception):
+    """The base of all errors. `str(error)` is for people, `error.for_model` for a language model.
+
+    Attributes:
+        detail: the cause, as the gate, a reviewer or the function gave it.
+        intent_id: the intent, if there is one.
+        url: the intent on the review page.
+        reasons: the rules that applied.
+    """
+
+    _what: ClassVar[str] = "The call failed"
+    _next: ClassVar[str] = ""
+    _next_for_model: ClassVar[str] = "Nothing was written. Do not repeat this call; tell the user."
+
+    def __init__(
+        self,
+        detail: str = "",
+        *,
+        intent_id: str | None = None,
+        url: str | None = None,
+        reasons: Sequence[Reason] = (),
+    ) -> None:
+        super().__init__(detail)
+        self.detail = detail
+        self.intent_id = intent_id
+        self.url = url
+        self.reasons = tuple(reasons)
+
+    def __str__(self) -> str:
+        link = f" See {self.url}" if self.url else ""
+        return f"{self.summary} {self._next}{link}".rstrip()
+
+    @property
+    def summary(self) -> str:
+        """What happened and why, in one sentence."""
+        return self._summary(self.detail)
+
+    @property
+    def for_model(self) -> str:
+        """The outcome as a tool's result: whether anything was written, and what to do now."""
+        return f"{self._summary(self._detail_for_model())} {self._next_for_model}"
+
+    def _detail_for_model(self) -> str:
+        return self.detail
+
+    def _summary(self, detail: str) -> str:
+        intent = f" ({self.intent_id})" if self.intent_id else ""
+        cause = f": {one_line(str(detail)).rstrip('.')}" if detail else ""
+        return f"{self._what}{intent}{cause}."
+
+
+class Held(GateError):
+    """People have to decide first. The intent stays open."""
+
+    _what = "Held for a person's approval"
+    _next = "Nothing was written. Once it is approved, the same call carries it out."
+    _next_for_model = (
+        "Nothing was written. Do not repeat this call or work around it; "
+        "tell the user that it waits for approval, and continue with other work."
+    )
+
+
+class Blocked(GateError):
+    """Policy forbids the write."""
+
+    _what = "Blocked by policy"
+    _next = "Nothing was written. Change the call, or have an admin change the rule."
+    _next_for_model = "Nothing was written. Do not repeat this call or work around the rule."
+
+
+class Rejected(GateError):
+    """A reviewer refused the write."""
+
+    _what = "Rejected by a reviewer"
+    _next = "Nothing was written. If it is still wanted, make a new call with a new key."
+    _next_for_model = "Nothing was written. Do not repeat this call or work around the decision."
+
+
+class Cancelled(Rejected):
+    """The intent was withdrawn, by its agent or a reviewer."""
+
+    _what = "Cancelled"
+
+
+class Expired(GateError):
+    """The intent was not decided, or not started, in time."""
+
+    _what = "Expired before it was carried out"
+    _next = "Nothing was written. Call again with a new key, and perhaps a longer expires_in."
+
+
+class Duplicate(GateError):
+    """Policy found the same action in its dedup window. `intent_id` is the first intent."""
+
+    _what = "Duplicate of an earlier call"
+    _next = "This call wrote nothing. Check whether the first one did what you want."
+    _next_for_model = "Nothing was written this time. Do not repeat this call."
+
+
+class AlreadyDone(Duplicate):
+    """This very call succeeded earlier, but the gate has no result to return for it."""
+
+    _what = "Already carried out"
+    _next = "It was not written again. Treat it as done."
+    _next_for_model = "It succeeded earlier and was not written again. Do not repeat this call."
+
+
+class Frozen(GateError):
+    """The write is allowed, but a freeze stops it for now."""
+
+    _what = "Stopped by a freeze"
+    _next = "Nothing was written yet, and it stays allowed. Repeat the call after the freeze."
+    _next_for_model = "Nothing was written yet. Do not repeat this call now; tell the user."
+
+
+class InDoubt(GateError):
+    """The write was started, and nobody knows how much of it happened."""
+
+    _what = "In doubt"
+    _next = (
+        "It may have been written. Check the target before you call again; if the intent is in "
+        "phase in_doubt, a reviewer records the outcome with `qgate intent resolve`."
+    )
+    _next_for_model = (
+        "It may have been written. Do not repeat this call; tell the user that a person has to "
+        "check the outcome."
+    )
+
+
+class NotDone(GateError):
+    """The write failed and is known to have changed nothing.
+
+    Raise it in a guarded function to say so; any other exception leaves the write in doubt.
+    """
+
+    _what = "Not carried out"
+    _next = "Nothing was written. Remove the cause, then make a new call with a new key."
+    _next_for_model = "Nothing was written. Call again only if you can remove the cause."
+
+
+class Unavailable(GateError):
+    """No node gave a usable answer in time. The gate may have received the request all the same."""
+
+    _what = "The gate is unavailable"
+    _next = (
+        "This call wrote nothing. Check QGATE_ENDPOINT and `qgate cluster status`, then repeat it "
+        "with the same key."
+    )
+    _next_for_model = "The tool did not run. Do not work around the gate; tell the user."
+
+    def _detail_for_model(self) -> str:
+        # Addresses of nodes are of no use to a model.
+        return ""
+
+
+class Refused(GateError):
+    """The gate refused a request.
+
+    Attributes:
+        status: the HTTP status.
+        code: one of the gate's error codes, such as `forbidden`.
+        body: the whole answer.
+    """
+
+    _what = "The gate refused the request"
+    _next = "docs/errors/README.md says what to do for each code."
+
+    status: int = 0
+    code: str = ""
+    body: Mapping[str, Any] = {}
+
+
+class KeyReused(Refused):
+    """The key already names a call with other arguments or options."""
+
+    _what = "The key belongs to another call"
+    _next = "Nothing was written. Repeat that call unchanged, or give this one its own key."
+
+
+class Misconfigured(GateError, ValueError):
+    """An endpoint, the API key or an option is missing or invalid."""
+
+    _what = "Invalid configuration"
+
+
+class Unencodable(GateError, TypeError):
+    """A value cannot be sent to the gate as JSON."""
+
+    _what = "Cannot be sent to the gate"
+    _next = "Nothing was written. Pass plain data, or give the guard exclude= or payload=."

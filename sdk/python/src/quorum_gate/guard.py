@@ -1,0 +1,160 @@
+"""What `Gate.guard` makes of a function."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from collections.abc import Callable, Collection, Mapping
+from contextlib import AbstractContextManager
+from dataclasses import replace
+from typing import Any, Protocol
+
+from . import _run
+from ._api import Api
+from ._json import encode, same
+from ._parameters import Parameters, Snapshot
+from ._restore import Mismatch
+from .call import Call, Options, current_scope, scope
+from .errors import GateError, Misconfigured, NotDone
+
+_ATTRIBUTE = "__quorum_gate_guard__"
+
+
+class Client(Protocol):
+    """What a guard needs of its gate."""
+
+    def _api(self) -> Api: ...
+
+    def _is_same_agent(self, other: object) -> bool: ...
+
+
+def guard_of(function: object) -> Guard | None:
+    """The guard of a guarded function or method, also below other decorators."""
+    found = getattr(function, _ATTRIBUTE, None)
+    return found if isinstance(found, Guard) else None
+
+
+class Guard:
+    """One guarded function.
+
+    Attributes:
+        gate: the client that it asks.
+        template: its resource, trigger and options, as a call without arguments.
+    """
+
+    def __init__(
+        self,
+        gate: Client,
+        function: Callable[..., Any],
+        template: Call,
+        key: str | Callable[..., str | None] | None,
+        payload: Callable[..., Mapping[str, Any]] | None,
+        exclude: Collection[str],
+    ) -> None:
+        if isinstance(function, staticmethod | classmethod | type) or not callable(function):
+            raise Misconfigured("guard a function: put @gate.guard directly above its def")
+        body = inspect.unwrap(function)
+        if inspect.isgeneratorfunction(body) or inspect.isasyncgenfunction(body):
+            raise Misconfigured("a generator writes after its call has returned: return a list")
+        self.gate = gate
+        self.template = template
+        self._function = function
+        self._key = key
+        self._payload = payload
+        self._parameters = Parameters(function, exclude)
+
+    def call(self, /, *args: Any, **kwargs: Any) -> Call:
+        """The call that the function makes for these arguments, for `Gate.check`."""
+        return self._prepare(args, kwargs)[0]
+
+    def wrap(self) -> Callable[..., Any]:
+        function = self._function
+
+        def guarded(*args: Any, **kwargs: Any) -> Any:
+            hold = current_scope().hold or self.template.hold
+            try:
+                call, write = self._enter(args, kwargs)
+                if call is not None:
+                    return _run.run(self.gate._api, call, write)
+            except GateError as error:
+                if hold == "tell":
+                    return error.for_model
+                raise
+            with _without_permit():
+                return function(*args, **kwargs)
+
+        async def guarded_async(*args: Any, **kwargs: Any) -> Any:
+            hold = current_scope().hold or self.template.hold
+            try:
+                call, write = self._enter(args, kwargs)
+                if call is not None:
+                    return await _run.arun(self.gate._api, call, write)
+            except GateError as error:
+                if hold == "tell":
+                    return error.for_model
+                raise
+            with _without_permit():
+                return await function(*args, **kwargs)
+
+        is_async = any(map(inspect.iscoroutinefunction, (function, type(function).__call__)))
+        wrapper = functools.wraps(function)(guarded_async if is_async else guarded)
+        setattr(wrapper, _ATTRIBUTE, self)
+        return wrapper
+
+    def _enter(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> tuple[Call | None, _run.Write]:
+        """No call if an adapter above already holds the claim for it."""
+        call, snapshot = self._prepare(args, kwargs)
+
+        def perform(approved: dict[str, Any]) -> Any:
+            try:
+                if snapshot is not None:
+                    positional, named = self._parameters.arguments(snapshot, approved)
+                elif same(self._mapped(args, kwargs), approved):
+                    positional, named = args, kwargs
+                else:
+                    raise Mismatch("payload= maps the arguments to something else")
+            except Exception as error:
+                raise NotDone(f"what was approved does not fit the function: {error}") from error
+            return self._function(*positional, **named)
+
+        write = _run.Write(perform, self._parameters.result)
+        return None if self._is_claimed(call, snapshot) else current_scope().apply(call), write
+
+    def _prepare(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> tuple[Call, Snapshot | None]:
+        named = self._parameters.by_name(args, kwargs)
+        snapshot = None if self._payload else self._parameters.snapshot(args, kwargs)
+        payload = snapshot.payload if snapshot else self._mapped(args, kwargs)
+        if not isinstance(self._key, str):
+            key = self._key(*args, **kwargs) if self._key else None
+        else:
+            try:
+                key = self._key.format_map(named)
+            except (LookupError, AttributeError, ValueError) as error:
+                raise Misconfigured(f"key={self._key!r} does not fit: {error!r}") from None
+        return replace(self.template, arguments=payload, key=key), snapshot
+
+    def _mapped(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
+        assert self._payload is not None, "only guards with payload= map their arguments"
+        return encode(self._payload(*args, **kwargs), "payload")
+
+    def _is_claimed(self, call: Call, snapshot: Snapshot | None) -> bool:
+        """Whether the gate has already judged exactly what this guard would ask."""
+        permit = current_scope().permit
+        if permit is None or call.dry_run or not self.gate._is_same_agent(permit.gate):
+            return False
+        judged = permit.call
+        if (call.resource, call.trigger) != (judged.resource, judged.trigger):
+            return False
+        for name in ("policy", "metadata", "record_count"):
+            if getattr(call, name) not in (None, getattr(judged, name)):
+                return False
+        # A key of its own promises one write across calls that the adapter's key tells apart.
+        if call.key not in (None, judged.key):
+            return False
+        if snapshot is None:
+            return same(call.arguments, permit.approved) and permit.take()
+        return self._parameters.are_approved(snapshot, permit.approved) and permit.take()
+
+
+def _without_permit() -> AbstractContextManager[None]:
+    return scope(Options(running=current_scope().running))

@@ -1,0 +1,174 @@
+"""What the gate answers, checked before anything acts on it. `raw` always has the whole answer."""
+
+from __future__ import annotations
+
+import re
+import threading
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, TypeVar
+
+from . import errors
+from ._http import Malformed
+from .errors import GateError, Reason
+
+T = TypeVar("T")
+
+OPEN_PHASES = frozenset({"held", "allowed", "claimed", "in_doubt"})
+PHASES = OPEN_PHASES | {"succeeded", "failed", "blocked", "rejected", "cancelled", "expired"}
+IDENTIFIER = re.compile(r"[A-Za-z0-9_-]{1,255}")
+
+
+@dataclass(frozen=True)
+class Intent:
+    """A write that was asked for, in the phase that it had when the gate answered."""
+
+    id: str
+    phase: str
+    url: str
+    """Where people see and decide it."""
+    revision: int
+    approval_digest: str | None
+    reasons: tuple[Reason, ...]
+    raw: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @property
+    def payload(self) -> Any:
+        """The current payload. Answers of `submit` and `intents` may lack it: use `intent`."""
+        return self.raw["payload"]
+
+    def error(self) -> GateError | None:
+        """What a guarded call raises in this phase; None if allowed, claimed or succeeded."""
+        kind = _ERRORS.get(self.phase)
+        if kind is None:
+            return None
+        detail = ""
+        if self.phase in ("held", "blocked"):
+            outcome = "hold" if self.phase == "held" else "block"
+            found = (reason.message for reason in self.reasons if reason.outcome == outcome)
+            detail = "; ".join(dict.fromkeys(found))
+        if self.phase == "failed" and self.raw.get("effect") == "none":
+            kind = errors.NotDone
+        return self.explain(kind, detail or str(self.raw.get("block_reason") or ""))
+
+    def explain(self, kind: type[GateError], detail: str) -> GateError:
+        """An error of this kind that points to the intent."""
+        return kind(detail, intent_id=self.id, url=self.url, reasons=self.reasons)
+
+
+_ERRORS: dict[str, type[GateError]] = {
+    "held": errors.Held,
+    "blocked": errors.Blocked,
+    "rejected": errors.Rejected,
+    "cancelled": errors.Cancelled,
+    "expired": errors.Expired,
+    "in_doubt": errors.InDoubt,
+    "failed": errors.InDoubt,
+}
+
+
+@dataclass(frozen=True)
+class Order:
+    """A claimed intent: the permission to write `payload` once."""
+
+    id: str
+    intent_id: str
+    resource: str
+    run_by: str
+    """`caller`, or `gate` if a connector writes: then do not write."""
+    fence: int
+    payload: Any = field(repr=False)
+    token: str | None = field(repr=False)
+    raw: Mapping[str, Any] = field(repr=False, compare=False)
+    lost: threading.Event = field(default_factory=threading.Event, repr=False, compare=False)
+    """Set by `work` when the gate says that the order is over: stop as soon as you can."""
+
+
+@dataclass(frozen=True)
+class Simulation:
+    """What policy would decide. Dedup windows and rate limits are not consulted."""
+
+    outcome: str
+    """`allow`, `hold` or `block`."""
+    record_count: int | None
+    reasons: tuple[Reason, ...]
+    raw: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @property
+    def for_model(self) -> str:
+        """The outcome as a tool's result."""
+        why = errors.one_line("; ".join(dict.fromkeys(reason.message for reason in self.reasons)))
+        why = f" ({why})" if why else ""
+        return f"Dry run: policy would {self.outcome} this call{why}. Nothing was written."
+
+
+def member(body: Any, name: str, kind: type[T]) -> T:
+    """A required member of an answer."""
+    value = body.get(name) if isinstance(body, dict) else None
+    if not isinstance(value, kind):
+        raise Malformed(f"the answer has no valid `{name}`")
+    return value
+
+
+def identifier(body: Any, *names: str) -> str:
+    """An id under the first of these names that the answer has; safe in paths and headers."""
+    name = next((name for name in names if isinstance(body, dict) and name in body), names[0])
+    value = member(body, name, str)
+    if not IDENTIFIER.fullmatch(value):
+        raise Malformed(f"the answer has no valid `{name}`")
+    return value
+
+
+def intent_url(endpoint: str, intent_id: str) -> str:
+    return f"{endpoint}/#/intent/{intent_id}"
+
+
+def read_intent(body: Any, endpoint: str) -> Intent:
+    intent_id = identifier(body, "intentId", "id")
+    phase = member(body, "phase", str)
+    if phase not in PHASES:
+        raise Malformed("the answer has an unknown `phase`")
+    return Intent(
+        id=intent_id,
+        phase=phase,
+        url=intent_url(endpoint, intent_id),
+        revision=member(body, "revision", int),
+        approval_digest=body.get("approval_digest"),
+        reasons=_read_reasons(body),
+        raw=body,
+    )
+
+
+def read_order(body: Any) -> Order:
+    run_by = member(body, "run_by", str)
+    if run_by not in ("caller", "gate") or "payload" not in body:
+        raise Malformed("the answer is no execution order")
+    return Order(
+        id=identifier(body, "execution_id"),
+        intent_id=identifier(body, "intent_id"),
+        resource=member(body, "resource", str),
+        run_by=run_by,
+        fence=member(body, "fence", int),
+        payload=body["payload"],
+        token=identifier(body, "execution_token") if body.get("execution_token") else None,
+        raw=body,
+    )
+
+
+def read_simulation(body: Any) -> Simulation:
+    outcome = member(body, "outcome", str)
+    return Simulation(outcome, body.get("record_count"), _read_reasons(body), body)
+
+
+def _read_reasons(body: dict[str, Any]) -> tuple[Reason, ...]:
+    listed = member(body, "reasons", list) if "reasons" in body else []
+    return tuple(
+        Reason(
+            rule=member(reason, "rule", str),
+            outcome=member(reason, "outcome", str),
+            message=member(reason, "message", str),
+            file=reason.get("file"),
+            line=reason.get("line"),
+        )
+        for reason in listed
+    )
