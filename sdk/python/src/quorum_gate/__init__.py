@@ -1,9 +1,9 @@
 """Quorum Gate for Python: a write runs only as the gate allows, and at most once.
 
-    gate = Gate()  # QGATE_ENDPOINT, QGATE_API_KEY
+gate = Gate()  # QGATE_ENDPOINT, QGATE_API_KEY
 
-    @gate.guard(resource="crm.contacts")
-    def update_contacts(records: list[dict]) -> int: ...
+@gate.guard(resource="crm.contacts")
+def update_contacts(records: list[dict]) -> int: ...
 """
 
 from .call import Call, Hold, call_options
@@ -32,8 +32,34 @@ from .models import Intent, Order, Simulation
 from .webhook import InvalidSignature, verify_webhook
 
 __all__ = [
-    "AlreadyDone", "AsyncGate", "BaseGate", "Blocked", "Call", "Cancelled", "Duplicate", "Expired",
-    "Frozen", "Gate", "GateError", "Guard", "Held", "Hold", "InDoubt", "Intent", "InvalidSignature",
-    "KeyReused", "Misconfigured", "NotDone", "Order", "Reason", "Refused", "Rejected", "Simulation",
-    "Unavailable", "Unencodable", "call_options", "guard_of", "verify_webhook",
+    "AlreadyDone",
+    "AsyncGate",
+    "BaseGate",
+    "Blocked",
+    "Call",
+    "Cancelled",
+    "Duplicate",
+    "Expired",
+    "Frozen",
+    "Gate",
+    "GateError",
+    "Guard",
+    "Held",
+    "Hold",
+    "InDoubt",
+    "Intent",
+    "InvalidSignature",
+    "KeyReused",
+    "Misconfigured",
+    "NotDone",
+    "Order",
+    "Reason",
+    "Refused",
+    "Rejected",
+    "Simulation",
+    "Unavailable",
+    "Unencodable",
+    "call_options",
+    "guard_of",
+    "verify_webhook",
 ]

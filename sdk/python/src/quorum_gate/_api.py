@@ -9,6 +9,7 @@ import re
 import time
 from collections.abc import AsyncGenerator, Mapping, Sequence
 from contextlib import aclosing
+from dataclasses import replace
 from typing import Any, Literal
 
 from ._http import Malformed
@@ -142,7 +143,9 @@ class Api:
         before = None
         while True:
             query = {"phase": phase, "limit": 1000, "before": before}
-            page, before = await self.transport.send(Request("GET", "/v1/intents", None, query), read)
+            page, before = await self.transport.send(
+                Request("GET", "/v1/intents", None, query), read
+            )
             for intent in page:
                 yield intent
             if before is None:
@@ -166,7 +169,7 @@ class Api:
         deadline = time.monotonic() + left
         intent = await self.intent(intent_id)
         if intent.phase in pending and intent.raw.get("sender_agent_id") == await self._whoami():
-            return await self.watcher.wait(intent, lambda now: now.phase not in pending, timeout)
+            return await self.watcher.wait(intent, pending, timeout)
         # The feed has only the caller's own intents.
         while intent.phase in pending and (left := deadline - time.monotonic()) > 0:
             wait = min(left, _POLL_SECONDS)
@@ -187,7 +190,9 @@ class Api:
 
         `repeat` approves it although an equal intent was approved already.
         """
-        return await self._act(intent_id, "approve", digest=digest, reason=reason, repeat=repeat or None)
+        return await self._act(
+            intent_id, "approve", digest=digest, reason=reason, repeat=repeat or None
+        )
 
     async def reject(
         self, intent_id: str, *, digest: str | None = None, reason: str | None = None
@@ -210,7 +215,12 @@ class Api:
     ) -> Intent:
         """Replaces a held intent's payload. Approving it then needs its new `approval_digest`."""
         return await self._act(
-            intent_id, "revise", payload=payload, digest=digest, reason=reason, recordCount=record_count
+            intent_id,
+            "revise",
+            payload=payload,
+            digest=digest,
+            reason=reason,
+            recordCount=record_count,
         )
 
     async def resolve(
@@ -288,7 +298,7 @@ class Api:
             for change in page:
                 yield change
 
-    async def audit(self, **filters: str | int) -> AsyncGenerator[dict[str, Any], None]:
+    async def audit(self, /, **filters: str | int) -> AsyncGenerator[dict[str, Any], None]:
         """Entries of the audit log, by the filters of `GET /v1/audit/entries`, over all pages."""
 
         def read(response: Response) -> tuple[list[dict[str, Any]], Any]:
@@ -306,7 +316,7 @@ class Api:
             query = {**query, "after": None, "cursor": cursor}
 
     async def tail(
-        self, *, after: int | None = None, **filters: str
+        self, /, *, after: int | None = None, **filters: str
     ) -> AsyncGenerator[dict[str, Any], None]:
         """Follows the audit log across nodes, without gaps or repeats.
 
@@ -337,14 +347,21 @@ class Api:
         body: Any = None,
         *,
         query: Mapping[str, object] | None = None,
+        yaml: str | None = None,
     ) -> dict[str, Any]:
-        """Any other route that speaks JSON, with the same fail-over and safe retries."""
+        """Any other route, with the same fail-over and safe retries.
+
+        It sends `body` as JSON, or `yaml` for a policy, a destination, a channel or a sink.
+        """
         if method not in ("GET", "POST", "PUT", "DELETE") or not re.fullmatch(r"/[!-~]*", path):
             raise Misconfigured("expected GET, POST, PUT or DELETE, and a path such as /v1/freezes")
         key = random_key() if method == "POST" else None
         content = None if body is None else dump(encode(body, "body"))
+        request = Request(method, path, content, query or {}, key)
+        if yaml is not None:
+            request = replace(request, body=yaml.encode(), content_type="application/yaml")
         return await self.transport.send(
-            Request(method, path, content, query or {}, key),
+            request,
             lambda answer: {} if answer.status == 204 else answer.json(),
         )
 
@@ -419,7 +436,11 @@ def _intent_body(
     record_count: int | None,
 ) -> dict[str, Any]:
     body = _given(
-        resource=resource, trigger=trigger, policy=policy, metadata=metadata, recordCount=record_count
+        resource=resource,
+        trigger=trigger,
+        policy=policy,
+        metadata=metadata,
+        recordCount=record_count,
     )
     return body | {"payload": encode(payload, "payload")}
 

@@ -108,7 +108,10 @@ class Attempt:
                 if error.status != 409:
                     raise
                 intent = await api.intent(intent.id)
-                if intent.phase == "allowed" and error.code not in ("policy_changed", "not_allowed"):
+                if intent.phase == "allowed" and error.code not in (
+                    "policy_changed",
+                    "not_allowed",
+                ):
                     raise
             else:
                 intent = await self._await_writer(api, intent, "allowed", "claimed")
@@ -143,7 +146,9 @@ class Attempt:
             order_id = intent.raw.get("execution_id")
             order = await api.execution(order_id) if order_id else {}
         except Unavailable as unavailable:
-            raise error or intent.explain(AlreadyDone, "its result cannot be read now") from unavailable
+            raise error or intent.explain(
+                AlreadyDone, "its result cannot be read now"
+            ) from unavailable
         result = order.get("result")
         members = result if isinstance(result, dict) else {}
         if error is not None:
@@ -151,7 +156,9 @@ class Attempt:
         if members.keys() == {"value"}:
             return Recorded(members["value"], is_returned=True)
         if result is None or members.keys() == {"omitted"}:
-            raise intent.explain(AlreadyDone, str(members.get("omitted") or "no result was recorded"))
+            raise intent.explain(
+                AlreadyDone, str(members.get("omitted") or "no result was recorded")
+            )
         return Recorded(result, is_returned=False)
 
     async def _await_writer(self, api: Api, intent: Intent, *phases: str) -> Intent:
@@ -166,4 +173,4 @@ class Attempt:
         left = self._call.timeout
         if left is not None:
             left -= time.monotonic() - self._started
-        return await api.watcher.wait(intent, lambda now: now.phase not in phases, left)
+        return await api.watcher.wait(intent, phases, left, claims="held" in phases)

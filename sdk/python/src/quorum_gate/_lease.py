@@ -100,7 +100,9 @@ class Lease:
                 break
         self.order.lost.set()
         if self._reporting is None:
-            log.warning("%s is in doubt until its write ends: the order is over", self.order.intent_id)
+            log.warning(
+                "%s is in doubt until its write ends: the order is over", self.order.intent_id
+            )
 
     async def _report(self, report: Report) -> None:
         deadline = time.monotonic() + _ORDER_SECONDS
@@ -108,7 +110,9 @@ class Lease:
         try:
             while time.monotonic() < deadline:
                 try:
-                    await self._api.report(self.order, report.status, result=result, effect=report.effect)
+                    await self._api.report(
+                        self.order, report.status, result=result, effect=report.effect
+                    )
                     return
                 except Unavailable:
                     continue

@@ -23,7 +23,12 @@ _CONTEXTS = {
     "autogen_core": {"CancellationToken"},
     "fastmcp": {"Context"},
     "langchain": {"ToolRuntime"},
-    "langchain_core": {"RunnableConfig", "InjectedToolArg", "BaseRunManager", "BaseCallbackManager"},
+    "langchain_core": {
+        "RunnableConfig",
+        "InjectedToolArg",
+        "BaseRunManager",
+        "BaseCallbackManager",
+    },
     "langgraph": {"ToolRuntime", "Runtime", "BaseStore"},
     "mcp": {"Context"},
     "pydantic_ai": {"RunContext"},

@@ -101,7 +101,11 @@ def _convert(value: Any, hint: Any, original: Any, place: str) -> Any:
 
 
 def _infer(value: Any, original: Any) -> Any:
-    if value is None or original is MISSING or type(original) in (type(None), str, int, float, bool):
+    if (
+        value is None
+        or original is MISSING
+        or type(original) in (type(None), str, int, float, bool)
+    ):
         return type(value)
     return type(original)
 
@@ -208,7 +212,10 @@ def _model(value: Any, kind: Any, original: Any, place: str) -> Any:
         names = {"by_name": True} if "by_name" in kind.model_validate_json.__annotations__ else {}
         return kind.model_validate_json(json.dumps(plain), strict=True, **names)
 
-    if isinstance(original, kind) and validate(encode(original)).model_dump() != original.model_dump():
+    if (
+        isinstance(original, kind)
+        and validate(encode(original)).model_dump() != original.model_dump()
+    ):
         raise Mismatch(f"{place} has values that its JSON does not show, such as secrets")
     made = validate(value)
     if isinstance(original, kind):

@@ -14,7 +14,7 @@ from . import _io
 from ._api import Api
 from ._attempt import Attempt, Recorded
 from ._json import encode, same
-from ._lease import Lease, Report
+from ._lease import Lease, Report, log
 from .call import Call, Options, Permit, current_scope, scope
 from .errors import GateError, InDoubt, NotDone
 from .models import Simulation
@@ -84,6 +84,12 @@ async def arun(api: Callable[[], Api], call: Call, write: Write) -> Any:
         if farewell and not isinstance(error, GeneratorExit):
             await asyncio.wait([asyncio.wrap_future(farewell)], timeout=_FAREWELL_SECONDS)
         raise
+
+
+def tell(error: GateError) -> str:
+    """The text for the model. The application never sees the error, so it goes to the log."""
+    log.warning("%s", error, exc_info=error.__cause__)
+    return error.for_model
 
 
 def refuse_lazy(value: object) -> None:

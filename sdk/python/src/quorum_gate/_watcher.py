@@ -1,7 +1,7 @@
 """One long poll on `/v1/changes` for all intents that a client waits for.
 
 Invariant: a waiter reads its intent only after the feed has a cursor, so no change is missed. The
-feed only wakes waiters; what they act on is always a linearizable read.
+feed permits nothing: what follows a wake-up is a linearizable read, or a claim.
 """
 
 from __future__ import annotations
@@ -9,21 +9,24 @@ from __future__ import annotations
 import asyncio
 import copy
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Collection
+from dataclasses import replace
 from typing import Any
 
 from . import _io
 from ._transport import Request, Response, Transport
-from .errors import GateError, Unavailable
+from .errors import Unavailable
 from .models import Intent, member
 
 _POLL_SECONDS = 20
 
 
 class _Waiter:
-    def __init__(self) -> None:
+    def __init__(self, pending: Collection[str]) -> None:
+        self.pending = pending
         self.changed = asyncio.Event()
-        self.error: GateError | None = None
+        self.announced: str | None = None
+        self.error: Exception | None = None
 
 
 class Watcher:
@@ -37,20 +40,30 @@ class Watcher:
         self._cursor: int | None = None
 
     async def wait(
-        self, intent: Intent, is_ready: Callable[[Intent], bool], timeout: float | None
+        self,
+        intent: Intent,
+        pending: Collection[str],
+        timeout: float | None,
+        *,
+        claims: bool = False,
     ) -> Intent:
-        """The intent once it is ready, or as last seen when the time is up."""
-        waiter = _Waiter()
+        """The intent once it has left these phases, or as last seen when the time is up.
+
+        For a caller that `claims` next, an approval needs no read, and only updates the phase.
+        """
+        waiter = _Waiter(pending)
         self._waiters.setdefault(intent.id, set()).add(waiter)
         if self._task is None or self._task.done():
             self._cursor = None
             self._task = _io.spawn(self._follow())
-        if self._cursor is not None:
+        # What happened after a submit is still ahead in the feed, unless the cursor has passed it.
+        leaf = intent.raw.get("audit_leaf")
+        if self._cursor is not None and not (isinstance(leaf, int) and self._cursor <= leaf):
             waiter.changed.set()
         deadline = None if timeout is None else time.monotonic() + timeout
         failing_since = None
         try:
-            while not is_ready(intent):
+            while intent.phase in pending:
                 left = None if deadline is None else deadline - time.monotonic()
                 if left is not None and left <= 0:
                     break
@@ -60,6 +73,8 @@ class Watcher:
                     break
                 if waiter.error is not None:
                     raise waiter.error
+                if claims and waiter.announced == "allowed":
+                    return replace(intent, phase="allowed")
                 waiter.changed.clear()
                 try:
                     intent, failing_since = await self._read(intent.id), None
@@ -81,10 +96,16 @@ class Watcher:
             changes = member(body, "changes", list)
             for change in changes:
                 member(change, "intent_id", str)
+                member(change, "phase", str)
             return changes, member(body, "next", int)
 
         query = {"after": after, "wait": f"{wait}s", "limit": 1000}
-        return await self._transport.send(Request("GET", "/v1/changes", None, query, wait=wait), read)
+        request = Request("GET", "/v1/changes", None, query, wait=wait)
+        changes, cursor = await self._transport.send(request, read)
+        if wait and not changes:
+            # A node that is shutting down, or a proxy, may answer long polls at once.
+            await asyncio.sleep(0.1)
+        return changes, cursor
 
     async def _follow(self) -> None:
         failing_since = None
@@ -92,7 +113,7 @@ class Watcher:
             try:
                 await self._poll()
                 failing_since = None
-            except GateError as error:
+            except Exception as error:
                 # The cluster may come back restored, with a log in which the cursor means nothing.
                 self._cursor = None
                 failing_since = failing_since or time.monotonic()
@@ -105,12 +126,15 @@ class Watcher:
     async def _poll(self) -> None:
         if self._cursor is None:
             _, self._cursor = await self.changes(None, 0)
-            woken = self._all()
-        else:
-            changes, self._cursor = await self.changes(self._cursor, _POLL_SECONDS)
-            woken = [w for change in changes for w in self._waiters.get(change["intent_id"], ())]
-        for waiter in woken:
-            waiter.changed.set()
+            for waiter in self._all():
+                waiter.changed.set()
+            return
+        changes, self._cursor = await self.changes(self._cursor, _POLL_SECONDS)
+        for change in changes:
+            for waiter in self._waiters.get(change["intent_id"], ()):
+                if change["phase"] not in waiter.pending:
+                    waiter.announced = change["phase"]
+                    waiter.changed.set()
 
     def _all(self) -> list[_Waiter]:
         return [waiter for waiters in self._waiters.values() for waiter in waiters]

@@ -178,7 +178,7 @@ class BaseGate:
             return _run.run(self._api, call, _run.Write(perform, permit_for=self))
         except GateError as error:
             if call.hold == "tell":
-                return error.for_model
+                return _run.tell(error)
             raise
 
     async def arun(self, call: Call, perform: Callable[[dict[str, Any]], Any]) -> Any:
@@ -187,7 +187,7 @@ class BaseGate:
             return await _run.arun(self._api, call, _run.Write(perform, permit_for=self))
         except GateError as error:
             if call.hold == "tell":
-                return error.for_model
+                return _run.tell(error)
             raise
 
     def check(self, call: Call) -> Intent:
@@ -216,7 +216,9 @@ class BaseGate:
                     "there is no API key. Set QGATE_API_KEY or pass api_key=; for a local gate, "
                     "run `. .qgate/dev/env`"
                 )
-            self._settings = replace(self._settings, endpoints=read_endpoints(endpoint), api_key=found)
+            self._settings = replace(
+                self._settings, endpoints=read_endpoints(endpoint), api_key=found
+            )
         return self._settings
 
     def _api(self) -> Api:

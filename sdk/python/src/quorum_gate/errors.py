@@ -171,8 +171,8 @@ class Unavailable(GateError):
 
     _what = "The gate is unavailable"
     _next = (
-        "This call wrote nothing. Check QGATE_ENDPOINT and `qgate cluster status`, then repeat it "
-        "with the same key."
+        "This process wrote nothing; a connector still may, if the request arrived. Check "
+        "QGATE_ENDPOINT and `qgate cluster status`, then repeat the call with the same key."
     )
     _next_for_model = "The tool did not run. Do not work around the gate; tell the user."
 

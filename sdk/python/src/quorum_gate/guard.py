@@ -78,7 +78,7 @@ class Guard:
                     return _run.run(self.gate._api, call, write)
             except GateError as error:
                 if hold == "tell":
-                    return error.for_model
+                    return _run.tell(error)
                 raise
             with _without_permit():
                 return function(*args, **kwargs)
@@ -91,7 +91,7 @@ class Guard:
                     return await _run.arun(self.gate._api, call, write)
             except GateError as error:
                 if hold == "tell":
-                    return error.for_model
+                    return _run.tell(error)
                 raise
             with _without_permit():
                 return await function(*args, **kwargs)
@@ -101,7 +101,9 @@ class Guard:
         setattr(wrapper, _ATTRIBUTE, self)
         return wrapper
 
-    def _enter(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> tuple[Call | None, _run.Write]:
+    def _enter(
+        self, args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> tuple[Call | None, _run.Write]:
         """No call if an adapter above already holds the claim for it."""
         call, snapshot = self._prepare(args, kwargs)
 
@@ -120,7 +122,9 @@ class Guard:
         write = _run.Write(perform, self._parameters.result)
         return None if self._is_claimed(call, snapshot) else current_scope().apply(call), write
 
-    def _prepare(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> tuple[Call, Snapshot | None]:
+    def _prepare(
+        self, args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> tuple[Call, Snapshot | None]:
         named = self._parameters.by_name(args, kwargs)
         snapshot = None if self._payload else self._parameters.snapshot(args, kwargs)
         payload = snapshot.payload if snapshot else self._mapped(args, kwargs)

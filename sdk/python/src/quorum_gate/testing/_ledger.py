@@ -133,7 +133,9 @@ class Ledger:
         return self._judge(request.body["resource"], request.body.get("payload"))
 
     def _judge(self, resource: str, payload: Any) -> Json:
-        rules = (rule for name, rule in self._rules().items() if fnmatch.fnmatchcase(resource, name))
+        rules = (
+            rule for name, rule in self._rules().items() if fnmatch.fnmatchcase(resource, name)
+        )
         rule = next(rules, "hold")
         try:
             outcome = rule(copy.deepcopy(payload)) if callable(rule) else rule
@@ -213,7 +215,10 @@ class Ledger:
             "result": None,
         }
         intent.lease = _seconds(request.body.get("lease", "15m"))
-        intent.deadline, intent.order_ends = self._now() + intent.lease, self._now() + _ORDER_SECONDS
+        intent.deadline, intent.order_ends = (
+            self._now() + intent.lease,
+            self._now() + _ORDER_SECONDS,
+        )
         self._move(intent, "claimed")
         return intent.order
 
@@ -231,7 +236,10 @@ class Ledger:
         intent, body = self._claimed(request), request.body
         if intent.view["phase"] in OPEN_PHASES:
             self._end(intent, body["status"], body)
-        elif (intent.order["status"], intent.order["result"]) != (body["status"], body.get("result")):
+        elif (intent.order["status"], intent.order["result"]) != (
+            body["status"],
+            body.get("result"),
+        ):
             raise Problem(409, "already_reported", "the first report stands")
         return intent.order
 

@@ -1,0 +1,21 @@
+"""Checked by mypy, never run: callers keep their types. An unused ignore is an error."""
+
+from quorum_gate import AsyncGate, Gate, Intent
+
+gate = Gate()
+
+
+@gate.guard(resource="notes")
+def write(text: str) -> int:
+    return len(text)
+
+
+@gate.guard(resource="notes")
+async def write_async(text: str) -> int:
+    return len(text)
+
+
+async def main() -> tuple[int, int, Intent, Intent]:
+    write(5)  # type: ignore[arg-type]
+    gate.submit("notes", {}, kye="k")  # type: ignore[call-arg]
+    return write("a"), await write_async("a"), gate.wait("i"), await AsyncGate().wait("i")
