@@ -224,6 +224,17 @@ def test_changes_by_the_caller_while_it_is_held_are_not_written(fake):
     assert call.result(DEADLINE) == [{"id": 1, "at": NOON}]
 
 
+def test_changes_by_the_caller_during_the_write_are_not_written(fake):
+    records = [{"id": 1}]
+
+    @fake.agent.guard("allow.r")
+    def write(value):
+        records[0]["id"] = 2
+        return value
+
+    assert write(records) == [{"id": 1}]
+
+
 def test_mapped_arguments_run_only_while_they_map_to_what_was_approved(fake, tmp_path):
     file = tmp_path / "contacts.csv"
     file.write_text("a")

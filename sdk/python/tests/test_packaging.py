@@ -66,7 +66,9 @@ def test_it_installs_from_git_and_needs_only_the_standard_library(sources, tmp_p
     git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.com"]
     for step in (["init"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "sources"]):
         run(*git, *step, cwd=repository)
-    requirement = f"quorum-gate-sdk @ git+{repository.as_uri()}#subdirectory=sdk/python"
+    # With a host, since the pip that Python 3.10 and 3.11 bring refuses such a URL without one.
+    url = repository.as_uri().replace("file://", "file://localhost")
+    requirement = f"quorum-gate-sdk @ git+{url}#subdirectory=sdk/python"
     installed = install(requirement, tmp_path)
     script = (
         "import quorum_gate as q, quorum_gate.testing; q.Gate().run(q.Call('allow.r', {}), len)"
