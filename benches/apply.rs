@@ -177,6 +177,7 @@ impl Node {
             payload: payload.canonical_bytes().map(std::borrow::Cow::into_owned),
             facts: self.engine.facts(&subject),
             proposal,
+            joins: None,
         };
         let mut envelope = self.envelope(Some(KEY), Command::Submit(Box::new(submit)));
         envelope.request_key = with_key

@@ -414,3 +414,20 @@ async fn a_tail_continues_without_gap_or_repeat_when_the_leader_dies() {
         assert_eq!(seen, expected);
     }
 }
+
+#[tokio::test]
+async fn a_repeat_joins_and_an_order_has_its_payload_unless_clients_could_not_read_it() {
+    let _turn = turns::together();
+    let home = TempDir::new().expect("a directory");
+    let dev = Dev::start(home.path(), &fixture(""), base_port());
+    let mut agent = intents(&dev, dev.text("/agent_key"));
+    for (lead, bytes, has_payload) in [(1, 10, true), (2, 4 << 20, false)] {
+        let request = SubmitRequest { join: true, ..a_submit(lead, bytes) };
+        let first = agent.submit(request.clone()).await.expect("an intent").into_inner();
+        let second = agent.submit(request.clone()).await.expect("a join").into_inner();
+        assert_eq!((first.joined, second.joined, &second.id), (false, true, &first.id));
+        let execute = ExecuteRequest { intent_id: first.id, mode: String::new() };
+        let order = agent.execute(execute).await.expect("an order").into_inner();
+        assert!(order.payload == if has_payload { request.payload } else { String::new() });
+    }
+}

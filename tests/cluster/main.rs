@@ -4,6 +4,7 @@
 mod audited;
 mod effects;
 mod failover;
+mod followed;
 mod kill;
 mod measured;
 mod membership;

@@ -10,7 +10,9 @@ pub mod times;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ledger::query::LeafEntry;
-use ledger::{DiffCounts, LeafBody, LeafRestore, LeafRetention, LeafTree, LegalScope};
+use ledger::{
+    DiffCounts, LeafBody, LeafRestore, LeafRetention, LeafRevision, LeafTree, LegalScope,
+};
 use serde_json::{Value, json};
 
 use crate::times::iso;
@@ -52,6 +54,8 @@ fn metadata(body: &LeafBody) -> Value {
         LeafBody::Approved { digest, votes, required, .. } => json!({
             "approval_digest": digest.to_string(), "votes": votes, "required": required,
         }),
+        LeafBody::Joined(credential) => json!({ "key_id": credential.to_string() }),
+        LeafBody::Revised(revised) => of_a_revision(revised),
         LeafBody::Ended { phase, .. } => json!({ "phase": phase.name() }),
         LeafBody::PolicyChanged { policy_version, outcome, approval_digest, .. } => json!({
             "policy_version": policy_version, "outcome": outcome.name(),
@@ -75,7 +79,7 @@ fn metadata(body: &LeafBody) -> Value {
             "deliveryId": delivery.to_string(), "channel": channel, "event": notice.name(),
             "attempts": attempts,
         }),
-        LeafBody::LinkIssued { expires_at } => json!({ "expires_at": iso(*expires_at) }),
+        LeafBody::LinkIssued(expires_at) => json!({ "expires_at": iso(*expires_at) }),
         LeafBody::LinkUsed { credential } => json!({ "key_id": credential.to_string() }),
         LeafBody::NodeAdmitted { node, incarnation } => {
             json!({ "node_id": node.0, "incarnation": types::hex(incarnation) })
@@ -84,7 +88,7 @@ fn metadata(body: &LeafBody) -> Value {
         LeafBody::ClusterChangeRequested { change, node } => {
             json!({ "change": change.name(), "node_id": node.map(|node| node.0) })
         }
-        LeafBody::JoinTokenIssued { expires_at } => json!({ "expires_at": iso(*expires_at) }),
+        LeafBody::JoinTokenIssued(expires_at) => json!({ "expires_at": iso(*expires_at) }),
         LeafBody::SubmissionContinued(_)
         | LeafBody::Allowed
         | LeafBody::LeftToPeople
@@ -136,6 +140,17 @@ pub fn of_retention(kept: &LeafRetention) -> Value {
         }
         LeafRetention::HoldLifted { hold, .. } => json!({ "legal_hold_id": hold.to_string() }),
     }
+}
+
+/// The fields of a leaf about a revision: the same in the log of a namespace and in an intent's
+/// trail.
+#[must_use]
+pub fn of_a_revision(revised: &LeafRevision) -> Value {
+    json!({
+        "revision": revised.revision, "replaces": revised.revision.saturating_sub(1),
+        "policy_version": revised.policy_version,
+        "approval_digest": revised.approval_digest.to_string(),
+    })
 }
 
 /// What a legal hold covers.

@@ -83,7 +83,8 @@ impl Verdict {
             "approved" => Some(Self::Allowed),
             "pending_approval" => Some(Self::Held),
             "blocked" => Some(Self::Blocked),
-            "duplicate_blocked" => Some(Self::Duplicate),
+            // The last two are of a submit that joined an intent which has started.
+            "duplicate_blocked" | "scheduled" | "in_doubt" => Some(Self::Duplicate),
             _ => None,
         }
     }

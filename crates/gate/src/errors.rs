@@ -63,6 +63,19 @@ pub enum GateError {
     /// A freeze ended before the request for it was answered.
     #[error("{0} ended before it was settled: it stops nothing")]
     FreezeEnded(FreezeId),
+    /// Not every node may know the feature yet.
+    #[error(
+        "{what} needs feature level {needed}, and the cluster has {level}; once every node is \
+         upgraded, an admin runs `qgate cluster raise-level`"
+    )]
+    LevelTooLow {
+        /// The feature.
+        what: &'static str,
+        /// Its level.
+        needed: u32,
+        /// The level in force.
+        level: u32,
+    },
     /// It does not exist.
     #[error("{0}")]
     NotFound(&'static str),
@@ -95,6 +108,7 @@ pub const CODES: &[&str] = &[
     "digest_required",
     "disk_quota",
     "equal_intent_approved",
+    "feature_level_too_low",
     "forbidden",
     "freeze_ended",
     "freeze_unsettled",
@@ -126,6 +140,7 @@ pub const CODES: &[&str] = &[
     "not_found",
     "not_in_doubt",
     "not_over",
+    "not_revised",
     "not_signed_yet",
     "not_yet_applied",
     "nothing_written",

@@ -41,6 +41,7 @@ pub use handle::{Gate, Settings};
 pub use intents::batch::{Judged, NotJudged, Piece};
 pub use intents::candidate::SubmitRequest;
 pub use intents::previews::{Read, count_changes};
+pub use intents::revise::ReviseRequest;
 pub use intents::submit::{DecideRequest, note_intent};
 pub use intents::watch::Until;
 pub use ledger::{SigningKey, WitnessKey};

@@ -1,23 +1,34 @@
-//! The service `Intents`: submitting, reading, executing and reporting.
+//! The service `Intents`: submitting, reading, executing, reporting, and the feed.
+
+use std::collections::BTreeMap;
 
 use proto::gate::intents_server::Intents;
 use proto::gate::{
-    EqualIntent, ExecuteRequest, GetRequest, Intent, Order, ReportRequest, SubmitRequest,
+    ChangesReply, ChangesRequest, EqualIntent, ExecuteRequest, GetRequest, Intent, Order,
+    ReportRequest, SubmitRequest, WatchRequest,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use serde_json::value::RawValue;
 use tonic::{Request, Response, Status};
 
+use crate::feed;
 use crate::http::{Http, JsonResponse};
 use crate::question::Question;
+use crate::refusal::broken;
 use crate::texts::{Time, iso, raw_json, said};
+
+/// Bytes of an unrevised payload that an order repeats: clients accept 4 MiB by default, and one
+/// that cannot read its order leaves the intent in doubt.
+const PAYLOAD_BYTES_MAX: usize = 3 * 1024 * 1024;
 
 /// Implements it.
 pub(crate) struct IntentsService(pub(crate) Http);
 
 #[tonic::async_trait]
 impl Intents for IntentsService {
+    type WatchStream = feed::Replies;
+
     async fn submit(&self, request: Request<SubmitRequest>) -> Result<Response<Intent>, Status> {
         let (caller, _, message) = request.into_parts();
         let body = Proposal::of(&message)?;
@@ -52,6 +63,22 @@ impl Intents for IntentsService {
         let question = Question::post(&["v1", "executions", id, "report"], &body);
         order(&self.0.ask(question, &caller).await?)
     }
+
+    async fn changes(
+        &self,
+        request: Request<ChangesRequest>,
+    ) -> Result<Response<ChangesReply>, Status> {
+        let (caller, _, message) = request.into_parts();
+        feed::poll(&self.0, &caller, message).await
+    }
+
+    async fn watch(
+        &self,
+        request: Request<WatchRequest>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
+        let (caller, _, WatchRequest { after }) = request.into_parts();
+        feed::watch(self.0.clone(), caller, after).await
+    }
 }
 
 /// The body of a submit; null is absent.
@@ -70,6 +97,9 @@ struct Proposal<'m> {
     on_behalf_of: Option<&'m str>,
     expires_in: Option<&'m str>,
     profile: Option<&'m str>,
+    /// Absent unless asked for, so that the body under a kept `Idempotency-Key` stays the same.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    join: Option<bool>,
 }
 
 impl<'m> Proposal<'m> {
@@ -88,6 +118,7 @@ impl<'m> Proposal<'m> {
             on_behalf_of: said(&message.on_behalf_of),
             expires_in: said(&message.expires_in),
             profile: said(&message.profile),
+            join: message.join.then_some(true),
         })
     }
 }
@@ -107,14 +138,16 @@ struct IntentView {
     #[serde(rename = "intentId")]
     id: String,
     phase: String,
-    resource: String,
+    #[serde(default)]
+    joined: bool,
+    resource: Option<String>,
     revision: u32,
     approval_digest: String,
     required_approvals: u32,
-    reason_code: String,
+    reason_code: Option<String>,
     reason_detail: Option<String>,
-    policy_version: u64,
-    created_at: Time,
+    policy_version: Option<u64>,
+    created_at: Option<Time>,
     expires_at: Time,
     #[serde(default)]
     equal_intents: Vec<EqualView>,
@@ -132,14 +165,15 @@ fn intent(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
     Ok(answer.reply(Intent {
         id: view.id,
         phase: view.phase,
-        resource: view.resource,
+        resource: view.resource.unwrap_or_default(),
         revision: view.revision,
         approval_digest: view.approval_digest,
         required_approvals: view.required_approvals,
-        reason_code: view.reason_code,
+        reason_code: view.reason_code.unwrap_or_default(),
         reason_detail: view.reason_detail.unwrap_or_default(),
-        policy_version: view.policy_version,
-        created_at: Some(view.created_at.0),
+        policy_version: view.policy_version.unwrap_or_default(),
+        created_at: view.created_at.map(|at| at.0),
+        joined: view.joined,
         expires_at: Some(view.expires_at.0),
         document: answer.document(),
         equal_intents: view.equal_intents.into_iter().map(equal).collect(),
@@ -154,11 +188,16 @@ struct OrderView {
     status: String,
     execution_token: Option<String>,
     fence: u64,
+    revision: Option<u32>,
     expires_at: Time,
 }
 
 fn order(answer: &JsonResponse) -> Result<Response<Order>, Status> {
     let view: OrderView = answer.read()?;
+    let mut members: BTreeMap<String, &RawValue> = answer.read()?;
+    let is_revised = view.revision.is_some_and(|revision| revision > 1);
+    let payload = members.remove("payload").map(RawValue::get).filter(|text| *text != "null");
+    let payload = payload.filter(|text| is_revised || text.len() <= PAYLOAD_BYTES_MAX);
     Ok(answer.reply(Order {
         execution_id: view.execution_id,
         intent_id: view.intent_id,
@@ -166,6 +205,7 @@ fn order(answer: &JsonResponse) -> Result<Response<Order>, Status> {
         token: view.execution_token.unwrap_or_default(),
         fence: view.fence,
         expires_at: Some(view.expires_at.0),
-        document: answer.document(),
+        document: serde_json::to_string(&members).map_err(|error| broken(&error))?,
+        payload: payload.unwrap_or_default().to_owned(),
     }))
 }

@@ -87,7 +87,7 @@ export function drawOnce() {
 }
 
 /** JSON whose numbers print as they were written; undefined for invalid JSON. */
-function parse(text) {
+export function parse(text) {
     const keep = (_, value, { source }) =>
         typeof value === "number" && String(value) !== source ? JSON.rawJSON(source) : value;
     try {

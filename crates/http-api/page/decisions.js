@@ -8,6 +8,7 @@ import { ask } from "./api.js";
 import { askPerson, showText } from "./dialog.js";
 import { el, facts } from "./dom.js";
 import { inShort } from "./records.js";
+import { revise } from "./revise.js";
 import { runs } from "./running.js";
 import { counted, mark, short, utc, when } from "./words.js";
 
@@ -31,6 +32,7 @@ export function decision({ intent, diff }, me, act) {
         button(me.decides && phase === "in_doubt", "Resolve …", resolve, "act"),
     ].filter(Boolean);
     const others = [
+        button(me.decides && isHeld && intent.undoes === null, "Revise the payload …", revise),
         button(me.decides && isHeld && diff.state !== "claimed", "Read the target again …", refresh),
         button(me.decides && isHeld && !hasVoted, "Decide on another device …", makeLink),
         button(isMine && isOpen, "Cancel it …", cancel),
@@ -74,6 +76,7 @@ function about({ intent, counts, total }) {
             el("code", null, again.id), `, ${again.phase}. Approving this one does the same again.`]],
         ["Intent", [el("strong", null, intent.resource), " ", el("code", null, intent.id)]],
         ["Changes", inShort(counts, total)],
+        ["Revised", intent.revised && `${counted(intent.revised.changes_total, "change")} to what the agent sent`],
         ["Then", runs(intent)],
         ["Exactly this", [`revision ${intent.revision}, digest `,
             el("code", { title: intent.approval_digest }, short(intent.approval_digest))]],

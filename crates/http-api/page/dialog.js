@@ -20,7 +20,7 @@ export function isAsking() {
  * `reason` is the label of one more. A problem is shown in the dialog, unless `endsWith(problem)`:
  * then it is thrown.
  */
-export function askPerson({ title, about, fields, reason, isNeeded, action, tone, send, endsWith }) {
+export function askPerson({ title, about, fields, reason, isNeeded, action, tone, send, endsWith, isWide }) {
     const { promise, resolve, reject } = Promise.withResolvers();
     const words = reason && [
         el("label", { for: "reason" }, prose(reason)),
@@ -55,7 +55,7 @@ export function askPerson({ title, about, fields, reason, isNeeded, action, tone
     };
     // A request in flight cannot be withdrawn.
     const stay = (event) => go.disabled && event.preventDefault();
-    const dialog = open(title, { oncancel: stay, onclose: () => resolve(undefined) },
+    const dialog = open(title, { class: isWide && "wide", oncancel: stay, onclose: () => resolve(undefined) },
         el("form", { onsubmit: submit }, about, fields, words, trouble,
             el("p", { class: "actions" }, go, back)));
     return promise;

@@ -9,6 +9,7 @@ import { isAsking } from "./dialog.js";
 import { el, fill, notice, problem } from "./dom.js";
 import { agentOf, asked, facing, reasons } from "./question.js";
 import { countChanges, differences, readDiff, records } from "./records.js";
+import { revised } from "./revise.js";
 import { readOrder, running } from "./running.js";
 import { readTrail, trail } from "./trail.js";
 import { PHASES, counted, mark, when } from "./words.js";
@@ -84,7 +85,7 @@ class Page {
             el("div", { id: "notices" }, notices,
                 found.phase === "held" && [same(found.equal_intents), tooFew(found.too_few_approvers)]),
             el("div", { class: "columns" },
-                el("div", null, reasons(shown), total > 0 && records({
+                el("div", null, reasons(shown), revised(shown), total > 0 && records({
                     ...shown, from, changed: () => this.ask(),
                     turn: (to) => this.turn(to),
                 })),

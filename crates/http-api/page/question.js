@@ -48,7 +48,7 @@ export function asked({ intent, diff, total }) {
     // Its records are shown above, field by field.
     const shown = readable(diff.rest);
     return el("section", { "aria-labelledby": "asked-for" },
-        el("h2", { id: "asked-for" }, "What the agent sent"),
+        el("h2", { id: "asked-for" }, intent.revised ? "The revised payload" : "What the agent sent"),
         payload === null ? el("p", { class: "quiet" }, "No payload.")
             : [shown, folded("payload", total > 0 ? `Payload with ${counted(total, "record")}` : "Payload as sent",
                 payload, total === 0 && shown === null)],

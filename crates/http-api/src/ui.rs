@@ -58,6 +58,7 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
         file!("question.js", SCRIPT),
         file!("queue.js", SCRIPT),
         file!("records.js", SCRIPT),
+        file!("revise.js", SCRIPT),
         file!("running.js", SCRIPT),
         file!("style.css", STYLE),
         file!("trail.js", SCRIPT),

@@ -24,6 +24,7 @@ use crate::intents::end;
 use crate::intents::expire;
 use crate::intents::link;
 use crate::intents::preview;
+use crate::intents::revise;
 use crate::intents::submit;
 use crate::read::{Fault, Read};
 use crate::reply::Reply;
@@ -50,6 +51,7 @@ pub fn transition(
         Command::Approve(command) => approve::approve(ledger, stamp, envelope, command),
         Command::Reject(command) => end::reject(ledger, stamp, envelope, command),
         Command::Cancel(command) => end::cancel(ledger, stamp, envelope, command),
+        Command::Revise(command) => revise::revise(ledger, stamp, envelope, command),
         Command::RegisterAgent(command) => agents::register(ledger, stamp, envelope, command),
         Command::SetAgentStatus(command) => agents::set_status(ledger, stamp, envelope, command),
         Command::RotateKey(command) => agents::rotate_key(ledger, stamp, envelope, command),

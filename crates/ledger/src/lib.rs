@@ -33,8 +33,8 @@ mod writes;
 pub use admin::settings::Serving;
 pub use audit::LeafBody;
 pub use audit::leaf::{
-    Leaf, LeafBreaker, LeafDetail, LeafFreeze, LeafLate, LeafLists, LeafRetention, LeafRows,
-    LeafTree,
+    Leaf, LeafBreaker, LeafDetail, LeafFreeze, LeafLate, LeafLists, LeafRetention, LeafRevision,
+    LeafRows, LeafTree,
 };
 pub use audit::restore::{LeafRestore, Lineage};
 pub use audit::scrub::Scrub;
@@ -63,6 +63,7 @@ pub use command::properties::{COMMANDS, LowSpace, Properties, Sender};
 pub use command::restore::{CopyOf, RestoreCluster};
 pub use command::retention::{LiftLegalHold, PlaceLegalHold};
 pub use command::retention::{Redact, Redacted, RetentionRefusal};
+pub use command::revise::{PayloadChange, Revise, RevisionFault};
 pub use command::worker::IssueOrder;
 pub use command::worker::{ClaimOrder, Heartbeat};
 pub use command::{
@@ -74,6 +75,7 @@ pub use dispatch::transition;
 pub use event::Event;
 pub use event::audit::SinkEvent;
 pub use event::audit::TreeEvent;
+pub use event::intent::{OpenEvent, Revision};
 pub use event::parts::{FreezeEnd, Judgement, RefusedBy};
 pub use event::retention::{Justification, RetentionEvent};
 pub use identities::Identities;
@@ -81,7 +83,7 @@ pub use identities::Vote;
 pub use policy::PolicySet;
 pub use query::tree::TreeFault;
 pub use read::{Direction, Fault, MapState, Overlay, Read, Visit};
-pub use reply::{Duplicate, Effect, Refusal, Reply};
+pub use reply::{Duplicate, Effect, OpenIntent, Refusal, Reply};
 pub use rows::SourceFile;
 pub use rows::audit::SinkRow;
 pub use rows::audit::{AuditKeyRow, CheckpointRow, origin};

@@ -10,6 +10,7 @@ use types::{AgentId, AgentStatus, Digest, FreezeId, IntentId, LogTime, NodeId, P
 use crate::audit::words::{profile_says, waits, what_next};
 use crate::command::guard::ReplayReason;
 use crate::command::retention::RetentionRefusal;
+use crate::command::revise::RevisionFault;
 
 /// The reason of a refusal. The text is for people; the HTTP layer chooses status and shape by
 /// variant.
@@ -427,6 +428,17 @@ pub enum Refusal {
         types::limits::STRING_BYTES_MAX
     )]
     NameTooLong,
+    /// The payload stays as it was.
+    #[n(55)]
+    #[error("{id} was not revised: {why}")]
+    NotRevised {
+        /// Which.
+        #[n(0)]
+        id: IntentId,
+        /// Why, and what to do.
+        #[n(1)]
+        why: RevisionFault,
+    },
     /// Redactions and legal holds.
     #[n(60)]
     #[error("{0}")]

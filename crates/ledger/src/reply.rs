@@ -192,6 +192,48 @@ pub enum Reply {
     /// The active legal hold, or the one that was lifted.
     #[n(41)]
     LegalHold(#[n(0)] Box<LegalHold>),
+    /// A submit joined an equal intent that is still open.
+    #[n(42)]
+    Joined(#[n(0)] Box<OpenIntent>),
+    /// The payload of a held intent was revised, or was the same already.
+    #[n(43)]
+    Revised(#[n(0)] Box<OpenIntent>),
+}
+
+/// An intent that has not ended, at the time of a reply.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct OpenIntent {
+    /// Which.
+    #[n(0)]
+    pub id: IntentId,
+    /// Its phase.
+    #[n(1)]
+    pub phase: Phase,
+    /// Its revision.
+    #[n(2)]
+    pub revision: u32,
+    /// What people approve.
+    #[n(3)]
+    pub approval_digest: Digest,
+    /// How many of them.
+    #[n(4)]
+    pub required_approvals: u32,
+    /// When it expires unless it has started.
+    #[n(5)]
+    pub expires_at: LogTime,
+}
+
+impl OpenIntent {
+    pub(crate) fn of(head: &Head) -> Box<Self> {
+        Box::new(Self {
+            id: head.id,
+            phase: head.phase,
+            revision: head.revision,
+            approval_digest: head.approval.digest,
+            required_approvals: head.approval.rule.count.max(1),
+            expires_at: head.expires_at,
+        })
+    }
 }
 
 /// Details of a duplicate.
@@ -222,6 +264,8 @@ pub struct Duplicate {
 pub enum Effect {
     /// The phase of this intent has changed.
     PhaseChanged(IntentId),
+    /// An intent of this agent has entered a phase.
+    FeedGrew(AgentId),
     /// Keys, roles or status changed: caches of them are stale.
     PrincipalsChanged,
     /// Other policies or destinations are in force: caches of them are stale.

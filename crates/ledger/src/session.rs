@@ -15,7 +15,7 @@ use crate::command::{Command, Envelope, RequestKey};
 use crate::credential::principal;
 use crate::dispatch::transition;
 use crate::event::parts::namespace_of;
-use crate::intents::submit;
+use crate::intents::{request_keys, submit};
 use crate::query::state;
 use crate::read::{Fault, Overlay, Read};
 use crate::record::Recorder;
@@ -161,7 +161,7 @@ impl<R: Read> Session<R> {
             return Ok(full.then_some(Reply::Refused(Refusal::RequestKeysFull)));
         };
         let row: RequestKeyRow = decode(&bytes, "request key")?;
-        if stamp.time >= row.kept_until {
+        if stamp.time >= request_keys::kept_until(ledger, stamp.time, envelope.namespace, &row)? {
             return Ok(None);
         }
         if row.body != key.body {
@@ -226,7 +226,7 @@ fn keeps_reply(envelope: &Envelope, reply: &Reply) -> bool {
     match envelope.command.properties().keeps_reply {
         KeepsReply::Always => true,
         KeepsReply::Never => false,
-        KeepsReply::Duplicate => matches!(reply, Reply::Duplicate(_)),
+        KeepsReply::Duplicate => matches!(reply, Reply::Duplicate(_) | Reply::Joined(_)),
     }
 }
 

@@ -93,6 +93,8 @@ pub const WINDOW_MS_MAX: u64 = 90 * 24 * 60 * 60 * 1_000;
 pub const REPLY_KEPT_MS: u64 = 10 * 60 * 1_000;
 /// How long an `Idempotency-Key` header is remembered, in milliseconds: 24 hours.
 pub const REQUEST_KEY_KEPT_MS: u64 = 24 * 60 * 60 * 1_000;
+/// How often people may revise the payload of one intent.
+pub const REVISIONS_MAX: u32 = 32;
 /// How long a body's `idempotency_key` binds, in milliseconds: 30 days.
 pub const IDEMPOTENCY_KEY_KEPT_MS: u64 = 30 * 24 * 60 * 60 * 1_000;
 /// Live rows of remembered `Idempotency-Key` headers; more get 429.

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{Leaf, LeafBody, LeafRestore, LeafRetention};
+use ledger::{Leaf, LeafBody, LeafRestore, LeafRetention, LeafRevision};
 use types::{AgentId, Digest, ExecutionId, IntentId, LogIndex, Outcome, Phase};
 
 use crate::fault::Fault;
@@ -23,7 +23,7 @@ pub(crate) struct Lifecycles {
     windows: BTreeSet<(IntentId, u64)>,
     /// Their salts are erased, so later leaves cannot be compared with earlier ones.
     redacted: BTreeSet<IntentId>,
-    /// The newest leaf of a submit: the next leaf may continue it.
+    /// The newest leaf of a submit or a revision: the next leaf may continue it.
     submitted: Option<u64>,
     begun: u64,
     /// Every life cycle begins here: no earlier leaf was left out.
@@ -120,6 +120,10 @@ impl Lifecycles {
             let is_second = self.ended.contains(&id) || self.open.insert(id, life).is_some();
             return if is_second { Err(wrong("submitted twice")) } else { Ok(()) };
         }
+        if let LeafBody::Revised(revised) = &leaf.body {
+            self.submitted = Some(leaf.sequence);
+            self.windows.extend(revised.lists.windows.iter().map(|window| (id, beginning(window))));
+        }
         if self.ended.contains(&id) && is_a_step(&leaf.body) {
             return Err(wrong("an event after its end"));
         }
@@ -189,6 +193,7 @@ impl Lifecycle {
                 // After a change of policy people decide.
                 self.is_free = false;
             }
+            LeafBody::Revised(revised) => self.revised(revised)?,
             LeafBody::OrderIssued { execution, fence, .. } => {
                 if !self.is_released {
                     return Err("claimed, but not allowed");
@@ -257,6 +262,18 @@ impl Lifecycle {
         }
     }
 
+    /// A person has replaced the payload: it needs all approvals again.
+    fn revised(&mut self, revised: &LeafRevision) -> Result<(), &'static str> {
+        if self.is_released {
+            return Err("revised after it was allowed");
+        }
+        self.forget_approvals();
+        self.digest = Some(revised.approval_digest);
+        self.needed = Some(revised.approvals_needed.max(1));
+        self.is_free = false;
+        Ok(())
+    }
+
     fn forget_approvals(&mut self) {
         self.approvers.clear();
     }
@@ -285,6 +302,8 @@ fn is_a_step(body: &LeafBody) -> bool {
         body,
         LeafBody::Approved { .. }
             | LeafBody::ApprovalVoided(_)
+            | LeafBody::Joined(_)
+            | LeafBody::Revised(_)
             | LeafBody::Allowed
             | LeafBody::Ended { .. }
             | LeafBody::OrderIssued { .. }

@@ -247,3 +247,36 @@ async fn a_phone_has_room_for_every_view() {
     }
     browser.had_no_trouble().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_reviewer_edits_a_payload_with_the_difference_in_view() {
+    const EDIT: &str = "
+        const field = document.getElementById('payload-text');
+        field.value = field.value.replace(arguments[0], arguments[1]);
+        field.dispatchEvent(new Event('input'));";
+    let _turn = turns::together();
+    let home = TempDir::new().unwrap();
+    let node = Node::start(home.path(), "").await;
+    let payload = |amount: &str| -> Value {
+        let rest = r#""order": 12345678901234567890, "note": "a\u202eb\r\n""#;
+        serde_json::from_str(&format!("{{\"amount\": {amount}, {rest}}}")).unwrap()
+    };
+    let id = node.submit("crm.refunds", payload("900.10")).await;
+    let browser = signed_in(&node, &node.keys[0]).await;
+    browser.press("crm.refunds").await;
+    browser.press("Revise the payload …").await;
+    browser.press("Save the revision").await;
+    browser.sees("There is no difference to save").await;
+    browser.run(EDIT, json!(["900.10", "90.1O"])).await;
+    browser.sees("The payload is not valid JSON").await;
+    browser.run(EDIT, json!(["90.1O", "90.10"])).await;
+    browser.sees("1 change Place Now After the revision $.amount 900.10 90.10").await;
+    browser.press("Save the revision").await;
+    browser.sees("Revised by the-reviewer 1 change").await;
+    browser.press("Approve …").await;
+    browser.sees("1 change to what the agent sent").await;
+    browser.press("Approve").await;
+    browser.sees("You approved it").await;
+    assert_eq!(node.agent.execute(&id, None).await.unwrap().body["payload"], payload("90.10"));
+    browser.had_no_trouble().await;
+}

@@ -17,6 +17,7 @@ mod notices;
 mod orders;
 mod paused;
 mod previews;
+mod revisions;
 mod rollbacks;
 mod secrets;
 mod sinks;

@@ -23,6 +23,15 @@ pub struct IssuedOrder {
     pub token: Option<String>,
 }
 
+/// Who asks for an order.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Holder {
+    /// The intent's own agent, or an admin.
+    Agent { lease_ms: Option<u64> },
+    /// A worker that claims it.
+    Worker { lease_ms: u64 },
+}
+
 /// A worker's parsed report.
 #[derive(Debug, Clone)]
 pub struct ReportRequest {
@@ -39,7 +48,7 @@ pub struct ReportRequest {
 }
 
 impl Gate {
-    /// Issues the order of an allowed intent.
+    /// Issues the order of an allowed intent, with a lease if the caller sends heartbeats.
     ///
     /// # Errors
     /// [`GateError`]; refusals are answers.
@@ -48,9 +57,13 @@ impl Gate {
         caller: &Caller,
         intent: IntentId,
         mode: String,
+        lease_ms: Option<u64>,
         request_key: Option<RequestKey>,
     ) -> Result<IssuedOrder, GateError> {
-        self.hand_out(caller, (intent, mode), None, request_key).await
+        if lease_ms.is_some() {
+            self.need_level(5, "`lease`")?;
+        }
+        self.hand_out(caller, (intent, mode), Holder::Agent { lease_ms }, request_key).await
     }
 
     /// Issues an order to the caller, or with a lease to a worker that claims it.
@@ -58,7 +71,7 @@ impl Gate {
         &self,
         caller: &Caller,
         (intent, mode): (IntentId, String),
-        lease_ms: Option<u64>,
+        holder: Holder,
         request_key: Option<RequestKey>,
     ) -> Result<IssuedOrder, GateError> {
         let mut facts = None;
@@ -72,10 +85,15 @@ impl Gate {
                 token_hash: keys::hash(&token),
                 token_sealed: self.settings().data_key.seal(&execution.to_string(), &token),
                 facts: facts.take(),
+                lease_ms: None,
             };
-            let command = match lease_ms {
-                None => Command::IssueOrder(Box::new(issue)),
-                Some(lease_ms) => Command::ClaimOrder(Box::new(ClaimOrder { issue, lease_ms })),
+            let command = match holder {
+                Holder::Agent { lease_ms } => {
+                    Command::IssueOrder(Box::new(IssueOrder { lease_ms, ..issue }))
+                }
+                Holder::Worker { lease_ms } => {
+                    Command::ClaimOrder(Box::new(ClaimOrder { issue, lease_ms }))
+                }
             };
             let answer = self.command(caller, request_key, command).await?;
             match answer.unwrapped().0 {

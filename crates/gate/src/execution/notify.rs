@@ -6,7 +6,7 @@
 use ledger::{
     Command, DeliveryRow, Read, Receiver, RegisterWebhook, ReportDelivery, RequestKey, query,
 };
-use types::{Channel, DeliveryId, IntentId, LogTime, NamespaceId, Reason, WebhookId};
+use types::{Channel, DeliveryId, IntentId, LogTime, NamespaceId, Notice, Reason, WebhookId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -21,6 +21,8 @@ pub struct WebhookRequest {
     pub url: String,
     /// Signs what is sent.
     pub secret: Option<String>,
+    /// Events to notify of besides decisions.
+    pub events: Vec<Notice>,
     /// The `Idempotency-Key` header.
     pub request_key: Option<RequestKey>,
 }
@@ -75,6 +77,10 @@ impl Gate {
         caller: &Caller,
         request: WebhookRequest,
     ) -> Result<CommandReply, GateError> {
+        let events = Some(request.events).filter(|events| !events.is_empty());
+        if events.is_some() {
+            self.need_level(5, "`events`")?;
+        }
         let standing = self.look(|state, _| {
             Ok(query::webhook(state, caller.namespace, request.intent)?.map(|row| row.id))
         })?;
@@ -83,8 +89,13 @@ impl Gate {
         let seal = |secret: String| self.settings().data_key.seal(&owner, &secret);
         let secret_sealed = request.secret.map(seal).unwrap_or_default();
         let (intent, url) = (request.intent, request.url);
-        let command =
-            Command::RegisterWebhook(RegisterWebhook { intent, webhook, url, secret_sealed });
+        let command = Command::RegisterWebhook(RegisterWebhook {
+            intent,
+            webhook,
+            url,
+            secret_sealed,
+            events,
+        });
         self.command(caller, request.request_key, command).await
     }
 

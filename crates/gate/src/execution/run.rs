@@ -189,6 +189,12 @@ impl Gate {
         Ok(self.look(|state, _| Ok(query::feature_level(state)?))?.0)
     }
 
+    /// Refuses a feature that older nodes would not apply alike.
+    pub(crate) fn need_level(&self, needed: u32, what: &'static str) -> Result<(), GateError> {
+        let level = self.feature_level()?;
+        if level < needed { Err(GateError::LevelTooLow { what, needed, level }) } else { Ok(()) }
+    }
+
     /// Whether this order still executes its intent, according to the state applied here.
     ///
     /// # Errors

@@ -19,7 +19,7 @@ use types::IntentId;
 
 use crate::errors::GateError;
 use crate::execution::claim_queues::ClaimQueue;
-use crate::execution::execute::IssuedOrder;
+use crate::execution::execute::{Holder, IssuedOrder};
 use crate::handle::Gate;
 use crate::people::caller::Caller;
 
@@ -55,7 +55,7 @@ impl Gate {
         request_key: Option<RequestKey>,
         over: impl Future<Output = ()>,
     ) -> Result<Option<IssuedOrder>, GateError> {
-        let lease = Some(request.lease_ms);
+        let lease = Holder::Worker { lease_ms: request.lease_ms };
         let claim = |intent| self.hand_out(caller, (intent, MODE.into()), lease, request_key);
         if let Some(key) = &request_key
             && self.look(|state, _| Ok(query::knows_request(state, caller.namespace, key)?))?.0
@@ -151,7 +151,9 @@ fn free_from(effect: &Effect) -> Option<IntentId> {
         Effect::FreezesChanged | Effect::PrincipalsChanged | Effect::SettingsChanged => {
             Some(IntentId(0))
         }
-        Effect::PhaseChanged(_) | Effect::Runnable | Effect::DeliveryDue => None,
+        Effect::PhaseChanged(_) | Effect::FeedGrew(_) | Effect::Runnable | Effect::DeliveryDue => {
+            None
+        }
     }
 }
 

@@ -151,6 +151,7 @@ impl Gate {
     fn queue_all<E>(&self, ready: Vec<Ready<E>>) -> VecDeque<Waiting<E>> {
         let queue = |item: Ready<E>| {
             let (candidate, bytes) = item?;
+            self.check_level(&candidate).map_err(NotJudged::Failed)?;
             let queued = self.queue(candidate.envelope(), || bytes);
             Ok((candidate, queued))
         };

@@ -77,8 +77,9 @@ impl Candidate {
         };
         let facts = material.facts(in_force);
         let request_digest = request_digest(caller, &proposal, random());
+        let (salt, joins) = (salt(), request.joins.then_some(true));
         let submit =
-            Submit { intent, request_digest, salt: salt(), proposal, payload: bytes, facts };
+            Submit { intent, request_digest, salt, proposal, payload: bytes, facts, joins };
         let envelope = Envelope {
             request: random(),
             credential: Some(caller.key),
@@ -98,6 +99,11 @@ impl Candidate {
     /// The id of the new intent.
     pub(crate) fn intent(&self) -> IntentId {
         self.submit().intent
+    }
+
+    /// Whether it asks to join an equal intent.
+    pub(crate) fn joins(&self) -> bool {
+        self.submit().joins.is_some()
     }
 
     /// Checks limits that apply to every intent.
@@ -195,6 +201,8 @@ pub struct SubmitRequest {
     pub payload: Payload,
     /// The metadata, parsed.
     pub metadata: Option<Value>,
+    /// Joins an equal intent that is still open.
+    pub joins: bool,
     /// The `Idempotency-Key` header.
     pub request_key: Option<RequestKey>,
     /// Digest of the body as it was sent, if it differs from that in `request_key`: older builds

@@ -4,6 +4,7 @@ pub(crate) mod batch;
 pub(crate) mod candidate;
 pub(crate) mod engines;
 pub(crate) mod previews;
+pub(crate) mod revise;
 pub(crate) mod rollback;
 pub(crate) mod submit;
 pub(crate) mod waiters;

@@ -70,6 +70,7 @@ impl Gate {
         for _ in 0..TRIES_MAX {
             note_intent(candidate.intent());
             candidate.check()?;
+            self.check_level(&candidate)?;
             let queued = self.queue(candidate.envelope(), || command);
             let again = match self.turn(candidate, queued).await {
                 Turn::Done(answer) => return answer,
@@ -81,6 +82,11 @@ impl Gate {
         }
         candidate.end();
         Err(GateError::PolicyMoving)
+    }
+
+    /// Refuses a submit that older nodes would not apply alike.
+    pub(crate) fn check_level(&self, candidate: &Candidate) -> Result<(), GateError> {
+        if candidate.joins() { self.need_level(5, "`join`") } else { Ok(()) }
     }
 
     /// Waits for the result of one attempt.

@@ -1,4 +1,4 @@
-//! Long polls: a waiter sleeps until its intent changes or the wait times out, then reads again.
+//! Long polls: a waiter sleeps until an intent or a feed changes, or its time ends.
 //!
 //! Hints only wake; the answer is always read from the ledger. A lost hint delays it at most until
 //! the time-out, when every waiter reads again.
@@ -8,10 +8,11 @@ use std::time::Duration;
 
 use ledger::{Effect, Head, query};
 use tokio::sync::broadcast;
-use types::{IntentId, NamespaceId, Phase};
+use types::{AgentId, IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::waiters::Watched;
 use crate::log::ReadPoint;
 use crate::read::Freshness;
 
@@ -41,8 +42,10 @@ impl Gate {
             match effects.recv().await {
                 Ok(batch) => {
                     for effect in batch.iter() {
-                        if let Effect::PhaseChanged(id) = effect {
-                            self.waiters.wake(*id);
+                        match effect {
+                            Effect::PhaseChanged(id) => self.waiters.wake(Watched::Intent(*id)),
+                            Effect::FeedGrew(agent) => self.waiters.wake(Watched::Feed(*agent)),
+                            _ => {}
                         }
                     }
                 }
@@ -66,7 +69,7 @@ impl Gate {
         freshness: Freshness,
     ) -> Result<(Option<Head>, ReadPoint), GateError> {
         let ends = tokio::time::Instant::now() + wait;
-        let waiter = self.waiters.join(id);
+        let waiter = self.waiters.join(Watched::Intent(id));
         loop {
             let changed = waiter.notify.notified();
             tokio::pin!(changed);
@@ -84,6 +87,28 @@ impl Gate {
             let _ = tokio::time::timeout_at(ends, changed).await;
         }
     }
+
+    /// Waits until this node has applied a change of an agent's intents after the leaf `after`.
+    /// The caller limits the time, and then reads the feed.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub async fn wait_for_feed(
+        &self,
+        (namespace, agent): (NamespaceId, AgentId),
+        after: u64,
+    ) -> Result<(), GateError> {
+        let waiter = self.waiters.join(Watched::Feed(agent));
+        let changed = waiter.notify.notified();
+        tokio::pin!(changed);
+        changed.as_mut().enable();
+        let (page, _) =
+            self.look(|state, _| Ok(query::feed(state, (namespace, agent), after, 1)?))?;
+        if page.changes.is_empty() && !page.has_more {
+            changed.await;
+        }
+        Ok(())
+    }
 }
 
 #[cfg(test)]
@@ -94,10 +119,11 @@ mod tests {
     #[test]
     fn the_last_one_who_leaves_takes_the_entry_along() {
         let waiters = Waiters::default();
-        let (one, two) = (waiters.join(IntentId(1)), waiters.join(IntentId(1)));
+        let watched = Watched::Intent(IntentId(1));
+        let (one, two) = (waiters.join(watched), waiters.join(watched));
         drop(one);
-        assert_eq!(waiters.by_intent.lock().len(), 1);
+        assert_eq!(waiters.by_watched.lock().len(), 1);
         drop(two);
-        assert!(waiters.by_intent.lock().is_empty());
+        assert!(waiters.by_watched.lock().is_empty());
     }
 }

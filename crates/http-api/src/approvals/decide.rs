@@ -122,11 +122,8 @@ async fn decide(
 
 /// Whether an approval confirms that an equal intent is executed again.
 pub(crate) fn repeats(fields: &mut Fields, verb: Verb) -> Result<bool, Problem> {
-    match fields.value("repeat").filter(|_| verb == Verb::Approve) {
-        None => Ok(false),
-        Some(Value::Bool(repeats)) => Ok(repeats),
-        Some(other) => Err(fields.wrong_type("repeat", "true or false", &other)),
-    }
+    let repeats = fields.flag("repeat");
+    if verb == Verb::Approve { repeats } else { Ok(false) }
 }
 
 /// The ledger's answer to a decision, in the format of existing clients.
@@ -182,7 +179,7 @@ pub(crate) fn read(gate: &Gate, fields: &mut Fields, verb: Verb) -> Result<Decid
 }
 
 /// An invalid digest becomes one that matches nothing.
-fn parse_digest(text: &str) -> Digest {
+pub(crate) fn parse_digest(text: &str) -> Digest {
     let hex = text.strip_prefix("sha256:").unwrap_or(text);
     let mut bytes = [0_u8; 32];
     let digits = hex.len() == 64 && hex.bytes().all(|byte| byte.is_ascii_hexdigit());

@@ -4,3 +4,4 @@ pub(crate) mod decide;
 pub(crate) mod evidence;
 pub(crate) mod links;
 pub(crate) mod nonces;
+pub(crate) mod revise;

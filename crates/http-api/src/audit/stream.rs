@@ -39,14 +39,7 @@ pub(crate) async fn stream(
 ) -> Result<Response, Problem> {
     call.need(Role::may_read_all, FORBIDDEN).await?;
     let filter = Filter::of(&call)?;
-    let after = match headers.get(&LAST_EVENT_ID).map(|value| value.to_str().unwrap_or("?")) {
-        // Browsers send this header when they reconnect.
-        Some(text) if !text.is_empty() => {
-            let message = "expected the sequence of a leaf";
-            Some(text.parse().map_err(|_| Problem::field("Last-Event-ID", message))?)
-        }
-        _ => call.query_number("after")?,
-    };
+    let after = resumed_after(&headers, &call)?;
     let progress = app.gate.log().progress();
     let (size, point) = call.read(|state, _, _| Ok(query::tree_size(state)?)).await?;
     let (field, from) = match after {
@@ -71,6 +64,18 @@ pub(crate) async fn stream(
     let mut response = Sse::new(events.flatten()).into_response();
     response.extensions_mut().insert(Streaming);
     Ok(response)
+}
+
+/// The last leaf that the client of a stream has.
+pub(crate) fn resumed_after(headers: &HeaderMap, call: &Authed) -> Result<Option<u64>, Problem> {
+    match headers.get(&LAST_EVENT_ID).map(|value| value.to_str().unwrap_or("?")) {
+        // Browsers send this header when they reconnect.
+        Some(text) if !text.is_empty() => {
+            let message = "expected the sequence of a leaf";
+            text.parse().map(Some).map_err(|_| Problem::field("Last-Event-ID", message))
+        }
+        _ => call.query_number("after"),
+    }
 }
 
 /// One stream.

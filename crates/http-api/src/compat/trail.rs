@@ -2,7 +2,7 @@
 //!
 //! New events get new names; every row has the hash of the leaf that it comes from.
 
-use audit_json::{of_a_preview, of_retention};
+use audit_json::{of_a_preview, of_a_revision, of_retention};
 use ledger::{Content, Leaf, LeafBody, LeafDetail};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -100,7 +100,7 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
         LeafBody::Allowed => {
             vec![line("approved", actor, json!({ "approver": actor }))]
         }
-        LeafBody::LinkIssued { expires_at } => {
+        LeafBody::LinkIssued(expires_at) => {
             vec![line(leaf.body.kind(), actor, json!({ "expires_at": iso(*expires_at) }))]
         }
         LeafBody::LinkUsed { .. } => {
@@ -178,6 +178,11 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
         }
         LeafBody::RowsRead(_) | LeafBody::Drifted(..) => {
             let mut metadata = of_a_preview(&leaf.body);
+            metadata["reason"] = reason.into();
+            vec![line(leaf.body.kind(), actor, metadata)]
+        }
+        LeafBody::Revised(revised) => {
+            let mut metadata = of_a_revision(revised);
             metadata["reason"] = reason.into();
             vec![line(leaf.body.kind(), actor, metadata)]
         }

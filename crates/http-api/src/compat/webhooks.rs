@@ -1,4 +1,4 @@
-//! Webhooks of existing clients: notify an agent or a reviewer of the decision of one intent.
+//! Webhooks of existing clients: notify an agent or a reviewer of what becomes of one intent.
 //!
 //! Invariant: URL and secret are used literally; they cannot refer to a secret of the gate. An IP
 //! address in the URL is checked here, a host name after it is resolved for sending.
@@ -6,9 +6,9 @@
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use gate::WebhookRequest;
-use ledger::{Refusal, Reply};
+use ledger::{Refusal, Reply, WebhookRow};
 use serde_json::json;
-use types::IntentId;
+use types::{IntentId, Notice};
 
 use crate::compat::spellings::{OF_WEBHOOKS, respell_by};
 use crate::request::body::JsonBody;
@@ -33,6 +33,7 @@ pub(crate) async fn register(
     respell_by(&mut fields, &OF_WEBHOOKS)?;
     let named = fields.words("intentId")?;
     let (url, secret) = (fields.words("url")?, fields.words("secret")?);
+    let events = events(&mut fields)?;
     // If a misspelled secret were ignored, notifications would be unsigned.
     fields.nothing_else(&[])?;
     let (Some(named), Some(url)) = (named, url) else {
@@ -48,7 +49,7 @@ pub(crate) async fn register(
         check(&url).map_err(|why| Problem::field(path("url"), why))?;
     }
     let intent: IntentId = named.parse().map_err(|_| unknown())?;
-    let request = WebhookRequest { intent, url: url.clone(), secret, request_key };
+    let request = WebhookRequest { intent, url: url.clone(), secret, events, request_key };
     let answer = app.gate.register_webhook(&call.caller, request).await?;
     let (reply, replayed) = answer.unwrapped();
     let webhook = match reply {
@@ -64,6 +65,18 @@ pub(crate) async fn register(
         "url": url,
     });
     Ok(Success::ok(&body).committed(&answer).replayed(replayed))
+}
+
+/// The events that are asked for besides decisions, which may be named too.
+fn events(fields: &mut Fields) -> Result<Vec<Notice>, Problem> {
+    let names = fields.strings("events")?;
+    let known = || WebhookRow::DECISIONS.into_iter().chain(WebhookRow::OUTCOMES).map(Notice::name);
+    if let Some(at) = names.iter().position(|name| !known().any(|known| known == name)) {
+        let message = format!("expected one of {}", known().collect::<Vec<_>>().join(", "));
+        return Err(Problem::field(format!("{}[{at}]", path("events")), message));
+    }
+    let is_named = |notice: &Notice| names.iter().any(|name| name == notice.name());
+    Ok(WebhookRow::OUTCOMES.into_iter().filter(is_named).collect())
 }
 
 fn unknown() -> Problem {

@@ -1,4 +1,5 @@
 //! Execution orders, for agents and for workers.
 
 pub(crate) mod orders;
+pub(crate) mod work;
 pub(crate) mod workers;

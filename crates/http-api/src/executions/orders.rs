@@ -14,6 +14,7 @@ use types::{Effect, ExecutionId, LogTime, NamespaceId, Phase, Role};
 
 use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::compat::spellings::{OF_REPORTS, respell_by};
+use crate::executions::work::{Work, read_lease};
 use crate::intents::read::intent_id;
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call, bounded};
@@ -43,9 +44,10 @@ pub(crate) async fn execute(
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
     let mode = fields.words("mode")?.unwrap_or_else(|| USUAL_MODE.into());
+    let lease_ms = read_lease(&mut fields)?;
     // A caller that sends a digest, for example, must not assume that the order is bound to it.
     fields.nothing_else(NAMED)?;
-    let issued = app.gate.issue_order(&call.caller, intent, mode, request_key).await?;
+    let issued = app.gate.issue_order(&call.caller, intent, mode, lease_ms, request_key).await?;
     let (reply, replayed) = issued.answer.unwrapped();
     let order = match reply {
         Reply::Order(order) => order,
@@ -65,16 +67,17 @@ pub(crate) async fn execute(
         min_index: issued.answer.index,
     };
     let namespace = call.namespace();
-    let ((head, content), _) = call
+    let ((head, (content, payload)), _) = call
         .read_at(fresh, |state, _, _| {
             let head = head_of(state, namespace, order)?;
-            let content = query::content(state, namespace, order.intent, head.revision)?;
-            Ok((head, content))
+            let stored = query::content_and_payload(state, namespace, head.id, head.revision)?;
+            Ok((head, stored))
         })
         .await?;
     let evidence = evidence(&EvidenceKey::of(&app.gate), &head, &content, Some(order));
     let view = order_view(order, &content, issued.token.as_deref(), evidence.as_ref());
-    Ok(Success::new(StatusCode::CREATED, &view).committed(&issued.answer).replayed(replayed))
+    let work = Work { view, revision: head.revision, content, payload };
+    Ok(work.answer(&app).await?.committed(&issued.answer).replayed(replayed))
 }
 
 /// `GET /v1/executions/{id}`.
@@ -318,6 +321,7 @@ pub(crate) fn order_view(
         "execution_id": order.id.to_string(),
         "intent_id": order.intent.to_string(),
         "mode": order.mode,
+        "run_by": if order.executor.is_some() { "gate" } else { "caller" },
         "destination": proposal.destination,
         "action": proposal.action,
         "payload_ref": format!("/v1/intents/{}", order.intent),

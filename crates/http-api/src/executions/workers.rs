@@ -9,21 +9,19 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use gate::ClaimRequest;
 use gate::log::Consistency;
-use ledger::{AgentRow, Content, OrderRow, OrderStatus, Refusal, Reply, query};
-use serde::Serialize;
-use serde_json::value::RawValue;
+use ledger::{AgentRow, OrderRow, OrderStatus, Refusal, Reply, query};
 use serde_json::{Value, json};
 use types::limits::{CLAIM_DESTINATIONS_MAX, DESTINATION_NAME_CHARS_MAX, LEASE_MS_DEFAULT};
 use types::{Role, glob};
 
 use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::executions::orders::{Reporter, execution_id, order_view, unauthorized};
-use crate::intents::detail::{payload_value, raw};
+use crate::executions::work::{Work, read_lease};
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
-use crate::request::spans::{lease_ms, wait_ms};
+use crate::request::spans::wait_ms;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
@@ -75,13 +73,10 @@ pub(crate) async fn claim(
             let evidence = evidence(&key, &head, &content, Some(&order));
             let token = issued.token.as_deref();
             let view = order_view(&order, &content, token, evidence.as_ref());
-            Ok(Work { view, content, payload })
+            Ok(Work { view, revision: head.revision, content, payload })
         })
         .await?;
-    let bytes = work.payload.as_ref().map_or(0, Vec::len);
-    let body = app.gate.pool().run(bytes, move || work.print()).await?;
-    let answer = Success::bytes(StatusCode::CREATED, body);
-    Ok(answer.committed(&issued.answer).replayed(replayed))
+    Ok(work.answer(&app).await?.committed(&issued.answer).replayed(replayed))
 }
 
 /// Refuses destinations that the worker is not registered for, since the claim would never succeed.
@@ -145,51 +140,9 @@ fn read_claim(body: Value) -> Result<(ClaimRequest, Duration), Problem> {
     }
     destinations.sort_unstable();
     destinations.dedup();
-    let wait = span(&mut fields, "wait", wait_ms, "expected a span up to 60s, such as 30s")?;
-    let lease = span(&mut fields, "lease", lease_ms, "expected a span from 5s to 15m, such as 2m")?;
+    let wait = fields.span("wait", wait_ms, "expected a span up to 60s, such as 30s")?;
+    let lease = read_lease(&mut fields)?;
     fields.nothing_else(&[])?;
     let lease_ms = lease.unwrap_or(LEASE_MS_DEFAULT);
     Ok((ClaimRequest { destinations, lease_ms }, Duration::from_millis(wait.unwrap_or(0))))
-}
-
-fn span(
-    fields: &mut Fields,
-    name: &'static str,
-    read: impl Fn(&str) -> Option<u64>,
-    expected: &str,
-) -> Result<Option<u64>, Problem> {
-    let Some(text) = fields.string(name)? else { return Ok(None) };
-    read(&text).map(Some).ok_or_else(|| Problem::field(fields.path(name), expected))
-}
-
-/// An order with the data to execute it.
-struct Work {
-    view: Value,
-    content: Content,
-    payload: Option<Vec<u8>>,
-}
-
-#[derive(Serialize)]
-struct WorkView<'a> {
-    #[serde(flatten)]
-    order: &'a Value,
-    resource: &'a str,
-    payload: Box<RawValue>,
-    metadata: Box<RawValue>,
-    record_count: Option<u64>,
-}
-
-impl Work {
-    fn print(&self) -> Vec<u8> {
-        let proposal = &self.content.proposal;
-        let view = WorkView {
-            order: &self.view,
-            resource: &proposal.destination,
-            payload: payload_value(proposal.payload_kind, self.payload.as_deref()),
-            metadata: raw(proposal.metadata.clone()),
-            record_count: self.content.record_count,
-        };
-        // Wire types have string keys only and cannot fail otherwise.
-        serde_json::to_vec(&view).unwrap_or_default()
-    }
 }

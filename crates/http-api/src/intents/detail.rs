@@ -11,6 +11,7 @@ use types::{AgentStatus, FreezeId, IntentId, Outcome, PayloadKind};
 
 use crate::compat::trail::{AuditRow, audit_rows};
 use crate::intents::equals;
+use crate::intents::payload_changes::{PayloadChanges, stored_value};
 use crate::intents::submitted::profile_summary;
 use crate::intents::view::{
     ReasonView, Row, approval_interaction_id, approval_state, factor, message_id,
@@ -22,6 +23,8 @@ pub(crate) struct Rows {
     pub(crate) head: Head,
     pub(crate) content: Content,
     pub(crate) payload: Option<Vec<u8>>,
+    /// What the agent sent, if people have revised it.
+    pub(crate) original: Option<(Content, Option<Vec<u8>>)>,
     pub(crate) trail: TrailPage,
     pub(crate) evidence: Option<Value>,
     /// The current status of the submitting agent.
@@ -54,6 +57,8 @@ struct IntentDetail<'a> {
     #[serde(rename = "intentId")]
     intent_id: String,
     payload: Box<RawValue>,
+    /// How the payload differs from what the agent sent, if people have revised it.
+    revised: Option<PayloadChanges>,
     metadata: Box<RawValue>,
     profile: Option<&'a str>,
     #[serde(rename = "profileSummary")]
@@ -119,6 +124,7 @@ impl Rows {
             row: Row::of(head, content, reference.as_deref()),
             intent_id: head.id.to_string(),
             payload: payload_value(proposal.payload_kind, payload.as_deref()),
+            revised: self.revised(),
             metadata: raw(proposal.metadata.clone()),
             profile: proposal.profile.as_deref(),
             profile_summary: profile_summary(proposal),
@@ -149,6 +155,19 @@ impl Rows {
         };
         // Wire types have string keys only and cannot fail otherwise.
         serde_json::to_vec(&view).unwrap_or_default()
+    }
+
+    fn revised(&self) -> Option<PayloadChanges> {
+        let (content, payload) = self.original.as_ref()?;
+        let before = stored_value(content.proposal.payload_kind, payload.as_deref());
+        let after = stored_value(self.content.proposal.payload_kind, self.payload.as_deref());
+        Some(PayloadChanges::between(&before, &after))
+    }
+
+    /// Bytes of the payloads that printing it works on.
+    pub(crate) fn bytes(&self) -> usize {
+        let original = self.original.as_ref().and_then(|(_, payload)| payload.as_ref());
+        original.into_iter().chain(&self.payload).map(Vec::len).sum()
     }
 }
 

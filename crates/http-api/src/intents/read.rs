@@ -31,13 +31,7 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
         Some("done") => Until::Done,
         Some(_) => return Err(Problem::field("until", "expected decided or done")),
     };
-    let wait = match call.query("wait")? {
-        None => 0,
-        Some(text) => {
-            let problem = || Problem::field("wait", "expected a span up to 60s, such as 30s");
-            wait_ms(text).ok_or_else(problem)?
-        }
-    };
+    let wait = wait_of(&call)?;
     let freshness = call.freshness()?;
     if wait == 0 {
         return show(&call, id, freshness).await;
@@ -58,6 +52,12 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
     show(&call, id, Freshness { consistency, min_index: point.index }).await
 }
 
+/// The time limit of a long poll, in milliseconds.
+pub(crate) fn wait_of(call: &Authed) -> Result<u64, Problem> {
+    let problem = || Problem::field("wait", "expected a span up to 60s, such as 30s");
+    call.query("wait")?.map_or(Ok(0), |text| wait_ms(text).ok_or_else(problem))
+}
+
 async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Success, Problem> {
     let namespace = call.namespace();
     let key = EvidenceKey::of(&call.app.gate);
@@ -66,6 +66,8 @@ async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
             let head = visible(state, namespace, reader, id)?;
             let (content, payload) =
                 query::content_and_payload(state, namespace, id, head.revision)?;
+            let original =
+                head.revised.map(|_| query::content_and_payload(state, namespace, id, 1));
             let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
             let trail = query::trail(state, namespace, id, None, limit)?;
             let evidence = read_evidence(state, &key, namespace, &head, &content)?;
@@ -97,6 +99,7 @@ async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
                 head,
                 content,
                 payload,
+                original: original.transpose()?,
                 trail,
                 evidence,
                 submitter,
@@ -112,7 +115,7 @@ async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
             })
         })
         .await?;
-    let bytes = rows.payload.as_ref().map_or(0, Vec::len);
+    let bytes = rows.bytes();
     let body = call.app.gate.pool().run(bytes, move || rows.print()).await?;
     Ok(Success::bytes(StatusCode::OK, body).at(point))
 }

@@ -14,7 +14,7 @@ use crate::audit::proofs::proof_of;
 use crate::compat::approval_asks::refuse_unmet;
 use crate::compat::spellings::{refuse_misspelled, respell};
 use crate::intents::equals::notes_at;
-use crate::intents::submitted::{Embedding, accepted, duplicate};
+use crate::intents::submitted::{Embedding, accepted, duplicate, joined};
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, check_name};
@@ -111,6 +111,7 @@ pub(crate) fn told(answer: &gate::CommandReply, place: Embedding) -> Result<Succ
             Ok(accepted(head, content, place).committed(answer).replayed(replayed))
         }
         Reply::Duplicate(found) => Ok(duplicate(found, place).committed(answer).replayed(replayed)),
+        Reply::Joined(open) => Ok(joined(open, place).committed(answer).replayed(replayed)),
         Reply::Refused(refusal) => Err(refused(refusal).committed(answer)),
         other => Err(unexpected(other)),
     }
@@ -156,11 +157,8 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         fields.string(name)?;
     }
     refuse_unmet(&mut fields)?;
-    let payload = match fields.value("payload") {
-        None => Payload::Absent,
-        Some(Value::String(text)) => Payload::of_text(text),
-        Some(value) => Payload::Json(value),
-    };
+    let payload = fields.value("payload").map_or(Payload::Absent, payload_of);
+    let joins = fields.flag("join")?;
     let proposal = Proposal {
         destination: target.destination,
         action: target.action,
@@ -182,7 +180,15 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
     };
     refuse_misspelled(&fields)?;
     let (request_key, body_as_sent) = (None, None);
-    Ok(SubmitRequest { proposal, payload, metadata, request_key, body_as_sent, body_bytes })
+    Ok(SubmitRequest { proposal, payload, metadata, joins, request_key, body_as_sent, body_bytes })
+}
+
+/// A payload as it was sent.
+pub(crate) fn payload_of(value: Value) -> Payload {
+    match value {
+        Value::String(text) => Payload::of_text(text),
+        value => Payload::Json(value),
+    }
 }
 
 /// The target of the intent, and whether existing clients' field names were used.

@@ -3,7 +3,7 @@
 //! Invariant: built from the state at which the intent was accepted, so that a replay is identical.
 
 use axum::http::StatusCode;
-use ledger::{Content, Duplicate, Head};
+use ledger::{Content, Duplicate, Head, OpenIntent};
 use serde::Serialize;
 use types::{Phase, Proposal, Reason};
 
@@ -198,6 +198,42 @@ pub(crate) fn duplicate(found: &Duplicate, place: Embedding) -> Success {
             block_reason_snake: &found.message,
         },
     )
+}
+
+#[derive(Serialize)]
+struct Joined<'a> {
+    joined: bool,
+    #[serde(rename = "proposalId")]
+    proposal_id: &'a str,
+    #[serde(rename = "intentId")]
+    intent_id_camel: &'a str,
+    intent_id: &'a str,
+    #[serde(flatten)]
+    word: Word,
+    phase: &'static str,
+    revision: u32,
+    approval_digest: String,
+    required_approvals: u32,
+    expires_at: String,
+    message: String,
+}
+
+/// 200: no intent was created, since an equal one is open.
+pub(crate) fn joined(open: &OpenIntent, place: Embedding) -> Success {
+    let (id, phase) = (open.id.to_string(), open.phase.name());
+    Success::ok(&Joined {
+        joined: true,
+        proposal_id: &id,
+        intent_id_camel: &id,
+        intent_id: &id,
+        word: Word::at(place, open.phase.status()),
+        phase,
+        revision: open.revision,
+        approval_digest: open.approval_digest.to_string(),
+        required_approvals: open.required_approvals,
+        expires_at: iso(open.expires_at),
+        message: format!("joined the equal intent {id}, which is {phase}; no new one was created"),
+    })
 }
 
 /// A simulated decision, with its reasons as in [`accepted`].

@@ -201,6 +201,26 @@ impl Fields {
         wrong_type_at(self.path(name), expected, found)
     }
 
+    /// A span of time in milliseconds, as `read` parses it.
+    pub(crate) fn span(
+        &mut self,
+        name: &'static str,
+        read: impl Fn(&str) -> Option<u64>,
+        expected: &str,
+    ) -> Result<Option<u64>, Problem> {
+        let Some(text) = self.string(name)? else { return Ok(None) };
+        read(&text).map(Some).ok_or_else(|| Problem::field(self.path(name), expected))
+    }
+
+    /// True or false; false if absent.
+    pub(crate) fn flag(&mut self, name: &'static str) -> Result<bool, Problem> {
+        match self.value(name) {
+            None => Ok(false),
+            Some(Value::Bool(flag)) => Ok(flag),
+            Some(other) => Err(self.wrong_type(name, "true or false", &other)),
+        }
+    }
+
     /// A whole number from 0 on, as a number or as text; 5.0 is 5.
     pub(crate) fn whole(&mut self, name: &'static str, max: u64) -> Result<Option<u64>, Problem> {
         let text = match self.value(name) {

@@ -342,6 +342,10 @@ impl From<GateError> for Problem {
             GateError::InvalidDestination(problems) => invalid("invalid_destination", &problems),
             GateError::InvalidChannel(problems) => invalid("invalid_channel", &problems),
             GateError::InvalidSink(problems) => invalid("invalid_sink", &problems),
+            GateError::LevelTooLow { needed, .. } => {
+                Self::new(StatusCode::CONFLICT, "feature_level_too_low", error.to_string())
+                    .with("needed", needed)
+            }
             GateError::NotFound(message) => Self::not_found("not_found", message),
         }
     }

@@ -65,6 +65,7 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
             conflict("nothing_written").with("status", phase.status()).with("phase", phase.name())
         }
         Refusal::RolledBack { by, .. } => conflict("rolled_back").with("by", by.to_string()),
+        Refusal::NotRevised { .. } => conflict("not_revised"),
         Refusal::NoRows { .. } => conflict("no_rows"),
         Refusal::Retention(refusal) => kept(refusal, &message),
         Refusal::NotYours { .. } => Problem::forbidden(message),

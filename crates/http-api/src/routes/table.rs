@@ -15,11 +15,11 @@ use crate::admin::{
     agents, cluster, cluster_changes, deliveries, freezes, namespaces, policies, policy_changes,
     setting_changes, settings, sinks,
 };
-use crate::approvals::{decide, links, nonces};
+use crate::approvals::{decide, links, nonces, revise};
 use crate::audit::{exports, legal_holds, log, proofs, redactions, stream, tiles};
 use crate::compat;
 use crate::executions::{orders, workers};
-use crate::intents::{batch, decision, diff, listing, read, simulate, submit};
+use crate::intents::{batch, decision, diff, feed, listing, read, simulate, submit};
 use crate::request::query_names::QueryNames;
 use crate::response::answer::Success;
 use crate::routes::route::{
@@ -95,6 +95,15 @@ fn intent_routes() -> Vec<Route> {
             .who(OWN)
             .query(&["wait", "until", "consistency", "min_index"])
             .answers(&[(200, "Intent")]),
+        get("/v1/changes", feed::poll, "Wait for phase changes of the caller's own intents")
+            .query(&["after", "wait", "limit"])
+            .answers(&[(200, "Changes")]),
+        get("/v1/changes/stream", feed::stream, "Stream phase changes of the caller's own intents")
+            .query(&["after"]),
+        get("/v1/intents/{id}/revisions/{revision}", revise::revision, "Read one revision")
+            .who(OWN)
+            .query(READ)
+            .answers(&[(200, "Revision")]),
         get("/v1/intents/{id}/audit", log::trail, "Audit trail of an intent")
             .who(OWN)
             .query(TRAIL)
@@ -141,6 +150,10 @@ fn decision_routes() -> Vec<Route> {
         decision(post("/v1/approval-links/{token}/reject", links::reject, "Reject by link"))
             .who(LINK),
         decision(post("/v1/intents/{id}/approve", decide::approve, "Approve a held intent")),
+        post("/v1/intents/{id}/revise", revise::revise, "Replace the payload of a held intent")
+            .who(DECIDER)
+            .body("Revise")
+            .answers(&[(200, "Revised")]),
         decision(post("/v1/intents/{id}/reject", decide::reject, "Reject a held intent")),
         decision(post(
             "/v1/intents/{id}/cancel-approval",
@@ -158,7 +171,7 @@ fn execution_routes() -> Vec<Route> {
         post("/v1/intents/{id}/execute", orders::execute, "Issue an intent's execution order")
             .who(executor)
             .body("Execute")
-            .answers(&[(201, "Order")]),
+            .answers(&[(201, "ClaimedOrder")]),
         get("/v1/executions/{id}", orders::order, "Read an execution order")
             .who(OWN)
             .query(READ)

@@ -372,13 +372,9 @@ pub enum LeafBody {
         #[n(5)]
         error: Option<Digest>,
     },
-    /// See [`crate::Event::LinkIssued`].
+    /// See [`crate::Event::LinkIssued`]: when it expires.
     #[n(27)]
-    LinkIssued {
-        /// When it expires.
-        #[n(0)]
-        expires_at: LogTime,
-    },
+    LinkIssued(#[n(0)] LogTime),
     /// See [`crate::Event::LinkUsed`]; the decision has a leaf of its own.
     #[n(28)]
     LinkUsed {
@@ -409,13 +405,9 @@ pub enum LeafBody {
         #[n(1)]
         node: Option<NodeId>,
     },
-    /// See [`crate::Event::JoinTokenIssued`].
+    /// See [`crate::Event::JoinTokenIssued`]: when it expires.
     #[n(33)]
-    JoinTokenIssued {
-        /// When it expires.
-        #[n(0)]
-        expires_at: LogTime,
-    },
+    JoinTokenIssued(#[n(0)] LogTime),
     /// See [`crate::Event::Frozen`].
     #[n(34)]
     Frozen(#[n(0)] Box<LeafFreeze>),
@@ -497,4 +489,10 @@ pub enum LeafBody {
     /// See [`crate::Event::ApprovalVoided`]: whose.
     #[n(56)]
     ApprovalVoided(#[n(0)] AgentId),
+    /// See [`crate::OpenEvent::Joined`]: the key that was used.
+    #[n(58)]
+    Joined(#[n(0)] KeyId),
+    /// See [`crate::OpenEvent::Revised`].
+    #[n(59)]
+    Revised(#[n(0)] Box<crate::audit::leaf::LeafRevision>),
 }

@@ -11,7 +11,7 @@ use crate::rows::outward::DeliveryStatus;
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 61] = [
+    pub const KINDS: [&str; 63] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -20,7 +20,8 @@ impl LeafBody {
         "execution_drifted", "execution_failed", "execution_given_back", "execution_in_doubt",
         "execution_reported_late", "execution_requested", "execution_resolved",
         "execution_succeeded", "executor_took_over", "expired", "expiring", "feature_level_raised",
-        "freeze_settled", "frozen", "intent_redacted", "intent_submitted", "join_token_issued",
+        "freeze_settled", "frozen", "intent_joined", "intent_redacted", "intent_revised",
+        "intent_submitted", "join_token_issued",
         "key_rotated", "left_to_people", "legal_hold_lifted", "legal_hold_placed", "lineage",
         "namespace_created", "node_admitted", "node_removed",
         "policies_applied", "policy_changed", "preview_failed", "preview_read",
@@ -37,6 +38,8 @@ impl LeafBody {
             Self::Submitted { .. } => "intent_submitted",
             Self::SubmissionContinued(_) => "submission_continued",
             Self::DuplicateRefused { .. } => "duplicate_refused",
+            Self::Joined(_) => "intent_joined",
+            Self::Revised(_) => "intent_revised",
             Self::Approved { .. } => "approval_vote_recorded",
             Self::ApprovalVoided(_) => "approval_voided",
             Self::Allowed => "approved",
@@ -71,12 +74,12 @@ impl LeafBody {
                 "webhook_attempt_failed"
             }
             Self::DeliveryReported { status: DeliveryStatus::Failed, .. } => "webhook_failed",
-            Self::LinkIssued { .. } => "approval_link_issued",
+            Self::LinkIssued(_) => "approval_link_issued",
             Self::LinkUsed { .. } => "approval_link_used",
             Self::NodeAdmitted { .. } => "node_admitted",
             Self::NodeRemoved(_) => "node_removed",
             Self::ClusterChangeRequested { .. } => "cluster_change_requested",
-            Self::JoinTokenIssued { .. } => "join_token_issued",
+            Self::JoinTokenIssued(_) => "join_token_issued",
             Self::Frozen { .. } => "frozen",
             Self::FreezeSettled { .. } => "freeze_settled",
             Self::UnfreezeVoted { .. } => "unfreeze_vote_recorded",
@@ -110,7 +113,7 @@ impl LeafBody {
             | Self::Reported { phase, .. }
             | Self::Resolved { phase, .. } => Some(*phase),
             Self::Allowed | Self::GivenBack { .. } => Some(Phase::Allowed),
-            Self::PolicyChanged { .. } | Self::Drifted(..) => Some(Phase::Held),
+            Self::PolicyChanged { .. } | Self::Drifted(..) | Self::Revised(_) => Some(Phase::Held),
             Self::OrderIssued { .. } => Some(Phase::Claimed),
             Self::DoubtBegan { .. } => Some(Phase::InDoubt),
             Self::Restored(restored) => restored.phase(),

@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use types::{
-    AgentId, Digest, ExecutionId, FreezeId, FreezeScope, IntentId, LegalHoldId, LogIndex, LogTime,
-    NamespaceId, NodeId, Outcome, RuleSource, Salt, SourceLocation,
+    AgentId, Digest, ExecutionId, FreezeId, FreezeScope, IntentId, KeyId, LegalHoldId, LogIndex,
+    LogTime, NamespaceId, NodeId, Outcome, RuleSource, Salt, SourceLocation,
 };
 
 use crate::audit::LeafBody;
@@ -79,6 +79,44 @@ pub struct LeafReason {
     /// Its file and line.
     #[n(3)]
     pub place: SourceLocation,
+}
+
+/// A revision by a person: both payloads, and the judgement of the new one.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct LeafRevision {
+    /// The number of the new revision; the one before it was replaced.
+    #[n(0)]
+    pub revision: u32,
+    /// Commitment to the digest of the replaced payload.
+    #[n(1)]
+    pub payload_before: Option<Digest>,
+    /// Commitment to the digest of the new payload.
+    #[n(2)]
+    pub payload: Option<Digest>,
+    /// Commitment to the complete new proposal.
+    #[n(3)]
+    pub proposal: Digest,
+    /// The version in force.
+    #[n(4)]
+    pub policy_version: u64,
+    /// Digest of the rules that matched.
+    #[n(5)]
+    pub rules_digest: Digest,
+    /// Rules and windows; they continue as those of a submit do.
+    #[n(6)]
+    pub lists: LeafLists,
+    /// What people approve from now on.
+    #[n(7)]
+    pub approval_digest: Digest,
+    /// How many of them.
+    #[n(8)]
+    pub approvals_needed: u32,
+    /// The key that was used.
+    #[n(9)]
+    pub credential: KeyId,
+    /// Commitment to the reason.
+    #[n(10)]
+    pub reason: Option<Digest>,
 }
 
 /// The result of reading an intent's target.

@@ -23,7 +23,8 @@ use crate::read::Fault;
 /// | 2 | an approval counts only while who gave it may decide ([`crate::Identities`]) |
 /// | 3 | reminders before a held intent expires; `expires_after`; the newer keys of destinations |
 /// | 4 | interrupted lists resume; a circuit breaker stays open for a `Retry-After` |
-pub const FEATURE_LEVEL: u32 = 4;
+/// | 5 | joins, revisions, leases for agents, webhook events; keys last as long as their intent |
+pub const FEATURE_LEVEL: u32 = 5;
 
 /// The level of a cluster whose first command names none: older builds knew no other.
 pub const FIRST_FEATURE_LEVEL: u32 = 1;

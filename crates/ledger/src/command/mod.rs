@@ -14,6 +14,7 @@ pub(crate) mod preview;
 pub(crate) mod properties;
 pub(crate) mod restore;
 pub(crate) mod retention;
+pub(crate) mod revise;
 pub(crate) mod worker;
 
 use alloc::boxed::Box;
@@ -40,6 +41,7 @@ use crate::command::outward::{
 use crate::command::preview::{EndReading, KeepRows};
 use crate::command::restore::RestoreCluster;
 use crate::command::retention::{LiftLegalHold, PlaceLegalHold, Redact};
+use crate::command::revise::Revise;
 use crate::command::worker::{ClaimOrder, Heartbeat, IssueOrder};
 use crate::identities::Identities;
 use crate::rows::SourceFile;
@@ -215,6 +217,9 @@ pub enum Command {
     /// Marks intents as in doubt that were allowed or claimed when the copy was made.
     #[n(51)]
     DoubtAll,
+    /// Replaces the payload of a held intent; from feature level 5 on.
+    #[n(52)]
+    Revise(#[n(0)] Box<Revise>),
 }
 
 /// See [`Command::ReportOrder`].
@@ -312,6 +317,9 @@ pub struct Submit {
     /// Facts for the policy version that they name.
     #[n(5)]
     pub facts: Facts,
+    /// Joins an equal intent that is still open; from feature level 5 on.
+    #[n(6)]
+    pub joins: Option<bool>,
 }
 
 /// See [`Command::Approve`].

@@ -47,6 +47,7 @@ fn are_short(command: &Command) -> bool {
         | Command::Approve(_)
         | Command::Reject(_)
         | Command::Cancel(_)
+        | Command::Revise(_)
         | Command::RegisterAgent(_)
         | Command::SetAgentStatus(_)
         | Command::RotateKey(_)

@@ -136,6 +136,9 @@ pub struct RegisterWebhook {
     /// Its signing key, sealed with the data key of the nodes; empty if there is none.
     #[cbor(n(3), with = "minicbor::bytes")]
     pub secret_sealed: Vec<u8>,
+    /// Events that it is notified of besides decisions; from feature level 5 on.
+    #[n(4)]
+    pub events: Option<Vec<types::Notice>>,
 }
 
 /// See [`crate::Command::ReportDelivery`].

@@ -41,7 +41,7 @@ pub(crate) enum KeepsReply {
     Always,
     /// Repeated, it changes nothing.
     Never,
-    /// Only that of a refused duplicate: an accepted one is recognised by its intent's id.
+    /// Only that of a duplicate or a join: an accepted submit is recognised by its intent's id.
     Duplicate,
 }
 
@@ -116,6 +116,7 @@ commands! {
     DoubtAll           "doubt_all"            Client  Continues  Always
     ApplySinks         "apply_sinks"          Client  Waits      Always
     ReportSink         "report_sink"          Leader  Continues  Never
+    Revise             "revise"               Client  Waits      Always
 }
 
 impl Command {

@@ -50,4 +50,7 @@ pub struct IssueOrder {
     /// Facts for the version in force, if it is not the one the intent was judged by.
     #[n(5)]
     pub facts: Option<Facts>,
+    /// The lease that the intent's own agent asks for, in milliseconds; from feature level 5 on.
+    #[n(6)]
+    pub lease_ms: Option<u64>,
 }

@@ -1,6 +1,7 @@
 //! Events: facts in the past tense. The ledger is their fold, the audit trail their list.
 
 pub(crate) mod audit;
+pub(crate) mod intent;
 pub(crate) mod parts;
 pub(crate) mod retention;
 
@@ -31,8 +32,7 @@ use crate::rows::{
     SourceFile,
 };
 
-/// Everything that can happen. Each is one audit leaf, except heartbeats and the deletion of
-/// expired rows.
+/// Everything that can happen. Each is one audit leaf, unless it says otherwise.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
     /// The cluster got its id and its first admin.
@@ -60,6 +60,8 @@ pub enum Event {
         windows: Vec<WindowToOpen>,
         /// Digest under which its `idempotency_key` is bound.
         bound_key: Option<Digest>,
+        /// Equal submits may join it even if it is not held.
+        is_joinable: bool,
         /// Its target is read before anybody decides.
         rows: Option<RowsWanted>,
     },
@@ -465,6 +467,8 @@ pub enum Event {
         /// Why its outcome is unknown.
         why: String,
     },
+    /// See [`crate::OpenEvent`].
+    Open(intent::OpenEvent),
     /// See [`crate::TreeEvent`].
     Tree(TreeEvent),
     /// See [`RetentionEvent`].

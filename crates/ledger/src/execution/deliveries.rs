@@ -61,6 +61,7 @@ pub(crate) fn register_webhook(
         secret_sealed: command.secret_sealed.clone(),
         by: caller.id,
         at: stamp.time,
+        events: command.events.clone(),
     };
     Ok(Transition {
         reply: Reply::Webhook(row.id),
@@ -149,8 +150,9 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         let intent = head.id;
         let mut receivers = Vec::new();
-        if matches!(notice, Notice::Approved | Notice::Rejected | Notice::Cancelled)
+        if !matches!(notice, Notice::Held | Notice::Expiring)
             && let Some(row) = outward::webhook(&self.ledger, namespace, intent)?
+            && row.wants(notice)
         {
             receivers.push(Receiver::Webhook(row.id));
         }

@@ -47,10 +47,11 @@ pub(crate) fn issue_order(
     if head.agent != caller.id && caller.role != Role::Admin {
         return Err(Refusal::NotYours { id }.into());
     }
-    hand_out(ledger, stamp, envelope.namespace, (&caller, &head), command, None)
+    let lease = command.lease_ms.map(|span_ms| Lease::starting(stamp.time, span_ms));
+    hand_out(ledger, stamp, envelope.namespace, (&caller, &head), command, lease)
 }
 
-/// Hands an intent to an authorised caller: a worker that claims gets a lease.
+/// Hands an intent to an authorised caller, with a lease if it claims or asks for one.
 pub(crate) fn hand_out(
     ledger: &impl Read,
     stamp: Stamp,
@@ -83,7 +84,8 @@ pub(crate) fn hand_out(
         return Ok(Transition::reply(Reply::IdTaken));
     }
     let order = match connector(ledger, namespace, head)? {
-        Some(_) if lease.is_some() => {
+        // A worker's claim. An agent that asks for a lease cannot know that a connector runs it.
+        Some(_) if lease.is_some() && command.lease_ms.is_none() => {
             return Err(Refusal::RunByGate { id: command.execution }.into());
         }
         Some((executor, destination)) => {

@@ -3,7 +3,6 @@
 //! Invariant: a claim hands out nothing that a request by its id would be refused. A lease expires
 //! as an order does: the intent is in doubt, and the token may still report once.
 
-use types::limits::ORDER_MS;
 use types::{NamespaceId, Phase, Role, Stamp, glob};
 
 use crate::command::Envelope;
@@ -39,7 +38,7 @@ pub(crate) fn claim_order(
         let needed = "a worker that is registered for the destination".into();
         return Err(Refusal::Role { role: worker.role, needed }.into());
     }
-    let lease = Lease { span_ms: command.lease_ms, last: stamp.time.plus_ms(ORDER_MS) };
+    let lease = Lease::starting(stamp.time, command.lease_ms);
     hand_out(ledger, stamp, namespace, (&worker, &head), &command.issue, Some(lease))
 }
 
@@ -48,8 +47,7 @@ pub(crate) fn is_among(patterns: &[alloc::string::String], destination: &str) ->
     patterns.is_empty() || patterns.iter().any(|pattern| glob::matches(pattern, destination))
 }
 
-/// Renews a lease. An order that was requested by its intent has none, and its worker only learns
-/// that it still runs.
+/// Renews a lease. The holder of an order without one only learns that it still runs.
 ///
 /// # Errors
 /// Refused for who may not report, and once the order has ended: its worker must stop.

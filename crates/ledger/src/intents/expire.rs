@@ -14,9 +14,12 @@ use types::{
 
 use crate::admin::freeze;
 use crate::event::Event;
+use crate::event::intent::OpenEvent;
+use crate::event::parts::elsewhere;
 use crate::execution::deliveries;
 use crate::execution::orders;
 use crate::intents::expired::expired;
+use crate::intents::request_keys;
 use crate::intents::windows::is_open;
 use crate::query::state;
 use crate::query::windows;
@@ -29,6 +32,9 @@ use crate::rows::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, WindowRow};
 use crate::table;
 use crate::table::DueKind;
 use crate::transition::{Stop, Transition};
+
+/// Answers that are kept longer are due at whole seconds, so that they share rows of the schedule.
+const DUE_AGAIN_GRID_MS: u64 = 1_000;
 
 /// Processes what is due.
 ///
@@ -130,11 +136,8 @@ fn end_of(
         DueKind::Reply => over(ledger, reply_key(subject), |bytes| {
             Ok(now >= decode::<ReplyRow>(bytes, "kept reply")?.kept_until)
         })?,
-        DueKind::RequestKey => {
-            let key = table::request_key(namespace, &digest(subject));
-            over(ledger, key, |bytes| {
-                Ok(now >= decode::<RequestKeyRow>(bytes, "request key")?.kept_until)
-            })?
+        DueKind::RequestKey | DueKind::FirstAnswer => {
+            answer_over(ledger, now, namespace, (kind, subject), done)?
         }
         DueKind::NonceEnd => over(ledger, table::used_nonce(&digest(subject)), |bytes| {
             Ok(now >= decode::<LogTime>(bytes, "used nonce")?)
@@ -143,9 +146,6 @@ fn end_of(
             let ends_at = decode::<LinkRow>(bytes, "approval link")?.expires_at;
             Ok(now >= ends_at.plus_ms(LINK_KEPT_MS))
         })?,
-        DueKind::FirstAnswer => {
-            over(ledger, table::first_answer(namespace, IntentId(number())), |_| Ok(true))?
-        }
         DueKind::IdempotencyKey => {
             let key = table::idempotency_key(namespace, &digest(subject));
             over(ledger, key, |bytes| {
@@ -154,6 +154,39 @@ fn end_of(
         }
     };
     Ok((row, 0))
+}
+
+/// The key of a kept answer that is not needed any more. One that its intent keeps is due again.
+fn answer_over(
+    ledger: &impl Read,
+    now: LogTime,
+    namespace: NamespaceId,
+    (kind, subject): (DueKind, &[u8]),
+    done: &mut Transition,
+) -> Result<Option<Vec<u8>>, Fault> {
+    let intent = IntentId(table::last_u64(subject).unwrap_or_default());
+    let key = match kind {
+        DueKind::FirstAnswer => table::first_answer(namespace, intent),
+        _ => table::request_key(namespace, &digest(subject)),
+    };
+    let Some(bytes) = ledger.get(&key)? else { return Ok(None) };
+    let until = if kind == DueKind::FirstAnswer {
+        request_keys::needed_until(ledger, now, namespace, intent)?
+    } else {
+        let row: RequestKeyRow = decode(&bytes, "request key")?;
+        if now < row.kept_until {
+            // The key was used again, and is on the schedule for that.
+            return Ok(None);
+        }
+        request_keys::kept_until(ledger, now, namespace, &row)?
+    };
+    if now >= until {
+        return Ok(Some(key));
+    }
+    let until = LogTime(until.0.checked_next_multiple_of(DUE_AGAIN_GRID_MS).unwrap_or(until.0));
+    let event = OpenEvent::KeptLonger { kind, subject: subject.to_vec(), until };
+    done.events.push(elsewhere(namespace, Event::Open(event)));
+    Ok(None)
 }
 
 /// The key, if its row exists and has expired.

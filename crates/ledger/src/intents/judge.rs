@@ -7,7 +7,7 @@ use policy::{
     ApprovalRule, Context, DuplicateOf, Facts, LedgerView, OpenWindow, PolicySet, WindowToOpen,
 };
 use types::codec::{decode, encode};
-use types::{AgentId, Digest, LogTime, NamespaceId, Outcome, Reason};
+use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::intents::windows;
 use crate::query::intents;
@@ -87,6 +87,19 @@ pub(crate) fn judge_again(
     run(&Nothing, agent, now, policy, facts)
 }
 
+/// Judges a new payload of an intent: the windows of others count, its own and its rates do not.
+pub(crate) fn judge_revision(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    head: &Head,
+    now: LogTime,
+    policy: &PolicyInForce,
+    facts: &Facts,
+) -> Result<Judged, Fault> {
+    let world = LedgerWorld { ledger, namespace, agent: head.agent, now };
+    run(&OtherIntents { world, own: head.id }, head.agent, now, policy, facts)
+}
+
 fn run<W: LedgerView<Error = Fault>>(
     world: &W,
     agent: AgentId,
@@ -133,6 +146,23 @@ impl<R: Read> LedgerView for LedgerWorld<'_, R> {
         let row: WindowRow = decode(&bytes, "window")?;
         Ok(windows::is_open(&row, self.now)
             .then_some(OpenWindow { first: row.first, ends_at: row.ends_at }))
+    }
+}
+
+struct OtherIntents<'l, R> {
+    world: LedgerWorld<'l, R>,
+    own: IntentId,
+}
+
+impl<R: Read> LedgerView for OtherIntents<'_, R> {
+    type Error = Fault;
+
+    fn nth_last_submit(&self, _: u64) -> Result<Option<LogTime>, Fault> {
+        Ok(None)
+    }
+
+    fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Fault> {
+        Ok(self.world.window(fingerprint)?.filter(|window| window.first != self.own))
     }
 }
 

@@ -59,6 +59,11 @@ pub(crate) fn pending() -> Reason {
     reason(PENDING, "The target's rows are read; then it is judged with them in view".into())
 }
 
+/// A reason that tells people that the payload is not the agent's own.
+pub(crate) fn revised() -> Reason {
+    reason("revised", "A reviewer revised the payload: it needs approval as it is now".into())
+}
+
 /// A reason for which the ledger itself holds an intent.
 pub(crate) fn reason(rule: &str, message: String) -> Reason {
     Reason {
@@ -298,7 +303,12 @@ impl Judged {
         let differs = !is_first && (is_void || digest(before) != digest(&row));
         if !is_allowed {
             // People see why an intent is held again that they have allowed.
-            if self.decision.outcome == Outcome::Allow || (is_void && !is_first) {
+            let is_revised = head.revised.is_some();
+            if is_revised && !self.decision.reasons.contains(&revised()) {
+                self.decision.reasons.push(revised());
+            }
+            let was_allowed = self.decision.outcome == Outcome::Allow && !is_revised;
+            if was_allowed || (is_void && !is_first) {
                 let message = "The target's rows changed since this was decided: look again";
                 self.decision.reasons.push(reason(DRIFTED, message.into()));
             }

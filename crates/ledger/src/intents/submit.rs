@@ -20,6 +20,7 @@ use crate::command::{Envelope, Submit};
 use crate::credential::principal_who;
 use crate::event::Event;
 use crate::event::parts::RefusedBy;
+use crate::intents::join::join;
 use crate::intents::judge::{
     Judged, approval_digest, by_policy, judge, judge_again, policy_in_force,
 };
@@ -47,7 +48,7 @@ pub(crate) fn submit(
     if let Some(reply) = resent(ledger, namespace, command)? {
         return Ok(Transition::reply(reply));
     }
-    let undoes = command.proposal.undoes;
+    let (proposal, undoes) = (&command.proposal, command.proposal.undoes);
     let (allows, needed): (fn(Role) -> bool, _) = match undoes {
         None => (Role::may_submit, "agent or admin"),
         Some(_) => (rollback::may_ask, "agent, reviewer or admin"),
@@ -55,6 +56,11 @@ pub(crate) fn submit(
     let (agent, key) = principal_who(ledger, envelope, stamp.time, allows, needed)?;
     if let Some(first) = undoes {
         rollback::check(ledger, namespace, first, &agent)?;
+    }
+    if command.joins == Some(true)
+        && let Some(done) = join(ledger, stamp.time, (namespace, key.id), agent.id, proposal)?
+    {
+        return Ok(done);
     }
     let policy = policy_in_force(ledger, namespace)?;
     let destinations = settings::destinations_version(ledger, namespace)?;
@@ -69,8 +75,7 @@ pub(crate) fn submit(
     if let Some(fault) = &command.facts.profile_fault {
         return Err(Refusal::Profile(fault.clone()).into());
     }
-    let bound_key =
-        command.proposal.idempotency_key.as_ref().map(|key| bound_key_digest(agent.id, key));
+    let bound_key = proposal.idempotency_key.as_ref().map(|key| bound_key_digest(agent.id, key));
     if let Some(digest) = bound_key
         && let Some(done) = key_used(ledger, stamp, envelope, command, &agent, digest)?
     {
@@ -289,6 +294,7 @@ fn accepted(
             payload: command.payload.clone(),
             windows,
             bound_key,
+            is_joinable: command.joins == Some(true),
             rows: reads_rows.then_some(RowsWanted { may_allow: true, is_void: false }),
         }],
     }
@@ -328,6 +334,8 @@ fn first_head(
         number: 0,
         undone_by: None,
         order_key: None,
+        join_key: None,
+        revised: None,
     }
 }
 

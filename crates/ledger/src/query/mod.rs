@@ -1,6 +1,7 @@
 //! Queries on the ledger: pure functions over one consistent view.
 
 pub(crate) mod audit;
+pub(crate) mod feed;
 pub(crate) mod freezes;
 pub(crate) mod intents;
 pub(crate) mod leaves;
@@ -20,6 +21,7 @@ pub use crate::execution::breaker::{breaker, paused_destinations};
 pub use crate::intents::approve::void_votes;
 pub use crate::intents::turn::before_it;
 pub use crate::query::audit::{LeafEntry, TrailPage, leaf, shown_to, trail};
+pub use crate::query::feed::{FeedPage, PhaseChange, feed};
 pub use crate::query::freezes::{
     freeze, freeze_marks, freezes, frozen_by, running_under, unsettled_freezes,
 };

@@ -43,7 +43,7 @@ impl<R: Read> Recorder<R> {
                 (Some(*by), LeafBody::ClusterChangeRequested { change: *change, node: *node })
             }
             Event::JoinTokenIssued { expires_at, by } => {
-                (Some(*by), LeafBody::JoinTokenIssued { expires_at: *expires_at })
+                (Some(*by), LeafBody::JoinTokenIssued(*expires_at))
             }
             _ => return Ok(()),
         };

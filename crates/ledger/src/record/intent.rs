@@ -166,7 +166,9 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         event: &Event,
     ) -> Result<(), Fault> {
-        let Event::Submitted { head, content, payload, windows, bound_key, rows } = event else {
+        let Event::Submitted { head, content, payload, windows, bound_key, is_joinable, rows } =
+            event
+        else {
             return Ok(());
         };
         let mut head = head.as_ref().clone();
@@ -175,6 +177,9 @@ impl<R: Read> Recorder<R> {
         let opened: Vec<(Digest, u64)> =
             windows.iter().map(|window| (window.fingerprint, window.window_ms)).collect();
         head.number = self.count_submit(stamp.time, namespace, &head)?;
+        if head.phase == Phase::Held || (*is_joinable && head.phase == Phase::Allowed) {
+            self.list_joinable(namespace, &mut head, content)?;
+        }
         self.put_content(namespace, &head, content, (payload.as_deref(), &opened));
         self.ledger.put(table::intent_by_phase(namespace, phase_byte(head.phase), id), []);
         self.count_phase(namespace, head.phase, 1)?;
@@ -225,7 +230,8 @@ impl<R: Read> Recorder<R> {
         let behind = behind.into_iter().map(|lists| LeafBody::SubmissionContinued(Box::new(lists)));
         let (mut previous, terms) = (None, terms::of_intent(head, content));
         for body in core::iter::once(submitted_leaf(head, content, own)).chain(behind) {
-            let about = About { intent: head.id, previous, terms: terms.clone() };
+            let about =
+                About { intent: head.id, agent: head.agent, previous, terms: terms.clone() };
             previous = Some(self.next_leaf());
             // The agent's own row has its name.
             let detail = LeafDetail::default();
@@ -282,6 +288,9 @@ impl<R: Read> Recorder<R> {
         if head.phase == Phase::Held && phase != Phase::Held {
             self.want_no_rows(namespace, id)?;
         }
+        if let Some(key) = head.join_key.take_if(|_| phase.is_terminal()) {
+            self.ledger.delete(table::joinable(namespace, &key, Some(id)));
+        }
         let change = windows::change(&head, phase);
         if head.has_windows {
             self.change_windows(stamp.time, namespace, &head, change)?;
@@ -294,7 +303,7 @@ impl<R: Read> Recorder<R> {
         Ok(())
     }
 
-    fn change_windows(
+    pub(crate) fn change_windows(
         &mut self,
         now: LogTime,
         namespace: NamespaceId,
@@ -335,7 +344,7 @@ impl<R: Read> Recorder<R> {
         Ok(())
     }
 
-    fn put_window(
+    pub(crate) fn put_window(
         &mut self,
         now: LogTime,
         namespace: NamespaceId,
@@ -393,7 +402,7 @@ impl<R: Read> Recorder<R> {
 
     /// Writes proposal and decision, with the payload and the windows it opened: small ones in the
     /// same row, large ones in rows of their own.
-    fn put_content(
+    pub(crate) fn put_content(
         &mut self,
         namespace: NamespaceId,
         head: &Head,
@@ -419,7 +428,7 @@ impl<R: Read> Recorder<R> {
     }
 }
 
-fn lists(content: &Content, windows: &[(Digest, u64)]) -> LeafLists {
+pub(crate) fn lists(content: &Content, windows: &[(Digest, u64)]) -> LeafLists {
     let reasons = content.decision.reasons.iter().map(|reason| LeafReason {
         source: reason.source.clone(),
         rule: reason.rule.clone(),

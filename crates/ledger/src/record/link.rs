@@ -30,7 +30,7 @@ impl<R: Read> Recorder<R> {
                 let forgotten_at = row.expires_at.plus_ms(LINK_KEPT_MS);
                 let subject = &row.token_hash.0;
                 self.schedule.add(forgotten_at, namespace, DueKind::LinkEnd, subject);
-                let body = LeafBody::LinkIssued { expires_at: row.expires_at };
+                let body = LeafBody::LinkIssued(row.expires_at);
                 self.put_link(stamp, row, false, body, name)
             }
             Event::LinkUsed { row, rejected } => {

@@ -8,6 +8,7 @@ pub(crate) mod intent;
 pub(crate) mod kept_replies;
 pub(crate) mod legal_hold;
 pub(crate) mod link;
+pub(crate) mod open;
 pub(crate) mod order;
 pub(crate) mod outward;
 pub(crate) mod preview;
@@ -132,6 +133,7 @@ impl<R: Read> Recorder<R> {
             | Event::RowsKept { .. }
             | Event::RowsRead { .. }
             | Event::Drifted { .. } => self.record_preview(stamp, namespace, event),
+            Event::Open(event) => self.record_open(stamp, namespace, event),
             Event::Tree(event) => self.record_tree(stamp, namespace, event),
             Event::ClusterRestored(_) | Event::OutcomeUnknown { .. } => {
                 self.record_restore(stamp, namespace, event)
@@ -372,7 +374,8 @@ impl<R: Read> Recorder<R> {
         let head = state::expect_head(&self.ledger, namespace, id)?;
         let content = state::content(&self.ledger, namespace, id, head.revision)?;
         let previous = last_of_intent(&self.ledger, namespace, id)?;
-        let about = About { intent: id, previous, terms: terms::of_intent(&head, &content) };
+        let terms = terms::of_intent(&head, &content);
+        let about = About { intent: id, agent: head.agent, previous, terms };
         let by = (actor, Some(about));
         match content.redacted {
             None => self.append(stamp, namespace, by, body, detail),
@@ -398,6 +401,9 @@ impl<R: Read> Recorder<R> {
         let of_intent = about.iter().flat_map(|about| about.terms.iter().copied());
         for term in of_body.into_iter().flatten().chain(by).chain(of_intent) {
             self.postings.add(namespace, term, sequence);
+        }
+        if let Some(about) = about.as_ref().filter(|_| body.phase().is_some()) {
+            self.effects.push(Effect::FeedGrew(about.agent));
         }
         let (intent, previous) =
             about.map_or((None, None), |about| (Some(about.intent), about.previous));
@@ -444,6 +450,7 @@ impl<R: Read> Recorder<R> {
 /// The intent that a leaf is about.
 pub(crate) struct About {
     pub(crate) intent: IntentId,
+    pub(crate) agent: AgentId,
     /// The leaf about it before this one.
     pub(crate) previous: Option<u64>,
     /// The search terms of leaves about it.

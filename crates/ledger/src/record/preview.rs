@@ -13,7 +13,7 @@ use crate::event::Event;
 use crate::event::parts::Judgement;
 use crate::execution::claim::EXECUTOR;
 use crate::execution::deliveries::Attribution;
-use crate::intents::preview;
+use crate::intents::{preview, request_keys};
 use crate::query::state;
 use crate::read::{Direction, Fault, Read};
 use crate::record::{Recorder, mark};
@@ -211,7 +211,8 @@ impl<R: Read> Recorder<R> {
         head: &Head,
     ) -> Result<(), Fault> {
         let first = table::first_answer(namespace, head.id);
-        let kept_until = head.submitted_at.plus_ms(REQUEST_KEY_KEPT_MS);
+        let needed_until = request_keys::needed_until(&self.ledger, now, namespace, head.id)?;
+        let kept_until = head.submitted_at.plus_ms(REQUEST_KEY_KEPT_MS).max(needed_until);
         if now < kept_until && self.ledger.get(&first)?.is_none() {
             let subject = head.id.0.to_be_bytes();
             self.schedule.add(kept_until, namespace, DueKind::FirstAnswer, &subject);

@@ -181,6 +181,7 @@ pub(crate) fn strip_head(head: &mut Head) {
         decided.reason = None;
     }
     head.order_key = None;
+    head.join_key = None;
     head.has_windows = false;
 }
 

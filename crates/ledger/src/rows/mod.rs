@@ -8,6 +8,7 @@ pub(crate) mod link;
 pub(crate) mod order;
 pub(crate) mod outward;
 pub(crate) mod preview;
+mod requests;
 pub(crate) mod retention;
 
 use alloc::string::String;
@@ -24,6 +25,7 @@ use types::{
 
 use crate::identities::{Vote, is_zero};
 use crate::rows::link::LinkMark;
+pub(crate) use crate::rows::requests::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, StoredAnswer};
 use crate::rows::retention::Redaction;
 
 /// The cluster's own row.
@@ -211,6 +213,12 @@ pub struct Head {
     /// Intents for the same destination with the same key are carried out serially.
     #[n(25)]
     pub order_key: Option<Digest>,
+    /// What equal submits join it by, while it is open.
+    #[n(26)]
+    pub join_key: Option<Digest>,
+    /// How often people have revised its payload, if at all.
+    #[n(27)]
+    pub revised: Option<u32>,
 }
 
 impl Head {
@@ -436,46 +444,6 @@ impl ApprovalWaits {
     pub fn average_ms(self) -> Option<u64> {
         self.sum_ms.checked_div(self.count)
     }
-}
-
-/// A remembered `Idempotency-Key` header.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct RequestKeyRow {
-    #[n(0)]
-    pub(crate) body: Digest,
-    #[n(1)]
-    pub(crate) kept_until: LogTime,
-    #[n(2)]
-    pub(crate) answer: StoredAnswer,
-}
-
-/// What a remembered header replays.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum StoredAnswer {
-    /// The reply to the submit of this intent.
-    #[n(0)]
-    Submitted(#[n(0)] IntentId),
-    /// An encoded reply.
-    #[n(1)]
-    Reply(#[cbor(n(0), with = "minicbor::bytes")] Vec<u8>),
-}
-
-/// A bound body `idempotency_key`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct IdempotencyKeyRow {
-    #[n(0)]
-    pub(crate) first: IntentId,
-    #[n(1)]
-    pub(crate) bound_until: LogTime,
-}
-
-/// A kept reply.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub(crate) struct ReplyRow {
-    #[n(0)]
-    pub(crate) kept_until: LogTime,
-    #[cbor(n(1), with = "minicbor::bytes")]
-    pub(crate) reply: Vec<u8>,
 }
 
 /// One policy document as written.

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use types::ids::ExecutionId;
+use types::limits::ORDER_MS;
 use types::{AgentId, Digest, IntentId, LogIndex, LogTime, Role};
 
 use crate::rows::{AgentRow, Head};
@@ -51,7 +52,7 @@ pub struct OrderRow {
     /// Set where the executor runs it: the executor's epoch, and the destination document.
     #[n(12)]
     pub executor: Option<ExecutorClaim>,
-    /// Set where a worker claimed it: `expires_at` is then the end of the lease as it is now.
+    /// Set where it is held by heartbeats: `expires_at` is then the end of the lease as it is now.
     #[n(13)]
     pub lease: Option<Lease>,
     /// What the executor knows of an attempt in doubt, as canonical JSON: how far it got.
@@ -92,6 +93,11 @@ pub struct Lease {
 }
 
 impl Lease {
+    /// The lease of an order that is issued now.
+    pub(crate) fn starting(now: LogTime, span_ms: u64) -> Self {
+        Self { span_ms, last: now.plus_ms(ORDER_MS) }
+    }
+
     /// When it ends after a heartbeat at this time.
     pub(crate) fn ends_after(self, now: LogTime) -> LogTime {
         now.plus_ms(self.span_ms).min(self.last)
@@ -134,7 +140,9 @@ impl OrderRow {
     #[must_use]
     pub fn belongs_to(&self, caller: &AgentRow, head: &Head) -> bool {
         let carries_it_out = match self.lease {
-            Some(_) => self.issued_to == caller.id && caller.role.may_work(),
+            Some(_) => {
+                self.issued_to == caller.id && (caller.role.may_work() || head.agent == caller.id)
+            }
             None => head.agent == caller.id,
         };
         carries_it_out || caller.role == Role::Admin

@@ -67,6 +67,22 @@ pub struct WebhookRow {
     /// When.
     #[n(4)]
     pub at: LogTime,
+    /// Events that it is notified of besides decisions.
+    #[n(5)]
+    pub events: Option<Vec<Notice>>,
+}
+
+impl WebhookRow {
+    /// The decisions of people, which every webhook is notified of.
+    pub const DECISIONS: [Notice; 3] = [Notice::Approved, Notice::Rejected, Notice::Cancelled];
+    /// The events that a webhook can ask for in addition.
+    pub const OUTCOMES: [Notice; 4] =
+        [Notice::Expired, Notice::Executed, Notice::Failed, Notice::InDoubt];
+
+    /// Whether it is notified of this event.
+    pub(crate) fn wants(&self, notice: Notice) -> bool {
+        Self::DECISIONS.iter().chain(self.events.iter().flatten()).any(|wanted| *wanted == notice)
+    }
 }
 
 /// One notification to one receiver.

@@ -14,9 +14,9 @@ use types::{AgentId, Digest, ExecutionId, IntentId, KeyId, NamespaceId};
 pub use crate::table::due::{DueKind, due, due_range, parse_due};
 pub use crate::table::outward::{
     audit_key, breaker, channel_deliveries, channel_delivery, cosigned, delivery, freeze,
-    freeze_mark, leaf_term, leaf_terms, node, parse_sink_cursor, pending_delivery, preview,
-    preview_chunk, preview_chunks, rows_wanted, sink_cursor, sinks, turn, turn_end, turn_taken,
-    webhook,
+    freeze_mark, joinable, leaf_term, leaf_terms, node, parse_sink_cursor, pending_delivery,
+    preview, preview_chunk, preview_chunks, rows_wanted, sink_cursor, sinks, turn, turn_end,
+    turn_taken, webhook,
 };
 pub use crate::table::retention::{legal_hold, pruning, replies_about, reply_about};
 
@@ -79,6 +79,8 @@ pub enum Table {
     FirstAnswers = 37,
     /// Cluster: used nonces, by digest, until they expire.
     UsedNonces = 38,
+    /// Open intents that equal submits may join, by their join key.
+    Joinable = 39,
     /// Intents by agent, each with its number among the agent's and its time.
     IntentsByAgent = 40,
     /// Intents by phase.

@@ -179,3 +179,11 @@ pub fn parse_sink_cursor(key: &[u8]) -> Option<(NamespaceId, &str)> {
     let name = core::str::from_utf8(name).ok()?;
     Some((NamespaceId(u32::from_be_bytes(*namespace)), name))
 }
+
+/// Key of an open intent under its join key; without an intent, the prefix of all with that key.
+#[must_use]
+pub fn joinable(namespace: NamespaceId, join_key: &Digest, intent: Option<IntentId>) -> Vec<u8> {
+    let mut key = with_digest(namespace, Table::Joinable, join_key);
+    key.extend(intent.into_iter().flat_map(|id| id.0.to_be_bytes()));
+    key
+}

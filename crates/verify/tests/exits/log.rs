@@ -5,7 +5,7 @@
 
 use std::convert::Infallible;
 
-use ledger::{CopyOf, Leaf, LeafBody, LeafLists, LeafRestore, Lineage};
+use ledger::{CopyOf, Leaf, LeafBody, LeafLists, LeafRestore, LeafRevision, Lineage};
 use tlog::{
     CHECKPOINT_LINE, Checkpoint, Edge, ExportHead, ExportedLeaf, Hash, LogKey, LogKeys, Nodes,
     Note, NoteSignature, ProvenLeaf, Receipt, SigningKey, VerifierKey, inclusion_proof, leaf_hash,
@@ -83,6 +83,24 @@ pub(crate) fn approved(by: u64, votes: u32, digest: u8, owner: Option<u8>) -> St
         owner: owner.map(|owner| Digest([owner; 32])),
     };
     step(HELD, Some(AgentId(by)), body)
+}
+
+/// A revision to the digest that the sound log approves.
+pub(crate) fn revised() -> Step {
+    let revision = LeafRevision {
+        revision: 2,
+        payload_before: None,
+        payload: None,
+        proposal: DIGEST,
+        policy_version: 1,
+        rules_digest: DIGEST,
+        lists: LeafLists::default(),
+        approval_digest: Digest([5; 32]),
+        approvals_needed: 2,
+        credential: KeyId(2),
+        reason: None,
+    };
+    step(HELD, Some(AgentId(2)), LeafBody::Revised(Box::new(revision)))
 }
 
 pub(crate) fn allowed() -> Step {

@@ -94,7 +94,10 @@ type Change = fn(&mut Vec<Step>);
 #[test]
 #[rustfmt::skip]
 fn a_log_that_tells_of_what_must_not_be_is_4() {
-    let cases: [(&str, Change); 23] = [
+    let cases: [(&str, Change); 26] = [
+        ("number of approvals is wrong",         |steps| steps.insert(3, log::revised())),
+        ("allowed without the required",         |steps| steps.insert(4, log::revised())),
+        ("revised after it was allowed",         |steps| steps.insert(5, log::revised())),
         ("approved by its submitter",            |steps| steps[2].actor = Some(AGENT)),
         ("an approval without an approver",      |steps| steps[2].actor = None),
         ("approved twice by one person",         |steps| steps[3].actor = steps[2].actor),

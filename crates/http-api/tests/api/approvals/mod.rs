@@ -6,4 +6,5 @@ pub(crate) mod evidence;
 pub(crate) mod links;
 pub(crate) mod nonces;
 pub(crate) mod page;
+pub(crate) mod revisions;
 pub(crate) mod votes;

@@ -51,7 +51,10 @@ async fn a_lost_order_is_found_again_with_its_token() {
     assert_eq!(second.body, first.body);
     let path = format!("/v1/executions/{}", first.text("executionId"));
     let read = api.get(&path, &api.agent).await.is(200);
-    assert_eq!(read.body, first.body);
+    for (name, value) in read.body.as_object().unwrap() {
+        assert_eq!(&first.body[name], value, "{name}");
+    }
+    assert_eq!(read.text("execution_token"), first.text("execution_token"));
 }
 
 #[tokio::test]
@@ -185,4 +188,23 @@ async fn silence_is_doubt_and_a_person_ends_it() {
     let word = json!({ "outcome": "failed", "reason": "nobody can tell" });
     let done = api.post(&format!("/v1/intents/{id}/resolve"), &api.reviewer, word).await.is(200);
     assert_eq!(done.text("effect"), "unknown");
+}
+
+#[tokio::test]
+async fn an_agent_that_asks_for_a_lease_keeps_it_by_heartbeats() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    let intent = format!("/v1/intents/{}", api.submit(basic(5)).await);
+    let execute = format!("{intent}/execute");
+    api.post(&execute, &api.agent, json!({ "lease": "1s" })).await.is(400);
+    let order = api.post(&execute, &api.agent, json!({ "lease": "10s" })).await.is(201);
+    let at = |verb: &str| format!("/v1/executions/{}/{verb}", order.text("execution_id"));
+    for (silence_ms, status, phase) in
+        [(7_000, 200, "claimed"), (7_000, 200, "claimed"), (11_000, 409, "in_doubt")]
+    {
+        api.log.advance_ms(silence_ms);
+        api.tick().await;
+        api.post(&at("heartbeat"), &api.agent, json!({})).await.is(status);
+        assert_eq!(api.get(&intent, &api.agent).await.text("phase"), phase);
+    }
+    api.post(&at("report"), &api.agent, json!({ "status": "succeeded" })).await.is(200);
 }

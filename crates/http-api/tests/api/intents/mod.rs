@@ -3,6 +3,7 @@
 pub(crate) mod batch;
 pub(crate) mod batch_pipeline;
 pub(crate) mod diffs;
+pub(crate) mod feeds;
 pub(crate) mod incidents;
 pub(crate) mod names;
 pub(crate) mod profiles;

@@ -313,7 +313,7 @@ async fn every_change_refuses_the_field_that_it_would_drop() {
             agent,
             hook(("signing_key", json!("s"))),
             "signing_key",
-            "takes intentId, url, secret, proposalId",
+            "takes intentId, url, secret, events, proposalId",
         ),
         (
             "/v1/webhooks/register",

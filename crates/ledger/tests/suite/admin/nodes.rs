@@ -126,6 +126,6 @@ fn a_join_token_counts_for_a_day_at_most() {
         assert_eq!(reply, Reply::JoinToken { expires_at });
         let last = query::tree(&node.state).unwrap().0 - 1;
         let (leaf, _) = query::leaf(&node.state, last).unwrap().unwrap();
-        assert_eq!(leaf.body, LeafBody::JoinTokenIssued { expires_at });
+        assert_eq!(leaf.body, LeafBody::JoinTokenIssued(expires_at));
     }
 }

@@ -227,7 +227,8 @@ fn whatever_is_sealed_is_found() {
 
     let held = accepted(&scene.submit(2, 5));
     let (webhook, url) = (WebhookId(7), "http://localhost/".to_owned());
-    let command = RegisterWebhook { intent: held, webhook, url, secret_sealed: vec![7] };
+    let command =
+        RegisterWebhook { intent: held, webhook, url, secret_sealed: vec![7], events: None };
     scene.node.send(Some(scene.agent), Command::RegisterWebhook(command));
     assert_eq!(sealed(&scene), Some(vec![7]));
 

@@ -84,8 +84,13 @@ impl Scene {
 
     fn register_webhook(&mut self, intent: IntentId) {
         let url = format!("http://{WORD}/");
-        let webhook =
-            RegisterWebhook { intent, webhook: WebhookId(7), url, secret_sealed: vec![1] };
+        let webhook = RegisterWebhook {
+            intent,
+            webhook: WebhookId(7),
+            url,
+            secret_sealed: vec![1],
+            events: None,
+        };
         let reply = self.node.send(Some(self.agent), Command::RegisterWebhook(webhook));
         assert!(matches!(reply, Reply::Webhook(_)), "{reply:?}");
     }

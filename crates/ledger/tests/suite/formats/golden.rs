@@ -13,7 +13,7 @@ use serde_json::json;
 use types::codec::{decode, encode};
 use types::*;
 
-use crate::formats::levels::{interrupted, reminded};
+use crate::formats::levels;
 use crate::support::worker::claimed;
 use crate::support::{
     ADMIN, NS, Node, accepted, channel, http_destination, postgres_destination, smtp_destination,
@@ -136,6 +136,7 @@ fn commands(golden: &mut Golden, submit: &Submit) {
                 token_hash: Digest([7; 32]),
                 token_sealed: vec![1, 2],
                 facts: None,
+                lease_ms: None,
             })),
         ),
         (
@@ -206,6 +207,7 @@ fn executed(node: &mut Node, agent: KeyId, person: KeyId, intent: IntentId) {
             token_hash: Digest([7; 32]),
             token_sealed: vec![1, 2],
             facts: None,
+            lease_ms: None,
         }))
     };
     node.send(Some(agent), issue(ExecutionId(8_000)));
@@ -303,6 +305,7 @@ fn outward() -> Node {
         webhook: WebhookId(5_000),
         url: "http://127.0.0.1:1/hook".into(),
         secret_sealed: vec![1, 2],
+        events: None,
     };
     node.send(Some(agent), Command::RegisterWebhook(webhook));
     for person in people {
@@ -338,6 +341,7 @@ fn asked() -> Node {
             token_hash: Digest([1; 32]),
             token_sealed: vec![1, 2],
             facts: None,
+            lease_ms: None,
         };
         node.send(Some(agent), Command::IssueOrder(Box::new(issue)));
         intent
@@ -413,15 +417,9 @@ fn durable_forms_stay_as_they_are() {
     let mut golden = Golden::default();
     let (node, submit) = history();
     commands(&mut golden, &submit);
-    let others = [
-        ("outward.", outward()),
-        ("asked.", asked()),
-        ("nodes.", nodes()),
-        ("frozen.", frozen()),
-        ("claimed.", claimed(GATES)),
-        ("reminded.", reminded(GATES)),
-        ("interrupted.", interrupted()),
-    ];
+    let others = [("outward.", outward()), ("asked.", asked()), ("nodes.", nodes())];
+    let more = [("frozen.", frozen()), ("claimed.", claimed(GATES))];
+    let others = others.into_iter().chain(more).chain(levels::all(GATES));
     for (history, node) in [("", node)].into_iter().chain(others) {
         for (number, entry) in node.entries.iter().enumerate() {
             golden.0.push((format!("{history}entry.{number}"), entry.clone()));

@@ -1,15 +1,20 @@
 //! Logs with what each feature level has added.
 
-use ledger::{AttemptEnd, Command, SwitchBreaker};
+use ledger::{AttemptEnd, Command, RegisterWebhook, SwitchBreaker};
 use serde_json::json;
-use types::{Notice, Role};
+use types::{Notice, Phase, Role, WebhookId};
 
-use crate::support::phone::Scene;
+use crate::support::phone::{Scene, issue};
 use crate::support::{ADMIN, Node, accepted, channel, http_destination};
+
+/// One log for each level, with its name among the golden bytes.
+pub(crate) fn all(gates: &str) -> [(&'static str, Node); 3] {
+    [("reminded.", reminded(gates)), ("interrupted.", interrupted()), ("revised.", revised(gates))]
+}
 
 /// The additions of feature level 3: a time that policy gives people, and a reminder before it
 /// ends.
-pub(crate) fn reminded(gates: &str) -> Node {
+fn reminded(gates: &str) -> Node {
     let mut node = Node::new();
     node.send(Some(ADMIN), Command::RaiseFeatureLevel(3));
     let gates = gates.replace("approvals: 2", "approvals: 2\n      - expires_after: 1h");
@@ -25,7 +30,7 @@ pub(crate) fn reminded(gates: &str) -> Node {
 }
 
 /// The additions of feature level 4: a list that is interrupted and resumed, and a `Retry-After`.
-pub(crate) fn interrupted() -> Node {
+fn interrupted() -> Node {
     let mut scene = Scene::of(false);
     scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(4));
     let intent = scene.allowed(1);
@@ -43,4 +48,34 @@ pub(crate) fn interrupted() -> Node {
     scene.node.wait_ms(60_000);
     scene.claim(intent).unwrap();
     scene.node
+}
+
+/// The additions of feature level 5: a join, a revision, keys that outlast a day, a webhook with
+/// events, and an agent's lease.
+fn revised(gates: &str) -> Node {
+    let mut node = Node::with_policies(&[("gates.yaml", gates)]);
+    node.send(Some(ADMIN), Command::RaiseFeatureLevel(5));
+    let agent = node.register("bot", Role::Agent, None);
+    let people = ["rita", "ravi"].map(|name| node.register(name, Role::Reviewer, None));
+    let payload = |batch| json!({ "batch": batch, "records": [{ "id": 1 }, { "id": 2 }] });
+    let request = json!({
+        "resource": "crm.contacts", "trigger": "write", "payload": payload(1), "join": true,
+        "expires_in_ms": 259_200_000,
+    });
+    let intent = accepted(&node.submit_once(agent, "first", &request));
+    node.submit_once(agent, "second", &request);
+    let (webhook, url, events) = (WebhookId(7), "http://a/".into(), Some(vec![Notice::InDoubt]));
+    let register = RegisterWebhook { intent, webhook, url, secret_sealed: Vec::new(), events };
+    node.send(Some(agent), Command::RegisterWebhook(register));
+    node.revise(people[0], intent, &payload(2));
+    node.pass(90_000_000);
+    for person in people {
+        node.approve(person, intent, Some(node.head(intent).approval.digest));
+    }
+    let Command::IssueOrder(mut order) = issue(intent) else { unreachable!() };
+    order.lease_ms = Some(5_000);
+    node.send(Some(agent), Command::IssueOrder(order));
+    node.pass(5_000);
+    assert_eq!(node.head(intent).phase, Phase::InDoubt);
+    node
 }

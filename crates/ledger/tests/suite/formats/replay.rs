@@ -216,6 +216,7 @@ fn run(steps: &[Step]) -> Node {
                     token_hash: Digest([1; 32]),
                     token_sealed: vec![],
                     facts: Some(node.facts_of(intent)),
+                    lease_ms: None,
                 };
                 node.send(Some(ADMIN), Command::IssueOrder(Box::new(issue)));
             }

@@ -7,5 +7,7 @@ pub(crate) mod links;
 pub(crate) mod model;
 pub(crate) mod pages;
 pub(crate) mod previews;
+pub(crate) mod repeats;
 pub(crate) mod resent;
+pub(crate) mod revisions;
 pub(crate) mod windows;

@@ -396,3 +396,21 @@ fn a_target_that_has_rows_since_it_was_decided_is_read_first() {
     let stands = scene.stands(intent);
     assert_eq!((stands.0, stands.3), ("held", rules(&["require_approval_if_clears"])));
 }
+
+#[test]
+fn a_revised_payload_is_read_again_and_waits_for_a_person() {
+    let mut scene = Scene::new();
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(5));
+    let intent = scene.submit("crm", &[json!("1"), json!("2")]);
+    let in_flight = scene.reading(intent);
+    scene.node.revise(scene.person, intent, &payload(&[json!("3"), json!("4")], &json!("")));
+    assert_eq!(scene.read_as(in_flight, "0"), "refused: NotAllowed");
+    assert_eq!(scene.read(intent, "0"), "Done");
+    // Policy alone would allow one record.
+    scene.node.revise(scene.person, intent, &payload(&[json!("5")], &json!("")));
+    assert_eq!(scene.approve(intent), "refused: PreviewPending");
+    assert_eq!(scene.read(intent, "0"), "Done");
+    assert_eq!(scene.stands(intent), ("held", 3, 0, rules(&["revised"])));
+    assert_eq!(scene.approve(intent), "approved");
+    assert!(scene.claim(intent).is_ok());
+}

@@ -2,7 +2,9 @@
 #![allow(unreachable_pub, reason = "the tests have it as a module")]
 
 pub mod crm;
+mod effects;
 pub mod phone;
+pub mod revising;
 pub mod worker;
 
 use std::sync::Arc;
@@ -12,6 +14,8 @@ use policy::{Engine, Finding, Payload, Subject};
 use serde_json::Value;
 use types::codec::encode;
 use types::*;
+
+pub use self::effects::untrue_no_effect;
 
 /// The `default` namespace, where everything here happens.
 pub const NS: NamespaceId = NamespaceId::DEFAULT;
@@ -175,6 +179,7 @@ impl Node {
             payload: payload.canonical_bytes().map(|bytes| bytes.into_owned()),
             facts: self.facts(&proposal, &payload, false),
             proposal,
+            joins: request["join"].as_bool(),
         }
     }
 
@@ -230,7 +235,7 @@ impl Node {
         self.facts(&content.proposal, &Payload::Json(payload), true)
     }
 
-    fn facts(&self, proposal: &Proposal, payload: &Payload, has_rows: bool) -> policy::Facts {
+    pub fn facts(&self, proposal: &Proposal, payload: &Payload, has_rows: bool) -> policy::Facts {
         let subject = Subject { namespace: NS, proposal, payload, metadata: None, has_rows };
         let settings = query::settings_head(&self.state, NS).unwrap();
         let version = settings.destinations.map(|head| head.version);
@@ -463,6 +468,8 @@ pub fn word(reply: &Reply) -> String {
     match reply {
         Reply::Submitted(head, _) => head.phase.name().into(),
         Reply::Duplicate(_) => "duplicate".into(),
+        Reply::Joined(open) => format!("joined {}", open.phase.name()),
+        Reply::Revised(open) => format!("revision {}", open.revision),
         Reply::VoteRecorded { votes, required, .. } => format!("vote {votes} of {required}"),
         Reply::Approved { already, .. } => if *already { "already" } else { "approved" }.into(),
         Reply::Ended { phase, .. } => phase.name().into(),
@@ -476,25 +483,4 @@ pub fn word(reply: &Reply) -> String {
 fn name_of(refusal: &Refusal) -> String {
     let debug = format!("{refusal:?}");
     debug.split([' ', '{', '(']).next().unwrap_or_default().to_owned()
-}
-
-/// `failed` without effect releases windows only if no attempt was ever in doubt, except one that
-/// reports no effect itself, or if a person or the target ruled out any effect.
-pub fn untrue_no_effect(node: &Node, head: &Head) -> Option<String> {
-    if head.phase != Phase::Failed || head.effect != Some(types::Effect::None) {
-        return None;
-    }
-    let trail = query::trail(&node.state, NS, head.id, None, 10_000).unwrap();
-    let mut doubts = Vec::new();
-    for (leaf, _) in trail.entries {
-        match leaf.body {
-            LeafBody::DoubtBegan { execution, .. } => doubts.push(execution),
-            LeafBody::Resolved { .. } | LeafBody::Reported { rules_out: Some(true), .. } => {
-                return None;
-            }
-            LeafBody::Reported { execution, .. } => doubts.retain(|other| *other != execution),
-            _ => {}
-        }
-    }
-    (!doubts.is_empty()).then(|| format!("{} did nothing, and {doubts:?} are in doubt", head.id))
 }

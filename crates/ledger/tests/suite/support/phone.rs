@@ -130,5 +130,6 @@ pub fn issue_order(
         token_hash: Digest::of(b"token"),
         token_sealed: vec![1],
         facts,
+        lease_ms: None,
     }))
 }

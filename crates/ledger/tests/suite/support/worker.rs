@@ -18,7 +18,15 @@ impl Node {
         let command = |facts| {
             let (token_hash, token_sealed) = (token(execution), vec![1, 2]);
             let mode = String::from("external_pull");
-            let issue = IssueOrder { intent, execution, mode, token_hash, token_sealed, facts };
+            let issue = IssueOrder {
+                intent,
+                execution,
+                mode,
+                token_hash,
+                token_sealed,
+                facts,
+                lease_ms: None,
+            };
             Command::ClaimOrder(Box::new(ClaimOrder { issue, lease_ms }))
         };
         let reply = self.send(Some(worker), command(None));

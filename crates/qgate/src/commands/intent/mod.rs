@@ -23,6 +23,8 @@ pub(crate) mod diff;
 
 pub(crate) mod redact;
 
+pub(crate) mod revise;
+
 pub(crate) mod submit;
 
 pub(crate) mod view;
@@ -79,6 +81,7 @@ pub(crate) enum IntentCommand {
     Rollback(diff::RollbackArgs),
     Receipt(files::ReceiptArgs),
     Approve(ApproveArgs),
+    Revise(revise::ReviseArgs),
     Reject(RejectArgs),
     Cancel(CancelArgs),
     Execute(ExecuteArgs),
@@ -218,6 +221,7 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
         IntentCommand::Rollback(args) => diff::roll_back(global, args).await,
         IntentCommand::Receipt(args) => files::receipt(global, args).await,
         IntentCommand::Approve(args) => approve(global, args).await,
+        IntentCommand::Revise(args) => revise::revise(global, args).await,
         IntentCommand::Reject(args) => {
             let decision = Decision { digest: args.digest, reason: args.reason, repeat: false };
             let answer = global.client()?.reject(&args.intent.id, &decision).await;
@@ -349,7 +353,7 @@ pub(crate) fn agreed(question: &str, input: &mut impl BufRead) -> bool {
 }
 
 /// Names the command that shows the current state.
-fn decided_by_another(id: &str, error: client::Error) -> Failure {
+pub(crate) fn decided_by_another(id: &str, error: client::Error) -> Failure {
     let refused = match &error {
         client::Error::Refused(refusal) => Some(refusal),
         _ => None,

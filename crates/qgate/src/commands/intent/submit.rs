@@ -48,7 +48,7 @@ pub(crate) struct SubmitArgs {
     /// in a line gives the same answer, however often it is sent, e.g. intents.ndjson
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "file", "resource", "trigger", "policy", "payload", "metadata", "record_count",
-        "expires_in", "on_behalf_of", "idempotency_key",
+        "expires_in", "on_behalf_of", "idempotency_key", "join",
     ])]
     batch: Option<PathBuf>,
     /// What it writes to, e.g. crm.contacts
@@ -78,6 +78,9 @@ pub(crate) struct SubmitArgs {
     /// The same key gives the same answer, however often it is sent, e.g. import-2026-11-22
     #[arg(long, value_name = "KEY", value_parser = header_text)]
     idempotency_key: Option<String>,
+    /// If an equal intent is still open, answer with that one instead of creating another
+    #[arg(long)]
+    join: bool,
     /// Exit with 10 if it is held, 11 if blocked, 12 if a duplicate
     #[arg(long)]
     exit_decision: bool,
@@ -92,12 +95,17 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     let intent = intent_of(args)?;
     let submitted = global.client()?.submit(&intent, key.as_deref()).await?;
     let output = global.output();
-    if submitted.verdict == Verdict::Duplicate {
+    let has_joined = submitted.answer.body["joined"] == true;
+    if submitted.verdict == Verdict::Duplicate && !has_joined {
         let phase = submitted.answer.text("phase").unwrap_or("another");
         output.say(&format!("duplicate    of {}, which is {phase}; no new intent", submitted.id));
     }
+    if has_joined {
+        output
+            .say(&format!("joined       {}, which is equal and open; no new intent", submitted.id));
+    }
     output.fields(&submitted.answer.body, SUBMITTED);
-    if submitted.verdict == Verdict::Held {
+    if submitted.verdict == Verdict::Held && !has_joined {
         output.say(&format!("approvals    {} needed", submitted.answer.body["requiredApprovals"]));
         if let Some(equal) = equal(&submitted.answer.body) {
             output.say(&format!("equal to     {equal}; approve one of them"));
@@ -139,6 +147,7 @@ fn intent_of(args: SubmitArgs) -> Result<Value, Failure> {
         })?;
         put("metadata", Some(metadata));
     }
+    put("join", args.join.then_some(true.into()));
     put("recordCount", args.record_count.map(Value::from));
     put("expiresIn", args.expires_in.map(Value::from));
     put("on_behalf_of", args.on_behalf_of.map(Value::from));

@@ -8,7 +8,7 @@ use crate::commands::audit::whole_trail;
 use crate::commands::intent::diff::in_short;
 use crate::commands::reasons;
 use crate::terminal::failure::Failure;
-use crate::terminal::output::{Column, Output};
+use crate::terminal::output::{Column, Output, table_of};
 
 const ONE: &[Column] = &[
     ("intent", &["intentId", "id"]),
@@ -38,6 +38,9 @@ const ONE: &[Column] = &[
     ("created", &["created_at"]),
     ("expires", &["expires_at"]),
 ];
+
+const PAYLOAD_CHANGES: &[Column] =
+    &[("place", &["path"]), ("before", &["before"]), ("after", &["after"])];
 
 /// Prints all that a person needs to decide; the body as it is in JSON output.
 ///
@@ -71,10 +74,32 @@ pub(crate) async fn print_whole(
     if !body["preview"].is_null() {
         output.say(&format!("\neach change: qgate intent diff {id}"));
     }
+    if body["revised"].is_object() && body["redacted"].is_null() {
+        output.say("\nrevised by a reviewer; compared with what the agent sent:");
+        print_changes(output, &body["revised"]);
+    }
     let all = format!("qgate intent show {id} --output json");
     output.value("payload", body.get("payload"), &all);
     output.value("metadata", body.get("metadata"), &all);
     Ok(())
+}
+
+/// Prints the difference between two payloads.
+pub(crate) fn print_changes(output: Output, difference: &Value) {
+    let listed = difference["changes"].as_array().map_or(&[][..], Vec::as_slice);
+    if listed.is_empty() {
+        return output.say("no difference");
+    }
+    let row = |change: &Value| {
+        let or = |name: &str, otherwise| change[name].as_str().unwrap_or(otherwise).to_owned();
+        let (before, after) = (or("before", "(not there)"), or("after", "(removed)"));
+        json!({ "path": change["path"], "before": before, "after": after })
+    };
+    output.say(&table_of(&listed.iter().map(row).collect::<Vec<_>>(), PAYLOAD_CHANGES));
+    let total = difference["changes_total"].as_u64().unwrap_or_default();
+    if total > listed.len() as u64 {
+        output.say(&format!("the first {} of {total} changes", listed.len()));
+    }
 }
 
 fn text<'v>(body: &'v Value, pointer: &str) -> &'v str {

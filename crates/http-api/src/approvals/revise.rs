@@ -1,0 +1,143 @@
+//! Revisions: a reviewer replaces the payload of a held intent; every revision stays readable.
+//!
+//! Invariant: `dry_run` changes nothing, and a revision decides nothing.
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use gate::ReviseRequest;
+use ledger::{Content, Reply, query};
+use serde::Serialize;
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+use types::limits::RECORD_COUNT_CLAIM_MAX;
+use types::{IntentId, Role};
+
+use crate::approvals::decide::parse_digest;
+use crate::intents::detail::payload_value;
+use crate::intents::payload_changes::{PayloadChanges, stored_value};
+use crate::intents::read::{intent_id, visible};
+use crate::intents::submit::payload_of;
+use crate::intents::view::ReasonView;
+use crate::request::body::JsonBody;
+use crate::request::call::Authed;
+use crate::request::fields::{Fields, path};
+use crate::request::request_key::request_key;
+use crate::response::answer::Success;
+use crate::response::problem::Problem;
+use crate::response::redaction::redaction_view;
+use crate::response::refusals::{refused, unexpected};
+use crate::server::state::App;
+
+const UNKNOWN: &str = "Intent not found";
+
+/// `POST /v1/intents/{id}/revise`.
+pub(crate) async fn revise(
+    State(app): State<App>,
+    mut call: Authed,
+    body: JsonBody,
+) -> Result<Success, Problem> {
+    call.need(Role::may_decide, "revising needs a key of role reviewer or admin").await?;
+    let intent = intent_id(&call, UNKNOWN)?;
+    let (request_key, body_bytes) = (request_key(&call, &body)?, body.bytes);
+    let mut fields = Fields::of(body.value);
+    fields.respell("recordCount", "record_count")?;
+    let payload = fields.value("payload");
+    let digest = fields.words("digest")?.map(|text| parse_digest(&text));
+    let reason = fields.words("reason")?;
+    let record_count = fields.whole("recordCount", RECORD_COUNT_CLAIM_MAX)?;
+    let is_dry_run = fields.flag("dry_run")?;
+    fields.nothing_else(&[])?;
+    let missing = || Problem::field(path("payload"), "required: the complete new payload");
+    let payload = payload.ok_or_else(missing)?;
+    if is_dry_run {
+        return dry_run(&call, intent, payload, body_bytes).await;
+    }
+    let payload = payload_of(payload);
+    let request =
+        ReviseRequest { intent, digest, payload, record_count, reason, request_key, body_bytes };
+    let answer = app.gate.revise(&call.caller, request).await?;
+    let (reply, replayed) = answer.unwrapped();
+    match reply {
+        Reply::Revised(open) => {
+            let id = open.id.to_string();
+            let view = json!({
+                "intentId": id, "intent_id": id, "status": open.phase.status(),
+                "phase": open.phase.name(), "revision": open.revision,
+                "approval_digest": open.approval_digest.to_string(),
+                "required_approvals": open.required_approvals,
+            });
+            Ok(Success::ok(&view).committed(&answer).replayed(replayed))
+        }
+        Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
+        reply => Err(unexpected(reply)),
+    }
+}
+
+/// What a payload would change in the present one.
+async fn dry_run(
+    call: &Authed,
+    id: IntentId,
+    payload: Value,
+    body_bytes: usize,
+) -> Result<Success, Problem> {
+    let namespace = call.namespace();
+    let ((content, stored), point) = call
+        .read(|state, reader, _| {
+            let head = visible(state, namespace, reader, id)?;
+            Ok(query::content_and_payload(state, namespace, id, head.revision)?)
+        })
+        .await?;
+    let bytes = body_bytes.saturating_add(stored.as_ref().map_or(0, Vec::len));
+    let compare = move || {
+        let before = stored_value(content.proposal.payload_kind, stored.as_deref());
+        PayloadChanges::between(&before, &payload)
+    };
+    Ok(Success::ok(&call.app.gate.pool().run(bytes, compare).await?).at(point))
+}
+
+/// `GET /v1/intents/{id}/revisions/{revision}`.
+pub(crate) async fn revision(call: Authed) -> Result<Success, Problem> {
+    let (id, namespace) = (intent_id(&call, UNKNOWN)?, call.namespace());
+    let number: u32 = call.path("revision").parse().unwrap_or(0);
+    let ((content, payload), point) = call
+        .read(|state, reader, _| {
+            let newest = visible(state, namespace, reader, id)?.revision;
+            if !(1..=newest).contains(&number) {
+                let message = format!("{id} has revisions 1 to {newest}");
+                return Err(Problem::not_found("Revision not found", message));
+            }
+            Ok(query::content_and_payload(state, namespace, id, number)?)
+        })
+        .await?;
+    let bytes = payload.as_ref().map_or(0, Vec::len);
+    let print = move || RevisionView::print(id, number, &content, payload.as_deref());
+    Ok(Success::bytes(StatusCode::OK, call.app.gate.pool().run(bytes, print).await?).at(point))
+}
+
+#[derive(Serialize)]
+struct RevisionView<'a> {
+    intent_id: String,
+    revision: u32,
+    payload: Box<RawValue>,
+    payload_hash: Option<String>,
+    record_count: Option<u64>,
+    reasons: Vec<ReasonView<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    redacted: Option<Value>,
+}
+
+impl RevisionView<'_> {
+    fn print(id: IntentId, revision: u32, content: &Content, payload: Option<&[u8]>) -> Vec<u8> {
+        let view = RevisionView {
+            intent_id: id.to_string(),
+            revision,
+            payload: payload_value(content.proposal.payload_kind, payload),
+            payload_hash: content.proposal.payload_digest.map(|digest| digest.to_string()),
+            record_count: content.record_count,
+            reasons: content.decision.reasons.iter().map(ReasonView::of).collect(),
+            redacted: content.redacted.as_ref().map(redaction_view),
+        };
+        // Wire types have string keys only and cannot fail otherwise.
+        serde_json::to_vec(&view).unwrap_or_default()
+    }
+}

@@ -1,0 +1,63 @@
+//! An order with the data to carry it out, as `execute` and `claim` answer.
+//!
+//! Invariant: the payload is that of the approved revision, which may not be what the agent sent.
+
+use axum::http::StatusCode;
+use ledger::Content;
+use serde::Serialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use crate::intents::detail::{payload_value, raw};
+use crate::request::fields::Fields;
+use crate::request::spans::lease_ms;
+use crate::response::answer::Success;
+use crate::response::problem::Problem;
+use crate::server::state::App;
+
+/// An order with the data to execute it.
+pub(crate) struct Work {
+    pub(crate) view: Value,
+    pub(crate) revision: u32,
+    pub(crate) content: Content,
+    pub(crate) payload: Option<Vec<u8>>,
+}
+
+#[derive(Serialize)]
+struct WorkView<'a> {
+    #[serde(flatten)]
+    order: &'a Value,
+    resource: &'a str,
+    revision: u32,
+    payload: Box<RawValue>,
+    metadata: Box<RawValue>,
+    record_count: Option<u64>,
+}
+
+impl Work {
+    /// 201 with all of it.
+    pub(crate) async fn answer(self, app: &App) -> Result<Success, Problem> {
+        let bytes = self.payload.as_ref().map_or(0, Vec::len);
+        let body = app.gate.pool().run(bytes, move || self.print()).await?;
+        Ok(Success::bytes(StatusCode::CREATED, body))
+    }
+
+    fn print(&self) -> Vec<u8> {
+        let proposal = &self.content.proposal;
+        let view = WorkView {
+            order: &self.view,
+            resource: &proposal.destination,
+            revision: self.revision,
+            payload: payload_value(proposal.payload_kind, self.payload.as_deref()),
+            metadata: raw(proposal.metadata.clone()),
+            record_count: self.content.record_count,
+        };
+        // Wire types have string keys only and cannot fail otherwise.
+        serde_json::to_vec(&view).unwrap_or_default()
+    }
+}
+
+/// The lease that a request asks for, in milliseconds.
+pub(crate) fn read_lease(fields: &mut Fields) -> Result<Option<u64>, Problem> {
+    fields.span("lease", lease_ms, "expected a span from 5s to 15m, such as 2m")
+}

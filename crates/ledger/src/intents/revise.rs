@@ -1,0 +1,136 @@
+//! Revisions: a reviewer replaces the payload of a held intent, and policy judges it again.
+//!
+//! Invariant: a revision never allows anything. The intent stays held, earlier votes are void, and
+//! a payload that policy blocks, or that repeats another intent, changes nothing.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use types::limits::REVISIONS_MAX;
+use types::{NamespaceId, Outcome, Phase, Reason, Role, Stamp};
+
+use crate::admin::settings;
+use crate::admin::unknown_time::mind_unknown_windows;
+use crate::command::Envelope;
+use crate::command::revise::{Revise, RevisionFault};
+use crate::credential::principal_who;
+use crate::event::Event;
+use crate::event::intent::{OpenEvent, Revision};
+use crate::intents::approve::check_digest;
+use crate::intents::expired::too_late;
+use crate::intents::judge::{Judged, approval_digest, judge_revision, policy_in_force};
+use crate::intents::preview;
+use crate::query::state;
+use crate::read::Read;
+use crate::reply::{Effect, OpenIntent, Refusal, Reply};
+use crate::rows::{ApprovalState, Content, Decision, Head};
+use crate::transition::{Stop, Transition};
+
+/// Replaces the payload of a held intent.
+///
+/// # Errors
+/// The [`Refusal`] names the broken rule; the ledger stays as it was.
+pub(crate) fn revise(
+    ledger: &impl Read,
+    stamp: Stamp,
+    envelope: &Envelope,
+    command: &Revise,
+) -> Result<Transition, Stop> {
+    let (namespace, id) = (envelope.namespace, command.intent);
+    let (person, key) =
+        principal_who(ledger, envelope, stamp.time, Role::may_decide, "reviewer or admin")?;
+    let head = state::head(ledger, namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
+    if head.phase != Phase::Held {
+        return Err(Refusal::NotHeld { id, phase: head.phase }.into());
+    }
+    if stamp.time >= head.expires_at {
+        return Ok(too_late(&head, stamp.time));
+    }
+    check_digest(&head, command.digest)?;
+    let before = state::content(ledger, namespace, id, head.revision)?;
+    let proposal = command.change.applied_to(&before.proposal);
+    if proposal == before.proposal {
+        return Ok(Transition::reply(Reply::Revised(OpenIntent::of(&head))));
+    }
+    let policy = policy_in_force(ledger, namespace)?;
+    let facts = &command.facts;
+    let made_for_now = command.based_on == head.revision
+        && facts.policy_version == policy.version
+        && facts.destinations_version == settings::destinations_version(ledger, namespace)?;
+    if !made_for_now {
+        return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
+    }
+    let mut judged = judge_revision(ledger, namespace, &head, stamp.time, &policy, facts)?;
+    if let Some(why) = fault(&head, &before, &judged) {
+        return Err(Refusal::NotRevised { id, why }.into());
+    }
+    if !judged.windows.is_empty() {
+        mind_unknown_windows(ledger, stamp.time, &policy.set, &mut judged)?;
+    }
+    let serving = settings::serving(ledger, namespace, &proposal.destination)?;
+    let reads_rows = preview::comes_first(serving.as_deref(), Outcome::Hold, facts);
+    let content = Content {
+        proposal,
+        decision: Decision {
+            outcome: Outcome::Hold,
+            reasons: reasons(core::mem::take(&mut judged.reasons), reads_rows),
+            policy_version: judged.policy_version,
+            policy_digest: judged.policy_digest,
+            rules_digest: facts.rules_digest,
+            at: stamp.time,
+            destination: serving.map(|destination| destination.digest),
+            rows: None,
+        },
+        risk: facts.risk.clone(),
+        record_count: facts.record_count,
+        environment: facts.environment.clone(),
+        ..before
+    };
+    let head = next_head(namespace, head, &content, &judged);
+    let reply = Reply::Revised(OpenIntent::of(&head));
+    let (payload, reason) = (command.payload.clone(), command.reason.clone());
+    let (windows, by, name, credential) = (judged.windows, person.id, person.name, key.id);
+    let revision =
+        Revision { head, content, payload, windows, reads_rows, by, name, credential, reason };
+    let events = alloc::vec![Event::Open(OpenEvent::Revised(Box::new(revision)))];
+    Ok(Transition { reply, events, effects: alloc::vec![Effect::PhaseChanged(id)] })
+}
+
+fn fault(head: &Head, before: &Content, judged: &Judged) -> Option<RevisionFault> {
+    if before.proposal.undoes.is_some() {
+        return Some(RevisionFault::Rollback);
+    }
+    if head.revised.is_some_and(|times| times >= REVISIONS_MAX) {
+        return Some(RevisionFault::TooOften);
+    }
+    if let Some(reason) = judged.reasons.iter().find(|reason| reason.outcome == Outcome::Block) {
+        return Some(RevisionFault::Blocked(reason.rule.clone()));
+    }
+    judged.duplicate.as_ref().map(|of| RevisionFault::Duplicate(of.first))
+}
+
+/// The reasons of policy that hold it, then those of the ledger, then those that would allow it.
+fn reasons(mut reasons: Vec<Reason>, reads_rows: bool) -> Vec<Reason> {
+    reasons.push(preview::revised());
+    reasons.extend(reads_rows.then(preview::pending));
+    reasons.sort_by_key(|reason| core::cmp::Reverse(reason.outcome));
+    reasons
+}
+
+fn next_head(namespace: NamespaceId, head: Head, content: &Content, judged: &Judged) -> Head {
+    let mut next = Head {
+        revision: head.revision.saturating_add(1),
+        revised: Some(head.revised.unwrap_or(0).saturating_add(1)),
+        approval: ApprovalState {
+            rule: judged.approvals.clone(),
+            votes: Vec::new(),
+            digest: head.approval.digest,
+            digests: head.approval.digests.saturating_add(1),
+        },
+        has_windows: !judged.windows.is_empty(),
+        order_key: judged.order_key,
+        ..head
+    };
+    next.approval.digest = approval_digest(namespace, &next, content, &content.decision);
+    next
+}

@@ -1,0 +1,133 @@
+//! Recording joins and revisions, which leave the phase of an intent as it is.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use types::codec::encode;
+use types::{Digest, NamespaceId, Phase, Stamp};
+
+use crate::audit::LeafBody;
+use crate::audit::leaf::{LeafDetail, LeafRevision};
+use crate::event::intent::{OpenEvent, Revision};
+use crate::execution::deliveries::Attribution;
+use crate::intents::join::join_key;
+use crate::intents::windows;
+use crate::query::state;
+use crate::read::{Fault, Read};
+use crate::record::intent::lists;
+use crate::record::{Recorder, commit_reason, mark};
+use crate::rows::preview::{PreviewRow, RowsWanted};
+use crate::rows::{Content, Head, WindowRow};
+use crate::table;
+
+impl<R: Read> Recorder<R> {
+    pub(crate) fn record_open(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        event: &OpenEvent,
+    ) -> Result<(), Fault> {
+        match event {
+            OpenEvent::Joined { intent, credential } => {
+                let agent = state::expect_head(&self.ledger, namespace, *intent)?.agent;
+                let actor_name = state::agent(&self.ledger, namespace, agent)?.map(|row| row.name);
+                let detail = LeafDetail { actor_name, ..LeafDetail::default() };
+                let body = LeafBody::Joined(*credential);
+                self.leaf(stamp, namespace, Some(agent), Some(*intent), body, &detail)
+            }
+            OpenEvent::Revised(revision) => self.revised(stamp, namespace, revision),
+            OpenEvent::KeptLonger { kind, subject, until } => {
+                self.schedule.add(*until, namespace, *kind, subject);
+                Ok(())
+            }
+        }
+    }
+
+    /// Lets equal submits find a new intent, from feature level 5 on.
+    pub(crate) fn list_joinable(
+        &mut self,
+        namespace: NamespaceId,
+        head: &mut Head,
+        content: &Content,
+    ) -> Result<(), Fault> {
+        if state::feature_level(&self.ledger)? >= 5 {
+            let key = join_key(head.agent, &content.proposal);
+            self.ledger.put(table::joinable(namespace, &key, Some(head.id)), []);
+            head.join_key = Some(key);
+        }
+        Ok(())
+    }
+
+    fn revised(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        revision: &Revision,
+    ) -> Result<(), Fault> {
+        let Revision { content, payload, .. } = revision;
+        let id = revision.head.id;
+        let old = state::expect_head(&self.ledger, namespace, id)?;
+        let replaced = self.content(namespace, &old)?.proposal.payload_digest;
+        self.keep_first_answer(stamp.time, namespace, &old)?;
+        if old.has_windows {
+            // The old payload is withdrawn; if it was allowed once, its agent may have acted on it.
+            let change = windows::change(&old, Phase::Cancelled);
+            self.change_windows(stamp.time, namespace, &old, change)?;
+        }
+        // The target's rows were those of other records. A reading in flight is refused later.
+        self.want_no_rows(namespace, id)?;
+        self.forget_other_chunks(namespace, id, &PreviewRow::default())?;
+        self.ledger.delete(table::preview(namespace, id));
+
+        let mut head = revision.head.clone();
+        mark(&mut head, stamp, Phase::Held);
+        let opened: Vec<(Digest, u64)> =
+            revision.windows.iter().map(|window| (window.fingerprint, window.window_ms)).collect();
+        self.put_content(namespace, &head, content, (payload.as_deref(), &opened));
+        for (fingerprint, window_ms) in &opened {
+            let row =
+                WindowRow { first: id, window_ms: *window_ms, since: stamp.time, ends_at: None };
+            self.put_window(stamp.time, namespace, fingerprint, &row);
+        }
+        self.ledger.put(table::intent(namespace, id), encode(&head));
+        if revision.reads_rows {
+            self.want_rows(namespace, id, RowsWanted { may_allow: false, is_void: false })?;
+        } else {
+            self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(content))?;
+        }
+        self.revision_leaves(stamp, namespace, revision, (replaced, &opened))
+    }
+
+    fn revision_leaves(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        revision: &Revision,
+        (replaced, windows): (Option<Digest>, &[(Digest, u64)]),
+    ) -> Result<(), Fault> {
+        let Revision { head, content, by, .. } = revision;
+        let commit = |digest: Digest| content.salt.commit(&digest.0);
+        let (lists, further) = lists(content, windows).divided();
+        let body = LeafBody::Revised(Box::new(LeafRevision {
+            revision: head.revision,
+            payload_before: replaced.map(commit),
+            payload: content.proposal.payload_digest.map(commit),
+            proposal: content.salt.commit(&encode(&content.proposal)),
+            policy_version: content.decision.policy_version,
+            rules_digest: content.decision.rules_digest,
+            lists,
+            approval_digest: head.approval.digest,
+            approvals_needed: head.approval.rule.count,
+            credential: revision.credential,
+            reason: commit_reason(&content.salt, revision.reason.as_ref()),
+        }));
+        let (actor_name, reason) = (Some(revision.name.clone()), revision.reason.clone());
+        let detail = LeafDetail { actor_name, reason, ..LeafDetail::default() };
+        self.leaf(stamp, namespace, Some(*by), Some(head.id), body, &detail)?;
+        for lists in further {
+            let body = LeafBody::SubmissionContinued(Box::new(lists));
+            self.leaf(stamp, namespace, Some(*by), Some(head.id), body, &LeafDetail::default())?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,113 @@
+//! `qgate intent revise`: replace the payload of a held intent.
+//!
+//! Invariant: a revision names the digest of what it replaces, and its difference is shown first;
+//! only `--yes` or `--digest` skip the confirmation.
+
+use std::io::IsTerminal;
+use std::path::PathBuf;
+
+use clap::Args;
+use client::{Request, Shape};
+use serde_json::{Value, json};
+
+use crate::commands::intent::view::print_changes;
+use crate::commands::intent::{agreed, decided_by_another};
+use crate::commands::read_json;
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::{Global, IntentRef};
+use crate::terminal::output::Column;
+
+const REVISED: &[Column] = &[
+    ("intent", &["intent_id"]),
+    ("phase", &["phase"]),
+    ("revision", &["revision"]),
+    ("needed", &["required_approvals"]),
+    ("digest", &["approval_digest"]),
+];
+
+/// Replace the payload of a held intent. Policy judges it again, earlier approvals are void, and it
+/// stays held. At a terminal the difference is shown and you are asked.
+#[derive(Debug, Args)]
+#[command(after_help = "Example:\n  \
+    qgate intent show int_2c2846cac3071a90 --output json | jq .payload > payload.json\n  \
+    $EDITOR payload.json\n  \
+    qgate intent revise int_2c2846cac3071a90 payload.json --reason 'only the German contacts'")]
+pub(crate) struct ReviseArgs {
+    #[command(flatten)]
+    intent: IntentRef,
+    /// JSON file with the complete new payload, or - for standard input, e.g. payload.json
+    #[arg(value_name = "FILE", required_unless_present = "payload", conflicts_with = "payload")]
+    file: Option<PathBuf>,
+    /// The complete new payload as JSON, e.g. '{"lead_id":"lead-2"}'
+    #[arg(long, value_name = "JSON")]
+    payload: Option<String>,
+    /// Replaces the agent's own count of the records, e.g. 40
+    #[arg(long, value_name = "N")]
+    record_count: Option<u64>,
+    /// Revise only what has this digest, without confirmation,
+    /// e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22
+    #[arg(long, value_name = "DIGEST")]
+    digest: Option<String>,
+    /// Replace the current payload without confirmation
+    #[arg(long, conflicts_with = "digest")]
+    yes: bool,
+    /// Show the difference, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    /// Why, for the audit trail, e.g. 'only the German contacts'
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
+}
+
+pub(crate) async fn revise(global: &Global, args: ReviseArgs) -> Outcome {
+    let (client, output, id) = (global.client()?, global.output(), &args.intent.id);
+    let asks = !args.yes && args.digest.is_none() && !args.dry_run;
+    if asks && (output.is_json() || !std::io::stdin().is_terminal()) {
+        let what = "no terminal to ask for confirmation, and no --digest: nothing was revised";
+        return Err(Failure::usage(what)
+            .next("--dry-run shows the difference; --yes revises it without confirmation"));
+    }
+    let payload = payload_of(&args)?;
+    let digest = match &args.digest {
+        Some(digest) => digest.clone(),
+        None => client.intent(id).await?.text("approval_digest").unwrap_or_default().to_owned(),
+    };
+    let path = ["v1", "intents", id, "revise"];
+    if args.dry_run || !output.is_json() {
+        let request = Request::post(&path, &json!({ "payload": payload, "dry_run": true }));
+        let difference = client.send(request.expecting(&[("changes", Shape::List)])).await?.body;
+        match output.is_json() {
+            true => output.fields(&difference, &[]),
+            false => print_changes(output, &difference),
+        }
+    }
+    if args.dry_run {
+        return Ok(Exit::Done);
+    }
+    if asks && !agreed("Revise it like this?", &mut std::io::stdin().lock()) {
+        return Err(Failure::refused("nothing was revised").next("say y to revise it"));
+    }
+    let body = json!({
+        "payload": payload, "digest": digest, "reason": args.reason,
+        "recordCount": args.record_count,
+    });
+    let request = Request::post(&path, &body).expecting(&[("approval_digest", Shape::Text)]);
+    let answer = client.send(request).await.map_err(|error| decided_by_another(id, error))?;
+    output.say("");
+    output.fields(&answer.body, REVISED);
+    output.say(&format!("\nit is still held: qgate intent approve {id}"));
+    Ok(Exit::Done)
+}
+
+/// Text that is not JSON is refused: a typing error must not turn records into one string.
+fn payload_of(args: &ReviseArgs) -> Result<Value, Failure> {
+    match (&args.file, &args.payload) {
+        (Some(file), _) => read_json(file),
+        (None, text) => {
+            ::policy::json::parse_str(text.as_deref().unwrap_or_default()).map_err(|error| {
+                Failure::usage(format!("--payload is not JSON: {error}"))
+                    .next("write it like '{\"lead_id\": \"lead-2\"}', and a text in double quotes")
+            })
+        }
+    }
+}
