@@ -1,0 +1,123 @@
+// Puts a tool of the AI SDK behind the gate. `approval` only pauses the run; `tool` submits,
+// claims, writes and reports, under the same key on a first and on a resumed run.
+
+import { createHash } from "node:crypto";
+import { type ModelMessage, tool } from "ai";
+import type { z } from "zod";
+import { type Gate, type Intent, type Order, Refused, type Report } from "./gate.js";
+
+const HEARTBEAT_MS = 20_000;
+
+/** Thrown by a tool that is sure that it changed nothing. Any other error is a doubt. */
+export class NotDone extends Error {}
+
+interface Guarded<Input> {
+  resource: string;
+  trigger?: string;
+  /** Unique for each conversation: some providers number their tool calls from 0 in each. */
+  conversation: string;
+  description: string;
+  inputSchema: z.ZodType<Input>;
+  execute: (input: Input) => unknown;
+}
+
+interface Call {
+  toolCallId: string;
+  messages: ModelMessage[];
+  abortSignal?: AbortSignal;
+}
+
+export function guard<Input>(gate: Gate, guarded: Guarded<Input>) {
+  const { resource, trigger = "write", conversation, description, inputSchema } = guarded;
+
+  function submit(input: Input, { toolCallId, messages }: Call): Promise<Intent> {
+    // Earlier results under this id tell the turns apart where a provider reuses it.
+    const turn = messages
+      .flatMap((message) => (message.role === "tool" ? message.content : []))
+      .filter((part) => part.type === "tool-result" && part.toolCallId === toolCallId).length;
+    const call = canonical([conversation, turn, toolCallId, resource, input]);
+    return gate.submit(createHash("sha256").update(call).digest("hex"), resource, trigger, input);
+  }
+
+  async function write(id: string, order: Order, input: Input): Promise<unknown> {
+    // Only what was approved is written. `input` has passed the schema and its transforms already.
+    const revised = canonical(order.payload) !== canonical(input);
+    const approved = revised
+      ? inputSchema.safeParse(order.payload)
+      : ({ success: true, data: input } as const);
+    // Throws if the order is already over, as one that was replayed to a retry may be.
+    await gate.heartbeat(order);
+    const beats = setInterval(() => gate.heartbeat(order).catch(console.error), HEARTBEAT_MS);
+    try {
+      if (!approved.success) throw new NotDone("the approved arguments do not fit the tool");
+      const value = await guarded.execute(approved.data);
+      await report(order, { status: "succeeded", result: { value } });
+      return value;
+    } catch (error) {
+      const notDone = error instanceof NotDone;
+      await report(order, { status: "failed", effect: notDone ? "none" : "unknown" });
+      return notDone ? `${id} failed: ${error.message}. Nothing was written.` : inDoubt(id);
+    } finally {
+      clearInterval(beats);
+    }
+  }
+
+  /** Never throws: the write has happened. If no report arrives, the gate shows it as in doubt. */
+  async function report(order: Order, outcome: Report): Promise<void> {
+    await gate
+      .report(order, outcome)
+      // The result may be too large, or not JSON.
+      .catch(() => gate.report(order, "result" in outcome ? { status: "succeeded" } : outcome))
+      .catch(console.error);
+  }
+
+  async function execute(input: Input, call: Call): Promise<unknown> {
+    let intent = await submit(input, call);
+    if (intent.phase === "allowed") {
+      const order = await gate.claim(intent.id).catch((error: unknown) => {
+        if (error instanceof Refused && error.code === "not_allowed") return undefined;
+        throw error;
+      });
+      if (order?.run_by === "caller") return write(intent.id, order, input);
+      intent = await gate.read(intent.id);
+    }
+    // A connector or another process is writing.
+    if (["allowed", "claimed"].includes(intent.phase)) {
+      intent = await gate.wait(intent.id, "done", call.abortSignal);
+    }
+    if (intent.phase !== "succeeded") return explain(intent);
+    const result = intent.execution_id ? await gate.result(intent.execution_id) : undefined;
+    return result?.value ?? result ?? `${intent.id} was carried out.`;
+  }
+
+  async function approval(input: Input, call: Call) {
+    const { id, phase } = await submit(input, call);
+    return phase === "held" ? { type: "user-approval" as const, reason: id } : undefined;
+  }
+
+  return {
+    tool: tool<Input, unknown, Record<string, unknown>>({ description, inputSchema, execute }),
+    approval,
+  };
+}
+
+function explain({ id, phase, block_reason, decided, effect }: Intent): string {
+  if (phase === "in_doubt" || (phase === "failed" && effect !== "none")) return inDoubt(id);
+  if (phase === "duplicate") return `A duplicate of ${id}. Nothing was written. Do not repeat it.`;
+  const reason = phase === "held" ? "a person has to decide" : (decided?.reason ?? block_reason);
+  return `${id} is ${phase}${reason ? `: ${reason}` : ""}. Nothing was written. Do not repeat it.`;
+}
+
+function inDoubt(id: string): string {
+  return `${id} is in doubt: it may have been written. Do not repeat it; a person has to check.`;
+}
+
+/** A store of messages, such as PostgreSQL's jsonb, may reorder the members of an object. */
+function canonical(value: unknown): string {
+  return JSON.stringify(value, sortMembers);
+}
+
+function sortMembers(_: string, value: unknown): unknown {
+  if (value === null || typeof value !== "object" || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
+}

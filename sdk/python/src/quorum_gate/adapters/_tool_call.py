@@ -1,0 +1,203 @@
+"""One tool call on its way through the gate: what all adapters share."""
+
+from __future__ import annotations
+
+import hashlib
+import logging
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import KW_ONLY, dataclass, replace
+from typing import Any, Literal
+
+from .._json import canonical, encode, same
+from ..call import Call, call_options
+from ..client import BaseGate
+from ..errors import AlreadyDone, GateError, Held, InDoubt, Misconfigured, Refused, Unavailable
+from ..guard import Guard, guard_of
+from ..models import Intent
+from ._schema import Schema
+
+log = logging.getLogger("quorum_gate")
+
+ToolHold = Literal["suspend", "wait", "tell"]
+"""What a held call does: pause the run as the framework does, block, or return text."""
+
+# Refusals that the arguments can cause. Others, such as a wrong API key, are not for a model.
+_ABOUT_THE_CALL = (400, 409, 413, 422)
+
+
+@dataclass(frozen=True)
+class Target:
+    """A resource with options, where its name alone will not do. `Call` explains them."""
+
+    resource: str
+    _: KW_ONLY
+    trigger: str = "write"
+    policy: str | None = None
+    metadata: Mapping[str, Any] | None = None
+    expires_in: str = "3d"
+    timeout: float | None = None
+    lease: float = 30
+    join: bool = True
+    keep_result: bool = True
+
+
+@dataclass(frozen=True)
+class Recorded:
+    """The result of a write that an earlier run, or a connector, carried out."""
+
+    value: Any
+
+
+@dataclass(frozen=True)
+class Route:
+    """How the calls of one tool reach the gate."""
+
+    gate: BaseGate
+    template: Call
+    guard: Guard | None = None
+    """Set if the tool's guard asks the gate, with all its options, in place of the adapter."""
+
+    @staticmethod
+    def find(gate: BaseGate, target: str | Target | None, function: object) -> Route | None:
+        """None for a tool that has neither a target nor a guard."""
+        guard = guard_of(function)
+        if guard is not None and isinstance(guard.gate, BaseGate):
+            is_same = target == guard.template.resource and gate._is_same_agent(guard.gate)
+            if target is None or is_same:
+                return Route(guard.gate, guard.template, guard)
+        return None if target is None else Route(gate, template_of(target))
+
+
+class ToolCall:
+    """A call of a tool, named by `identity`: what tells it from others and survives a resume."""
+
+    def __init__(
+        self,
+        route: Route,
+        schema: Schema,
+        payload: Mapping[str, Any],
+        identity: Sequence[object],
+        hold: ToolHold,
+    ) -> None:
+        self._route = route
+        self._schema = schema
+        self._payload = payload
+        self._call = replace(
+            route.template,
+            # A guard makes its own payload, and may leave out what is not JSON.
+            arguments={} if route.guard else encode(payload, "arguments"),
+            key=hashlib.sha256(canonical(encode(identity, "arguments")).encode()).hexdigest(),
+            hold="wait" if hold == "wait" else "raise",
+        )
+        self._results: list[Any] = []
+
+    def run(
+        self,
+        invoke: Callable[[dict[str, Any] | None], Any],
+        record: Callable[[Any], Any] = lambda result: result,
+    ) -> Any:
+        """The tool's result or a `Recorded`; raises a `GateError` if there is neither.
+
+        `invoke` runs the tool, with the revised payload if there is one. `record` makes what the
+        gate keeps of its result.
+        """
+
+        def perform(approved: dict[str, Any]) -> Any:
+            self._results.append(invoke(self._revision(approved)))
+            return record(self._results[0])
+
+        try:
+            if self._route.guard is None:
+                return self._result(self._route.gate.run(self._call, perform))
+            with self._options():
+                return invoke(None)
+        except AlreadyDone as done:
+            return Recorded(done.for_model)
+
+    async def arun(
+        self,
+        invoke: Callable[[dict[str, Any] | None], Awaitable[Any]],
+        record: Callable[[Any], Any] = lambda result: result,
+    ) -> Any:
+        """`run` for an event loop."""
+
+        async def perform(approved: dict[str, Any]) -> Any:
+            self._results.append(await invoke(self._revision(approved)))
+            return record(self._results[0])
+
+        try:
+            if self._route.guard is None:
+                return self._result(await self._route.gate.arun(self._call, perform))
+            with self._options():
+                return await invoke(None)
+        except AlreadyDone as done:
+            return Recorded(done.for_model)
+
+    async def check(self, *args: Any, **kwargs: Any) -> Intent:
+        """Submits without claiming. The arguments are those that a guarded function would get."""
+        call = self._call
+        if self._route.guard is not None:
+            own = self._route.guard.call(*args, **kwargs)
+            call = replace(own, key=own.key or call.key)
+        return await self._route.gate.acheck(call)
+
+    def _options(self) -> AbstractContextManager[None]:
+        return call_options(key=self._call.key, hold=self._call.hold)
+
+    def _revision(self, approved: dict[str, Any]) -> dict[str, Any] | None:
+        if same(approved, self._call.arguments):
+            return None
+        self._schema.check_revision(self._payload, approved)
+        return approved
+
+    def _result(self, returned: Any) -> Any:
+        return self._results[0] if self._results else Recorded(returned)
+
+
+def template_of(target: str | Target) -> Call:
+    if isinstance(target, str):
+        target = Target(target)
+    if not isinstance(target, Target):
+        raise Misconfigured('name a tool\'s resource by a text, as "crm.contacts", or a Target')
+    return Call(arguments={}, **vars(target))
+
+
+def check_options(
+    targets: Mapping[str, str | Target],
+    hold: str,
+    holds: Sequence[str] = ("suspend", "wait", "tell"),
+) -> None:
+    """Fails when the agent is built, rather than at its first write."""
+    if hold not in holds:
+        raise Misconfigured(f"hold must be one of {', '.join(holds)}")
+    for target in targets.values():
+        template_of(target)
+
+
+def check_names(targets: Collection[str], tools: Collection[str]) -> None:
+    """A misspelled name would leave the real tool without a gate."""
+    if missing := set(targets) - set(tools):
+        raise Misconfigured(
+            f"the agent has no tool {min(missing)!r}. Correct the name, or pass allow_missing=True "
+            f"if tools come and go. Its tools: {', '.join(sorted(tools))}"
+        )
+
+
+def stops_the_run(error: GateError) -> bool:
+    """Whether it is the application's matter. A run that stops can resume under the same key."""
+    if isinstance(error, Refused):
+        return error.status not in _ABOUT_THE_CALL
+    return isinstance(error, Unavailable | Misconfigured)
+
+
+def for_model(error: GateError) -> str:
+    """The error as a tool's result. What the model must not or cannot pass on goes to the log."""
+    if isinstance(error, InDoubt) or stops_the_run(error):
+        log.warning("%s", error, exc_info=error.__cause__)
+    return error.for_model
+
+
+def describe(held: Held) -> dict[str, Any]:
+    """What an application needs to know of a paused call, as JSON."""
+    return {"intent_id": held.intent_id, "url": held.url, "reason": held.detail}

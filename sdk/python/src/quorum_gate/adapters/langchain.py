@@ -1,0 +1,310 @@
+"""LangChain and LangGraph: a held call interrupts the graph.
+
+    gated = GateMiddleware(gate, {"send_mail": "email.batch"})
+    agent = create_agent(model, tools, middleware=[gated], checkpointer=saver)
+    node = ToolNode(tools, wrap_tool_call=gated.wrap_tool_call,       # in a graph of your own
+                    awrap_tool_call=gated.awrap_tool_call)
+
+Each interrupt's value has `intent_id`, `url`, `reason`, `tool` and `tool_call_id`. Resume with
+`agent.invoke(None, config)` or any `Command(resume=...)`: its value is ignored, and a call that is
+still held interrupts again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import threading
+import uuid
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
+from typing import Any, NoReturn
+
+from langchain.agents.middleware import AgentMiddleware
+from langchain_core.messages import AIMessage, ToolMessage
+from langchain_core.tools import BaseTool, Tool
+from langgraph.prebuilt.tool_node import ToolCallRequest
+from langgraph.types import Command, interrupt
+from pydantic import BaseModel, ValidationError
+
+from .._json import encode
+from ..client import BaseGate
+from ..errors import GateError, Held, NotDone
+from ._schema import Schema, invalid
+from ._tool_call import (
+    Recorded,
+    Route,
+    Target,
+    ToolCall,
+    ToolHold,
+    check_names,
+    check_options,
+    describe,
+    for_model,
+    stops_the_run,
+)
+
+__all__ = ["GateMiddleware"]
+
+_Result = ToolMessage | Command[Any]
+
+# The calls of one ToolNode share their resume values, and `interrupt` is not safe from threads.
+_interrupting = threading.Lock()
+
+
+class ToolReportedError(Exception):
+    """The tool answered with an error message, so it may have written."""
+
+
+class GateMiddleware(AgentMiddleware[Any, Any]):
+    """Sends the calls of the named tools, and of guarded functions, through the gate.
+
+    Put it last in `middleware`. Middleware after it can neither run a tool twice nor change its
+    arguments. A tool behind it must not call `interrupt` itself: that leaves its write in doubt.
+    A repeated call gets the recorded content, without artifacts or updates of the state.
+
+    Args:
+        tools: tool names with their resources. Other tools run as before.
+        hold: `suspend` needs a checkpointer; in a run without a `thread_id` it waits.
+        allow_missing: accepts names that are not among the tools, instead of stopping the run.
+    """
+
+    def __init__(
+        self,
+        gate: BaseGate,
+        tools: Mapping[str, str | Target] | None = None,
+        *,
+        hold: ToolHold = "suspend",
+        allow_missing: bool = False,
+    ) -> None:
+        super().__init__()
+        self._gate = gate
+        self._targets = dict(tools or {})
+        self._hold = hold
+        self._allow_missing = allow_missing
+        self._running: dict[str, set[asyncio.Future[None]]] = {}
+        check_options(self._targets, hold)
+
+    def wrap_tool_call(
+        self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], _Result]
+    ) -> _Result:
+        route = self._route(request)
+        if route is None:
+            return handler(request)
+        run = _Run(request, self._hold)
+
+        def invoke(revised: dict[str, Any] | None) -> _Result:
+            return run.checked(handler(run.request_for(revised)))
+
+        try:
+            return run.message(run.call(route).run(invoke, _content))
+        except GateError as error:
+            return run.refused(error)
+
+    async def awrap_tool_call(
+        self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Awaitable[_Result]]
+    ) -> _Result:
+        route = self._route(request)
+        if route is None:
+            return await handler(request)
+        run = _Run(request, self._hold)
+
+        async def invoke(revised: dict[str, Any] | None) -> _Result:
+            return run.checked(await handler(run.request_for(revised)))
+
+        try:
+            with self._among_siblings(run.task_id):
+                return run.message(await run.call(route).arun(invoke, _content))
+        except GateError as error:
+            # A ToolNode ends at its first exception, and would abandon the writes of other calls.
+            if siblings := self._running.get(run.task_id):
+                await asyncio.wait(siblings)
+            return run.refused(error)
+
+    def _route(self, request: ToolCallRequest) -> Route | None:
+        name, tool = request.tool_call["name"], request.tool
+        if not self._allow_missing:
+            check_names(self._targets, {name, *(known.name for known in request.runtime.tools)})
+        function = getattr(tool, "func", None) or getattr(tool, "coroutine", None)
+        # With two functions, a guard on one says nothing of the other.
+        if getattr(tool, "coroutine", None) not in (None, function):
+            function = None
+        return Route.find(self._gate, self._targets.get(name), function)
+
+    @contextmanager
+    def _among_siblings(self, task_id: str) -> Iterator[None]:
+        ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+        siblings = self._running.setdefault(task_id, set())
+        siblings.add(ended)
+        try:
+            yield
+        finally:
+            ended.set_result(None)
+            siblings.remove(ended)
+            if not siblings:
+                del self._running[task_id]
+
+
+class _Run:
+    """What the sync and the async hook share for one call."""
+
+    def __init__(self, request: ToolCallRequest, hold: ToolHold) -> None:
+        info = request.runtime.execution_info
+        self.task_id = info.task_id if info else uuid.uuid4().hex
+        self._thread_id = info.thread_id if info else None
+        self._hold: ToolHold = "wait" if hold == "suspend" and self._thread_id is None else hold
+        self._request = request
+        self._name, self._id = request.tool_call["name"], request.tool_call["id"]
+        self._schema = Schema(_json_schema(request.tool))
+        self._payload = self._schema.of_sent(request.tool_call["args"])
+        self._once: _Once | None = None
+        self._is_guarded = False
+
+    def call(self, route: Route) -> ToolCall:
+        self._is_guarded = route.guard is not None
+        self._validate(self._payload)
+        # Some providers number their calls from 0 in every turn; the message tells turns apart.
+        # Unlike the task's id, it also survives `update_state` and a replay of the checkpoint.
+        turn = (self._thread_id is not None and _message_id(self._request)) or self.task_id
+        sent = self._request.tool_call["args"]
+        identity = ["langchain", str(self._thread_id), turn, self._id, self._name, sent]
+        return ToolCall(route, self._schema, self._payload, identity, self._hold)
+
+    def request_for(self, revised: dict[str, Any] | None) -> ToolCallRequest:
+        if revised is not None:
+            self._validate(revised)
+        arguments = encode(self._payload if revised is None else revised)
+        request = self._request.override(tool_call={**self._request.tool_call, "args": arguments})
+        if request.tool is None:
+            return request
+        self._once = _Once(request.tool, self._schema, encode(arguments))
+        return request.override(tool=self._once.tool)
+
+    def checked(self, result: _Result) -> _Result:
+        """Raises what the tool raised, even if the node or a middleware made a message of it."""
+        if self._once is not None and self._once.error is not None:
+            raise self._once.error
+        if isinstance(result, ToolMessage) and result.status == "error" and not self._is_guarded:
+            raise ToolReportedError(result.text)
+        return result
+
+    def message(self, result: _Result | Recorded) -> _Result:
+        if not isinstance(result, Recorded):
+            return result
+        content = result.value
+        if not isinstance(content, str) and not _are_blocks(content):
+            content = json.dumps(content, ensure_ascii=False)
+        return ToolMessage(content, name=self._name, tool_call_id=self._id)
+
+    def refused(self, error: GateError) -> ToolMessage:
+        if stops_the_run(error):
+            raise error
+        if isinstance(error, Held) and self._hold == "suspend":
+            _suspend({**describe(error), "tool": self._name, "tool_call_id": self._id})
+        return ToolMessage(for_model(error), name=self._name, tool_call_id=self._id, status="error")
+
+    def _validate(self, arguments: dict[str, Any]) -> None:
+        """Before the tool starts, so that a mistake neither bothers a reviewer nor is a doubt."""
+        tool = self._request.tool
+        if tool is None or _is_untyped(tool) or isinstance(tool.args_schema, dict):
+            return
+        model = tool.get_input_schema()
+        if not issubclass(model, BaseModel):
+            return
+        # A validator may need an injected value, which only the node can supply.
+        with suppress(LookupError, AttributeError, TypeError):
+            try:
+                model.model_validate(encode(arguments))
+            except ValidationError as error:
+                injected = {(n,) for n in model.model_fields if not self._schema.declares(n)}
+                if found := [p for p in error.errors() if p["loc"][:1] not in injected]:
+                    raise invalid(found) from None
+
+
+class _Once:
+    """A copy of a tool that runs at most once, and only with the approved arguments."""
+
+    def __init__(self, tool: BaseTool, schema: Schema, approved: dict[str, Any]) -> None:
+        self.error: Exception | None = None
+        self.tool = tool.model_copy()
+        vars(self.tool).update(invoke=self._invoke, ainvoke=self._ainvoke)
+        self._original = tool
+        self._schema = schema
+        self._approved = approved
+        self._first = threading.Lock()
+        self._results: list[Any] = []
+
+    def _invoke(self, call: Any, *args: Any, **kwargs: Any) -> Any:
+        if self._first.acquire(blocking=False):
+            with self._keeping_error():
+                self._results.append(self._original.invoke(self._checked(call), *args, **kwargs))
+        return self._outcome()
+
+    async def _ainvoke(self, call: Any, *args: Any, **kwargs: Any) -> Any:
+        if self._first.acquire(blocking=False):
+            with self._keeping_error():
+                result = await self._original.ainvoke(self._checked(call), *args, **kwargs)
+                self._results.append(result)
+        return self._outcome()
+
+    def _checked(self, call: Any) -> Any:
+        if not self._schema.agrees(call["args"], self._approved):
+            raise NotDone("a middleware changed the approved arguments; put GateMiddleware last")
+        return call
+
+    @contextmanager
+    def _keeping_error(self) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:
+            self.error = error
+
+    def _outcome(self) -> Any:
+        if self._results:
+            return self._results[0]
+        self.error = self.error or RuntimeError("the tool was started, and must not run again")
+        raise self.error
+
+
+def _suspend(value: dict[str, Any]) -> NoReturn:
+    # `interrupt` returns once for each earlier resume, and the gate has been asked since.
+    with _interrupting:
+        while True:
+            interrupt(value)
+
+
+def _json_schema(tool: BaseTool | None) -> Mapping[str, Any]:
+    schema: Any = {} if tool is None or _is_untyped(tool) else tool.tool_call_schema
+    if isinstance(schema, dict):
+        return schema
+    return dict(schema.model_json_schema() if issubclass(schema, BaseModel) else schema.schema())
+
+
+def _is_untyped(tool: BaseTool) -> bool:
+    """Such a tool takes one text under any name, whatever its schema says."""
+    return isinstance(tool, Tool) and tool.args_schema is None
+
+
+def _message_id(request: ToolCallRequest) -> str | None:
+    state = request.state
+    if not isinstance(state, list):
+        state = (
+            state.get("messages") if isinstance(state, dict) else getattr(state, "messages", None)
+        )
+    last = next((m for m in reversed(state or []) if isinstance(m, AIMessage)), None)
+    if last is not None and any(call["id"] == request.tool_call["id"] for call in last.tool_calls):
+        return last.id
+    return None
+
+
+def _content(result: object) -> Any:
+    """What the model sees of a result."""
+    if isinstance(result, Command) and isinstance(result.update, dict):
+        result = result.update.get("messages")
+    if isinstance(result, list):
+        return next(filter(None, map(_content, result)), None)
+    return result.content if isinstance(result, ToolMessage) else None
+
+
+def _are_blocks(content: object) -> bool:
+    return isinstance(content, list) and all(isinstance(b, dict) and "type" in b for b in content)

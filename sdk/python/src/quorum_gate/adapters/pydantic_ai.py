@@ -1,0 +1,142 @@
+"""Pydantic AI: a held call ends the run with `DeferredToolRequests`.
+
+    agent = Agent(model, output_type=[str, DeferredToolRequests],
+                  capabilities=[GateCapability(gate, {"update_contacts": "crm.contacts"})])
+
+`requests.metadata[tool_call_id]` has `intent_id`, `url` and `reason`. Resume with the history and
+`deferred_tool_results=requests.build_results(approve_all=True)`: a call that is still held is
+deferred again. `override_args` are refused; reviewers revise at the gate.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import KW_ONLY, dataclass, field
+from typing import Any
+
+from pydantic import ValidationError
+from pydantic_ai import RunContext
+from pydantic_ai.capabilities import AbstractCapability
+from pydantic_ai.exceptions import ApprovalRequired, ToolFailed
+from pydantic_ai.messages import ModelResponse, ToolReturn
+from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
+
+from .._json import dump
+from ..client import BaseGate
+from ..errors import GateError, Held
+from ._schema import Schema, invalid
+from ._tool_call import (
+    Recorded,
+    Route,
+    Target,
+    ToolCall,
+    ToolHold,
+    check_names,
+    check_options,
+    describe,
+    for_model,
+    stops_the_run,
+)
+
+__all__ = ["GateCapability"]
+
+
+@dataclass
+class GateCapability(AbstractCapability[Any]):
+    """Sends the calls of the named tools, and of guarded functions, through the gate.
+
+    The payload is the validated arguments, which must come out the same on a resume. `ModelRetry`
+    from a tool is a doubt like any exception, since a timeout raises it too: raise `NotDone`.
+
+    Attributes:
+        tools: tool names with their resources. Other tools run as before.
+        hold: `suspend` needs `DeferredToolRequests` among the agent's output types.
+        allow_missing: accepts names that are not among the tools, instead of stopping the run.
+    """
+
+    gate: BaseGate
+    tools: Mapping[str, str | Target] = field(default_factory=dict)
+    _: KW_ONLY
+    hold: ToolHold = "suspend"
+    allow_missing: bool = False
+
+    def __post_init__(self) -> None:
+        check_options(self.tools, self.hold)
+
+    @classmethod
+    def get_serialization_name(cls) -> None:
+        # It holds an API key, and so has no place in an agent's specification.
+        return None
+
+    def get_wrapper_toolset(self, toolset: AbstractToolset[Any]) -> AbstractToolset[Any]:
+        # Below all hooks, so that none changes arguments after the approval, or hides an error.
+        return _GateToolset(toolset, self)
+
+
+@dataclass
+class _GateToolset(WrapperToolset[Any]):
+    options: GateCapability
+
+    async def get_tools(self, ctx: RunContext[Any]) -> dict[str, ToolsetTool[Any]]:
+        tools = await super().get_tools(ctx)
+        if not self.options.allow_missing:
+            check_names(self.options.tools, tools)
+        return tools
+
+    async def call_tool(
+        self, name: str, tool_args: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]
+    ) -> Any:
+        options = self.options
+        route = Route.find(options.gate, options.tools.get(name), _function(tool))
+        if route is None:
+            return await self.wrapped.call_tool(name, tool_args, ctx, tool)
+
+        async def invoke(revised: dict[str, Any] | None) -> Any:
+            arguments = tool_args if revised is None else _validate(revised, ctx, tool)
+            return await self.wrapped.call_tool(name, arguments, ctx, tool)
+
+        schema = Schema(tool.tool_def.parameters_json_schema)
+        payload = schema.of_validated(tool_args)
+        try:
+            call = ToolCall(route, schema, payload, _identity(ctx, name, payload), options.hold)
+            result = await call.arun(invoke, _return_value)
+        except GateError as error:
+            if stops_the_run(error):
+                raise
+            if isinstance(error, Held) and options.hold == "suspend":
+                raise ApprovalRequired(describe(error)) from None
+            raise ToolFailed(for_model(error)) from error
+        return result.value if isinstance(result, Recorded) else result
+
+
+def _identity(ctx: RunContext[Any], name: str, payload: dict[str, Any]) -> list[object]:
+    """A resumed run has a new `run_id`, but the conversation's id and the history stay."""
+    uses = [
+        call
+        for message in ctx.messages
+        if isinstance(message, ModelResponse)
+        for call in message.tool_calls
+        if call.tool_call_id == ctx.tool_call_id
+    ]
+    # With the arguments as the model sent them, `override_args` cannot make a second call of it.
+    sent = uses[-1].args_as_dict() if uses else payload
+    # Some providers number their calls from 0 in every turn.
+    return ["pydantic-ai", ctx.conversation_id, len(uses), ctx.tool_call_id, name, sent]
+
+
+def _validate(revised: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]) -> Any:
+    try:
+        return tool.args_validator.validate_json(dump(revised), context=ctx.validation_context)
+    except ValidationError as error:
+        raise invalid(error.errors()) from None
+
+
+def _function(tool: ToolsetTool[Any]) -> object:
+    """The function behind a tool, if there is one."""
+    while hasattr(tool, "source_tool"):
+        tool = tool.source_tool
+    return getattr(getattr(getattr(tool, "call_func", None), "__self__", None), "function", None)
+
+
+def _return_value(result: Any) -> Any:
+    return result.return_value if isinstance(result, ToolReturn) else result

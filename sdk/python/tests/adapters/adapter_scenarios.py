@@ -1,0 +1,259 @@
+"""What must hold in every framework. A test class names its `driver`, and inherits the tests."""
+
+import json
+import signal
+import threading
+from concurrent.futures import Future
+
+import parity
+import pytest
+from adapter_support import (
+    DEADLINE_SECONDS,
+    EXAMPLES,
+    NONSENSE,
+    Paused,
+    as_async,
+    broken_gate,
+    contacts,
+    die_after_write,
+    http_server,
+    in_process,
+    run_example,
+    shop_tools,
+    short_lease,
+)
+
+from quorum_gate import NotDone, Unavailable
+from quorum_gate.testing import DevGate
+
+
+def decided(crm, agent, arguments, decide):
+    """Makes a call that is held, lets `decide` act on its intent, and continues the run."""
+    if agent.suspends:
+        paused = agent.call(arguments)
+        assert crm.writes == []
+        decide(*paused.intent_ids)
+        return agent.resume(paused)
+    told = Future()
+
+    def call():
+        try:
+            told.set_result(agent.call(arguments))
+        except BaseException as error:
+            told.set_exception(error)
+
+    earlier = len(list(crm.dev.reviewer.intents(phase="held")))
+    threading.Thread(target=call, daemon=True).start()
+    held = crm.dev.held(earlier + 1)[-1]
+    assert crm.writes == []
+    decide(held.id)
+    return told.result(DEADLINE_SECONDS)
+
+
+def revise_to(crm, payload):
+    def decide(intent_id):
+        revised = crm.dev.reviewer.revise(intent_id, payload)
+        crm.dev.reviewer.approve(intent_id, digest=revised.approval_digest)
+
+    return decide
+
+
+class Scenarios:
+    driver = None
+
+    def test_an_allowed_call_is_written_and_reported(self, crm):
+        assert crm.agent(self.driver).call(contacts(1)) == "written"
+        assert crm.writes == [contacts(1)]
+        (intent,) = crm.intents()
+        assert intent.phase == "succeeded"
+        assert crm.dev.reviewer.intent(intent.id).payload == contacts(1) | {"notify": True}
+
+    def test_an_equal_call_with_the_same_id_in_another_conversation_is_written(self, crm):
+        agent = crm.agent(self.driver)
+        assert [agent.call(contacts(1)), agent.call(contacts(1))] == ["written"] * 2
+        assert len(crm.writes) == 2
+
+    def test_a_held_call_is_written_once_after_its_approval(self, crm):
+        agent = crm.agent(self.driver)
+        assert decided(crm, agent, contacts(3), crm.dev.reviewer.approve) == "written"
+        assert crm.writes == [contacts(3)]
+
+    def test_what_a_reviewer_revised_is_written(self, crm):
+        revise = revise_to(crm, contacts(4) | {"notify": False})
+        assert decided(crm, crm.agent(self.driver), contacts(3), revise) == "written"
+        assert crm.writes == [contacts(4) | {"quiet": 1}]
+
+    @pytest.mark.parametrize(
+        "payload",
+        [{"records": 7, "notify": True}, contacts(3) | {"notify": True, "dry": True}, contacts(3)],
+        ids=["type", "unknown", "missing"],
+    )
+    def test_a_revision_that_does_not_fit_is_not_written(self, crm, payload):
+        told = decided(crm, crm.agent(self.driver), contacts(3), revise_to(crm, payload))
+        assert "Not carried out" in told
+        assert crm.writes == []
+        assert crm.intents()[0].raw["effect"] == "none"
+
+    def test_where_a_connector_serves_the_resource_only_the_gate_writes(self, crm):
+        with http_server(b'{"ticket": 7}') as (port, bodies):
+            document = {"kind": "http", "request": {"url": f"http://127.0.0.1:{port}/"}}
+            crm.dev.admin.request(
+                "PUT", f"/v1/destinations/{crm.resource}", yaml=json.dumps(document)
+            )
+            told = decided(crm, crm.agent(self.driver), contacts(3), crm.dev.reviewer.approve)
+        assert "ticket" in told
+        assert [json.loads(body) for body in bodies] == [contacts(3) | {"notify": True}]
+        assert crm.writes == []
+
+    def test_a_rejection_is_text_for_the_model(self, crm):
+        def reject(intent_id):
+            crm.dev.reviewer.reject(intent_id, reason="wrong list")
+
+        told = decided(crm, crm.agent(self.driver), contacts(3), reject)
+        assert "Rejected" in told and "wrong list" in told and "Nothing was written" in told
+        assert crm.writes == []
+
+    def test_a_block_is_text_for_the_model(self, crm):
+        told = crm.agent(self.driver).call({"records": [{"id": "confidential"}]})
+        assert "Blocked by policy" in told and "Nothing was written" in told
+        assert crm.writes == []
+
+    def test_a_told_call_is_carried_out_by_its_repeat(self, crm):
+        agent = crm.agent(self.driver, hold="tell")
+        for _ in range(2):
+            assert "Do not repeat this call" in agent.call(contacts(3))
+        (intent,) = crm.intents()
+        crm.dev.reviewer.approve(intent.id)
+        assert crm.writes == []
+        assert agent.call(contacts(3)) == "written"
+        assert crm.writes == [contacts(3)]
+
+    def test_a_tool_that_writes_and_raises_runs_once(self, crm):
+        crm.fail_after_write(ConnectionError("reset"))
+        assert "In doubt" in crm.agent(self.driver).call(contacts(1))
+        assert crm.writes == [contacts(1)]
+        assert [(i.phase, i.raw["effect"]) for i in crm.intents()] == [("failed", "unknown")]
+
+    def test_a_tool_may_say_that_it_did_nothing(self, crm):
+        crm.fail_after_write(NotDone("no login"))
+        assert "no login" in crm.agent(self.driver).call(contacts(1))
+        assert [(i.phase, i.raw["effect"]) for i in crm.intents()] == [("failed", "none")]
+
+    @pytest.mark.parametrize("fault", ["unreachable", "slow", *NONSENSE])
+    def test_a_broken_gate_means_no_write(self, crm, fault):
+        with broken_gate(fault) as gate:
+            agent = crm.agent(self.driver, gate)
+            if agent.suspends:
+                with pytest.raises(Exception) as raised:
+                    agent.call(contacts(1))
+                assert Unavailable in (type(raised.value), type(raised.value.__cause__))
+            else:
+                assert "The gate is unavailable" in agent.call(contacts(1))
+        assert crm.writes == []
+
+
+class AdapterScenarios(Scenarios):
+    """For an adapter, as opposed to the bare decorator."""
+
+    @pytest.mark.parametrize("named", [True, False], ids=["named", "found"])
+    def test_a_guarded_function_asks_once(self, crm, named):
+        gate = crm.dev.agent
+        guard = gate.guard(crm.resource, trigger="update", key="batch-{records[0][id]}")
+        function = guard(crm.function(self.driver.is_async))
+        agent = self.driver(gate, function, crm.resource if named else None, crm.folder)
+        revise = revise_to(crm, contacts(4) | {"notify": True})
+        assert decided(crm, agent, contacts(3), revise) == "written"
+        # The guard's own key holds across conversations.
+        assert agent.call(contacts(3)) == "written"
+        assert crm.writes == [contacts(4)]
+        assert [intent.raw["trigger"] for intent in crm.intents()] == ["update"]
+
+    def test_a_guarded_function_asks_once_under_a_target_with_options(self, crm):
+        gate = crm.dev.agent
+        function = gate.guard(crm.resource)(crm.function(self.driver.is_async))
+        agent = self.driver(gate, function, short_lease(crm.resource), crm.folder)
+        assert agent.call(contacts(1)) == "written"
+        assert len(crm.intents()) == 1
+
+    def test_invalid_arguments_make_no_intent(self, crm):
+        assert "records" in crm.agent(self.driver).call({"records": 7})
+        assert (crm.writes, crm.intents()) == ([], [])
+
+
+class SuspendScenarios(AdapterScenarios):
+    def test_the_frameworks_approval_without_the_gates_writes_nothing(self, crm):
+        agent = crm.agent(self.driver)
+        paused = agent.call(contacts(3))
+        for _ in range(2):
+            again = agent.resume(paused)
+            if isinstance(again, Paused):
+                assert again.intent_ids == paused.intent_ids
+                paused = again
+            else:
+                assert "Held for a person's approval" in again
+        assert crm.writes == []
+        assert [intent.phase for intent in crm.intents()] == ["held"]
+        crm.dev.reviewer.approve(*paused.intent_ids)
+        assert agent.resume(paused) == "written"
+        assert crm.writes == [contacts(3)]
+
+    def test_a_resume_while_the_gate_is_down_can_be_repeated(self, crm):
+        paused = crm.agent(self.driver).call(contacts(3))
+        crm.dev.reviewer.approve(*paused.intent_ids)
+        with broken_gate("unreachable") as gate, pytest.raises(Exception, match="unavailable"):
+            crm.agent(self.driver, gate).resume(paused)
+        assert crm.agent(self.driver).resume(paused) == "written"
+        assert crm.writes == [contacts(3)]
+
+    def test_a_state_that_is_resumed_twice_gets_the_recorded_result(self, crm):
+        agent = crm.agent(self.driver)
+        paused = agent.call(contacts(3))
+        crm.dev.reviewer.approve(*paused.intent_ids)
+        assert [agent.resume(paused), agent.resume(paused)] == ["written"] * 2
+        assert crm.writes == [contacts(3)]
+        assert len(crm.intents()) == 1
+
+
+class ProcessScenarios:
+    """Those that start gates or processes of their own, and so run for one driver only."""
+
+    driver = None
+    example = None
+
+    def test_killed_between_write_and_report_is_in_doubt(self, crm):
+        driver = self.driver
+        agent = crm.agent(driver, target=short_lease(crm.resource))
+        arguments = contacts(3 if driver.suspends else 1)
+        paused = agent.call(arguments) if driver.suspends else None
+        if paused:
+            crm.dev.reviewer.approve(*paused.intent_ids)
+        place = (driver.__module__, driver.__name__, str(crm.folder), crm.resource)
+        ended = in_process(crm.dev, die_after_write, *place, paused and paused.state)
+        assert ended == -signal.SIGKILL
+        if paused:
+            assert "In doubt" in agent.resume(paused)
+        # Also a new conversation finds the open intent.
+        assert "In doubt" in agent.call(arguments)
+        assert crm.writes == [arguments]
+        assert [intent.phase for intent in crm.intents()] == ["in_doubt"]
+
+    def test_40_calls_are_decided_as_through_curl(self, decisions_of_curl, tmp_path):
+        tools, driver = shop_tools(), self.driver
+        options = {} if driver.suspends else {"hold": "tell"}
+
+        def send(call):
+            function = as_async(tools[call.tool]) if driver.is_async else tools[call.tool]
+            return driver(dev.agent, function, call.resource, tmp_path, **options).call(
+                call.arguments
+            )
+
+        with DevGate(parity.POLICIES) as dev:
+            ours = parity.observe(dev.endpoints[0], dev.keys["agent"], send)
+        parity.assert_equal(ours, decisions_of_curl)
+
+    def test_the_example_writes_once_after_its_approval(self, tmp_path):
+        with DevGate(EXAMPLES.parent / "policies") as dev:
+            lines = run_example(dev, self.example, tmp_path)
+            assert [intent.phase for intent in dev.reviewer.intents()] == ["succeeded"]
+        assert lines.count("CRM: wrote 847 contacts") == 1
+        assert lines[-1] == "updated 847 contacts"

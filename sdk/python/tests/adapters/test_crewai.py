@@ -1,0 +1,141 @@
+import asyncio
+import json
+
+import pytest
+from adapter_scenarios import AdapterScenarios, ProcessScenarios
+from adapter_support import Driver, contacts
+from crewai import Agent, BaseLLM, Crew, Task
+from crewai.tools import BaseTool, tool
+from crewai.tools.tool_failure import ToolFailure
+
+from quorum_gate.adapters.crewai import guard_tool
+
+pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning:crewai.*")
+
+
+@pytest.fixture(autouse=True)
+def storage(tmp_path, monkeypatch):
+    monkeypatch.setenv("CREWAI_STORAGE_DIR", str(tmp_path))
+
+
+class Model(BaseLLM):
+    """Makes `script`'s calls one after the other, natively or as ReAct text."""
+
+    script: list
+    is_native: bool
+    told: str = ""
+
+    def supports_function_calling(self):
+        return self.is_native
+
+    def call(self, messages, *_, **__):
+        texts = [m["content"] for m in messages if m["role"] == "tool"] or [
+            m["content"].split("Observation:", 1)[1]
+            for m in messages
+            if m["role"] == "assistant" and "Observation:" in (m["content"] or "")
+        ]
+        self.told = texts[-1].split("\n\n")[0].strip() if texts else ""
+        if not self.script:
+            return "Thought: done\nFinal Answer: done"
+        name, arguments = self.script.pop(0)
+        if self.is_native:
+            return [
+                {"id": "call_0", "function": {"name": name, "arguments": json.dumps(arguments)}}
+            ]
+        return f"Thought: write\nAction: {name}\nAction Input: {json.dumps(arguments)}"
+
+    async def acall(self, *args, **kwargs):
+        return self.call(*args, **kwargs)
+
+
+def crew_of(one_tool, calls, is_native=True, **options):
+    script = [(one_tool.name, arguments) for arguments in calls]
+    model = Model(model="scripted", script=script, is_native=is_native)
+    agent = Agent(role="Clerk", goal="Write.", backstory="A clerk.", llm=model, tools=[one_tool])
+    task = Task(description="Write.", expected_output="A word.", agent=agent)
+    return Crew(agents=[agent], tasks=[task], tracing=False, **options), model
+
+
+def gated(crm, **options):
+    return guard_tool(crm.dev.agent, tool(crm.function()), crm.resource, **options)
+
+
+class Native(Driver):
+    is_native = True
+
+    def call(self, arguments):
+        guarded = guard_tool(self.gate, tool(self.function), self.target, **self.options)
+        crew, model = crew_of(guarded, [arguments], self.is_native)
+        asyncio.run(crew.akickoff()) if self.is_async else crew.kickoff()
+        return model.told
+
+
+class ReAct(Native):
+    is_native = False
+
+
+class Async(Native):
+    is_async = True
+
+
+class TestNative(AdapterScenarios, ProcessScenarios):
+    driver, example = Native, "crewai"
+
+
+class TestReAct(AdapterScenarios):
+    driver = ReAct
+
+
+class TestAsync(AdapterScenarios):
+    driver = Async
+
+
+def test_without_the_gate_a_tool_that_raises_writes_six_times(crm):
+    crm.fail_after_write(ConnectionError("reset"))
+    crew_of(tool(crm.function()), [contacts(1)], is_native=False)[0].kickoff()
+    assert len(crm.writes) == 6
+
+
+@pytest.mark.parametrize("is_native", [True, False])
+def test_a_model_that_repeats_a_failed_write_does_not_write_again(crm, is_native):
+    crm.fail_after_write(ConnectionError("reset"))
+    crew, model = crew_of(gated(crm), [contacts(1), contacts(2), contacts(1)], is_native)
+    crew.kickoff()
+    assert "In doubt" in model.told
+    assert crm.writes == [contacts(1), contacts(2)]
+
+
+@pytest.mark.parametrize(("run_id", "writes"), [(None, 2), ("ticket-7", 1)])
+def test_another_kickoff_is_another_run_unless_it_is_named(crm, run_id, writes):
+    crew, model = crew_of(gated(crm, run_id=run_id), [], cache=True)
+    for _ in range(2):
+        model.script.append(("update_contacts", contacts(1)))
+        crew.kickoff()
+        assert model.told == "written"
+    assert len(crm.writes) == writes
+
+
+def test_a_held_call_is_not_the_final_answer(crm):
+    final = tool(result_as_answer=True)(crm.function())
+    crew, _ = crew_of(guard_tool(crm.dev.agent, final, crm.resource, hold="tell"), [contacts(3)])
+    assert "Held" not in crew.kickoff().raw
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_arun_writes_once(crm, is_async):
+    guarded = guard_tool(crm.dev.agent, tool(crm.function(is_async)), crm.resource)
+    assert asyncio.run(guarded.arun(**contacts(1))) == "written"
+    assert crm.writes == [contacts(1)]
+
+
+def test_a_failure_that_a_tool_class_returns_is_a_doubt(crm):
+    class Note(BaseTool):
+        name: str = "note"
+        description: str = "Notes."
+
+        def _run(self, text: str, tag: str | None = None):
+            return ToolFailure(message="half done")
+
+    failure = guard_tool(crm.dev.agent, Note(), crm.resource).run(text="a")
+    assert failure.details["error"] == "InDoubt"
+    assert crm.dev.reviewer.intent(failure.details["intent_id"]).payload == {"text": "a"}

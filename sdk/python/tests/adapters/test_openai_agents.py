@@ -1,0 +1,162 @@
+import asyncio
+import json
+import uuid
+
+import pytest
+from adapter_scenarios import ProcessScenarios, SuspendScenarios
+from adapter_support import Driver, Paused, contacts
+from agents import Agent, FunctionTool, RunContextWrapper, Runner, RunState, function_tool
+from agents.testing import ModelStep, ScriptedModel, assistant_message, function_call
+from pydantic import BaseModel
+
+from quorum_gate import Misconfigured
+from quorum_gate.adapters.openai_agents import guard_tool, held_intents, wake
+
+
+def respond(call):
+    """Makes the calls that the user's message lists, then repeats the last result."""
+    last = call.input[-1]
+    if last.get("type") == "function_call_output":
+        return [assistant_message(last["output"])]
+    listed = enumerate(json.loads(last["content"]))
+    return [function_call(call.tools[0].name, sent, call_id=f"call_{n}") for n, sent in listed]
+
+
+def agent_of(tool):
+    return Agent("crm", model=ScriptedModel([ModelStep.respond(respond)] * 4), tools=[tool])
+
+
+def start(agent, *calls):
+    return Runner.run(agent, json.dumps(calls), context={"run": uuid.uuid4().hex})
+
+
+def gated(crm, tool, **options):
+    return agent_of(guard_tool(crm.dev.agent, tool, crm.resource, **options))
+
+
+class Sync(Driver):
+    suspends = True
+
+    def call(self, arguments):
+        return self.run(self.agent(), json.dumps([arguments]), context={"run": uuid.uuid4().hex})
+
+    def resume(self, paused):
+        agent = self.agent()
+        state = asyncio.run(RunState.from_string(agent, paused.state))
+        for interruption in state.get_interruptions():
+            state.approve(interruption)
+        return self.run(agent, state)
+
+    def agent(self):
+        tool = function_tool(self.function, strict_mode=False)
+        options = self.options | {"run_id": lambda context: context.context["run"]}
+        return agent_of(guard_tool(self.gate, tool, self.target, **options))
+
+    def run(self, *args, **kwargs):
+        result = self.finish(*args, **kwargs)
+        if not result.interruptions:
+            return result.final_output
+        held = [intent.id for intent in asyncio.run(held_intents(result.to_state()))]
+        return Paused(held, result.to_state().to_string())
+
+    def finish(self, *args, **kwargs):
+        return Runner.run_sync(*args, **kwargs)
+
+
+class AsyncStreamed(Sync):
+    is_async = True
+
+    def finish(self, *args, **kwargs):
+        async def stream():
+            result = Runner.run_streamed(*args, **kwargs)
+            async for _ in result.stream_events():
+                pass
+            return result
+
+        return asyncio.run(stream())
+
+
+class TestSync(SuspendScenarios, ProcessScenarios):
+    driver, example = Sync, "openai-agents"
+
+
+class TestAsyncStreamed(SuspendScenarios):
+    driver = AsyncStreamed
+
+
+def test_parallel_calls_are_woken_one_by_one(crm):
+    async def run():
+        tool = function_tool(crm.function(), strict_mode=False)
+        agent = gated(crm, tool, run_id=lambda context: context.context["run"])
+        result = await start(agent, contacts(3), contacts(4))
+        first, second = await held_intents(result.to_state())
+        crm.dev.reviewer.approve(second.id)
+        restored = await RunState.from_string(agent, result.to_state().to_string())
+        result = await Runner.run(agent, await wake(restored))
+        assert [intent.id for intent in await held_intents(result.to_state())] == [first.id]
+        assert crm.writes == [contacts(4)]
+        crm.dev.reviewer.approve(first.id)
+        result = await Runner.run(agent, await wake(result.to_state()))
+        assert result.final_output == "written"
+
+    asyncio.run(run())
+    assert crm.writes == [contacts(4), contacts(3)]
+
+
+class Contact(BaseModel):
+    id: str
+
+
+@pytest.mark.parametrize("is_guarded", [False, True])
+def test_the_context_stays_out_of_the_payload_of_a_strict_tool(crm, is_guarded):
+    def update_contacts(context: RunContextWrapper[dict], records: list[Contact]) -> str:
+        return crm.write(id=records[0].id, context=list(context.context))
+
+    function = crm.dev.agent.guard(crm.resource)(update_contacts) if is_guarded else update_contacts
+    asyncio.run(start(gated(crm, function_tool(function)), contacts(1) | {"context": {}}))
+    (intent,) = crm.intents()
+    assert crm.dev.reviewer.intent(intent.id).payload == contacts(1)
+    assert crm.writes == [{"id": "c0", "context": ["run"]}]
+
+
+def test_without_a_run_id_a_reused_call_id_never_writes_twice(crm):
+    tool = function_tool(crm.function(), strict_mode=False)
+    for count in (1, 1, 2):
+        assert asyncio.run(start(gated(crm, tool), contacts(count))).final_output == "written"
+    assert crm.writes == [contacts(1), contacts(2)]
+
+
+def test_a_timeout_of_the_tool_is_a_doubt(crm):
+    @function_tool(timeout=0.05)
+    async def update_contacts(note: str) -> str:
+        await asyncio.Event().wait()
+
+    assert "In doubt" in asyncio.run(start(gated(crm, update_contacts), {"note": "a"})).final_output
+
+
+def test_a_tool_without_a_function_is_guarded(crm):
+    async def invoke(context, sent):
+        return crm.write(**json.loads(sent))
+
+    schema = {"type": "object", "properties": {"note": {"type": "string"}}}
+    tool = FunctionTool("note", "Notes.", schema, invoke)
+    asyncio.run(start(gated(crm, tool), {"note": "confidential"}, {"note": "a"}))
+    assert crm.writes == [{"note": "a"}]
+
+
+def test_malformed_json_writes_nothing_when_the_sdk_pauses_for_it(crm):
+    async def run():
+        agent = gated(crm, function_tool(crm.function(), strict_mode=False))
+        result = await start(agent, '{"records": [')
+        assert await held_intents(result.to_state()) == []
+        return (await Runner.run(agent, await wake(result.to_state()))).final_output
+
+    assert "not a JSON object" in asyncio.run(run())
+    assert crm.writes == []
+
+
+def test_a_tool_needs_a_resource_and_no_approval_of_its_own(crm):
+    with pytest.raises(Misconfigured, match="name the resource"):
+        guard_tool(crm.dev.agent, function_tool(crm.function(), strict_mode=False))
+    with pytest.raises(Misconfigured, match="needs_approval"):
+        gated(crm, function_tool(crm.function(), strict_mode=False, needs_approval=True))

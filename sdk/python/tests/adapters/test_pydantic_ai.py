@@ -1,0 +1,154 @@
+import asyncio
+import json
+from datetime import date
+
+import pytest
+from adapter_scenarios import ProcessScenarios, SuspendScenarios, revise_to
+from adapter_support import Driver, Paused, contacts
+from pydantic import BaseModel
+from pydantic_ai import (
+    Agent,
+    DeferredToolRequests,
+    DeferredToolResults,
+    ModelRetry,
+    RunContext,
+    ToolApproved,
+)
+from pydantic_ai.messages import (
+    ModelMessagesTypeAdapter,
+    ModelResponse,
+    TextPart,
+    ToolCallPart,
+    UserPromptPart,
+)
+from pydantic_ai.models.function import FunctionModel
+
+from quorum_gate import Misconfigured
+from quorum_gate.adapters.pydantic_ai import GateCapability
+
+
+def respond(messages, info):
+    """Makes the calls that the user's message lists, then repeats the last result."""
+    last = messages[-1].parts[-1]
+    if not isinstance(last, UserPromptPart):
+        return ModelResponse([TextPart(str(last.content))])
+    name, listed = info.function_tools[0].name, enumerate(json.loads(last.content))
+    return ModelResponse([ToolCallPart(name, json.dumps(sent), f"call_{n}") for n, sent in listed])
+
+
+def agent_of(function, capability):
+    outputs = [str, DeferredToolRequests]
+    return Agent(
+        FunctionModel(respond), output_type=outputs, tools=[function], capabilities=[capability]
+    )
+
+
+def gated(crm, function=None):
+    function = function or crm.function()
+    return agent_of(function, GateCapability(crm.dev.agent, {function.__name__: crm.resource}))
+
+
+def ask(*calls):
+    return json.dumps(calls)
+
+
+def intent_ids(result):
+    return [held["intent_id"] for held in result.output.metadata.values()]
+
+
+def wake(agent, result, **approvals):
+    results = result.output.build_results(approvals=approvals, approve_all=True)
+    return agent.run_sync(message_history=result.all_messages(), deferred_tool_results=results)
+
+
+class Sync(Driver):
+    suspends = True
+
+    def call(self, arguments):
+        return self.run(ask(arguments))
+
+    def resume(self, paused):
+        history = ModelMessagesTypeAdapter.validate_json(paused.state)
+        results = DeferredToolResults(approvals={"call_0": ToolApproved()})
+        return self.run(message_history=history, deferred_tool_results=results)
+
+    def run(self, *args, **kwargs):
+        targets = {self.name: self.target} if self.target else {}
+        agent = agent_of(self.function, GateCapability(self.gate, targets, **self.options))
+        if self.is_async:
+            result = asyncio.run(agent.run(*args, **kwargs))
+        else:
+            result = agent.run_sync(*args, **kwargs)
+        if isinstance(result.output, str):
+            return result.output
+        return Paused(intent_ids(result), result.all_messages_json().decode())
+
+
+class Async(Sync):
+    is_async = True
+
+
+class TestSync(SuspendScenarios, ProcessScenarios):
+    driver, example = Sync, "pydantic-ai"
+
+
+class TestAsync(SuspendScenarios):
+    driver = Async
+
+
+def test_parallel_calls_are_decided_one_by_one(crm):
+    agent = gated(crm)
+    result = agent.run_sync(ask(contacts(3), contacts(4)))
+    first, second = (result.output.metadata[f"call_{n}"]["intent_id"] for n in range(2))
+    crm.dev.reviewer.approve(second)
+    result = wake(agent, result)
+    assert intent_ids(result) == [first]
+    crm.dev.reviewer.approve(first)
+    assert wake(agent, result).output == "written"
+    assert crm.writes == [contacts(4), contacts(3)]
+
+
+def test_override_args_do_not_replace_what_the_gate_approved(crm):
+    agent = gated(crm)
+    result = agent.run_sync(ask(contacts(3)))
+    crm.dev.reviewer.approve(*intent_ids(result))
+    assert (
+        "another call" in wake(agent, result, call_0=ToolApproved(override_args=contacts(1))).output
+    )
+    assert crm.writes == []
+
+
+def test_a_call_id_that_is_reused_in_a_later_turn_is_another_call(crm):
+    agent = gated(crm)
+    first = agent.run_sync(ask(contacts(1)))
+    agent.run_sync(ask(contacts(1)), message_history=first.all_messages())
+    assert len(crm.writes) == 2
+
+
+def test_model_retry_after_a_write_is_a_doubt(crm):
+    crm.fail_after_write(ModelRetry("try again"))
+    assert "In doubt" in gated(crm).run_sync(ask(contacts(1))).output
+
+
+class Renewal(BaseModel):
+    records: list[dict]
+    until: date
+
+
+def test_a_revision_is_validated_and_the_context_stays_out_of_it(crm):
+    def renew(ctx: RunContext[None], renewal: Renewal) -> str:
+        return crm.write(year=renewal.until.year, call=ctx.tool_call_id)
+
+    agent, asked = gated(crm, renew), contacts(3) | {"until": "2030-01-01"}
+    result = agent.run_sync(ask(asked))
+    assert crm.dev.reviewer.intent(*intent_ids(result)).payload == {"renewal": asked}
+    revise_to(crm, {"renewal": asked | {"until": "2028-01-01"}})(*intent_ids(result))
+    assert wake(agent, result).output == "written"
+    assert crm.writes == [{"year": 2028, "call": "call_0"}]
+
+
+def test_a_misspelled_name_stops_the_run(crm):
+    capability = GateCapability(crm.dev.agent, {"update_contact": crm.resource})
+    with pytest.raises(Misconfigured, match="no tool 'update_contact'"):
+        agent_of(crm.function(), capability).run_sync(ask(contacts(3)))
+    assert crm.writes == []
