@@ -38,7 +38,8 @@ export async function revise({ intent }) {
     const answer = await askPerson({
         title: "Revise the payload", action: "Save the revision", isWide: true,
         about: el("p", null, "Policy judges it again, earlier approvals are void, and it stays held. ",
-            !intent.carried_out_by && "Its agent must write the payload of its order, as the SDK does."),
+            !intent.carried_out_by && "No destination serves it: "
+                + "the change takes effect only if its agent writes the approved payload, as the SDK does."),
         fields: editor.fields(), reason: "Reason, for the audit trail (if you like)",
         endsWith: ({ status, code }) => status === 410 || status === 409 && code !== "not_revised",
         send: async ({ reason }, once) => {
@@ -60,6 +61,7 @@ class Editor {
             },
         });
         this.input.value = text;
+        this.input.setSelectionRange(0, 0);
         this.difference = el("div", { class: "difference", role: "status", "aria-label": "Difference" },
             el("p", { class: "quiet" }, "Nothing is changed yet."));
     }

@@ -45,6 +45,8 @@ pub struct ReportRequest {
     pub result: Option<String>,
     /// When the worker executed it, in Unix milliseconds of its own clock.
     pub executed_at: Option<u64>,
+    /// Why the outcome is unknown, if it is.
+    pub doubt: Option<String>,
 }
 
 impl Gate {
@@ -136,7 +138,7 @@ impl Gate {
         token: &str,
         report: ReportRequest,
     ) -> Result<CommandReply, GateError> {
-        let command = report_command(report, Some(keys::hash(token)));
+        let command = self.report_command(report, Some(keys::hash(token)))?;
         self.without_key(NamespaceId::CLUSTER, command).await
     }
 
@@ -150,7 +152,7 @@ impl Gate {
         report: ReportRequest,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.command(caller, request_key, report_command(report, None)).await
+        self.command(caller, request_key, self.report_command(report, None)?).await
     }
 
     /// Accepts a worker's heartbeat authorized by its order's token.
@@ -192,15 +194,18 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         self.command(caller, request_key, Command::Resolve(resolve)).await
     }
-}
 
-fn report_command(report: ReportRequest, token: Option<Digest>) -> Command {
-    Command::ReportOrder(Box::new(ReportOrder {
-        execution: report.execution,
-        token,
-        succeeded: report.succeeded,
-        effect: report.effect,
-        result: report.result,
-        executed_at: report.executed_at,
-    }))
+    fn report_command(
+        &self,
+        report: ReportRequest,
+        token: Option<Digest>,
+    ) -> Result<Command, GateError> {
+        let ReportRequest { execution, succeeded, effect, result, executed_at, doubt } = report;
+        if doubt.is_some() {
+            self.need_level(5, "the status `in_doubt`")?;
+        }
+        let report =
+            ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt };
+        Ok(Command::ReportOrder(Box::new(report)))
+    }
 }

@@ -31,6 +31,8 @@ const UNKNOWN_INTENT: &str = "Intent not found";
 const UNKNOWN: &str = "Execution not found";
 /// Fields of existing clients that repeat the intent of the path, and are ignored.
 const NAMED: &[&str] = &["intentId", "intent_id", "proposalId"];
+/// Characters of a reported error that the reason of a doubt repeats.
+const DOUBT_ERROR_CHARS_MAX: usize = 300;
 /// The default mode of an order.
 const USUAL_MODE: &str = "runner_exec";
 
@@ -222,11 +224,12 @@ fn effect(fields: &mut Fields) -> Result<Option<Effect>, Problem> {
 fn read_report(execution: ExecutionId, body: Value) -> Result<ReportRequest, Problem> {
     let mut fields = Fields::of(body);
     respell_by(&mut fields, &OF_REPORTS)?;
-    let succeeded = match fields.words("status")?.as_deref() {
-        Some("succeeded") => true,
-        Some("failed") => false,
+    let (succeeded, is_in_doubt) = match fields.words("status")?.as_deref() {
+        Some("succeeded") => (true, false),
+        Some("failed") => (false, false),
+        Some("in_doubt") => (false, true),
         _ => {
-            let problem = Problem::field(path("status"), "expected succeeded or failed");
+            let problem = Problem::field(path("status"), "expected succeeded, failed or in_doubt");
             return Err(problem.says("status must be succeeded or failed"));
         }
     };
@@ -242,8 +245,18 @@ fn read_report(execution: ExecutionId, body: Value) -> Result<ReportRequest, Pro
     };
     // Unknown fields are ignored: refusing the report of an execution would leave it in doubt.
     fields.nothing_misspelled()?;
+    let doubt = is_in_doubt.then(|| why_in_doubt(result.as_ref()));
     let result = result.as_ref().map(policy::json::canonical);
-    Ok(ReportRequest { execution, succeeded, effect, result, executed_at })
+    Ok(ReportRequest { execution, succeeded, effect, result, executed_at, doubt })
+}
+
+/// The reason for people and channels; the whole result stays with the order.
+fn why_in_doubt(result: Option<&Value>) -> String {
+    let reported = "the outcome was reported as unknown";
+    match result.and_then(|result| result["error"].as_str()) {
+        Some(error) => format!("{reported}: {error:.DOUBT_ERROR_CHARS_MAX$}"),
+        None => reported.into(),
+    }
 }
 
 async fn reported(app: &App, answer: &gate::CommandReply) -> Result<Success, Problem> {

@@ -23,7 +23,7 @@ use crate::read::Fault;
 /// | 2 | an approval counts only while who gave it may decide ([`crate::Identities`]) |
 /// | 3 | reminders before a held intent expires; `expires_after`; the newer keys of destinations |
 /// | 4 | interrupted lists resume; a circuit breaker stays open for a `Retry-After` |
-/// | 5 | joins, revisions, leases for agents, webhook events; keys last as long as their intent |
+/// | 5 | joins, revisions, agents' leases, reported doubts, webhook events; longer-lived keys |
 pub const FEATURE_LEVEL: u32 = 5;
 
 /// The level of a cluster whose first command names none: older builds knew no other.

@@ -243,6 +243,9 @@ pub struct ReportOrder {
     /// When the worker did it, Unix milliseconds by its own clock.
     #[n(5)]
     pub executed_at: Option<u64>,
+    /// Why the worker does not know the outcome, if it does not; from feature level 5 on.
+    #[n(6)]
+    pub doubt: Option<String>,
 }
 
 /// See [`Command::Resolve`].

@@ -172,7 +172,7 @@ pub(crate) fn report(
     }
     let digest = report_digest(command);
     if let Some(first) = &order.report {
-        return if first.digest == digest {
+        return if first.digest == digest && command.doubt.is_none() {
             Ok(Transition::reply(Reply::Order(Box::new(order))))
         } else {
             Err(Refusal::AlreadyReported { id: order.id }.into())
@@ -180,6 +180,9 @@ pub(crate) fn report(
     }
     if !matches!(head.phase, Phase::Claimed | Phase::InDoubt) {
         return Err(Refusal::NotAllowed { id: head.id, phase: head.phase }.into());
+    }
+    if command.doubt.is_some() {
+        return Ok(doubt_reported(ledger, namespace, &head, order, command)?);
     }
     let (status, phase, effect) = if command.succeeded {
         (OrderStatus::Succeeded, Phase::Succeeded, None)
@@ -203,6 +206,26 @@ pub(crate) fn report(
             namespace,
             Event::Reported { order: Box::new(reported), phase, effect, by }
         )],
+    })
+}
+
+/// The worker does not know what its attempt did. That is no final report: one may still follow.
+fn doubt_reported(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    head: &Head,
+    order: OrderRow,
+    command: &ReportOrder,
+) -> Result<Transition, Fault> {
+    if head.phase == Phase::InDoubt {
+        return Ok(Transition::reply(Reply::Order(Box::new(order))));
+    }
+    let account = Some(command.result.clone().unwrap_or_else(|| "{}".into()));
+    let event = doubt::doubt(ledger, namespace, &order, (command.doubt.clone(), account.clone()))?;
+    Ok(Transition {
+        reply: Reply::Order(Box::new(OrderRow { status: OrderStatus::InDoubt, account, ..order })),
+        events: alloc::vec![event],
+        effects: alloc::vec![Effect::PhaseChanged(head.id)],
     })
 }
 

@@ -244,7 +244,7 @@ impl<R: Read> Recorder<R> {
         self.leaf(stamp, namespace, None, Some(*intent), body, &detail)
     }
 
-    /// Ends the claim of an order without an outcome; that of a worker has another status.
+    /// Ends the claim of an order without an outcome; that of a silent worker has expired.
     pub(crate) fn end_claim(
         &mut self,
         namespace: NamespaceId,
@@ -255,7 +255,11 @@ impl<R: Read> Recorder<R> {
         let Some(mut order) = state::order(&self.ledger, namespace, id)? else {
             return Ok(());
         };
-        order.status = if order.executor.is_some() { status } else { OrderStatus::Expired };
+        order.status = if order.executor.is_some() || account.is_some() {
+            status
+        } else {
+            OrderStatus::Expired
+        };
         if account.is_some() {
             order.account = account.cloned();
         }

@@ -177,7 +177,7 @@ pub enum OrderStatus {
     /// It expired without a report; its token may still report once.
     #[n(3)]
     Expired,
-    /// The executor made the call, and the outcome is unknown.
+    /// The executor or a worker made the call, and the outcome is unknown.
     #[n(4)]
     InDoubt,
     /// The executor gave it back without a call.

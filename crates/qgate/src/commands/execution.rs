@@ -78,7 +78,7 @@ pub(crate) struct ReportArgs {
     #[command(flatten)]
     order: OrderRef,
     /// The result, e.g. succeeded
-    #[arg(long, value_parser = ["succeeded", "failed"])]
+    #[arg(long, value_parser = ["succeeded", "failed", "in_doubt"])]
     status: String,
     /// Effect of a failure, unknown by default; only none permits an equal intent again at once,
     /// e.g. none

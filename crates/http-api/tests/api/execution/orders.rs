@@ -208,3 +208,28 @@ async fn an_agent_that_asks_for_a_lease_keeps_it_by_heartbeats() {
     }
     api.post(&at("report"), &api.agent, json!({ "status": "succeeded" })).await.is(200);
 }
+
+#[tokio::test]
+async fn a_reported_doubt_stops_equal_calls_until_it_is_settled() {
+    let api = api().await;
+    let mut call = basic(5);
+    call["join"] = json!(true);
+    let id = api.submit(call.clone()).await;
+    let order = api.post(&format!("/v1/intents/{id}/execute"), &api.agent, json!({})).await.is(201);
+    let (path, token) =
+        (format!("/v1/executions/{}", order.text("execution_id")), order.text("execution_token"));
+    let (report, result) = (format!("{path}/report"), json!({ "error": "TimeoutError" }));
+    let doubt = json!({ "status": "in_doubt", "result": result });
+    for _ in 0..2 {
+        let got = api.post(&report, token, doubt.clone()).await.is(200);
+        assert_eq!((got.text("status"), &got.body["result"]), ("in_doubt", &result));
+    }
+    assert_eq!(api.get(&path, &api.agent).await.body["result"], result);
+    let repeat = api.post("/v1/intents", &api.agent, call.clone()).await.is(200);
+    assert_eq!((repeat.text("intentId"), repeat.text("phase")), (&*id, "in_doubt"));
+    let trail = api.get(&format!("/v1/intents/{id}/audit"), &api.agent).await.body.to_string();
+    assert_eq!(trail.matches("reported as unknown: TimeoutError").count(), 1, "{trail}");
+    api.post(&report, token, json!({ "status": "failed" })).await.is(200);
+    assert_eq!(api.post(&report, token, doubt).await.is(409).text("error"), "already_reported");
+    assert_ne!(api.submit(call).await, id);
+}

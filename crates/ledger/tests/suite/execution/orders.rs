@@ -27,6 +27,7 @@ fn on_request_the_executor_gets_an_order_that_no_token_opens() {
             effect: None,
             result: None,
             executed_at: None,
+            doubt: None,
         }))
     };
     let by_token = scene.node.send(None, report(Some(Digest([0; 32]))));

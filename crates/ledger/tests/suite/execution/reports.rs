@@ -63,8 +63,15 @@ impl Setting {
         effect: Option<types::Effect>,
     ) -> Reply {
         let result = Some(String::from("{}"));
-        let command =
-            ReportOrder { execution, token, succeeded, effect, result, executed_at: None };
+        let command = ReportOrder {
+            execution,
+            token,
+            succeeded,
+            effect,
+            result,
+            executed_at: None,
+            doubt: None,
+        };
         self.node.send(key, Command::ReportOrder(Box::new(command)))
     }
 

@@ -148,6 +148,7 @@ fn commands(golden: &mut Golden, submit: &Submit) {
                 effect: Some(types::Effect::Partial),
                 result: Some("{}".into()),
                 executed_at: Some(1),
+                doubt: None,
             })),
         ),
         (
@@ -223,6 +224,7 @@ fn executed(node: &mut Node, agent: KeyId, person: KeyId, intent: IntentId) {
         effect: None,
         result: Some("{}".into()),
         executed_at: Some(1),
+        doubt: None,
     };
     node.send(None, Command::ReportOrder(Box::new(report)));
 }

@@ -1,6 +1,6 @@
 //! Logs with what each feature level has added.
 
-use ledger::{AttemptEnd, Command, RegisterWebhook, SwitchBreaker};
+use ledger::{AttemptEnd, Command, RegisterWebhook, ReportOrder, SwitchBreaker};
 use serde_json::json;
 use types::{Notice, Phase, Role, WebhookId};
 
@@ -51,7 +51,7 @@ fn interrupted() -> Node {
 }
 
 /// The additions of feature level 5: a join, a revision, keys that outlast a day, a webhook with
-/// events, and an agent's lease.
+/// events, an agent's lease and its reported doubt.
 fn revised(gates: &str) -> Node {
     let mut node = Node::with_policies(&[("gates.yaml", gates)]);
     node.send(Some(ADMIN), Command::RaiseFeatureLevel(5));
@@ -75,7 +75,16 @@ fn revised(gates: &str) -> Node {
     let Command::IssueOrder(mut order) = issue(intent) else { unreachable!() };
     order.lease_ms = Some(5_000);
     node.send(Some(agent), Command::IssueOrder(order));
-    node.pass(5_000);
+    let report = ReportOrder {
+        execution: node.head(intent).execution.unwrap(),
+        token: None,
+        succeeded: false,
+        effect: None,
+        result: None,
+        executed_at: None,
+        doubt: Some("it raised".into()),
+    };
+    node.send(Some(agent), Command::ReportOrder(Box::new(report)));
     assert_eq!(node.head(intent).phase, Phase::InDoubt);
     node
 }

@@ -64,7 +64,8 @@ impl Node {
         succeeded: bool,
     ) -> Reply {
         let (effect, result, executed_at) = (None, None, None);
-        let report = ReportOrder { execution, token, succeeded, effect, result, executed_at };
+        let report =
+            ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt: None };
         self.send(key, Command::ReportOrder(Box::new(report)))
     }
 
