@@ -97,11 +97,13 @@ def test_without_the_gate_a_tool_that_raises_writes_six_times(crm):
 
 
 @pytest.mark.parametrize("is_native", [True, False])
-def test_a_model_that_repeats_a_failed_write_does_not_write_again(crm, is_native):
-    crm.fail_after_write(ConnectionError("reset"))
+@pytest.mark.parametrize("told", ["written", "In doubt"])
+def test_equal_calls_in_one_task_are_one_write(crm, is_native, told):
+    if told != "written":
+        crm.fail_after_write(ConnectionError("reset"))
     crew, model = crew_of(gated(crm), [contacts(1), contacts(2), contacts(1)], is_native)
     crew.kickoff()
-    assert "In doubt" in model.told
+    assert told in model.told
     assert crm.writes == [contacts(1), contacts(2)]
 
 
