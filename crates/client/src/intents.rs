@@ -109,7 +109,10 @@ impl Client {
     /// As [`Client::submit`].
     pub async fn submit_request(&self, request: Request) -> Result<Submitted, Error> {
         let answer = self.send_raw(request).await?;
-        let verdict = answer.text("status").and_then(Verdict::of_status);
+        // An intent that was joined may be running already.
+        let read =
+            if answer.body["joined"] == true { Verdict::of_intent } else { Verdict::of_status };
+        let verdict = answer.text("status").and_then(read);
         let id = answer.text("intentId").map(str::to_owned);
         match (verdict, id) {
             (Some(verdict), Some(id)) if answer.status == 200 || answer.status == 409 => {

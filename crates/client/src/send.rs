@@ -92,6 +92,20 @@ impl Client {
         })
     }
 
+    /// The same client and connections with other credentials, such as an order's token.
+    ///
+    /// # Errors
+    /// For a key that is not allowed in a header.
+    pub fn with_key(&self, key: &str) -> Result<Self, Error> {
+        Ok(Self { authorization: Some(bearer(key)?), ..self.clone() })
+    }
+
+    /// Whether it has credentials.
+    #[must_use]
+    pub fn has_key(&self) -> bool {
+        self.authorization.is_some()
+    }
+
     /// Reads a path.
     ///
     /// # Errors

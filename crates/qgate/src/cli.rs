@@ -6,8 +6,8 @@
 use clap::{Parser, Subcommand};
 
 use crate::commands::{
-    agent, audit, bench, channel, cluster, demo, destination, dev, execution, freeze, health,
-    inspect, intent, legal_hold, namespace, policy, serve, sink, witness,
+    agent, audit, bench, channel, cluster, demo, destination, dev, execution, freeze, health, hook,
+    inspect, intent, legal_hold, mcp, namespace, policy, serve, sink, witness,
 };
 use crate::terminal::global::Global;
 
@@ -66,6 +66,8 @@ pub(crate) enum Command {
         after_help = "Example: qgate execution claim --destination 'crm.*' --wait 30s"
     )]
     Execution(execution::ExecutionCommand),
+    Mcp(Box<mcp::McpArgs>),
+    Hook(hook::HookArgs),
     /// Register and administer agents, workers and people.
     #[command(subcommand, after_help = "Example: qgate agent register crm-bot --owner team-a")]
     Agent(agent::AgentCommand),
@@ -185,6 +187,14 @@ mod tests {
             "qgate execution claim --wait 61s",
             "qgate execution heartbeat int_2c2846cac3071a90",
             "qgate execution report exe_2b79489d5315d7fd --status perhaps",
+            "qgate mcp --name files",
+            "qgate mcp --name a.b -- server",
+            "qgate mcp --name files --upstream http://127.0.0.1:1/mcp -- server",
+            "qgate mcp --name files --upstream http://user:word@127.0.0.1:1/mcp",
+            "qgate mcp --name files --upstream-token-env TOKEN -- server",
+            "qgate mcp --name files --lease 4s -- server",
+            "qgate hook --listen 127.0.0.1:1 --read Read|Glob",
+            "qgate hook --listen 127.0.0.1:1 --expires-in 31d",
             "qgate bench --intent x.json --vary /a --rate 0",
             "qgate bench --intent x.json --vary /a --rate 10 --closed",
             "qgate bench --intent x.json --vary /a --rate 10 --duplicates",

@@ -65,6 +65,8 @@ fn run(cli: Cli) -> Outcome {
             Command::Sink(command) => commands::sink::run(&global, command).await,
             Command::Intent(command) => commands::intent::run(&global, command).await,
             Command::Execution(command) => commands::execution::run(&global, command).await,
+            Command::Mcp(args) => commands::mcp::run(&global, *args).await,
+            Command::Hook(args) => commands::hook::run(&global, args).await,
             Command::Agent(command) => commands::agent::run(&global, command).await,
             Command::Namespace(command) => commands::namespace::run(&global, command).await,
             Command::Audit(command) => commands::audit::run(&global, command).await,

@@ -90,6 +90,7 @@ const TABLE: &[Arrows] = &[
              "tls", "types"],
            &["rocksdb", "axum", "reqwest"]),
     arrows("client", &[], &["openraft", "rocksdb", "axum"]),
+    arrows("mcp", &["client"], &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("verify", &["audit-json", "ledger", "tlog", "types"], IMPURE),
     arrows("checker", &["types"], ENGINES),
     arrows("faulty-disk", &[], ENGINES),

@@ -35,11 +35,15 @@ pub(crate) mod freeze;
 
 pub(crate) mod health;
 
+pub(crate) mod hook;
+
 pub(crate) mod inspect;
 
 pub(crate) mod intent;
 
 pub(crate) mod legal_hold;
+
+pub(crate) mod mcp;
 
 pub(crate) mod namespace;
 

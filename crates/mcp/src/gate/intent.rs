@@ -1,0 +1,170 @@
+//! The state of an intent, and how a model is told of it.
+//!
+//! Invariant: every text says whether something was done, and whether to repeat the call.
+
+use client::Error;
+use serde_json::Value;
+
+/// What follows a call of which nobody knows what it changed.
+pub(crate) const IN_DOUBT: &str =
+    "It may have changed something. Do not repeat it before you have checked what it did.";
+
+/// Reasons of a decision that a model is told.
+const REASONS_SHOWN: usize = 3;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Held,
+    Allowed,
+    Claimed,
+    InDoubt,
+    Succeeded,
+    Failed,
+    Blocked,
+    Rejected,
+    Cancelled,
+    Expired,
+    /// Not a phase at the gate: the call was refused, and the intent is the earlier one.
+    Duplicate,
+}
+
+const PHASES: [(Phase, &str); 11] = [
+    (Phase::Held, "held"),
+    (Phase::Allowed, "allowed"),
+    (Phase::Claimed, "claimed"),
+    (Phase::InDoubt, "in_doubt"),
+    (Phase::Succeeded, "succeeded"),
+    (Phase::Failed, "failed"),
+    (Phase::Blocked, "blocked"),
+    (Phase::Rejected, "rejected"),
+    (Phase::Cancelled, "cancelled"),
+    (Phase::Expired, "expired"),
+    (Phase::Duplicate, "duplicate"),
+];
+
+impl Phase {
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        PHASES.iter().find(|(_, known)| *known == name).map(|(phase, _)| *phase)
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        PHASES.iter().find(|(phase, _)| *phase == self).map_or("", |(_, name)| name)
+    }
+
+    /// Whether it moves on without anybody resolving it.
+    pub(crate) fn is_pending(self) -> bool {
+        matches!(self, Self::Held | Self::Allowed | Self::Claimed)
+    }
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Intent {
+    pub(crate) id: String,
+    pub(crate) tool: String,
+    pub(crate) phase: Phase,
+    pub(crate) created_at: String,
+    pub(crate) changed_at: String,
+    /// Whether people decided it, not policy alone.
+    pub(crate) is_reviewed: bool,
+    /// Whether a reviewer changed its arguments.
+    pub(crate) is_revised: bool,
+    /// Whether the submit that it answers created it.
+    pub(crate) is_new: bool,
+    /// Why it cannot start though it is allowed.
+    pub(crate) held_back: Option<String>,
+    pub(super) execution: Option<String>,
+    expires_at: String,
+    rules: String,
+    /// In the words of whoever rejected or cancelled it.
+    remark: String,
+    changed_nothing: bool,
+}
+
+impl Intent {
+    /// From the answer to a submit or a read.
+    pub(super) fn of(id: String, tool: String, phase: Phase, body: &Value) -> Self {
+        let text = |name: &str| body[name].as_str().map(str::to_owned);
+        let created_at = text("created_at").unwrap_or_default();
+        let remark = body["decided"]["reason"].as_str();
+        Self {
+            id,
+            tool,
+            phase,
+            changed_at: text("changed_at").unwrap_or_else(|| created_at.clone()),
+            created_at,
+            is_reviewed: body["votes"].get(0).is_some(),
+            is_revised: body["revision"].as_u64() > Some(1),
+            is_new: false,
+            held_back: text("held_back").map(|why| why.replace('_', " ")),
+            execution: text("execution_id"),
+            expires_at: text("expires_at").unwrap_or_default(),
+            rules: rules(body),
+            remark: remark.map(|remark| format!(" ({remark:?})")).unwrap_or_default(),
+            changed_nothing: body["effect"] == "none",
+        }
+    }
+
+    /// Its state for a model. While it is pending, the caller adds how to learn more.
+    pub(crate) fn described(&self) -> String {
+        let Self { id, rules, remark, expires_at, .. } = self;
+        let stop = "Nothing was done. Do not repeat the call or work around it; tell the user.";
+        match self.phase {
+            Phase::Held => format!(
+                "Held for a person's approval as {id}, until {expires_at}: {rules}. \
+                 Nothing was done."
+            ),
+            Phase::Allowed => {
+                let why = self.held_back.as_ref().map(|why| format!(" ({why})"));
+                format!("Allowed as {id}, but not started{}.", why.unwrap_or_default())
+            }
+            Phase::Claimed => format!("The call is being carried out as {id}."),
+            Phase::Succeeded => format!("The call was carried out as {id}."),
+            Phase::Failed if self.changed_nothing => {
+                format!("The call {id} failed and changed nothing. It may be repeated.")
+            }
+            Phase::InDoubt | Phase::Failed => format!("The call {id} is in doubt. {IN_DOUBT}"),
+            Phase::Blocked => format!("Blocked by policy as {id}: {rules}. {stop}"),
+            Phase::Rejected => format!("A reviewer rejected {id}{remark}. {stop}"),
+            Phase::Cancelled => format!("The call {id} was cancelled{remark}. {stop}"),
+            Phase::Expired => format!(
+                "The call {id} expired before it was approved or started. Nothing was done. \
+                 Repeat it only if it is still wanted."
+            ),
+            Phase::Duplicate => format!(
+                "Refused as a duplicate of {id}: {rules}. This call did nothing. Do not repeat it."
+            ),
+        }
+    }
+}
+
+/// What a model is told when the gate gave no decision or no order.
+pub(crate) fn not_asked(error: &Error) -> String {
+    let next = match error {
+        Error::Refused(refusal) if matches!(refusal.status, 400 | 413) => "Correct the arguments.",
+        Error::Refused(refusal) if refusal.status < 429 => "Tell the user.",
+        _ => "Try again later; do not work around the gate.",
+    };
+    format!("Quorum Gate did not allow the call: {error}. Nothing was done. {next}")
+}
+
+/// Whether a text has the form of an intent's id.
+pub(crate) fn is_intent_id(text: &str) -> bool {
+    let digits = text.strip_prefix("int_").unwrap_or_default();
+    digits.len() == 16 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
+}
+
+fn rules(body: &Value) -> String {
+    let rule = |reason: &Value| {
+        let (message, rule) = (reason["message"].as_str()?, reason["rule"].as_str()?);
+        Some(match (reason["file"].as_str(), reason["line"].as_u64()) {
+            (Some(file), Some(line @ 1..)) => format!("{message} (rule {rule}, {file}:{line})"),
+            _ => format!("{message} (rule {rule})"),
+        })
+    };
+    let reasons = body["reasons"].as_array().into_iter().flatten();
+    let shown: Vec<String> = reasons.filter_map(rule).take(REASONS_SHOWN).collect();
+    match shown.is_empty() {
+        true => body["blockReason"].as_str().unwrap_or("no reason was given").to_owned(),
+        false => shown.join("; "),
+    }
+}

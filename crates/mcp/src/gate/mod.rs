@@ -1,0 +1,201 @@
+//! The gate, as a caller of tools needs it: submit, read, claim.
+//!
+//! Invariant: only intents below the caller's prefix are read or claimed, and an answer that is
+//! not understood is an error.
+
+mod intent;
+mod order;
+
+use std::time::Duration;
+
+use client::{ApiResponse, Client, Error, Request, Shape, Verdict};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+
+pub(crate) use intent::{IN_DOUBT, Intent, Phase, is_intent_id, not_asked};
+pub(crate) use order::{Effect, Order, Outcome};
+
+use crate::names::{resource_of, tool_of};
+use crate::wire::json::Object;
+
+/// How long one request for changes waits.
+const CHANGES_WAIT: Duration = Duration::from_secs(30);
+
+#[derive(Clone)]
+pub(crate) struct Gate {
+    pub(crate) client: Client,
+    /// Of resources, without the dot before the tool.
+    pub(crate) prefix: String,
+    pub(crate) expires_in: Duration,
+}
+
+/// The answer to a request for an order.
+pub(crate) enum Claim {
+    Granted(Box<Order>),
+    /// Somebody else carries it out, or it is no longer allowed: the intent says which.
+    Gone,
+    /// It stays allowed, but may not start now, for this reason.
+    Deferred(String),
+}
+
+/// One intent that changed its phase.
+pub(crate) struct Change {
+    pub(crate) id: String,
+    pub(crate) phase: Option<Phase>,
+}
+
+impl Gate {
+    /// Submits a call, or joins the equal one that is open.
+    pub(crate) async fn submit(
+        &self,
+        tool: &str,
+        arguments: &RawValue,
+        key: Option<String>,
+    ) -> Result<Intent, Error> {
+        let body = Object::of(&json!({
+            "resource": resource_of(&self.prefix, tool), "trigger": "write", "join": true,
+            "expiresIn": seconds(self.expires_in),
+        }));
+        let request = Request::post(&["v1", "intents"], &Value::Null)
+            .json_text(body.with("payload", arguments).to_string())
+            .idempotency_key(key.unwrap_or_else(client::fresh_key));
+        let client::Submitted { verdict, id, answer } = self.client.submit_request(request).await?;
+        if verdict == Verdict::Duplicate {
+            return Ok(Intent::of(id, tool.into(), Phase::Duplicate, &answer.body));
+        }
+        // Neither answer has the present state.
+        if answer.is_replayed() || answer.body["joined"] == true {
+            let intent = self.read(&id, Duration::ZERO).await?;
+            return intent.ok_or_else(|| not_a_gate(&answer, "an intent that cannot be read"));
+        }
+        let mut intent = Intent::of(id, tool.into(), phase(&answer)?, &answer.body);
+        intent.is_new = true;
+        Ok(intent)
+    }
+
+    /// Reads an intent, and waits so long for a decision. `None` if it is not one of the caller's.
+    pub(crate) async fn read(&self, id: &str, wait: Duration) -> Result<Option<Intent>, Error> {
+        self.fetch(id, waiting(Request::get(&["v1", "intents", id]), wait)).await
+    }
+
+    /// Reads an intent again after its next step, or after this time.
+    pub(crate) async fn follow(&self, intent: &Intent, wait: Duration) -> Result<Intent, Error> {
+        let mut request = waiting(Request::get(&["v1", "intents", &intent.id]), wait);
+        if intent.phase != Phase::Held && !wait.is_zero() {
+            request = request.query("until", "done");
+        }
+        let what = || format!("{} is no longer known", intent.id);
+        let gone = || Error::NotAGate { endpoint: "the gate".into(), what: what() };
+        self.fetch(&intent.id, request).await?.ok_or_else(gone)
+    }
+
+    /// Asks for the order of an allowed intent. Without a lease it lasts 15 minutes.
+    pub(crate) async fn claim(&self, id: &str, lease: Option<Duration>) -> Result<Claim, Error> {
+        let body = lease.map_or(json!({}), |lease| json!({"lease": seconds(lease)}));
+        // Its Idempotency-Key is random: under a shared one, two proxies would get the same order.
+        let request = Request::post(&["v1", "intents", id, "execute"], &body)
+            .expecting(&[("execution_id", Shape::Text), ("run_by", Shape::Text)]);
+        let answer = match self.client.send(request).await {
+            Ok(answer) => answer,
+            Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => {
+                let stays = ["frozen", "window_held", "submitter_inactive"];
+                let stays = stays.iter().any(|code| refusal.is(code));
+                return Ok(if stays { Claim::Deferred(refusal.message) } else { Claim::Gone });
+            }
+            Err(error) => return Err(error),
+        };
+        if answer.text("run_by") != Some("caller") {
+            return Ok(Claim::Gone);
+        }
+        let order = Order::of(&self.client, id, &answer, lease)?;
+        // The first answer was lost, and the order may have ended since.
+        if answer.is_replayed() && lease.is_some() && !order.renew().await? {
+            order.report(&Outcome::not_done("the order ended before the call was sent")).await;
+            return Ok(Claim::Gone);
+        }
+        Ok(Claim::Granted(Box::new(order)))
+    }
+
+    /// What was reported for an intent that has ended.
+    pub(crate) async fn result(&self, intent: &Intent) -> Result<Value, Error> {
+        let Some(id) = &intent.execution else { return Ok(Value::Null) };
+        let request = Request::get(&["v1", "executions", id]).expecting(&[("result", Shape::Any)]);
+        Ok(order::unpacked(self.client.send(request).await?.body["result"].take()))
+    }
+
+    /// Withdraws an intent. One that has started or ended stays as it is.
+    pub(crate) async fn cancel(&self, id: &str) -> Result<(), Error> {
+        let body = json!({"reason": "cancelled by the MCP client"});
+        match self.client.post(&["v1", "intents", id, "cancel"], &body).await {
+            Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => Ok(()),
+            answer => answer.map(drop),
+        }
+    }
+
+    /// One page of the ids of allowed intents, and the cursor of the next.
+    pub(crate) async fn allowed(
+        &self,
+        before: Option<String>,
+    ) -> Result<(Vec<String>, Option<String>), Error> {
+        let request = Request::get(&["v1", "intents"])
+            .query("phase", "allowed")
+            .query("limit", "1000")
+            .query_if("before", before)
+            .expecting(&[("intents", Shape::List)]);
+        let answer = self.client.send(request).await?;
+        let rows = answer.body["intents"].as_array().into_iter().flatten();
+        let own = rows.filter(|row| self.tool_in(row).is_some());
+        let ids = own.filter_map(|row| row["id"].as_str().map(str::to_owned)).collect();
+        Ok((ids, answer.text("next").map(str::to_owned)))
+    }
+
+    /// Waits for changes after a cursor, and returns them with the next; without one, only that.
+    pub(crate) async fn changes(&self, after: Option<u64>) -> Result<(Vec<Change>, u64), Error> {
+        let request = Request::get(&["v1", "changes"])
+            .expecting(&[("changes", Shape::List), ("next", Shape::Number)]);
+        let request = match after {
+            Some(after) => waiting(request.query("after", after.to_string()), CHANGES_WAIT),
+            None => request,
+        };
+        let answer = self.client.send(request).await?;
+        let change = |row: &Value| {
+            let phase = row["phase"].as_str().and_then(Phase::named);
+            Some(Change { id: row["intent_id"].as_str()?.to_owned(), phase })
+        };
+        let rows = answer.body["changes"].as_array().into_iter().flatten();
+        Ok((rows.filter_map(change).collect(), answer.body["next"].as_u64().unwrap_or_default()))
+    }
+
+    async fn fetch(&self, id: &str, request: Request) -> Result<Option<Intent>, Error> {
+        let answer = match self.client.whole(request).await {
+            Err(Error::Refused(refusal)) if refusal.status == 404 || refusal.is("forbidden") => {
+                return Ok(None);
+            }
+            answer => answer?,
+        };
+        let Some(tool) = self.tool_in(&answer.body) else { return Ok(None) };
+        Ok(Some(Intent::of(id.to_owned(), tool, phase(&answer)?, &answer.body)))
+    }
+
+    fn tool_in(&self, intent: &Value) -> Option<String> {
+        tool_of(&self.prefix, intent["resource"].as_str()?)
+    }
+}
+
+fn waiting(request: Request, wait: Duration) -> Request {
+    if wait.is_zero() { request } else { request.query("wait", seconds(wait)).patience(wait) }
+}
+
+/// Rounded up, as the gate reads a time.
+fn seconds(time: Duration) -> String {
+    format!("{}s", time.as_millis().div_ceil(1_000))
+}
+
+fn phase(answer: &ApiResponse) -> Result<Phase, Error> {
+    let phase = answer.text("phase").and_then(Phase::named);
+    phase.ok_or_else(|| not_a_gate(answer, "an intent without a known `phase`"))
+}
+
+fn not_a_gate(answer: &ApiResponse, what: &str) -> Error {
+    Error::NotAGate { endpoint: answer.endpoint.clone(), what: what.to_owned() }
+}

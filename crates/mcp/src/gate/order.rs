@@ -1,0 +1,166 @@
+//! An execution order: the right to make one call, its lease, and its report.
+//!
+//! Invariant: a result that the gate cannot store does not lose the report.
+
+use std::time::Duration;
+
+use client::{ApiResponse, Backoff, Client, Error, Request};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::not_a_gate;
+use crate::limits::{ORDER_LIFE, RESULT_BYTES_MAX};
+use crate::wire::json::{Object, Raw, raw};
+
+pub(crate) struct Order {
+    pub(crate) intent: String,
+    /// As approved.
+    pub(crate) arguments: Value,
+    /// Whether a reviewer changed them.
+    pub(crate) is_revised: bool,
+    id: String,
+    /// With the order's token, which stays valid if the agent is suspended meanwhile.
+    client: Client,
+    lease: Duration,
+    ends: Instant,
+}
+
+/// What a call changed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effect {
+    Done,
+    Nothing,
+    Unknown,
+}
+
+/// What is reported: `result` has `value`, `error` or `message`.
+pub(crate) struct Outcome {
+    pub(crate) effect: Effect,
+    pub(crate) result: Object,
+}
+
+impl Outcome {
+    pub(crate) fn new(effect: Effect, member: &str, value: &RawValue) -> Self {
+        Self { effect, result: Object::default().with(member, value) }
+    }
+
+    pub(crate) fn not_done(why: &str) -> Self {
+        Self::new(Effect::Nothing, "message", &raw(why))
+    }
+
+    pub(crate) fn unknown(why: &str) -> Self {
+        Self::new(Effect::Unknown, "message", &raw(why))
+    }
+}
+
+impl Order {
+    pub(super) fn of(
+        client: &Client,
+        intent: &str,
+        answer: &ApiResponse,
+        lease: Option<Duration>,
+    ) -> Result<Self, Error> {
+        let text = |name| answer.text(name).filter(|_| answer.text("intent_id") == Some(intent));
+        let (Some(id), Some(token), Some(arguments), Some(revision)) = (
+            text("execution_id"),
+            text("execution_token"),
+            answer.body.get("payload"),
+            answer.body["revision"].as_u64(),
+        ) else {
+            return Err(not_a_gate(answer, "an order without its intent, token or payload"));
+        };
+        Ok(Self {
+            intent: intent.to_owned(),
+            arguments: arguments.clone(),
+            is_revised: revision > 1,
+            id: id.to_owned(),
+            client: client.with_key(token)?,
+            lease: lease.unwrap_or(ORDER_LIFE),
+            ends: Instant::now() + ORDER_LIFE,
+        })
+    }
+
+    /// The approved arguments; in the caller's spelling if they are its own, since the gate sorts
+    /// keys and some tools depend on their order.
+    pub(crate) fn arguments_like(&self, asked: Option<&RawValue>) -> Raw {
+        let is_approved = |asked: &&RawValue| {
+            serde_json::from_str::<Value>(asked.get()).is_ok_and(|asked| asked == self.arguments)
+        };
+        asked.filter(is_approved).map_or_else(|| raw(&self.arguments), RawValue::to_owned)
+    }
+
+    /// Sends one heartbeat, and returns whether the order is still open.
+    pub(super) async fn renew(&self) -> Result<bool, Error> {
+        match self.client.post(&["v1", "executions", &self.id, "heartbeat"], &json!({})).await {
+            Err(Error::Refused(refusal)) if matches!(refusal.status, 401 | 409) => Ok(false),
+            answer => answer.map(|_| true),
+        }
+    }
+
+    /// Sends heartbeats, and returns when the order is over. While the gate does not answer the
+    /// call continues: a late report settles the doubt.
+    pub(crate) async fn over(&self) {
+        let beats = async {
+            loop {
+                sleep(self.lease / 4).await;
+                if matches!(self.renew().await, Ok(false)) {
+                    return;
+                }
+            }
+        };
+        tokio::select! {
+            () = beats => {}
+            () = sleep_until(self.ends) => {}
+        }
+    }
+
+    /// Reports, and returns whether the gate has answered.
+    pub(crate) async fn report(&self, outcome: &Outcome) -> bool {
+        let body = Object::of(&match outcome.effect {
+            Effect::Done => json!({"status": "succeeded"}),
+            Effect::Nothing => json!({"status": "failed", "effect": "none"}),
+            Effect::Unknown => json!({"status": "failed", "effect": "unknown"}),
+        });
+        for result in forms(&outcome.result) {
+            let request = Request::post(&["v1", "executions", &self.id, "report"], &Value::Null)
+                .json_text(body.clone().with("result", &result).to_string());
+            match self.client.send(request).await {
+                Ok(_) => return true,
+                Err(Error::Refused(refusal)) if matches!(refusal.status, 400 | 413) => {}
+                Err(Error::Refused(refusal)) if refusal.status < 429 => {
+                    tracing::warn!(intent = self.intent, %refusal, "the report was refused");
+                    return true;
+                }
+                Err(error) => {
+                    tracing::warn!(intent = self.intent, %error, "the report was not accepted");
+                    return false;
+                }
+            }
+        }
+        false
+    }
+
+    /// Repeats a report until the gate answers, at most as long as an order lasts.
+    pub(crate) async fn report_again(&self, outcome: &Outcome) {
+        let (mut backoff, ends) = (Backoff::default(), Instant::now() + ORDER_LIFE);
+        while Instant::now() < ends && !self.report(outcome).await {
+            sleep(backoff.pause()).await;
+        }
+    }
+}
+
+/// A result as it is, then as text for what the gate refuses as JSON (NUL, deep nesting), then a
+/// note in its place.
+fn forms(result: &Object) -> impl Iterator<Item = Object> {
+    let text = result.to_string();
+    let note = format!("The result of {} bytes was too large to be stored.", text.len());
+    let whole = (text.len() <= RESULT_BYTES_MAX)
+        .then(|| [result.clone(), Object::default().with("json", &text)]);
+    whole.into_iter().flatten().chain([Object::default().with("message", &note)])
+}
+
+/// A stored result as it was before [`forms`].
+pub(super) fn unpacked(stored: Value) -> Value {
+    stored["json"].as_str().and_then(|text| serde_json::from_str(text).ok()).unwrap_or(stored)
+}

@@ -1,0 +1,26 @@
+//! The gate in front of an agent's tools: a proxy for MCP servers, and a hook for Claude Code.
+//!
+//! `serve` accepts messages, `proxy` decides what becomes of them, `upstream` reaches the server
+//! and `gate` the gate. JSON is relayed as it came (docs/decisions).
+//! Invariant: a tool that is not named as reading runs only under an order of the gate, with the
+//! arguments of that order.
+
+mod error;
+mod gate;
+mod hook;
+mod limits;
+mod listener;
+mod names;
+mod proxy;
+mod serve;
+mod tasks;
+mod upstream;
+mod wire;
+
+pub use error::Error;
+pub use hook::{HookSettings, serve_hook};
+pub use listener::Listener;
+pub use names::{Patterns, is_plain_name};
+pub use proxy::ProxySettings;
+pub use serve::{serve_http, serve_stdio};
+pub use upstream::{ChildCommand, Server, ServerUrl};

@@ -1,0 +1,65 @@
+//! Every limit of the proxy and the hook.
+
+use std::time::Duration;
+
+/// Bytes of a client's message: what the gate accepts in a request.
+pub(crate) const CLIENT_MESSAGE_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Bytes of a server's message.
+pub(crate) const SERVER_MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// Bytes of HTTP request bodies that are held at a time.
+pub(crate) const BODIES_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// Bytes of a result that is stored at the gate; of a larger one only the outcome is.
+pub(crate) const RESULT_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// Bytes of a tool's name.
+pub(crate) const TOOL_NAME_BYTES_MAX: usize = 256;
+/// Bytes of a request id.
+pub(crate) const ID_BYTES_MAX: usize = 1024;
+/// Bytes of a client's capabilities that are kept for its held calls.
+pub(crate) const CAPABILITIES_BYTES_MAX: usize = 8 * 1024;
+/// HTTP connections at a time; more wait in the accept queue.
+pub(crate) const CONNECTIONS_MAX: usize = 1_024;
+/// Requests in flight on standard input, or to one child process.
+pub(crate) const REQUESTS_MAX: usize = 1_024;
+/// Gated calls at a time.
+pub(crate) const CALLS_MAX: usize = 1_024;
+/// Approved calls that are carried out at a time.
+pub(crate) const APPROVED_CALLS_MAX: usize = 8;
+/// Held calls whose session is remembered, and allowed intents that are watched.
+pub(crate) const WATCHED_MAX: usize = 10_000;
+/// Sessions with a child process each.
+pub(crate) const SESSIONS_MAX: usize = 64;
+/// Tools whose definitions are remembered.
+pub(crate) const TOOLS_MAX: usize = 10_000;
+/// Pages of `tools/list` that are read to find a tool.
+pub(crate) const TOOL_PAGES_MAX: usize = 100;
+/// Messages that wait for one reader.
+pub(crate) const QUEUE_MESSAGES_MAX: usize = 64;
+/// Attempts in a row to resume a stream that bring no event.
+pub(crate) const RESUMES_MAX: u32 = 5;
+
+/// How long a connection waits for a request's head, idle time included.
+pub(crate) const HEAD_WAIT: Duration = Duration::from_secs(120);
+/// How long a request's body may take to arrive.
+pub(crate) const BODY_WAIT: Duration = Duration::from_secs(60);
+/// How long a client that does not read may block others before its stream is ended.
+pub(crate) const READER_WAIT: Duration = Duration::from_secs(10);
+/// Time-out for connecting to a server, TLS included.
+pub(crate) const CONNECT_WAIT: Duration = Duration::from_secs(10);
+/// Time-out of the proxy's own requests other than calls; a child may have to start first.
+pub(crate) const REQUEST_WAIT: Duration = Duration::from_secs(60);
+/// How long a session without requests or streams keeps its child process.
+pub(crate) const SESSION_IDLE: Duration = Duration::from_secs(30 * 60);
+/// How long a child process gets to exit, after the end of its input and again after SIGTERM.
+pub(crate) const EXIT_WAIT: Duration = Duration::from_secs(2);
+/// How long running calls may take to finish at shutdown, and then again their reports.
+pub(crate) const DRAIN_WAIT: Duration = Duration::from_secs(10);
+/// How long an order lasts at the gate.
+pub(crate) const ORDER_LIFE: Duration = Duration::from_secs(15 * 60);
+/// How long a server's question waits for the client's answer.
+pub(crate) const INPUT_WAIT: Duration = Duration::from_secs(10 * 60);
+/// How long a client waits for a call that runs elsewhere before it is told so.
+pub(crate) const RUNNING_WAIT: Duration = Duration::from_secs(20);
+/// The longest wait that a model may ask for: clients time out after a minute.
+pub(crate) const RESULT_WAIT_MAX: Duration = Duration::from_secs(45);
+/// How long an approved call is left to the proxy that held it before any other claims it.
+pub(crate) const TAKEOVER_WAIT: Duration = Duration::from_secs(5);

@@ -1,0 +1,179 @@
+//! A request that the proxy answers from a task: what was asked, and the way back.
+//!
+//! Invariant: a caller gets one response, with its own id, and cannot hold up the call.
+
+use std::collections::HashMap;
+
+use hyper::{HeaderMap, StatusCode};
+use parking_lot::Mutex;
+use serde_json::Value;
+use tokio::sync::{mpsc, oneshot, watch};
+
+use crate::limits::{QUEUE_MESSAGES_MAX, READER_WAIT};
+use crate::upstream::{Peer, Request, Sender};
+use crate::wire::headers::{self, SESSION};
+use crate::wire::json::Object;
+use crate::wire::message::{self, INTERNAL_ERROR};
+use crate::wire::reply::{Body, Reply, received};
+use crate::wire::sse::Event;
+
+pub(super) struct Caller {
+    pub(super) sender: Sender,
+    pub(super) id: Value,
+    pub(super) method: String,
+    pub(super) params: Object,
+    pub(super) headers: HeaderMap,
+    pub(super) peer: Peer,
+    cancelled: Option<watch::Receiver<bool>>,
+    way: Way,
+}
+
+enum Way {
+    /// Nothing was sent yet.
+    Head(oneshot::Sender<Reply>),
+    Stream(mpsc::Sender<Event>),
+    Closed,
+}
+
+/// The requests that `notifications/cancelled` can name, by session and id.
+#[derive(Default)]
+pub(super) struct Cancels(Mutex<HashMap<(String, String), watch::Sender<bool>>>);
+
+impl Caller {
+    /// With the reply that it will get.
+    pub(super) fn new(
+        request: Request,
+        cancels: &Cancels,
+    ) -> (Self, impl Future<Output = Reply> + use<>) {
+        let id = request.message.id.clone().unwrap_or_default();
+        let (peer, cancelled) = (Peer::of(&request), cancels.register(&request, &id));
+        let (head, reply) = oneshot::channel();
+        let Request { sender, headers, message } = request;
+        let (method, params, way) = (message.method, message.params, Way::Head(head));
+        let why = "the proxy stopped before it had an answer";
+        let stopped = Reply::error(StatusCode::SERVICE_UNAVAILABLE, Some(&id), INTERNAL_ERROR, why);
+        let caller = Self { sender, id, method, params, headers, peer, cancelled, way };
+        (caller, async { reply.await.unwrap_or(stopped) })
+    }
+
+    /// Stands for a client that is not waiting.
+    pub(super) fn absent(peer: Peer, params: Object) -> Self {
+        Self {
+            sender: Sender::Proxy,
+            id: Value::Null,
+            method: message::CALL.into(),
+            params,
+            headers: HeaderMap::new(),
+            peer,
+            cancelled: None,
+            way: Way::Closed,
+        }
+    }
+
+    pub(super) fn is_listening(&self) -> bool {
+        match &self.way {
+            Way::Head(head) => !head.is_closed(),
+            Way::Stream(events) => !events.is_closed(),
+            Way::Closed => false,
+        }
+    }
+
+    pub(super) fn is_cancelled(&self) -> bool {
+        self.cancelled.as_ref().is_some_and(|cancelled| *cancelled.borrow())
+    }
+
+    /// Completes when the client cancels the request.
+    pub(super) fn cancellation(&self) -> impl Future<Output = ()> + use<> {
+        let cancelled = self.cancelled.clone();
+        async move {
+            let is_cancelled = match cancelled {
+                Some(mut cancelled) => cancelled.wait_for(|is| *is).await.is_ok(),
+                None => false,
+            };
+            if !is_cancelled {
+                std::future::pending::<()>().await;
+            }
+        }
+    }
+
+    /// Makes the reply a stream, as the server's is.
+    pub(super) fn open(&mut self, headers: HeaderMap) {
+        self.way = match std::mem::replace(&mut self.way, Way::Closed) {
+            Way::Head(head) => {
+                let (events, queue) = mpsc::channel(QUEUE_MESSAGES_MAX);
+                let body = Body::Events(received(queue));
+                // A client that is gone closes the queue with it.
+                let _ = head.send(Reply { status: StatusCode::OK, headers, body });
+                Way::Stream(events)
+            }
+            way => way,
+        };
+    }
+
+    pub(super) async fn relay(&mut self, event: Event) {
+        if let Way::Stream(events) = &self.way
+            && events.send_timeout(event, READER_WAIT).await.is_err()
+        {
+            self.way = Way::Closed;
+        }
+    }
+
+    /// Sends the response; in a stream as this event.
+    pub(super) async fn respond(mut self, status: StatusCode, event: Event, response: Object) {
+        let response = response.with("id", &self.id);
+        match self.way {
+            Way::Head(head) => drop(head.send(Reply::json(status, &response))),
+            _ => self.relay(event.carrying(&response)).await,
+        }
+    }
+
+    /// Responds with a result of the proxy's making, in the form of the caller's revision.
+    pub(super) async fn result(self, result: Object) {
+        let result = match (self.peer.is_stateless(), result.has("resultType")) {
+            (true, false) => result.with("resultType", "complete"),
+            (true, true) => result,
+            (false, _) => result.without("resultType"),
+        };
+        let response = message::result(&self.id, &result);
+        self.respond(StatusCode::OK, Event::of(String::new()), response).await;
+    }
+
+    pub(super) async fn error(self, code: i64, why: &str) {
+        let response = message::error(&self.id, code, why);
+        let status = match self.peer.is_stateless() {
+            true => message::status_of(&response),
+            false => StatusCode::OK,
+        };
+        self.respond(status, Event::of(String::new()), response).await;
+    }
+
+    pub(super) async fn unavailable(self, why: &str) {
+        self.error(INTERNAL_ERROR, &format!("{why}; nothing was done, try again")).await;
+    }
+}
+
+impl Cancels {
+    /// Passes on a `notifications/cancelled`, and returns whether it names such a request.
+    pub(super) fn cancel(&self, notification: &Request) -> bool {
+        let id = notification.message.params.get("requestId").unwrap_or_default();
+        let found = key(notification, &id).and_then(|key| self.0.lock().remove(&key));
+        found.is_some_and(|cancel| cancel.send(true).is_ok())
+    }
+
+    fn register(&self, request: &Request, id: &Value) -> Option<watch::Receiver<bool>> {
+        let (cancel, cancelled) = watch::channel(false);
+        let mut all = self.0.lock();
+        all.retain(|_, cancel| !cancel.is_closed());
+        all.insert(key(request, id)?, cancel);
+        Some(cancelled)
+    }
+}
+
+/// None over HTTP without a session: there the ids of different clients cannot be told apart.
+fn key(request: &Request, id: &Value) -> Option<(String, String)> {
+    let session = match request.sender {
+        Sender::Stdio => "",
+        _ => headers::text(&request.headers, SESSION)?,
+    };
+    Some((session.to_owned(), id.to_string()))
+}

@@ -1,0 +1,343 @@
+//! Carries out an order: calls the server, relays what it sends, and reports the outcome.
+//!
+//! Invariant: the server is called once, and again only where it asked for a retry with input.
+//! The outcome is "nothing done" only where the call provably did not reach the tool.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use hyper::StatusCode;
+use serde_json::{Value, json};
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout};
+
+use super::call::{INPUT_RESPONSES, REQUEST_STATE};
+use super::caller::Caller;
+use super::state::{Stage, State, Suspended};
+use super::{results, tools};
+use crate::gate::{Effect, IN_DOUBT, Order, Outcome};
+use crate::limits::{EXIT_WAIT, INPUT_WAIT};
+use crate::upstream::{Peer, Request, SendError, Sender};
+use crate::wire::headers::PARAM;
+use crate::wire::json::{Object, Raw};
+use crate::wire::message::{
+    self, CALL, CANCELLED, HEADER_MISMATCH, INTERNAL_ERROR, METHOD_NOT_FOUND, Message, PARSE_ERROR,
+    UNSUPPORTED_VERSION, own_id,
+};
+use crate::wire::reply::Body;
+use crate::wire::sse::Event;
+
+/// Bounds of the interval at which a server's task is polled.
+const POLL_MIN: Duration = Duration::from_millis(100);
+const POLL_MAX: Duration = Duration::from_secs(5);
+
+struct Run<'r> {
+    state: &'r State,
+    order: &'r Order,
+    tool: &'r str,
+    arguments: Raw,
+    /// Who is waiting for the response, if anybody is.
+    caller: Option<Caller>,
+    /// What tells the server to stop what is under way.
+    stop: Option<Request>,
+}
+
+/// How a call ended, and how its caller is told.
+struct End {
+    outcome: Outcome,
+    status: StatusCode,
+    event: Event,
+    /// Of the server, if it sent one.
+    response: Option<Object>,
+}
+
+pub(super) async fn carry_out(state: &State, order: Order, tool: &str, caller: Caller) {
+    let is_call = caller.params.is("name", tool);
+    let arguments = order.arguments_like(caller.params.raw("arguments").filter(|_| is_call));
+    let mut run = Run { state, order: &order, tool, arguments, caller: Some(caller), stop: None };
+    let end = tokio::select! {
+        end = run.rounds() => end,
+        () = order.over() => End::unknown("its order ended before the server answered"),
+        () = state.reached(Stage::Aborting) => End::unknown("the proxy stopped during the call"),
+    };
+    state.suspended.lock().remove(&order.intent);
+    if let Some(stop) = run.stop.take() {
+        let _ = timeout(EXIT_WAIT, state.upstream.post(stop)).await;
+    }
+    tracing::info!(intent = order.intent, ?tool, effect = ?end.outcome.effect, "called");
+    let is_reported = order.report(&end.outcome).await;
+    if let Some(caller) = run.caller {
+        let response = end.for_client(&order);
+        caller.respond(end.status, end.event, response).await;
+    }
+    if !is_reported {
+        order.report_again(&end.outcome).await;
+    }
+}
+
+/// Hands a client's answers to the call that waits for them; returns the caller if none does.
+pub(super) fn resume(state: &State, intent: &str, caller: Caller) -> Option<Caller> {
+    let suspended = state.suspended.lock().remove(intent);
+    match suspended {
+        Some(call) => call.resume.send(caller).err(),
+        None => Some(caller),
+    }
+}
+
+impl Run<'_> {
+    async fn rounds(&mut self) -> End {
+        if !self.order.arguments.is_object() {
+            return End::of(Outcome::not_done(
+                "the approved payload is not an object of arguments",
+            ));
+        }
+        let mut is_first = true;
+        loop {
+            let peer = self.caller().peer.clone();
+            let mut end = self.round().await;
+            let result = end.response.as_ref().map(|response| response.object("result"));
+            let result = result.unwrap_or_default();
+            let task = match peer.is_stateless() {
+                true => result.is("resultType", "task").then(|| result.clone()),
+                false => result.get("task").filter(|_| self.caller().params.has("task")),
+            };
+            if let Some(task) = task {
+                let is_attended = self.caller().sender != Sender::Proxy;
+                self.answer_early(end).await;
+                return self.await_task(&peer, task, is_attended).await;
+            }
+            if !result.is("resultType", "input_required") {
+                // An earlier round may have changed something.
+                if !is_first && end.outcome.effect == Effect::Nothing && !self.is_atomic() {
+                    end.outcome.effect = Effect::Unknown;
+                }
+                return end;
+            }
+            is_first = false;
+            self.caller = self.suspend(peer, result, end).await;
+            if self.caller.is_none() {
+                let effect = if self.is_atomic() { Outcome::not_done } else { Outcome::unknown };
+                return End::of(effect("the server asked for input, and no client answered"));
+            }
+        }
+    }
+
+    /// One request and its response, unless the client cancels it.
+    async fn round(&mut self) -> End {
+        let request = self.request().await;
+        let params = Object::of(&json!({"requestId": request.message.id}));
+        self.stop = Some(self.caller().peer.notification(CANCELLED, params));
+        let cancellation = self.caller().cancellation();
+        let end = tokio::select! {
+            end = self.exchange(request) => end,
+            () = cancellation => return End::unknown("the client cancelled it while it ran"),
+        };
+        self.stop = None;
+        end
+    }
+
+    async fn request(&mut self) -> Request {
+        let (state, tool, is_revised) = (self.state, self.tool, self.order.is_revised);
+        let arguments = self.arguments.clone();
+        let caller = self.caller();
+        // What the protocol does not define was not judged, and is not sent.
+        let params = caller.params.only(&["_meta", "task", INPUT_RESPONSES, REQUEST_STATE]);
+        let params = params.with("name", tool).with("arguments", &arguments);
+        let mut request = caller.peer.send(Some(own_id(&caller.id)), CALL, params);
+        request.sender = caller.sender;
+        let is_as_sent = caller.sender == Sender::Http && caller.params.is("name", tool);
+        let is_as_sent = is_as_sent && !is_revised;
+        for (name, value) in &caller.headers {
+            let is_param = name.as_str().starts_with(PARAM);
+            if (is_param && is_as_sent) || name.as_str().starts_with("trace") {
+                request.headers.append(name, value.clone());
+            }
+        }
+        if !is_as_sent {
+            tools::mirror(state, tool, &mut request).await;
+        }
+        request
+    }
+
+    async fn exchange(&mut self, request: Request) -> End {
+        let id = request.message.id.clone().unwrap_or_default();
+        let reply = match self.state.upstream.exchange(request).await {
+            Ok(reply) => reply,
+            Err(error @ SendError::NotSent(_)) => {
+                return End::of(Outcome::not_done(&error.to_string()));
+            }
+            Err(error) => return End::unknown(&error.to_string()),
+        };
+        if matches!(reply.body, Body::Events(_)) {
+            self.caller().open(reply.headers);
+        }
+        let (status, mut events) = (reply.status, reply.body.into_events());
+        let mut refusal = None;
+        while let Some(event) = events.next().await {
+            match event.message() {
+                Some(response) if message::answers(&response, &id) => {
+                    return End { status, event, ..self.judged(response) };
+                }
+                Some(asked) if asked.has("id") && asked.has("method") => {
+                    self.relay_request(&asked, event).await;
+                }
+                Some(error) if error.has("error") => refusal = Some(error),
+                _ => self.caller().relay(event).await,
+            }
+        }
+        let code = status.as_u16();
+        // The transport refuses with these before it looks at the message.
+        if matches!(code, 400 | 403..=406 | 413 | 415 | 421 | 429) {
+            let why = format!("the MCP server refused the request with status {code}");
+            let response = refusal.or_else(|| Some(message::error(&id, INTERNAL_ERROR, &why)));
+            return End { status, response, ..End::of(Outcome::not_done(&why)) };
+        }
+        End::unknown(&format!("the MCP server did not answer the call (status {code})"))
+    }
+
+    /// Relays a request of the server, or refuses it where no client would answer.
+    async fn relay_request(&mut self, asked: &Object, event: Event) {
+        let state = self.state;
+        let caller = self.caller();
+        if caller.is_listening() {
+            return caller.relay(event).await;
+        }
+        let id: Value = asked.get("id").unwrap_or_default();
+        let response = match asked.is("method", "ping") {
+            true => message::result(&id, &Object::default()),
+            false => message::error(&id, METHOD_NOT_FOUND, "no client is waiting for this call"),
+        };
+        let (headers, message) = (caller.peer.headers.clone(), Message::response(&response));
+        // If it does not arrive, the server's own time-out ends its request.
+        let _ = state.upstream.post(Request { sender: Sender::Proxy, headers, message }).await;
+    }
+
+    /// Keeps the order until a client brings the answers that the server has asked for.
+    async fn suspend(&mut self, peer: Peer, question: Object, end: End) -> Option<Caller> {
+        if self.caller().sender == Sender::Proxy && question.object("inputRequests").is_empty() {
+            sleep(POLL_MAX / 5).await;
+            return Some(Caller::absent(peer, question.only(&[REQUEST_STATE])));
+        }
+        let (resume, resumed) = oneshot::channel();
+        let call = Suspended { tool: self.tool.to_owned(), question, resume };
+        self.state.suspended.lock().insert(self.order.intent.clone(), call);
+        self.answer_early(end).await;
+        tokio::select! {
+            caller = timeout(INPUT_WAIT, resumed) => caller.ok()?.ok(),
+            () = self.state.reached(Stage::Draining) => None,
+        }
+    }
+
+    /// Polls a task of the server to its end. A client that got the task answers its questions.
+    async fn await_task(&mut self, peer: &Peer, mut task: Object, is_attended: bool) -> End {
+        let named = task.only(&["taskId"]);
+        self.stop = Some(peer.request("tasks/cancel", named.clone()));
+        let (upstream, mut wait) = (&self.state.upstream, Duration::ZERO);
+        let mut ended = pin!(upstream.ended());
+        let response = loop {
+            tokio::select! {
+                () = sleep(wait) => {}
+                _ = &mut ended => return End::unknown("the MCP server ended during its task"),
+            }
+            let interval = task.get("pollIntervalMs").or_else(|| task.get("pollInterval"));
+            wait = Duration::from_millis(interval.unwrap_or(1_000)).clamp(POLL_MIN, POLL_MAX);
+            let polled = upstream.response(peer.request("tasks/get", named.clone())).await;
+            let Ok((_, polled)) = polled else { continue };
+            task = polled.object("result");
+            match task.text("status").as_deref() {
+                Some("working") => {}
+                Some("input_required") if is_attended => {}
+                Some("completed" | "failed") if peer.is_stateless() => {
+                    break task.only(&["result", "error"]);
+                }
+                Some("completed" | "failed") => {
+                    match upstream.response(peer.request("tasks/result", named.clone())).await {
+                        Ok((_, response)) => break response,
+                        Err(why) => return End::unknown(&why),
+                    }
+                }
+                Some("input_required") => {
+                    return End::unknown("the server's task asked for input, and no client has it");
+                }
+                _ => return End::unknown("the server's task was cancelled or lost"),
+            }
+        };
+        self.stop = None;
+        self.judged(response)
+    }
+
+    /// Relays a response that is not the call's last word.
+    async fn answer_early(&mut self, end: End) {
+        if let (Some(caller), Some(response)) = (self.caller.take(), end.response) {
+            caller.respond(end.status, end.event, response).await;
+        }
+    }
+
+    fn judged(&self, response: Object) -> End {
+        let failed = if self.is_atomic() { Effect::Nothing } else { Effect::Unknown };
+        let outcome = match (response.raw("error"), response.raw("result")) {
+            // Servers also use the other codes after the tool has run: for an invalid output, or to
+            // pass on an error of the client's.
+            (Some(error), _) => match response.object("error").get("code") {
+                Some(PARSE_ERROR | HEADER_MISMATCH | UNSUPPORTED_VERSION) => {
+                    Outcome::new(Effect::Nothing, "error", error)
+                }
+                _ => Outcome::new(failed, "error", error),
+            },
+            (None, Some(result)) => match Object::parse(result.get()) {
+                Ok(members) if members.get("isError") == Some(true) => {
+                    Outcome::new(failed, "value", result)
+                }
+                Ok(_) => Outcome::new(Effect::Done, "value", result),
+                Err(_) => return End::unknown("the server's result is not valid"),
+            },
+            (None, None) => return End::unknown("the server's response has no result"),
+        };
+        End { response: Some(response), ..End::of(outcome) }
+    }
+
+    fn is_atomic(&self) -> bool {
+        self.state.settings.atomic.matches(self.tool)
+    }
+
+    fn caller(&mut self) -> &mut Caller {
+        self.caller.as_mut().expect("a round has a caller")
+    }
+}
+
+impl End {
+    fn of(outcome: Outcome) -> Self {
+        Self { outcome, status: StatusCode::OK, event: Event::of(String::new()), response: None }
+    }
+
+    fn unknown(why: &str) -> Self {
+        Self::of(Outcome::unknown(why))
+    }
+
+    /// The server's response, with a note where the model must know more than it says.
+    fn for_client(&self, order: &Order) -> Object {
+        let doubt = format!("The call {} is in doubt. {IN_DOUBT}", order.intent);
+        let Some(response) = self.response.clone() else {
+            let why = self.outcome.result.text("message").unwrap_or_default();
+            let text = match self.outcome.effect {
+                Effect::Nothing => format!("Nothing was done: {why}. The call may be repeated."),
+                _ => format!("{doubt} Cause: {why}."),
+            };
+            let result = results::failure(&text).with("resultType", "complete");
+            return message::result(&Value::Null, &result);
+        };
+        let note = match self.outcome.effect {
+            Effect::Unknown => doubt,
+            _ if order.is_revised => results::REVISED.to_owned(),
+            _ => return response,
+        };
+        match response.has("error") {
+            true => response.editing("error", |error| {
+                let message = error.text("message").unwrap_or_default();
+                error.with("message", &format!("{message} ({note})"))
+            }),
+            false => response.editing("result", |result| results::noting(result, &note)),
+        }
+    }
+}

@@ -1,0 +1,144 @@
+//! Intents as tasks: of the Tasks extension, and of revision 2025-11-25 if a client asks for one.
+//!
+//! Invariant: a task's id is its intent's, so every proxy of the same name can answer for it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::Error;
+use serde_json::json;
+
+use super::call::{self, INPUT_RESPONSES, REQUEST_STATE};
+use super::caller::Caller;
+use super::state::{Stage, State};
+use super::{results, run};
+use crate::gate::{Intent, Phase};
+use crate::limits::RESULT_WAIT_MAX;
+use crate::upstream::Peer;
+use crate::wire::json::Object;
+use crate::wire::message::{INTERNAL_ERROR, INVALID_PARAMS, METHOD_NOT_FOUND};
+
+/// How often clients are asked to poll, in milliseconds.
+const POLL_MS: u64 = 2_000;
+const RELATED_TASK: &str = "io.modelcontextprotocol/related-task";
+
+/// The result that says that a call has become a task.
+pub(super) fn created(intent: &Intent, peer: &Peer) -> Object {
+    let task = task(intent, peer).with("status", "working");
+    match peer.is_stateless() {
+        true => task.with("resultType", "task"),
+        false => Object::default().with("task", &task),
+    }
+}
+
+/// Answers a request about a task whose id has the form of an intent's.
+pub(super) async fn answer(state: Arc<State>, caller: Caller) {
+    let method = caller.method.as_str();
+    if method == if caller.peer.is_stateless() { "tasks/result" } else { "tasks/update" } {
+        return caller.error(METHOD_NOT_FOUND, "this revision has no such method").await;
+    }
+    match result(&state, &caller).await {
+        Ok(Ok(result)) => caller.result(result).await,
+        Ok(Err(why)) => caller.error(INVALID_PARAMS, why).await,
+        Err(error) => {
+            let why = format!("the task cannot be read from Quorum Gate now: {error}; ask again");
+            caller.error(INTERNAL_ERROR, &why).await;
+        }
+    }
+}
+
+async fn result(state: &State, caller: &Caller) -> Result<Result<Object, &'static str>, Error> {
+    let (id, peer) = (caller.params.text("taskId").unwrap_or_default(), &caller.peer);
+    let Some(intent) = state.gate.read(&id, Duration::ZERO).await? else {
+        return Ok(Err("no task of this server has this taskId"));
+    };
+    match caller.method.as_str() {
+        "tasks/get" => detailed(state, &intent, peer).await.map(Ok),
+        "tasks/result" => awaited(state, caller, intent).await,
+        "tasks/update" => {
+            update(state, &id, caller);
+            Ok(Ok(Object::default()))
+        }
+        _ => {
+            state.gate.cancel(&id).await?;
+            // A call that waits for input ends when nobody can bring it any more.
+            state.suspended.lock().remove(&id);
+            if peer.is_stateless() {
+                return Ok(Ok(Object::default()));
+            }
+            let now = state.gate.follow(&intent, Duration::ZERO).await?;
+            let is_cancelled = intent.phase.is_pending() && now.phase == Phase::Cancelled;
+            Ok(is_cancelled.then(|| task(&now, peer)).ok_or("the task has started or ended"))
+        }
+    }
+}
+
+async fn detailed(state: &State, intent: &Intent, peer: &Peer) -> Result<Object, Error> {
+    if intent.phase == Phase::Allowed {
+        state.adopt(&intent.id, peer);
+    }
+    let task = task(intent, peer);
+    if !peer.is_stateless() {
+        return Ok(task);
+    }
+    if task.is("status", "completed") {
+        let result = results::of(state, intent).await?.with("resultType", "complete");
+        return Ok(task.with("result", &result));
+    }
+    let suspended = state.suspended.lock();
+    Ok(match suspended.get(&intent.id).and_then(|call| call.question.raw("inputRequests")) {
+        Some(requests) => task.with("status", "input_required").with("inputRequests", requests),
+        None => task,
+    })
+}
+
+/// Blocks until the task has ended, as `tasks/result` must.
+async fn awaited(
+    state: &State,
+    caller: &Caller,
+    mut intent: Intent,
+) -> Result<Result<Object, &'static str>, Error> {
+    while intent.phase.is_pending() {
+        let is_stopping = *state.stage.borrow() != Stage::Serving;
+        let is_stuck = state.suspended.lock().contains_key(&intent.id);
+        if is_stopping || is_stuck || !caller.is_listening() || caller.is_cancelled() {
+            return Ok(Err("the task has not ended; ask again"));
+        }
+        intent = call::followed(state, caller, intent, RESULT_WAIT_MAX).await?;
+    }
+    let related = json!({"taskId": intent.id});
+    let result = results::of(state, &intent).await?;
+    Ok(Ok(result.editing("_meta", |meta| meta.with(RELATED_TASK, &related))))
+}
+
+/// Answers to questions that are not open are ignored, as the extension says.
+fn update(state: &State, intent: &str, caller: &Caller) {
+    let question = state.suspended.lock().get(intent).map(|call| call.question.clone());
+    let Some(question) = question else { return };
+    let (asked, answers) =
+        (question.object("inputRequests"), caller.params.object(INPUT_RESPONSES));
+    if answers.keys().any(|key| asked.has(key)) {
+        let params = question.only(&[REQUEST_STATE]).with(INPUT_RESPONSES, &answers);
+        run::resume(state, intent, Caller::absent(caller.peer.clone(), params));
+    }
+}
+
+fn task(intent: &Intent, peer: &Peer) -> Object {
+    // In the extension, a result with `isError` completes its task; before, it fails it.
+    let status = match intent.phase {
+        phase if phase.is_pending() => "working",
+        Phase::Cancelled => "cancelled",
+        Phase::Succeeded => "completed",
+        _ if peer.is_stateless() => "completed",
+        _ => "failed",
+    };
+    let (ttl, poll) = match peer.is_stateless() {
+        true => ("ttlMs", "pollIntervalMs"),
+        false => ("ttl", "pollInterval"),
+    };
+    Object::of(&json!({
+        "taskId": intent.id, "status": status, "statusMessage": intent.described(),
+        "createdAt": intent.created_at, "lastUpdatedAt": intent.changed_at,
+        ttl: null, poll: POLL_MS,
+    }))
+}

@@ -1,0 +1,8 @@
+//! The side of the clients: standard streams, or an HTTP listener.
+
+mod http;
+mod stdio;
+mod streams;
+
+pub use http::serve_http;
+pub use stdio::serve_stdio;

@@ -1,0 +1,49 @@
+//! Standard input and output as queues of lines. Each has a thread: both may be files or
+//! terminals, which cannot be polled.
+
+use std::io::{self, ErrorKind, Read as _, Write as _};
+use std::thread;
+
+use tokio::sync::{mpsc, oneshot};
+
+use crate::limits::{CLIENT_MESSAGE_BYTES_MAX, QUEUE_MESSAGES_MAX};
+use crate::wire::lines::{Line, Lines};
+
+/// The lines of standard input, until its end.
+pub(super) fn input() -> mpsc::Receiver<Line> {
+    let (queue, lines) = mpsc::channel(1);
+    thread::spawn(move || {
+        let mut lines = Lines::new(CLIENT_MESSAGE_BYTES_MAX);
+        let mut buffer = vec![0; 64 * 1024];
+        loop {
+            let (bytes, is_end) = match io::stdin().read(&mut buffer) {
+                Ok(count @ 1..) => (&buffer[..count], false),
+                Err(error) if error.kind() == ErrorKind::Interrupted => continue,
+                // The last line may lack its end.
+                _ => (&b"\n"[..], true),
+            };
+            let mut lines = lines.push(bytes).into_iter();
+            if lines.any(|line| queue.blocking_send(line).is_err()) || is_end {
+                return;
+            }
+        }
+    });
+    lines
+}
+
+/// A queue for standard output, and what completes when all its senders are gone and all is
+/// written.
+pub(super) fn output() -> (mpsc::Sender<String>, oneshot::Receiver<()>) {
+    let (queue, mut lines) = mpsc::channel::<String>(QUEUE_MESSAGES_MAX);
+    let (done, written) = oneshot::channel();
+    thread::spawn(move || {
+        let mut stdout = io::stdout();
+        while let Some(line) = lines.blocking_recv() {
+            if stdout.write_all((line + "\n").as_bytes()).and_then(|()| stdout.flush()).is_err() {
+                break;
+            }
+        }
+        let _ = done.send(());
+    });
+    (queue, written)
+}

@@ -1,0 +1,115 @@
+//! The context in which the proxy sends requests of its own: a client's, or one that it opens.
+
+use hyper::{HeaderMap, Method};
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use super::{Request, Sender, Upstream};
+use crate::limits::{CAPABILITIES_BYTES_MAX, EXIT_WAIT, REQUEST_WAIT};
+use crate::wire::headers::{self, SESSION, VERSION};
+use crate::wire::json::Object;
+use crate::wire::message::{
+    INITIALIZE, INITIALIZED, META_CAPABILITIES, META_CLIENT, META_VERSION, Message,
+    TASKS_EXTENSION, own_id,
+};
+
+/// The newest revision with a handshake, and the first without.
+const WITH_HANDSHAKE: &str = "2025-11-25";
+const WITHOUT_HANDSHAKE: &str = "2026-07-28";
+
+/// A session, or from revision 2026-07-28 on what every request says about its client.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Peer {
+    pub(crate) headers: HeaderMap,
+    meta: Option<Object>,
+}
+
+impl Peer {
+    /// That of a client's request.
+    pub(crate) fn of(request: &Request) -> Self {
+        let headers = headers::filtered(&request.headers, |name| matches!(name, SESSION | VERSION));
+        let meta = request.message.params.object("_meta");
+        let meta = meta.only(&[META_VERSION, META_CAPABILITIES, META_CLIENT]);
+        let meta = meta.has(META_VERSION).then(|| match meta.to_string().len() {
+            0..=CAPABILITIES_BYTES_MAX => meta,
+            _ => own_meta(),
+        });
+        Self { headers, meta }
+    }
+
+    /// That of the session which this answer to `initialize` began.
+    pub(crate) fn of_handshake(reply: &HeaderMap, result: &Object) -> Self {
+        let mut headers = headers::filtered(reply, |name| name == SESSION);
+        if let Some(version) = result.text("protocolVersion") {
+            headers::set(&mut headers, VERSION, &version);
+        }
+        Self { headers, meta: None }
+    }
+
+    /// Opens one of the proxy's own, without capabilities: there is nobody to ask.
+    pub(crate) async fn open(upstream: &Upstream) -> Self {
+        let params = json!({
+            "protocolVersion": WITH_HANDSHAKE, "capabilities": {}, "clientInfo": own_info(),
+        });
+        let stateless = || Self { headers: HeaderMap::new(), meta: Some(own_meta()) };
+        Self::handshake(upstream, Object::of(&params)).await.unwrap_or_else(|_| stateless())
+    }
+
+    /// Begins a session with these params of `initialize`.
+    pub(crate) async fn handshake(upstream: &Upstream, params: Object) -> Result<Self, String> {
+        let (headers, result) = upstream.ask(Self::default().request(INITIALIZE, params)).await?;
+        let peer = Self::of_handshake(&headers, &result);
+        let done = upstream.post(peer.notification(INITIALIZED, Object::default()));
+        let done = timeout(REQUEST_WAIT, done).await.map_err(|_| "the handshake timed out")?;
+        done.map(|_| peer).map_err(|error| error.to_string())
+    }
+
+    /// Ends its session. A server that is not told lets it expire.
+    pub(crate) async fn close(self, upstream: &Upstream) {
+        if self.headers.contains_key(SESSION) {
+            let _ = timeout(EXIT_WAIT, upstream.session(Method::DELETE, self.headers)).await;
+        }
+    }
+
+    /// Whether it speaks a revision without handshake and sessions.
+    pub(crate) fn is_stateless(&self) -> bool {
+        self.meta.is_some()
+    }
+
+    /// Whether it has declared the Tasks extension.
+    pub(crate) fn knows_tasks(&self) -> bool {
+        let extensions = |meta: &Object| meta.object(META_CAPABILITIES).object("extensions");
+        self.meta.as_ref().is_some_and(|meta| extensions(meta).has(TASKS_EXTENSION))
+    }
+
+    pub(crate) fn request(&self, method: &str, params: Object) -> Request {
+        self.send(Some(own_id(&Value::Null)), method, params)
+    }
+
+    pub(crate) fn notification(&self, method: &str, params: Object) -> Request {
+        self.send(None, method, params)
+    }
+
+    /// Params keep a `_meta` that they have.
+    pub(crate) fn send(&self, id: Option<Value>, method: &str, mut params: Object) -> Request {
+        if let Some(meta) = self.meta.as_ref().filter(|_| !params.has("_meta")) {
+            params = params.with("_meta", meta);
+        }
+        let message = Message::new(id, method, params);
+        let mut headers = self.headers.clone();
+        headers::mirror(&mut headers, &message);
+        Request { sender: Sender::Proxy, headers, message }
+    }
+}
+
+fn own_info() -> Value {
+    json!({"name": "qgate", "version": env!("CARGO_PKG_VERSION")})
+}
+
+fn own_meta() -> Object {
+    Object::of(&json!({
+        META_VERSION: WITHOUT_HANDSHAKE,
+        META_CAPABILITIES: {"extensions": {TASKS_EXTENSION: {}}},
+        META_CLIENT: own_info(),
+    }))
+}

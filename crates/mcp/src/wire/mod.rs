@@ -1,0 +1,8 @@
+//! What is sent between clients and servers: JSON, messages, lines, events and headers.
+
+pub(crate) mod headers;
+pub(crate) mod json;
+pub(crate) mod lines;
+pub(crate) mod message;
+pub(crate) mod reply;
+pub(crate) mod sse;

@@ -1,0 +1,62 @@
+//! `qgate hook`: the gate as an HTTP hook of Claude Code.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use clap::Args;
+use mcp::HookSettings;
+
+use super::mcp::{CallArgs, agent, listen, time};
+use crate::config::Log;
+use crate::node::logging;
+use crate::node::signals::StopSignals;
+use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::global::Global;
+
+/// The longest wait for a person, in milliseconds: a day.
+const WAIT_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
+
+/// Serve a hook for Claude Code: uses of its tools become intents for PREFIX.TOOL.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: qgate hook --listen 127.0.0.1:4011 --read 'Read,Glob,Grep'\n\n\
+    Set it as an http hook for PreToolUse, with \"onFailure\": \"block\" and a timeout of 30\n\
+    seconds more than --wait, and for PostToolUse, PostToolUseFailure, PermissionDenied and\n\
+    PostToolBatch.")]
+pub(crate) struct HookArgs {
+    /// Address to serve at, e.g. 127.0.0.1:4011
+    #[arg(long, value_name = "ADDRESS")]
+    listen: SocketAddr,
+    /// Variable with the bearer token that Claude Code must send; required beyond loopback,
+    /// e.g. HOOK_TOKEN
+    #[arg(long, value_name = "VARIABLE")]
+    token_env: Option<String>,
+    /// What resources begin with, e.g. claude.ci
+    #[arg(long, value_name = "PREFIX", default_value = "claude", value_parser = prefix)]
+    prefix: String,
+    #[command(flatten)]
+    calls: CallArgs,
+    /// How long a held call waits for a person before it is denied for now, e.g. 5m
+    #[arg(long, value_name = "TIME", default_value = "0s", value_parser = time(0, WAIT_MS_MAX))]
+    wait: Duration,
+}
+
+/// Runs `qgate hook`.
+pub(crate) async fn run(global: &Global, args: HookArgs) -> Outcome {
+    let settings = HookSettings {
+        client: agent(global)?,
+        prefix: args.prefix,
+        reading: args.calls.read.into_iter().collect(),
+        expires_in: args.calls.expires_in,
+        wait: args.wait,
+    };
+    logging::start(&Log::default())?;
+    let mut stop = StopSignals::new()?;
+    let listener = listen(args.listen, args.token_env.as_deref(), "/").await?;
+    mcp::serve_hook(settings, listener, stop.wait()).await;
+    Ok(Exit::Done)
+}
+
+fn prefix(text: &str) -> Result<String, &'static str> {
+    let why = "use letters, digits, _ and -, in parts that dots separate";
+    text.split('.').all(mcp::is_plain_name).then(|| text.to_owned()).ok_or(why)
+}

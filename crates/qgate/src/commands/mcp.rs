@@ -1,0 +1,181 @@
+//! `qgate mcp`: the gate in front of an MCP server.
+//!
+//! Invariant: secrets come from the environment, never from the command line.
+
+use std::ffi::OsString;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use clap::{ArgGroup, Args};
+use client::Client;
+use mcp::{ChildCommand, Listener, Patterns, ProxySettings, Server, ServerUrl};
+use types::limits::{EXPIRES_IN_MS_MAX, LEASE_MS_MIN, ORDER_MS};
+
+use crate::config::Log;
+use crate::node::logging;
+use crate::node::signals::StopSignals;
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::note;
+
+/// Stand in front of an MCP server: calls of its tools become intents for mcp.NAME.TOOL.
+#[derive(Debug, Args)]
+#[command(
+    group(ArgGroup::new("server").required(true).args(["upstream", "command"])),
+    after_help = "Examples:\n  \
+    qgate mcp --name files --read 'read_*,list_*' -- \
+    npx @modelcontextprotocol/server-filesystem /data\n  \
+    qgate mcp --name crm --listen 127.0.0.1:4010 --upstream https://crm.example/mcp"
+)]
+pub(crate) struct McpArgs {
+    /// The server's name in resources; equal for all proxies of one server, e.g. files
+    #[arg(long, value_name = "NAME", value_parser = plain_name)]
+    name: String,
+    #[command(flatten)]
+    calls: CallArgs,
+    /// Tools that have changed nothing when they answer with an error, which else leaves a call in
+    /// doubt, e.g. 'move_file,create_*'
+    #[arg(long, value_name = "TOOL,...")]
+    atomic: Vec<Patterns>,
+    /// Name of the tool that returns the results of held calls, e.g. files_result
+    #[arg(long, value_name = "NAME", default_value = "gate_result", value_parser = plain_name)]
+    result_tool: String,
+    /// How soon a running call is in doubt if the proxy dies, from 5s to 15m, e.g. 30s
+    #[arg(long, value_name = "TIME", default_value = "60s",
+        value_parser = time(LEASE_MS_MIN, ORDER_MS))]
+    lease: Duration,
+    /// Serve Streamable HTTP at /mcp instead of standard input and output, e.g. 127.0.0.1:4010
+    #[arg(long, value_name = "ADDRESS")]
+    listen: Option<SocketAddr>,
+    /// Variable with the bearer token that clients must send; required beyond loopback,
+    /// e.g. MCP_TOKEN
+    #[arg(long, value_name = "VARIABLE", requires = "listen")]
+    token_env: Option<String>,
+    /// The server's Streamable HTTP endpoint, e.g. https://crm.example/mcp
+    #[arg(long, value_name = "URL")]
+    upstream: Option<ServerUrl>,
+    /// Variable with the bearer token for the server, e.g. CRM_TOKEN
+    #[arg(long, value_name = "VARIABLE", conflicts_with = "command")]
+    upstream_token_env: Option<String>,
+    /// A header for the server and the variable with its value, repeatable, e.g. X-Api-Key=CRM_KEY
+    #[arg(long, value_name = "HEADER=VARIABLE", conflicts_with = "command")]
+    upstream_header_env: Vec<String>,
+    /// The server's command, after --, e.g. npx @modelcontextprotocol/server-filesystem /data
+    #[arg(last = true, value_name = "COMMAND")]
+    command: Vec<OsString>,
+}
+
+/// What the proxy and the hook have in common.
+#[derive(Debug, Args)]
+pub(super) struct CallArgs {
+    /// Tools that only read and pass without the gate; all others are writes, e.g. 'read_*,list_*'
+    #[arg(long, value_name = "TOOL,...")]
+    pub(super) read: Vec<Patterns>,
+    /// How long people have to decide a held call, at most 30d, e.g. 4h
+    #[arg(long, value_name = "TIME", default_value = "3d",
+        value_parser = time(1_000, EXPIRES_IN_MS_MAX))]
+    pub(super) expires_in: Duration,
+}
+
+/// Runs `qgate mcp`.
+pub(crate) async fn run(global: &Global, args: McpArgs) -> Outcome {
+    let server = server(&args)?;
+    let settings = ProxySettings {
+        client: agent(global)?,
+        name: args.name,
+        reading: args.calls.read.into_iter().collect(),
+        atomic: args.atomic.into_iter().collect(),
+        result_tool: args.result_tool,
+        expires_in: args.calls.expires_in,
+        lease: args.lease,
+    };
+    logging::start(&Log::default())?;
+    let mut stop = StopSignals::new()?;
+    let served = match args.listen {
+        Some(address) => {
+            let listener = listen(address, args.token_env.as_deref(), "/mcp").await?;
+            mcp::serve_http(settings, server, listener, stop.wait()).await
+        }
+        None => mcp::serve_stdio(settings, server, stop.wait()).await,
+    };
+    served.map_err(|error| Failure::refused(error.what).next(error.next))?;
+    Ok(Exit::Done)
+}
+
+/// A client with a key: without one, every call would be refused.
+pub(super) fn agent(global: &Global) -> Result<Client, Failure> {
+    let client = global.client()?;
+    if !client.has_key() {
+        return Err(Failure::usage("there is no API key to submit calls with")
+            .next("set QGATE_API_KEY to an agent's key"));
+    }
+    Ok(client)
+}
+
+/// Binds the address, and says so.
+pub(super) async fn listen(
+    address: SocketAddr,
+    token_env: Option<&str>,
+    path: &str,
+) -> Result<Listener, Failure> {
+    let listener = Listener::bind(address, token_env.map(secret).transpose()?).await;
+    let listener = listener.map_err(|error| Failure::usage(error.what).next(error.next))?;
+    note(&format!("listening on http://{}{path}", listener.address()));
+    Ok(listener)
+}
+
+/// A parser of times like `30s`, `4h` or `3d` within these bounds.
+pub(super) fn time(
+    least_ms: u64,
+    most_ms: u64,
+) -> impl Fn(&str) -> Result<Duration, String> + Clone + Send + Sync + 'static {
+    const UNITS: [(char, u64); 4] =
+        [('d', 86_400_000), ('h', 3_600_000), ('m', 60_000), ('s', 1_000)];
+    let shown = |ms: u64| {
+        let unit = UNITS.iter().find(|(_, size)| ms >= *size).unwrap_or(&UNITS[3]);
+        format!("{}{}", ms / unit.1, unit.0)
+    };
+    move |text| {
+        let ms = UNITS.iter().find_map(|(unit, size)| {
+            text.strip_suffix(*unit)?.parse::<u64>().ok()?.checked_mul(*size)
+        });
+        let ms = ms.filter(|ms| (least_ms..=most_ms).contains(ms));
+        let bounds = || format!("write a time from {} to {}", shown(least_ms), shown(most_ms));
+        ms.map(Duration::from_millis).ok_or_else(bounds)
+    }
+}
+
+fn server(args: &McpArgs) -> Result<Server, Failure> {
+    let Some(mut url) = args.upstream.clone() else {
+        let mut words = args.command.iter().cloned();
+        return Ok(Server::Command(ChildCommand {
+            program: words.next().unwrap_or_default(),
+            arguments: words.collect(),
+            hidden: args.token_env.iter().cloned().collect(),
+        }));
+    };
+    if let Some(variable) = &args.upstream_token_env {
+        let value = format!("Bearer {}", secret(variable)?);
+        url = url.with_header("Authorization", &value).map_err(Failure::usage)?;
+    }
+    for pair in &args.upstream_header_env {
+        let wrong = || Failure::usage("--upstream-header-env takes HEADER=VARIABLE");
+        let (header, variable) = pair.split_once('=').ok_or_else(wrong)?;
+        url = url.with_header(header, &secret(variable)?).map_err(Failure::usage)?;
+    }
+    Ok(Server::Url(url))
+}
+
+fn secret(variable: &str) -> Result<String, Failure> {
+    let value = std::env::var(variable).unwrap_or_default();
+    if value.trim().is_empty() {
+        return Err(Failure::usage(format!("the environment variable {variable} is not set"))
+            .next("set it to the secret; the option takes the variable's name"));
+    }
+    Ok(value.trim().to_owned())
+}
+
+fn plain_name(text: &str) -> Result<String, &'static str> {
+    let why = "use 1 to 64 letters, digits, _ and -";
+    mcp::is_plain_name(text).then(|| text.to_owned()).ok_or(why)
+}

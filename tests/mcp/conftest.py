@@ -1,0 +1,88 @@
+"""One gate for all tests; each test has a server name, and so resources, of its own."""
+
+from __future__ import annotations
+
+import itertools
+import json
+from subprocess import PIPE
+
+import pytest
+from clients import HttpClient, StdioClient
+from processes import QGATE, Gate, Processes, python_server
+
+NAMES = (f"shop{number}" for number in itertools.count())
+
+
+class Shop:
+    """servers/shop.py behind proxies of one name, over the transports of `route`."""
+
+    def __init__(self, processes, gate, route):
+        self.processes, self.gate = processes, gate
+        self.name = next(NAMES)
+        self.front, back, revision = route.split("-")
+        self.stateless = revision == "stateless"
+        self.journal = processes.directory / f"{self.name}.jsonl"
+        self.journal.touch()
+        self.server = ["--", *python_server("shop", self.journal)]
+        if back == "url":
+            self.upstream = processes.listening(python_server("shop", self.journal, "http"))
+            self.server = ["--upstream", self.upstream.url]
+
+    def connect(self, *options, capabilities=None, env=None, headers=None):
+        """Starts a proxy, and returns a client of it."""
+        command = [QGATE, "mcp", "--name", self.name, "--read", "read_*", *options]
+        env = self.gate.env() | (env or {})
+        if self.front == "stdio":
+            process = self.processes.start([*command, *self.server], env, stdin=PIPE, stdout=PIPE)
+            return StdioClient(process, self.stateless, capabilities)
+        command += ["--listen", "127.0.0.1:0", *self.server]
+        process = self.processes.listening(command, env)
+        return HttpClient(process, self.stateless, capabilities, headers)
+
+    def received(self, method):
+        """What the server got: each with `line`, `message` and `headers`."""
+        lines = self.journal.read_text().split("\n")[:-1]
+        return [one for one in map(json.loads, lines) if one["message"].get("method") == method]
+
+    def calls(self):
+        params = (one["message"]["params"] for one in self.received("tools/call"))
+        return [(call["name"], call["arguments"]) for call in params]
+
+    def intents(self):
+        return self.gate.intents(f"mcp.{self.name}")
+
+    def outcomes(self):
+        return [(intent["phase"], intent["effect"]) for intent in self.intents()]
+
+
+@pytest.fixture(scope="session")
+def gate(tmp_path_factory):
+    processes = Processes(tmp_path_factory.mktemp("gate"))
+    try:
+        yield Gate(processes)
+    finally:
+        processes.close()
+
+
+@pytest.fixture
+def processes(tmp_path):
+    processes = Processes(tmp_path)
+    yield processes
+    processes.close()
+
+
+@pytest.fixture
+def shop(processes, gate, route):
+    return Shop(processes, gate, route)
+
+
+def pytest_configure(config):
+    config.addinivalue_line("markers", "routes(*words): only the routes that have all these words")
+
+
+def pytest_generate_tests(metafunc):
+    if "route" in metafunc.fixturenames:
+        marker = metafunc.definition.get_closest_marker("routes")
+        routes = itertools.product(("stdio", "http"), ("child", "url"), ("handshake", "stateless"))
+        wanted = [route for route in routes if set(marker.args if marker else ()) <= set(route)]
+        metafunc.parametrize("route", ["-".join(route) for route in wanted])

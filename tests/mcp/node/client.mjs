@@ -1,0 +1,34 @@
+// Drives an official TypeScript client: node client.mjs VERSION URL|COMMAND...
+// Each line of input is a call, {"name", "arguments"}; each line of output is its result.
+import { createInterface } from "node:readline";
+
+const [version, target, ...args] = process.argv.slice(2);
+const info = { name: "test", version: "1" };
+
+async function connect() {
+  const old = "@modelcontextprotocol/sdk/client";
+  const modules =
+    version === "1"
+      ? [`${old}/index.js`, `${old}/stdio.js`, `${old}/streamableHttp.js`]
+      : ["@modelcontextprotocol/client", "@modelcontextprotocol/client/stdio"];
+  const sdk = Object.assign({}, ...(await Promise.all(modules.map((name) => import(name)))));
+  const transport = target.startsWith("http://")
+    ? new sdk.StreamableHTTPClientTransport(new URL(target))
+    : new sdk.StdioClientTransport({ command: target, args, env: process.env });
+  const { TasksClientExtension } = await import("@modelcontextprotocol/client/ext/tasks");
+  const tasks = version === "tasks" ? new TasksClientExtension() : undefined;
+  const options = { versionNegotiation: { mode: "auto" }, extensions: tasks ? [tasks] : [] };
+  const client = new sdk.Client(info, version === "1" ? {} : options);
+  await client.connect(transport);
+  // From now on the client checks results against their output schemas.
+  await client.listTools();
+  return { client, tasks };
+}
+
+const { client, tasks } = await connect();
+for await (const line of createInterface({ input: process.stdin })) {
+  const call = JSON.parse(line);
+  const result = await (call.taskId ? tasks.waitFor(call.taskId) : (tasks ?? client).callTool(call));
+  console.log(JSON.stringify(result));
+}
+await client.close();

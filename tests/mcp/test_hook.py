@@ -1,0 +1,186 @@
+"""`qgate hook`: with events as Claude Code sends them, and with Claude Code itself."""
+
+import itertools
+import json
+import os
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+import parity
+import pytest
+from clients import intent_in
+from processes import DEADLINE, QGATE, Gate, free_ports, node_file, send, until
+
+NUMBERS = itertools.count()
+AFTER = ["PostToolUse", "PostToolUseFailure", "PermissionDenied", "PostToolBatch"]
+
+
+class Hook:
+    def __init__(self, processes, gate, *options, prefix="claude", env=None):
+        self.gate = gate
+        self.prefix = prefix if "." in prefix else f"{prefix}.n{next(NUMBERS)}"
+        command = [QGATE, "hook", "--listen", "127.0.0.1:0", "--prefix", self.prefix, *options]
+        self.url = processes.listening([*command, "--read", "Read"], gate.env() | (env or {})).url
+
+    def post(self, body, headers=None):
+        response = send(self.url, body, headers)
+        assert response.status == 200
+        return json.load(response).get("hookSpecificOutput", {})
+
+    def before(self, tool, arguments, use=None):
+        self.use = use or f"toolu_{next(NUMBERS)}"
+        return self.event("PreToolUse", tool_name=tool, tool_input=arguments)
+
+    def event(self, name, **members):
+        call = {"session_id": "s", "tool_use_id": self.use}
+        return self.post({"hook_event_name": name, **call, **members})
+
+    def outcomes(self):
+        return [(intent["phase"], intent["effect"]) for intent in self.gate.intents(self.prefix)]
+
+
+def denial(output):
+    assert (output["hookEventName"], output["permissionDecision"]) == ("PreToolUse", "deny")
+    return output["permissionDecisionReason"]
+
+
+def test_a_call_is_claimed_before_it_runs_and_reported_after(processes, gate):
+    hook = Hook(processes, gate)
+    assert hook.before("Read", {"a": "confidential"}) == {}
+    assert "block_if_terms" in denial(hook.before("Write", {"a": "confidential"}))
+    granted = hook.before("Write", {"a": 1})
+    assert granted == {"hookEventName": "PreToolUse", "updatedInput": {"a": 1}}
+    assert hook.outcomes()[1] == ("claimed", None)
+    hook.event("PostToolUse", tool_response={"ok": True})
+    assert "Do not repeat" in denial(hook.before("Write", {"a": 1}, use=hook.use))
+    hook.before("Write", {"a": 2})
+    hook.event("PostToolUseFailure", error="disk full")
+    hook.before("Write", {"a": 3})
+    hook.event("PermissionDenied", reason="not in this mode")
+    assert hook.outcomes()[1:] == [("succeeded", None), ("failed", "unknown"), ("failed", "none")]
+
+
+def test_a_held_call_runs_once_when_it_is_repeated_after_its_approval(processes, gate):
+    hook = Hook(processes, gate, prefix="reviewed")
+    intent = intent_in(denial(hook.before("Write", {"a": 1})))
+    assert intent in denial(hook.before("Write", {"a": 1}))
+    gate.approve(intent, payload={"a": 2})
+    assert hook.before("Write", {"a": 1})["updatedInput"] == {"a": 2}
+    assert "being carried out" in denial(hook.before("Write", {"a": 1}))
+
+
+def test_whatever_is_wrong_is_a_deny_with_status_200(processes, gate):
+    event = {"hook_event_name": "PreToolUse", "session_id": "s", "tool_use_id": "t"}
+    event |= {"tool_name": "Write", "tool_input": {}}
+    hook = Hook(processes, gate)
+    for body in [b"", b"[", b"[]", b" " * 17_000_000, *({**event, key: None} for key in event)]:
+        denial(hook.post(body))
+    denial(hook.post(event, {"Origin": "https://page.example"}))
+    denial(hook.post(event, {"Content-Type": "text/plain"}))
+    denial(Hook(processes, gate, "--token-env", "TOKEN", env={"TOKEN": "t"}).post(event))
+    denial(Hook(processes, gate, env={"QGATE_API_KEY": "gate_sk_unknown"}).post(event))
+    with ThreadingHTTPServer(("127.0.0.1", 0), BaseHTTPRequestHandler) as other:
+        threading.Thread(target=other.serve_forever, args=(0.02,), daemon=True).start()
+        endpoint = {"QGATE_ENDPOINT": f"http://127.0.0.1:{other.server_port}"}
+        hook = Hook(processes, gate, env=endpoint)
+        denial(hook.post(event))
+        other.shutdown()
+    assert "no endpoint answered" in denial(hook.post(event))
+
+
+def test_forty_calls_are_decided_as_through_curl(processes):
+    first, second = Gate(processes, parity.POLICIES), Gate(processes, parity.POLICIES)
+    hook = Hook(processes, first, prefix=f"mcp.{parity.SERVER}")
+
+    def use(call):
+        told = hook.before(call.tool, call.arguments)
+        hook.event("PostToolUse", tool_response="done")
+        return told
+
+    ours = parity.observe(first.endpoints[0], first.agent_key, use)
+    parity.assert_equal(ours, parity.through_curl(second.endpoints[0], second.agent_key))
+
+
+class Model(BaseHTTPRequestHandler):
+    """The Messages API with a model that makes the server's `call`, and then stops."""
+
+    def do_POST(self):
+        request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        is_first = request.get("tools") and "tool_result" not in json.dumps(request["messages"])
+        self.server.requests.append(request)
+        block = {"type": "text", "text": ""}
+        delta = {"type": "text_delta", "text": "done"}
+        if is_first:
+            block = {"type": "tool_use", "id": "toolu_1", "name": "Write", "input": {}}
+            delta = {"type": "input_json_delta", "partial_json": json.dumps(self.server.call)}
+        usage = {"input_tokens": 1, "output_tokens": 1}
+        message = {"id": f"msg_{next(NUMBERS)}", "role": "assistant", "content": [], "usage": usage}
+        stop = {"stop_reason": "tool_use" if is_first else "end_turn"}
+        self.send_response(200)
+        self.send_header("Content-Type", "text/event-stream")
+        self.end_headers()
+        for kind, members in {
+            "message_start": {"message": message | {"type": "message", "model": request["model"]}},
+            "content_block_start": {"index": 0, "content_block": block},
+            "content_block_delta": {"index": 0, "delta": delta},
+            "content_block_stop": {"index": 0},
+            "message_delta": {"delta": stop, "usage": usage},
+            "message_stop": {},
+        }.items():
+            data = json.dumps({"type": kind, **members})
+            self.wfile.write(f"event: {kind}\ndata: {data}\n\n".encode())
+
+
+@pytest.fixture
+def claude(processes, tmp_path):
+    """Runs Claude Code with a hook, and returns what its model was told of the call."""
+    (program,) = Path(node_file("node_modules/@anthropic-ai")).glob("claude-agent-sdk-*/claude")
+
+    def run(url, call, *options):
+        http = {"type": "http", "url": url}
+        hooks = {name: [{"hooks": [http]}] for name in AFTER}
+        hooks["PreToolUse"] = [{"hooks": [http | {"onFailure": "block", "timeout": 120}]}]
+        with ThreadingHTTPServer(("127.0.0.1", 0), Model) as model:
+            model.call, model.requests = call, []
+            threading.Thread(target=model.serve_forever, args=(0.02,), daemon=True).start()
+            env = {
+                "PATH": os.environ["PATH"],
+                "HOME": tmp_path,
+                "ANTHROPIC_BASE_URL": f"http://127.0.0.1:{model.server_port}",
+                "ANTHROPIC_API_KEY": "unused",
+                "CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC": 1,
+            }
+            command = ["env", "-i", *(f"{name}={value}" for name, value in env.items()), program]
+            command += ["-p", "write", "--settings", json.dumps({"hooks": hooks})]
+            command += ["--permission-mode", "default", *options]
+            assert processes.start(command, cwd=tmp_path).wait(DEADLINE) == 0
+            model.shutdown()
+        return json.dumps(model.requests[-1]["messages"][1:])
+
+    return run
+
+
+def test_claude_code_writes_what_the_reviewer_approved(processes, gate, claude, tmp_path):
+    hook = Hook(processes, gate, "--wait", "90s", prefix="reviewed")
+    call = {"file_path": str(tmp_path / "note"), "content": "asked"}
+    with ThreadPoolExecutor(1) as pool:
+        told = pool.submit(claude, hook.url, call, "--allowedTools", "Write")
+        (intent,) = until(lambda: gate.intents(hook.prefix) or (told.done() and [told]), "a call")
+        assert not (tmp_path / "note").exists()
+        gate.approve(intent["id"], payload=call | {"content": "approved"})
+        assert "A reviewer changed the arguments" in told.result()
+    assert (tmp_path / "note").read_text() == "approved"
+    assert hook.outcomes() == [("succeeded", None)]
+
+
+def test_claude_code_obeys_the_gate_and_its_own_permissions(processes, gate, claude, tmp_path):
+    hook = Hook(processes, gate)
+    call = {"file_path": str(tmp_path / "note"), "content": "text"}
+    told = claude(hook.url, call | {"content": "confidential"}, "--allowedTools", "Write")
+    assert "Blocked by policy" in told
+    assert "permission" in claude(hook.url, call)
+    assert hook.outcomes() == [("blocked", None), ("failed", "unknown")]
+    claude(f"http://127.0.0.1:{free_ports(1)}/", call, "--allowedTools", "Write")
+    assert not (tmp_path / "note").exists()
