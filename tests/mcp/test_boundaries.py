@@ -84,6 +84,16 @@ def test_calls_of_another_server_are_neither_read_nor_cancelled(shop, processes,
     assert shop.outcomes() == [("succeeded", None), ("held", None)]
 
 
+@pytest.mark.routes("stdio", "child", "handshake")
+def test_an_intent_that_other_rules_may_have_judged_is_not_carried_out(shop, gate):
+    client = shop.connect()
+    body = {"resource": f"mcp.{shop.name}.write", "trigger": "write", "payload": {}}
+    for other in [{"trigger": "read"}, {"metadata": {"environment": "test"}}]:
+        intent = gate.ask("/v1/intents", body | other, key=gate.agent_key)["intentId"]
+        assert "No call of this server" in text_of(client.result(intent))
+    assert shop.calls() == []
+
+
 @pytest.mark.routes("http", "child", "handshake")
 def test_the_child_inherits_no_key(shop, gate):
     env = {"QGATE_REVIEWER_KEY": gate.reviewer_key, "TOKEN": "s3cret", "OWN": "kept"}

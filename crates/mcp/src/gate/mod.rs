@@ -18,6 +18,7 @@ pub(crate) use order::{Effect, Order, Outcome};
 use crate::names::{resource_of, tool_of};
 use crate::wire::json::Object;
 
+const TRIGGER: &str = "write";
 /// How long one request for changes waits.
 const CHANGES_WAIT: Duration = Duration::from_secs(30);
 
@@ -53,7 +54,7 @@ impl Gate {
         key: Option<String>,
     ) -> Result<Intent, Error> {
         let body = Object::of(&json!({
-            "resource": resource_of(&self.prefix, tool), "trigger": "write", "join": true,
+            "resource": resource_of(&self.prefix, tool), "trigger": TRIGGER, "join": true,
             "expiresIn": seconds(self.expires_in),
         }));
         let request = Request::post(&["v1", "intents"], &Value::Null)
@@ -177,8 +178,12 @@ impl Gate {
         Ok(Some(Intent::of(id.to_owned(), tool, phase(&answer)?, &answer.body)))
     }
 
+    /// Only of an intent as [`Gate::submit`] makes it: with another trigger, a named policy or
+    /// metadata, other rules may have judged it.
     fn tool_in(&self, intent: &Value) -> Option<String> {
-        tool_of(&self.prefix, intent["resource"].as_str()?)
+        let is_plain = intent["policy_id"].is_null() && intent["metadata"].is_null();
+        let resource = intent["resource"].as_str().filter(|_| intent["trigger"] == TRIGGER)?;
+        tool_of(&self.prefix, resource).filter(|_| is_plain)
     }
 }
 
