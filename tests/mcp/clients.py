@@ -7,6 +7,7 @@ import json
 import queue
 import re
 import threading
+import time
 
 from processes import DEADLINE, send
 
@@ -109,6 +110,9 @@ class HttpClient(Client):
         if session := response.getheader("Mcp-Session-Id"):
             self.headers["Mcp-Session-Id"] = session
         if response.getheader("Content-Type") == "text/event-stream":
-            data = (line[5:] for line in response if line.startswith(b"data:"))
+            # Comments keep the socket's own time-out from ending a stream without a response.
+            ends = time.monotonic() + DEADLINE
+            lines = itertools.takewhile(lambda _: time.monotonic() < ends, response)
+            data = (line[5:] for line in lines if line.startswith(b"data:"))
             return (json.loads(text) for text in data if text.strip())
         return iter([json.loads(body)] if (body := response.read()) else [])

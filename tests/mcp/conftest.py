@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import json
+import signal
 from subprocess import PIPE
 
 import pytest
@@ -77,6 +78,8 @@ def shop(processes, gate, route):
 
 
 def pytest_configure(config):
+    # So that the fixtures end their processes.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
     config.addinivalue_line("markers", "routes(*words): only the routes that have all these words")
 
 
