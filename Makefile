@@ -3,7 +3,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run demo test lint alerts tools
+.PHONY: help run demo test test-agents lint alerts tools
 
 # Where cargo puts its output; follows CARGO_TARGET_DIR when that is set.
 TARGET := $(or $(CARGO_TARGET_DIR),target)
@@ -26,8 +26,17 @@ demo: tools ## replay three incidents on a real gate with real targets, and chec
 test: lint alerts ## check the form, then run every test
 	@$(STAGE) build-tests cargo quick $(CARGO_FLAGS) --no-run
 	@$(STAGE) tests scripts/run-tests cargo quick $(CARGO_FLAGS)
+	@$(MAKE) --no-print-directory test-agents QGATE_BIN=$(abspath $(TARGET))/release/qgate
 	@$(STAGE) doc-tests cargo quick $(CARGO_FLAGS) --doc --quiet
 	@$(STAGE) crash-tests cargo quick $(CARGO_FLAGS) --features store/crash-points --test crash
+
+test-agents: export QGATE_BIN ?= $(abspath $(TARGET))/release/qgate
+test-agents: ## check and test the Python SDK, its adapters, the examples and `qgate mcp` with the gate that is built
+	@node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' || \
+		{ echo 'these tests need Node.js 20 or later, with npm: install it, then run this again' >&2; exit 1; }
+	@$(STAGE) python-sdk scripts/test-sdk
+	@$(STAGE) adapters scripts/test-adapters
+	@$(STAGE) mcp scripts/test-mcp
 
 alerts: tools ## check alert rules, their tests and the dashboard with promtool
 	@$(STAGE) alerts scripts/check-alerts

@@ -31,7 +31,8 @@ export type Intent = z.infer<typeof Intent>;
 export type Order = z.infer<typeof Order>;
 export type Report =
   | { status: "succeeded"; result?: { value: unknown } }
-  | { status: "failed"; effect: "none" | "unknown" };
+  | { status: "failed"; effect: "none" }
+  | { status: "in_doubt" };
 
 /** No node gave a usable answer. */
 export class Unavailable extends Error {}

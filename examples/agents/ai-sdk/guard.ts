@@ -55,7 +55,7 @@ export function guard<Input>(gate: Gate, guarded: Guarded<Input>) {
       return value;
     } catch (error) {
       const notDone = error instanceof NotDone;
-      await report(order, { status: "failed", effect: notDone ? "none" : "unknown" });
+      await report(order, notDone ? { status: "failed", effect: "none" } : { status: "in_doubt" });
       return notDone ? `${id} failed: ${error.message}. Nothing was written.` : inDoubt(id);
     } finally {
       clearInterval(beats);

@@ -110,7 +110,7 @@ def test_a_worker_reports_each_order_and_outlives_failures(real, kind):
         worker = real.async_client("worker-async")
         assert asyncio.run(worker.work(handle_async, [resource], limit=2)) == 2
     failed, succeeded = (real.agent.intent(intent.id) for intent in intents)
-    assert (failed.phase, failed.raw["effect"]) == ("failed", "unknown")
+    assert (failed.phase, failed.raw["effect"]) == ("in_doubt", None)
     assert real.agent.execution(succeeded.raw["execution_id"])["result"] == {"value": 3}
     assert real.client(f"worker-{kind}").claim([resource]) is None
 

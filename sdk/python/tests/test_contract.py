@@ -140,9 +140,9 @@ def test_a_call_that_another_caller_is_running_is_in_doubt_after_the_timeout(gat
 @pytest.mark.parametrize(
     ("error", "kind", "effect"),
     [
-        (OSError("postgres://user:hunter2@db"), qg.InDoubt, "unknown"),
+        (OSError("postgres://user:hunter2@db"), qg.InDoubt, None),
         (qg.NotDone("the CRM is read-only"), qg.NotDone, "none"),
-        (qg.NotDone("of a nested write", intent_id="int_1"), qg.InDoubt, "unknown"),
+        (qg.NotDone("of a nested write", intent_id="int_1"), qg.InDoubt, None),
     ],
 )
 def test_a_failure_is_recorded_and_not_repeated(gate, error, kind, effect):
@@ -158,8 +158,23 @@ def test_a_failure_is_recorded_and_not_repeated(gate, error, kind, effect):
     assert first.intent_id == second.intent_id
     assert kind is qg.NotDone or type(first.__cause__) is type(error)
     intent = gate.agent.intent(first.intent_id)
-    assert (intent.phase, intent.raw["effect"]) == ("failed", effect)
+    assert (intent.phase, intent.raw["effect"]) == ("failed" if effect else "in_doubt", effect)
     assert "hunter2" not in f"{intent.raw} {first} {second}"
+
+
+def test_a_retry_without_a_key_joins_the_doubt_until_a_person_resolves_it(gate):
+    runs = []
+
+    @gate.agent.guard("allow.retried")
+    def write():
+        runs.append(1)
+        raise TimeoutError
+
+    (intent_id,) = {raised(qg.InDoubt, write).intent_id for _ in range(6)}
+    assert runs == [1]
+    gate.reviewer.resolve(intent_id, "failed", reason="not at the target", effect="none")
+    assert raised(qg.InDoubt, write).intent_id != intent_id
+    assert runs == [1, 1]
 
 
 @pytest.mark.parametrize(

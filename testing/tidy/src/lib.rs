@@ -375,6 +375,8 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
     let listing = fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", shown(folder)));
     let mut paths: Vec<_> =
         listing.map(|entry| entry.expect("an entry is readable").path()).collect();
+    // What running the examples and tests leaves behind.
+    paths.retain(|path| !["node_modules", "dist", "__pycache__"].contains(&&*file_name(path)));
     paths.sort();
     paths
 }

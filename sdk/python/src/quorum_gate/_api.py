@@ -271,7 +271,7 @@ class Api:
     async def report(
         self,
         order: Order,
-        status: Literal["succeeded", "failed"],
+        status: Literal["succeeded", "failed", "in_doubt"],
         *,
         result: Mapping[str, Any] | None = None,
         effect: Literal["none", "partial", "unknown"] | None = None,

@@ -140,7 +140,7 @@ class Attempt:
         if intent.phase in ("allowed", "claimed"):
             raise intent.explain(InDoubt, "it is still being carried out; a repeat waits for that")
         error = intent.error()
-        if error is not None and intent.phase != "failed":
+        if error is not None and intent.phase not in ("failed", "in_doubt"):
             raise error
         try:
             order_id = intent.raw.get("execution_id")

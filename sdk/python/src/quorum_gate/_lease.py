@@ -23,9 +23,9 @@ _ORDER_SECONDS = 15 * 60
 
 @dataclass(frozen=True)
 class Report:
-    status: Literal["succeeded", "failed"]
+    status: Literal["succeeded", "failed", "in_doubt"]
     result: dict[str, Any] = field(repr=False)
-    effect: Literal["none", "unknown"] | None = None
+    effect: Literal["none"] | None = None
 
     @staticmethod
     def of_value(value: object, keep: bool) -> Report:
@@ -46,7 +46,7 @@ class Report:
         if isinstance(error, NotDone) and error.intent_id is None:
             return Report("failed", {"error": one_line(str(error.detail))}, "none")
         # Only the class: messages quote URLs and connection strings, and would reach the audit log.
-        return Report("failed", {"error": type(error).__name__}, "unknown")
+        return Report("in_doubt", {"error": type(error).__name__})
 
 
 class Lease:

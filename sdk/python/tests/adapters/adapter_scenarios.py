@@ -132,7 +132,7 @@ class Scenarios:
         crm.fail_after_write(ConnectionError("reset"))
         assert "In doubt" in crm.agent(self.driver).call(contacts(1))
         assert crm.writes == [contacts(1)]
-        assert [(i.phase, i.raw["effect"]) for i in crm.intents()] == [("failed", "unknown")]
+        assert [(i.phase, i.raw["effect"]) for i in crm.intents()] == [("in_doubt", None)]
 
     def test_a_tool_may_say_that_it_did_nothing(self, crm):
         crm.fail_after_write(NotDone("no login"))

@@ -234,6 +234,8 @@ class Ledger:
 
     def _report(self, request: Request) -> Json:
         intent, body = self._claimed(request), request.body
+        if intent.view["phase"] == body["status"] == "in_doubt":
+            return intent.order
         if intent.view["phase"] in OPEN_PHASES:
             self._end(intent, body["status"], body)
         elif (intent.order["status"], intent.order["result"]) != (
