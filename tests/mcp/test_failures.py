@@ -20,14 +20,17 @@ def test_an_error_is_a_doubt_unless_the_tool_is_atomic(shop):
     failed = shop.connect().call("fail")
     assert failed["isError"] and "disk full\nThe call int_" in text_of(failed)
     assert "in doubt" in text_of(failed)
+    repeated = text_of(shop.connect().call("fail"))
+    assert "disk full" in repeated and "in doubt" in repeated
+    assert len(shop.calls()) == 1
     assert text_of(shop.connect("--atomic", "fail").call("fail", {"a": 1})) == "disk full"
-    assert shop.outcomes() == [("failed", "unknown"), ("failed", "none")]
+    assert shop.outcomes() == [("in_doubt", None), ("failed", "none")]
 
 
 @pytest.mark.routes("handshake")
 def test_a_server_that_dies_during_a_call_leaves_it_in_doubt(shop):
     assert "in doubt" in text_of(shop.connect().call("crash"))
-    assert shop.outcomes() == [("failed", "unknown")]
+    assert shop.outcomes() == [("in_doubt", None)]
     assert len(shop.calls()) == 1
 
 
@@ -96,7 +99,7 @@ def test_a_cancelled_call_is_cancelled_at_the_server_and_in_doubt(shop, gate):
     message = client.message("tools/call", name="wait", arguments={}, _meta=PROGRESS)
     next(client.post(message))
     client.notify("notifications/cancelled", requestId=message["id"])
-    assert gate.reaches(shop.intents()[0]["id"], "failed")["effect"] == "unknown"
+    gate.reaches(shop.intents()[0]["id"], "in_doubt")
     (cancelled,) = until(lambda: shop.received("notifications/cancelled"), "the cancellation")
     sent = shop.received("tools/call")[0]["message"]
     assert cancelled["message"]["params"]["requestId"] == sent["id"]

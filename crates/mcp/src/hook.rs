@@ -162,13 +162,13 @@ impl Hook {
         let member = |key| event.raw(key).unwrap_or(&none);
         let outcome = match name {
             "PostToolUse" => Outcome::new(Effect::Done, "value", member("tool_response")),
-            "PostToolUseFailure" => Outcome::new(Effect::Unknown, "error", member("error")),
+            "PostToolUseFailure" => Outcome::new(Effect::Witnessed, "error", member("error")),
             "PermissionDenied" => Outcome::new(Effect::Nothing, "message", member("reason")),
             // Nothing else tells of a call that was declined at Claude Code's own prompt.
             "PostToolBatch" => {
                 for call in event.get::<Vec<Object>>("tool_calls").unwrap_or_default() {
                     let said = call.raw("tool_response").unwrap_or(&none);
-                    let outcome = Outcome::new(Effect::Unknown, "error", said);
+                    let outcome = Outcome::new(Effect::Witnessed, "error", said);
                     self.report(call_key(event, &call), outcome).await;
                 }
                 return;

@@ -31,7 +31,10 @@ pub(crate) struct Order {
 pub(crate) enum Effect {
     Done,
     Nothing,
+    /// In doubt: an equal call is not carried out until a person resolves it.
     Unknown,
+    /// It failed before the eyes of a person, who decides whether it is repeated.
+    Witnessed,
 }
 
 /// What is reported: `result` has `value`, `error` or `message`.
@@ -120,7 +123,8 @@ impl Order {
         let body = Object::of(&match outcome.effect {
             Effect::Done => json!({"status": "succeeded"}),
             Effect::Nothing => json!({"status": "failed", "effect": "none"}),
-            Effect::Unknown => json!({"status": "failed", "effect": "unknown"}),
+            Effect::Unknown => json!({"status": "in_doubt"}),
+            Effect::Witnessed => json!({"status": "failed", "effect": "unknown"}),
         });
         for result in forms(&outcome.result) {
             let request = Request::post(&["v1", "executions", &self.id, "report"], &Value::Null)

@@ -20,7 +20,9 @@ pub(super) const REVISED: &str =
 pub(super) async fn of(state: &State, intent: &Intent) -> Result<Object, Error> {
     let mut text = intent.described();
     let result = match intent.phase {
-        Phase::Succeeded | Phase::Failed => reported(intent, &state.gate.result(intent).await?),
+        Phase::Succeeded | Phase::Failed | Phase::InDoubt => {
+            reported(intent, &state.gate.result(intent).await?)
+        }
         phase => {
             if phase.is_pending() {
                 let (tool, id) = (&state.settings.result_tool, &intent.id);
@@ -55,7 +57,7 @@ pub(super) fn noting(result: Object, text: &str) -> Object {
 }
 
 fn reported(intent: &Intent, stored: &Value) -> Object {
-    let has_failed = intent.phase == Phase::Failed;
+    let has_failed = intent.phase != Phase::Succeeded;
     let value = &stored["value"];
     let mut result = if value["content"].is_array() || value.get("structuredContent").is_some() {
         let result = Object::of(value);
