@@ -13,6 +13,7 @@ const model = scripted("updateContacts", { records }); // a real model: openai("
 const gate = new Gate();
 const updateContacts = guard(gate, {
   resource: "crm.contacts",
+  action: "updateContacts",
   conversation: randomUUID(),
   description: "Update contacts in the CRM.",
   inputSchema: z.object({ records: z.array(z.object({ id: z.string(), tier: z.string() })) }),

@@ -1,12 +1,13 @@
 // The part of the gate's HTTP interface that a tool call needs. Every answer is checked against a
 // schema: what cannot be understood is an error, never a permission.
 
-import { randomUUID } from "node:crypto";
+import { createHmac, randomUUID } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { z } from "zod";
 
 const ROUNDS = 3;
 const WAIT_SECONDS = 30;
+const SUBMIT_ROUTE = /(\/v1(\/intents)?)?\/?$/;
 
 const Id = z.string().regex(/^[a-z]+_[0-9a-z]+$/);
 const Submitted = z.object({ intentId: Id, status: z.string() });
@@ -34,6 +35,14 @@ export type Report =
   | { status: "failed"; effect: "none" }
   | { status: "in_doubt" };
 
+interface Write {
+  resource: string;
+  trigger: string;
+  action: string;
+  conversation: string;
+  payload: unknown;
+}
+
 /** No node gave a usable answer. */
 export class Unavailable extends Error {}
 
@@ -56,12 +65,14 @@ export class Gate {
     private readonly timeoutMs = 10_000,
   ) {
     if (!apiKey) throw new Error("no API key: set QGATE_API_KEY to an agent's key");
-    this.endpoints = endpoints.split(",").map((url) => url.trim().replace(/\/$/, ""));
+    this.endpoints = endpoints.split(",").map((url) => url.trim().replace(SUBMIT_ROUTE, ""));
   }
 
   /** The intent that `key` names, as it is now. For a duplicate, that is the first intent. */
-  async submit(key: string, resource: string, trigger: string, payload: unknown): Promise<Intent> {
-    const body = { resource, trigger, payload, expiresIn: "3d", join: true };
+  async submit(key: string, { conversation, ...write }: Write): Promise<Intent> {
+    // The gate joins equal requests: with this, only those of one conversation. Reviewers see it.
+    const origin = createHmac("sha256", `origin ${this.apiKey}`).update(conversation).digest("hex");
+    const body = { ...write, metadata: { quorum_gate: { origin } }, expiresIn: "3d", join: true };
     const { intentId, status } = await this.send(Submitted, "/v1/intents", body, key);
     if (status === "duplicate_blocked") return { id: intentId, phase: "duplicate" };
     // A replayed submit gives the first answer, not the present phase.

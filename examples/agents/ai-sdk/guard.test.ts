@@ -81,6 +81,7 @@ function setUp(
   const writes: unknown[] = [];
   const update = guard(gate, {
     resource,
+    action: "update",
     conversation: randomUUID(),
     description: "Update contacts.",
     inputSchema: z.object({ records: z.array(z.object({ id: z.string() })) }),
@@ -122,6 +123,16 @@ test("a held call is written once, and only after the gate's approval", limit, a
   assert.equal(await resume(), "written");
   assert.deepEqual(writes, [input]);
   assert.equal((await review(id)).phase, "succeeded");
+});
+
+test("another conversation does not use an approval", limit, async () => {
+  const input = contacts(3);
+  const gate = new Gate(`${dev.nodes[0].http}/v1/intents`, dev.agent_key);
+  const [first, second] = [setUp(input), setUp(input, { gate })];
+  const { id } = await first.hold();
+  await review(`${id}/approve`, {});
+  assert.notEqual((await second.hold()).id, id);
+  assert.deepEqual(second.writes, []);
 });
 
 test("what a reviewer revised is what is written", limit, async () => {

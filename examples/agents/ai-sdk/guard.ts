@@ -14,6 +14,8 @@ export class NotDone extends Error {}
 interface Guarded<Input> {
   resource: string;
   trigger?: string;
+  /** The tool's name. Reviewers see it, and no other tool can use its approvals. */
+  action: string;
   /** Unique for each conversation: some providers number their tool calls from 0 in each. */
   conversation: string;
   description: string;
@@ -28,15 +30,16 @@ interface Call {
 }
 
 export function guard<Input>(gate: Gate, guarded: Guarded<Input>) {
-  const { resource, trigger = "write", conversation, description, inputSchema } = guarded;
+  const { resource, trigger = "write", action, conversation, description, inputSchema } = guarded;
 
   function submit(input: Input, { toolCallId, messages }: Call): Promise<Intent> {
     // Earlier results under this id tell the turns apart where a provider reuses it.
     const turn = messages
       .flatMap((message) => (message.role === "tool" ? message.content : []))
       .filter((part) => part.type === "tool-result" && part.toolCallId === toolCallId).length;
-    const call = canonical([conversation, turn, toolCallId, resource, input]);
-    return gate.submit(createHash("sha256").update(call).digest("hex"), resource, trigger, input);
+    const call = canonical([conversation, turn, toolCallId, resource, action, input]);
+    const key = createHash("sha256").update(call).digest("hex");
+    return gate.submit(key, { resource, trigger, action, conversation, payload: input });
   }
 
   async function write(id: string, order: Order, input: Input): Promise<unknown> {
@@ -104,7 +107,8 @@ export function guard<Input>(gate: Gate, guarded: Guarded<Input>) {
 function explain({ id, phase, block_reason, decided, effect }: Intent): string {
   if (phase === "in_doubt" || (phase === "failed" && effect !== "none")) return inDoubt(id);
   if (phase === "duplicate") return `A duplicate of ${id}. Nothing was written. Do not repeat it.`;
-  const reason = phase === "held" ? "a person has to decide" : (decided?.reason ?? block_reason);
+  if (phase === "held") return `${id} is held. Nothing was written. Repeat it once it is approved.`;
+  const reason = decided?.reason ?? block_reason;
   return `${id} is ${phase}${reason ? `: ${reason}` : ""}. Nothing was written. Do not repeat it.`;
 }
 

@@ -297,3 +297,19 @@ def test_writes_that_would_run_after_their_report_are_refused(fake):
 def test_wrong_options_are_refused_where_the_function_is_defined(options):
     with pytest.raises(qg.Misconfigured):
         qg.Gate().guard(**{"resource": "r"} | options)
+
+
+def test_an_async_function_below_a_plain_decorator_is_refused_before_any_claim(fake):
+    def logged(function):
+        @functools.wraps(function)
+        def wrapper(*args):
+            return function(*args)
+
+        return wrapper
+
+    async def write(text):
+        return text
+
+    with pytest.raises(qg.Misconfigured, match="directly above its async def"):
+        fake.agent.guard("allow.r")(logged(logged(write)))
+    assert asyncio.run(logged(fake.agent.guard("allow.r")(write))("a")) == "a"

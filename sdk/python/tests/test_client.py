@@ -219,3 +219,12 @@ def test_errors_are_one_line_and_cross_processes():
     assert str(error).isprintable()
     assert len(error.for_model) < 1200
     assert str(pickle.loads(pickle.dumps(error))) == str(error)
+
+
+def test_an_endpoint_may_end_in_the_route_of_a_submit(real):
+    def submit(path):
+        return qg.Gate(real.endpoints[0] + path, real.keys["agent"]).submit("allow.notes", {})
+
+    assert {submit(path).phase for path in ("/v1", "/v1/intents/", "/v1/propose")} == {"allowed"}
+    with pytest.raises(qg.Refused, match="the endpoint has a path"):
+        submit("/api")

@@ -96,6 +96,9 @@ def test_tell_returns_text_for_every_outcome(gate, caplog):
     assert "Nothing was written. Do not repeat" in text
     assert recorder(gate, "allow.notes", hold="tell")[0]("forbidden").startswith("Blocked")
     assert writes == []
+    assert "approved but not yet carried out, make the same call again" in text
+    gate.reviewer.approve(gate.held()[0].id)
+    assert (hold("a"), writes) == (1, [("a", 1)])
 
 
 def test_a_key_returns_the_recorded_result(gate):

@@ -234,16 +234,37 @@ def test_killed_between_write_and_report_is_in_doubt_while_a_slow_write_is_not(r
     with python(real, "-c", KILLED) as killed:
         assert killed.communicate()[0] == "written\n"
     assert killed.returncode == -signal.SIGKILL
-    for repeat in (CALL, qg.Call("allow.notes", {"n": 1})):
-        with pytest.raises(qg.InDoubt) as doubt:
-            real.agent.run(repeat, pytest.fail)
+    repeat = qg.Call("allow.notes", {"n": 1}, action="write", key="k")
+    with pytest.raises(qg.InDoubt) as doubt:
+        real.agent.run(repeat, pytest.fail)
     # A later lease has ended, so only heartbeats can have kept this one.
     assert real.agent.check(slow_call).phase == "claimed"
     release.set()
     assert slow.result(DEADLINE) is True
     real.reviewer.resolve(doubt.value.intent_id, "succeeded", reason="found at the target")
     with pytest.raises(qg.AlreadyDone):
-        real.agent.run(CALL, pytest.fail)
+        real.agent.run(repeat, pytest.fail)
+
+
+KILLED_METHOD = """
+import os, signal, quorum_gate
+
+class Crm:
+    @quorum_gate.Gate().guard("allow.notes", lease=5)
+    def write(self, n):
+        print("written", flush=True)
+        os.kill(os.getpid(), signal.SIGKILL)
+
+Crm().write(1)
+"""
+
+
+def test_a_killed_method_without_a_key_is_not_written_again_by_a_restart(real):
+    with python(real, "-c", KILLED_METHOD) as killed:
+        assert killed.communicate(timeout=DEADLINE)[0] == "written\n"
+    with python(real, "-c", KILLED_METHOD) as restarted:
+        printed, errors = restarted.communicate(timeout=DEADLINE)
+    assert printed == "" and "InDoubt" in errors
 
 
 def test_an_interrupt_during_the_write_passes_through_and_is_recorded(real):

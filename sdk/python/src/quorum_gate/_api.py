@@ -24,6 +24,7 @@ from ._transport import (
     read_object,
     refusal,
 )
+from ._twins import Twins
 from ._watcher import Watcher
 from .errors import Duplicate, Expired, Frozen, GateError, Misconfigured, Refused, Unavailable
 from .models import (
@@ -56,6 +57,7 @@ class Api:
     def __init__(self, settings: Settings) -> None:
         self.transport = Transport(settings)
         self.watcher = Watcher(self.transport, self.intent)
+        self.twins = Twins(self.intents, self.intent)
         self._own_id: str | None = None
 
     async def submit(
@@ -64,6 +66,7 @@ class Api:
         payload: Any,
         *,
         trigger: str = "write",
+        action: str | None = None,
         key: str | None = None,
         join: bool = False,
         expires_in: str = "3d",
@@ -77,7 +80,7 @@ class Api:
         an equal intent of this agent that is still open.
         """
         body = _intent_body(resource, payload, trigger, policy, metadata, record_count)
-        body |= {"expiresIn": expires_in} | ({"join": True} if join else {})
+        body |= _given(action=action, expiresIn=expires_in) | ({"join": True} if join else {})
         key = random_key() if key is None else header_key(key)
 
         def read(response: Response) -> tuple[Intent, bool]:

@@ -15,6 +15,7 @@ from typing import Any
 from . import _io
 from ._api import Api
 from ._lease import Lease, Report, log
+from ._origin import MEMBER, seal
 from .call import Call
 from .errors import AlreadyDone, GateError, Held, InDoubt, NotDone, Refused, Unavailable
 from .models import Intent, Simulation
@@ -33,17 +34,39 @@ class Recorded:
 
 
 async def submit(api: Api, call: Call) -> Intent:
+    secret, origin, key = api.transport.settings.api_key, call.origin, call.idempotency_key
+    if key is not None and call.scope:
+        key = f"{key}{seal(secret, call.scope)}"
+    own_key = None if origin.is_tool_call else call.key
+    digests = {}
+    if call.scope or own_key or origin.known or origin.presumed:
+        digests["origin"] = seal(secret, call.scope, own_key, origin.known, origin.presumed)
+    # Under a key of its own, a retry from another origin is refused by the gate.
+    if origin.presumed and own_key is None:
+        digests["twin"] = seal(secret, call.scope, origin.known, call.trigger, call.arguments)
+        if call.join:
+            await _refuse_doubtful_retry(api, call, digests["twin"])
     return await api.submit(
         call.resource,
         call.arguments,
         trigger=call.trigger,
-        key=call.idempotency_key,
+        action=call.action,
+        key=key,
         join=call.join,
         expires_in=call.expires_in,
         policy=call.policy,
-        metadata=call.metadata,
+        metadata={**(call.metadata or {}), MEMBER: digests} if digests else call.metadata,
         record_count=call.record_count,
     )
+
+
+async def _refuse_doubtful_retry(api: Api, call: Call, mark: str) -> None:
+    """A retry may come with a new connection, or from a new process, and so would not join."""
+    for twin in await api.twins.find(call.resource, call.action, mark):
+        if twin.phase == "claimed":
+            twin = await api.watcher.wait(twin, ("claimed",), call.timeout)
+        if twin.phase in ("claimed", "in_doubt"):
+            raise twin.explain(InDoubt, "an equal call, which this may repeat, has no outcome")
 
 
 class Attempt:

@@ -42,7 +42,8 @@ class Endpoint:
             "an endpoint must look like http://127.0.0.1:4000 or https://gate.example, "
             "without user, query or fragment; separate several with commas"
         )
-        url = url.strip().rstrip("/")
+        # Other clients are configured with the route of a submit. Any other path is a proxy's.
+        url = re.sub(r"(?<!/)/v1(/intents|/propose)?$", "", url.strip().rstrip("/"))
         if not re.fullmatch(r"[!-~]+", url) or re.search(r"[@?#]", url):
             raise invalid
         try:

@@ -130,6 +130,23 @@ class Parameters:
         except Mismatch:
             return recorded
 
+    def hidden(self, named: Mapping[str, Any]) -> dict[str, Any]:
+        """Those of the arguments by name that are given, but not in the payload."""
+        return {
+            name: value
+            for name, value in named.items()
+            if self._is_context(name, value) and not self._is_default(name, value)
+        }
+
+    def is_injected(self, name: str, value: object) -> bool:
+        """Whether a framework supplies the argument."""
+        return _is_injected(self._hints.get(name, Any)) or _is_framework_class(type(value))
+
+    def _is_default(self, name: str, value: object) -> bool:
+        """Whether it is a default that is no data, and so the same for every call."""
+        is_default = self._is_declared(name) and value is self._parameters[name].default
+        return is_default and not self._shows_default(name)
+
     def _is_declared(self, name: str) -> bool:
         return name in self._parameters and name != self._keywords
 

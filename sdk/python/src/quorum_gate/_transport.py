@@ -134,7 +134,13 @@ class Transport:
             raise Unencodable(f"{len(request.body):,} bytes are more than a request's 16 MiB")
 
         async def attempt(endpoint: Endpoint) -> T:
-            return read(_checked(await self._exchange(endpoint, request)))
+            response = await self._exchange(endpoint, request)
+            try:
+                return read(_checked(response))
+            except Refused as error:
+                if error.status == 404 and endpoint.prefix and request.path == "/v1/intents":
+                    error.detail += "; the endpoint has a path, which only a proxy needs"
+                raise
 
         started = time.monotonic()
         async with AsyncExitStack() as stack:

@@ -11,6 +11,7 @@ from dataclasses import KW_ONLY, dataclass, field, replace
 from typing import Any, Literal
 
 from ._api import header_key
+from ._origin import Origin
 from ._settings import check_seconds
 from .errors import Misconfigured
 
@@ -25,13 +26,16 @@ class Call:
         resource: what is written to, as policies name it.
         arguments: the payload.
         trigger: the kind of action.
-        key: names the call across retries and restarts, within its resource, trigger and API key.
+        action: what carries it out, such as a function's name. Reviewers see it.
+        scope: what else decides where the write goes, such as a tenant or a conversation. The gate
+            gets only a digest, keyed with the API key.
+        key: names the call across retries and restarts, within all of the above and the API key.
             A repeat gets the first one's outcome until a day after that ended. Any text.
         hold: what a held call does. `wait` for the decision; `raise` `Held`; or `tell`, which
             returns the `for_model` text of `Held`, and of every other `GateError`.
         timeout: seconds to wait for people, a connector or another process that runs this call.
             Then it raises `Held` or `InDoubt`, and a repeat continues it.
-        join: whether it continues an equal call of this agent that is still open.
+        join: whether it continues an open call of this agent that is equal, also in key and scope.
         keep_result: whether the gate stores the result. If not, a repeat raises `AlreadyDone`.
         dry_run: returns a `Simulation`, and writes nothing.
         expires_in: how long people may take, at most `30d`.
@@ -39,12 +43,15 @@ class Call:
         policy: a named policy to apply in addition to the gates.
         metadata: context for rules; it must be the same in a repeat.
         record_count: the number of records, if the payload does not have them.
+        origin: set by guards and adapters.
     """
 
     resource: str
     arguments: Mapping[str, Any] = field(repr=False)
     _: KW_ONLY
     trigger: str = "write"
+    action: str | None = None
+    scope: str = field(default="", repr=False)
     key: str | None = None
     hold: Hold = "wait"
     timeout: float | None = None
@@ -56,6 +63,7 @@ class Call:
     policy: str | None = None
     metadata: Mapping[str, Any] | None = None
     record_count: int | None = None
+    origin: Origin = field(default=Origin(), repr=False)
 
     def __post_init__(self) -> None:
         if not isinstance(self.resource, str) or not self.resource:
@@ -64,6 +72,10 @@ class Call:
             raise Misconfigured("a payload must be a mapping of names to values")
         if self.hold not in ("wait", "raise", "tell"):
             raise Misconfigured('hold must be "wait", "raise" or "tell"')
+        if not isinstance(self.scope, str):
+            raise Misconfigured("a scope must be a text")
+        if not isinstance(self.metadata, Mapping | None):
+            raise Misconfigured("metadata must be a mapping of names to values")
         if self.key is not None:
             header_key(self.key)
         if self.timeout is not None:
@@ -72,10 +84,10 @@ class Call:
 
     @property
     def idempotency_key(self) -> str | None:
-        """What the gate gets as `Idempotency-Key`: two tools may use the same order number."""
+        """The `Idempotency-Key` without the scope: two tools may use the same order number."""
         if self.key is None:
             return None
-        parts = [self.resource, self.trigger, self.key]
+        parts = [self.resource, self.trigger, self.action, self.key]
         return header_key(json.dumps(parts, separators=(",", ":")))
 
 
@@ -99,6 +111,8 @@ class Options:
     running: frozenset[str] = frozenset()
     """The resources of the writes that this code is part of."""
     permit: Permit | None = None
+    origin: Origin | None = None
+    """Set by an adapter."""
     _calls: Iterator[int] = field(default_factory=lambda: itertools.count(1))
 
     def apply(self, call: Call) -> Call:

@@ -85,6 +85,8 @@ class BaseGate:
         key: str | Callable[..., str | None] | None = ...,
         payload: Callable[..., Mapping[str, Any]] | None = ...,
         exclude: Collection[str] = ...,
+        scope: str | Callable[..., str] | None = ...,
+        action: str | None = ...,
         timeout: float | None = ...,
         join: bool = ...,
         keep_result: bool = ...,
@@ -105,6 +107,8 @@ class BaseGate:
         key: str | Callable[..., str | None] | None = ...,
         payload: Callable[..., Mapping[str, Any]] | None = ...,
         exclude: Collection[str] = ...,
+        scope: str | Callable[..., str] | None = ...,
+        action: str | None = ...,
         timeout: float | None = ...,
         join: bool = ...,
         keep_result: bool = ...,
@@ -124,6 +128,8 @@ class BaseGate:
         key: str | Callable[..., str | None] | None = None,
         payload: Callable[..., Mapping[str, Any]] | None = None,
         exclude: Collection[str] = (),
+        scope: str | Callable[..., str] | None = None,
+        action: str | None = None,
         timeout: float | None = None,
         join: bool = True,
         keep_result: bool = True,
@@ -146,6 +152,11 @@ class BaseGate:
                 function runs only if they still map to what was approved.
             exclude: parameters that stay out of the payload. `self`, `cls` and the context objects
                 of agent frameworks always do.
+            scope: where the write goes, given like `key`: `"{self.region}"`. Without it, calls are
+                apart if anything outside the payload differs: data by value, and `self`, other
+                objects and the variables of a closure by identity, so only within one process.
+            action: the name that reviewers see, and that keys belong to. Default: the function's,
+                with its module. Set it to keep open calls and keys across a renaming.
 
         The other options are those of `Call`.
         """
@@ -153,6 +164,7 @@ class BaseGate:
             resource,
             {},
             trigger=trigger,
+            action=action,
             hold=hold,
             timeout=timeout,
             join=join,
@@ -163,7 +175,7 @@ class BaseGate:
             policy=policy,
             metadata=metadata,
         )
-        return lambda function: Guard(self, function, template, key, payload, exclude).wrap()
+        return lambda function: Guard(self, function, template, key, payload, exclude, scope).wrap()
 
     def run(self, call: Call, perform: Callable[[dict[str, Any]], Any]) -> Any:
         """Submits, waits as `call.hold` says, claims, calls `perform` and reports.
@@ -194,7 +206,8 @@ class BaseGate:
         """Submits the call, or finds it by its key, and returns its intent without claiming it.
 
         `intent.phase == "held"` answers a framework's "needs approval?"; `run` with the same call
-        continues it. Raises `Duplicate`, `Refused` and `Unavailable`, but nothing for a phase.
+        continues it. Raises `Duplicate`, `Refused` and `Unavailable`, and `InDoubt` if it may be
+        the retry of another intent, but nothing for its own phase.
         """
         return _io.block_on(self._check(_run.snapshot(call)))
 

@@ -83,8 +83,9 @@ class Held(GateError):
     _what = "Held for a person's approval"
     _next = "Nothing was written. Once it is approved, the same call carries it out."
     _next_for_model = (
-        "Nothing was written. Do not repeat this call or work around it; "
-        "tell the user that it waits for approval, and continue with other work."
+        "Nothing was written. Do not repeat this call while it waits, or work around it; tell the "
+        "user, and continue with other work. Once you learn that it is approved but not yet "
+        "carried out, make the same call again with the same arguments: that carries it out."
     )
 
 
@@ -199,10 +200,13 @@ class Refused(GateError):
 
 
 class KeyReused(Refused):
-    """The key already names a call with other arguments or options."""
+    """The key already names a call with other arguments, options or context."""
 
     _what = "The key belongs to another call"
-    _next = "Nothing was written. Repeat that call unchanged, or give this one its own key."
+    _next = (
+        "Nothing was written. Repeat that call unchanged, or give this one its own key. If they "
+        "differ only in context that does not decide where the write goes, set scope=."
+    )
 
 
 class Misconfigured(GateError, ValueError):

@@ -11,7 +11,9 @@ from typing import Any, Protocol
 
 from . import _run
 from ._api import Api
+from ._hidden import Hidden
 from ._json import encode, same
+from ._origin import Origin, name_of
 from ._parameters import Parameters, Snapshot
 from ._restore import Mismatch
 from .call import Call, Options, current_scope, scope
@@ -40,6 +42,7 @@ class Guard:
     Attributes:
         gate: the client that it asks.
         template: its resource, trigger and options, as a call without arguments.
+        has_key: whether it names its calls itself.
     """
 
     def __init__(
@@ -50,22 +53,32 @@ class Guard:
         key: str | Callable[..., str | None] | None,
         payload: Callable[..., Mapping[str, Any]] | None,
         exclude: Collection[str],
+        scope: str | Callable[..., str] | None = None,
     ) -> None:
         if isinstance(function, staticmethod | classmethod | type) or not callable(function):
             raise Misconfigured("guard a function: put @gate.guard directly above its def")
         body = inspect.unwrap(function)
         if inspect.isgeneratorfunction(body) or inspect.isasyncgenfunction(body):
             raise Misconfigured("a generator writes after its call has returned: return a list")
+        if not _is_async(function) and _is_async(inspect.unwrap(function, stop=_is_async)):
+            # Only a call shows whether that decorator runs the coroutine or hands it back.
+            raise Misconfigured(
+                "an async function is below a decorator that is not async: put @gate.guard "
+                "directly above its async def"
+            )
         self.gate = gate
-        self.template = template
+        self.template = replace(template, action=template.action or name_of(function))
+        self.has_key = key is not None
+        self._scope = scope
         self._function = function
         self._key = key
         self._payload = payload
         self._parameters = Parameters(function, exclude)
+        self._hidden = Hidden(function, self._parameters)
 
     def call(self, /, *args: Any, **kwargs: Any) -> Call:
         """The call that the function makes for these arguments, for `Gate.check`."""
-        return self._prepare(args, kwargs)[0]
+        return self._placed(self._prepare(args, kwargs)[0], args, kwargs)
 
     def wrap(self) -> Callable[..., Any]:
         function = self._function
@@ -96,8 +109,7 @@ class Guard:
             with _without_permit():
                 return await function(*args, **kwargs)
 
-        is_async = any(map(inspect.iscoroutinefunction, (function, type(function).__call__)))
-        wrapper = functools.wraps(function)(guarded_async if is_async else guarded)
+        wrapper = functools.wraps(function)(guarded_async if _is_async(function) else guarded)
         setattr(wrapper, _ATTRIBUTE, self)
         return wrapper
 
@@ -120,7 +132,26 @@ class Guard:
             return self._function(*positional, **named)
 
         write = _run.Write(perform, self._parameters.result)
-        return None if self._is_claimed(call, snapshot) else current_scope().apply(call), write
+        if self._is_claimed(call, snapshot):
+            return None, write
+        return self._placed(call, args, kwargs), write
+
+    def _placed(self, call: Call, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Call:
+        """With the options around it, and what tells it from calls with an equal payload."""
+        options = current_scope()
+        # A key of its own holds across conversations.
+        origin = options.origin if options.origin and call.key is None else Origin()
+        call = options.apply(call)
+        named = self._parameters.by_name(args, kwargs)
+        if self._scope is not None:
+            text = _filled("scope", self._scope, named, args, kwargs)
+            return replace(call, scope=text, origin=origin)
+        hidden = named if self._payload else self._parameters.hidden(named)
+        if origin.is_tool_call:
+            found = self._hidden.of_tool_call(hidden)
+        else:
+            found = self._hidden.of_call(hidden, has_key=call.key is not None)
+        return replace(call, origin=replace(origin, presumed=origin.presumed + found))
 
     def _prepare(
         self, args: tuple[Any, ...], kwargs: dict[str, Any]
@@ -128,13 +159,7 @@ class Guard:
         named = self._parameters.by_name(args, kwargs)
         snapshot = None if self._payload else self._parameters.snapshot(args, kwargs)
         payload = snapshot.payload if snapshot else self._mapped(args, kwargs)
-        if not isinstance(self._key, str):
-            key = self._key(*args, **kwargs) if self._key else None
-        else:
-            try:
-                key = self._key.format_map(named)
-            except (LookupError, AttributeError, ValueError) as error:
-                raise Misconfigured(f"key={self._key!r} does not fit: {error!r}") from None
+        key = None if self._key is None else _filled("key", self._key, named, args, kwargs)
         return replace(self.template, arguments=payload, key=key), snapshot
 
     def _mapped(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
@@ -158,6 +183,25 @@ class Guard:
         if snapshot is None:
             return same(call.arguments, permit.approved) and permit.take()
         return self._parameters.are_approved(snapshot, permit.approved) and permit.take()
+
+
+def _filled(
+    option: str,
+    template: str | Callable[..., Any],
+    named: Mapping[str, Any],
+    args: tuple[Any, ...],
+    kwargs: dict[str, Any],
+) -> Any:
+    if not isinstance(template, str):
+        return template(*args, **kwargs)
+    try:
+        return template.format_map(named)
+    except (LookupError, AttributeError, ValueError) as error:
+        raise Misconfigured(f"{option}={template!r} does not fit: {error!r}") from None
+
+
+def _is_async(function: Callable[..., Any]) -> bool:
+    return any(map(inspect.iscoroutinefunction, (function, type(function).__call__)))
 
 
 def _without_permit() -> AbstractContextManager[None]:

@@ -120,6 +120,7 @@ class Scenarios:
 
     def test_a_told_call_is_carried_out_by_its_repeat(self, crm):
         agent = crm.agent(self.driver, hold="tell")
+        agent.conversation = "one"
         for _ in range(2):
             assert "Do not repeat this call" in agent.call(contacts(3))
         (intent,) = crm.intents()
@@ -174,6 +175,25 @@ class AdapterScenarios(Scenarios):
         agent = self.driver(gate, function, short_lease(crm.resource), crm.folder)
         assert agent.call(contacts(1)) == "written"
         assert len(crm.intents()) == 1
+
+    @pytest.mark.parametrize("is_guarded", [False, True])
+    def test_an_approval_serves_only_its_conversation_and_tool(self, crm, is_guarded):
+        def call(conversation, name="update_contacts"):
+            function = crm.function(self.driver.is_async)
+            function.__name__ = name
+            if is_guarded:
+                function = crm.dev.agent.guard(crm.resource)(function)
+            agent = self.driver(crm.dev.agent, function, crm.resource, crm.folder, hold="tell")
+            agent.conversation = conversation
+            return agent.call(contacts(3))
+
+        call("one")
+        (intent,) = crm.intents()
+        assert intent.raw["action"].endswith("update_contacts")
+        crm.dev.reviewer.approve(intent.id)
+        assert "Held" in call("two") and "Held" in call("one", "delete_contacts")
+        assert crm.writes == []
+        assert call("one") == "written"
 
     def test_invalid_arguments_make_no_intent(self, crm):
         assert "records" in crm.agent(self.driver).call({"records": 7})
@@ -232,8 +252,9 @@ class ProcessScenarios:
         assert ended == -signal.SIGKILL
         if paused:
             assert "In doubt" in agent.resume(paused)
-        # Also a new conversation finds the open intent.
-        assert "In doubt" in agent.call(arguments)
+        else:
+            # Nothing tells this run from a restart of the killed one.
+            assert "In doubt" in agent.call(arguments)
         assert crm.writes == [arguments]
         assert [intent.phase for intent in crm.intents()] == ["in_doubt"]
 

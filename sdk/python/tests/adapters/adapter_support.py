@@ -40,6 +40,8 @@ class Driver:
 
     suspends = False
     is_async = False
+    conversation = None
+    """If set, calls continue the conversation of this name."""
 
     def __init__(self, gate, function, target, folder, **options):
         self.gate = gate

@@ -1,5 +1,6 @@
 import asyncio
 import json
+import uuid
 
 import pytest
 from adapter_scenarios import AdapterScenarios, ProcessScenarios
@@ -64,7 +65,9 @@ class Native(Driver):
     is_native = True
 
     def call(self, arguments):
-        guarded = guard_tool(self.gate, tool(self.function), self.target, **self.options)
+        run_id = self.conversation or (uuid.uuid4().hex if "hold" in self.options else None)
+        function = tool(self.function)
+        guarded = guard_tool(self.gate, function, self.target, run_id=run_id, **self.options)
         crew, model = crew_of(guarded, [arguments], self.is_native)
         asyncio.run(crew.akickoff()) if self.is_async else crew.kickoff()
         return model.told
@@ -119,7 +122,8 @@ def test_another_kickoff_is_another_run_unless_it_is_named(crm, run_id, writes):
 
 def test_a_held_call_is_not_the_final_answer(crm):
     final = tool(result_as_answer=True)(crm.function())
-    crew, _ = crew_of(guard_tool(crm.dev.agent, final, crm.resource, hold="tell"), [contacts(3)])
+    guarded = guard_tool(crm.dev.agent, final, crm.resource, hold="tell", run_id="job")
+    crew, _ = crew_of(guarded, [contacts(3)])
     assert "Held" not in crew.kickoff().raw
 
 

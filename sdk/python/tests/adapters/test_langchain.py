@@ -1,11 +1,12 @@
 import asyncio
 import json
+import operator
 import signal
 import threading
 import uuid
 from datetime import datetime, timedelta
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, TypedDict
 
 import pytest
 from adapter_scenarios import ProcessScenarios, SuspendScenarios, revise_to
@@ -20,12 +21,12 @@ from langchain_core.tools import StructuredTool, Tool, ToolException, tool
 from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.checkpoint.sqlite import SqliteSaver
 from langgraph.checkpoint.sqlite.aio import AsyncSqliteSaver
-from langgraph.graph import START, MessagesState, StateGraph
+from langgraph.graph import START, MessagesState, StateGraph, add_messages
 from langgraph.prebuilt import ToolNode, tools_condition
 from langgraph.types import Command
 from pydantic import BaseModel, Field
 
-from quorum_gate import Gate, Misconfigured
+from quorum_gate import Gate, KeyReused, Misconfigured
 from quorum_gate.adapters.langchain import GateMiddleware
 from quorum_gate.testing import DevGate
 
@@ -93,7 +94,7 @@ class Sync(Driver):
     build = staticmethod(agent_of)
 
     def call(self, arguments):
-        return self.run(ask(arguments, name=self.name), thread())
+        return self.run(ask(arguments, name=self.name), thread(self.conversation))
 
     def resume(self, paused):
         return self.run(Command(resume={"approved": True}), json.loads(paused.state))
@@ -243,6 +244,60 @@ def test_a_replayed_checkpoint_gets_the_recorded_result(crm):
     agent.invoke(ask(contacts(1)), config)
     assert told(agent.invoke(None, before_tools(agent, config))) == ["written"]
     assert len(crm.writes) == 1
+
+
+def chat_graph(crm, reducer):
+    class State(TypedDict):
+        chat: Annotated[list, reducer]
+        note: str
+
+    calls = [{"id": f"call_{n}", "name": NAME, "args": contacts(n)} for n in (1, 3)]
+    hook = GateMiddleware(crm.dev.agent, {NAME: crm.resource}).wrap_tool_call
+    node = ToolNode([tool(crm.function())], messages_key="chat", wrap_tool_call=hook)
+    graph = StateGraph(State).add_node("tools", node)
+    graph.add_node("model", lambda _: {"chat": [AIMessage("", id=None, tool_calls=calls)]})
+    graph.add_edge(START, "model").add_edge("model", "tools")
+    return graph.compile(checkpointer=InMemorySaver())
+
+
+@pytest.mark.parametrize("way", ["update_state", "checkpoint"])
+def test_messages_under_another_key_name_their_calls(crm, way):
+    graph, config = chat_graph(crm, add_messages), thread()
+    crm.dev.reviewer.approve(*intent_ids(graph.invoke({"chat": []}, config)))
+    if way == "update_state":
+        graph.update_state(config, {"note": "approved"})
+    graph.invoke(None, graph.get_state(config).config if way == "checkpoint" else config)
+    assert crm.writes == [contacts(1), contacts(3)]
+
+
+def test_a_message_without_an_id_stops_the_run(crm):
+    with pytest.raises(Misconfigured, match="add_messages"):
+        chat_graph(crm, operator.add).invoke({"chat": []}, thread())
+    assert (crm.writes, crm.intents()) == ([], [])
+
+
+def test_an_approval_is_not_used_under_another_context(crm):
+    @tool
+    def update_contacts(records: list[dict], runtime: ToolRuntime[dict]) -> str:
+        """Updates contacts."""
+        return crm.write(**runtime.context)
+
+    agent, config = simple(crm, update_contacts), thread()
+    first = agent.invoke(ask(contacts(3)), config, context={"region": "eu"})
+    crm.dev.reviewer.approve(*intent_ids(first))
+    with pytest.raises(KeyReused):
+        agent.invoke(None, config, context={"region": "us"})
+    agent.invoke(None, config, context={"region": "eu"})
+    assert crm.writes == [{"region": "eu"}]
+
+
+def test_without_a_thread_only_a_repeat_in_the_history_joins(crm):
+    gated = GateMiddleware(crm.dev.agent, {NAME: crm.resource}, hold="tell")
+    agent = agent_of([tool(crm.function())], gated, None)
+    history = agent.invoke(ask(contacts(3)))["messages"]
+    crm.dev.reviewer.approve(crm.intents()[0].id)
+    assert "Held" in told(agent.invoke(ask(contacts(3))))[0]
+    assert told(agent.invoke({"messages": history + ask(contacts(3))["messages"]}))[1] == "written"
 
 
 def test_without_a_thread_runs_are_separate_and_a_held_call_waits(crm):

@@ -38,7 +38,8 @@ class Sync(Driver):
     suspends = True
 
     def call(self, arguments):
-        return self.run(self.agent(), json.dumps([arguments]), context={"run": uuid.uuid4().hex})
+        context = {"run": self.conversation or uuid.uuid4().hex}
+        return self.run(self.agent(), json.dumps([arguments]), context=context)
 
     def resume(self, paused):
         agent = self.agent()
@@ -124,6 +125,32 @@ def test_without_a_run_id_a_reused_call_id_never_writes_twice(crm):
     for count in (1, 1, 2):
         assert asyncio.run(start(gated(crm, tool), contacts(count))).final_output == "written"
     assert crm.writes == [contacts(1), contacts(2)]
+
+
+def test_a_run_id_may_be_a_text_and_tell_needs_one(crm):
+    tool = function_tool(crm.function(), strict_mode=False)
+    for run_id in ("job-1", "job-2", "job-1"):
+        result = asyncio.run(start(gated(crm, tool, run_id=run_id), contacts(1)))
+        assert result.final_output == "written"
+    assert len(crm.writes) == 2
+    for options in ({"hold": "tell"}, {"run_id": 7}):
+        with pytest.raises(Misconfigured, match="run_id"):
+            gated(crm, tool, **options)
+
+
+def test_without_a_run_id_calls_share_no_approval_but_a_doubt(crm):
+    def run(call_id, arguments):
+        step = ModelStep.respond(lambda _: [function_call(tool.name, arguments, call_id=call_id)])
+        agent = gated(crm, tool).clone(model=ScriptedModel([step, ModelStep.respond(respond)]))
+        return Runner.run_sync(agent, "Write.")
+
+    tool = function_tool(crm.function(), strict_mode=False)
+    run("a", contacts(3))
+    crm.dev.reviewer.approve(crm.intents()[0].id)
+    assert run("b", contacts(3)).interruptions
+    crm.fail_after_write(ConnectionError("reset"))
+    assert all("In doubt" in run(call_id, contacts(1)).final_output for call_id in "cd")
+    assert crm.writes == [contacts(1)]
 
 
 def test_a_timeout_of_the_tool_is_a_doubt(crm):

@@ -65,7 +65,7 @@ class Sync(Driver):
     suspends = True
 
     def call(self, arguments):
-        return self.run(ask(arguments))
+        return self.run(ask(arguments), conversation_id=self.conversation)
 
     def resume(self, paused):
         history = ModelMessagesTypeAdapter.validate_json(paused.state)
@@ -123,6 +123,14 @@ def test_a_call_id_that_is_reused_in_a_later_turn_is_another_call(crm):
     first = agent.run_sync(ask(contacts(1)))
     agent.run_sync(ask(contacts(1)), message_history=first.all_messages())
     assert len(crm.writes) == 2
+
+
+def test_other_deps_in_one_conversation_do_not_use_an_approval(crm):
+    agent = gated(crm)
+    first = agent.run_sync(ask(contacts(3)), deps="eu", conversation_id="one")
+    crm.dev.reviewer.approve(*intent_ids(first))
+    agent.run_sync(ask(contacts(3)), deps="us", conversation_id="one")
+    assert crm.writes == []
 
 
 def test_model_retry_after_a_write_is_a_doubt(crm):

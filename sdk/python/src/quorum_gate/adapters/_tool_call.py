@@ -10,7 +10,8 @@ from dataclasses import KW_ONLY, dataclass, replace
 from typing import Any, Literal
 
 from .._json import canonical, encode, same
-from ..call import Call, call_options
+from .._origin import Origin
+from ..call import Call, Options, current_scope, scope
 from ..client import BaseGate
 from ..errors import AlreadyDone, GateError, Held, InDoubt, Misconfigured, Refused, Unavailable
 from ..guard import Guard, guard_of
@@ -70,7 +71,10 @@ class Route:
 
 
 class ToolCall:
-    """A call of a tool, named by `identity`: what tells it from others and survives a resume."""
+    """A call of a tool, named by `identity`: what tells it from others and survives a resume.
+
+    It joins only calls of the tool `name` with an equal `origin`, which must survive a resume too.
+    """
 
     def __init__(
         self,
@@ -79,6 +83,8 @@ class ToolCall:
         payload: Mapping[str, Any],
         identity: Sequence[object],
         hold: ToolHold,
+        name: str,
+        origin: Origin,
     ) -> None:
         self._route = route
         self._schema = schema
@@ -89,6 +95,8 @@ class ToolCall:
             arguments={} if route.guard else encode(payload, "arguments"),
             key=hashlib.sha256(canonical(encode(identity, "arguments")).encode()).hexdigest(),
             hold="wait" if hold == "wait" else "raise",
+            action=name,
+            origin=replace(origin, known=(*origin.known, name), is_tool_call=True),
         )
         self._results: list[Any] = []
 
@@ -138,12 +146,13 @@ class ToolCall:
         """Submits without claiming. The arguments are those that a guarded function would get."""
         call = self._call
         if self._route.guard is not None:
-            own = self._route.guard.call(*args, **kwargs)
-            call = replace(own, key=own.key or call.key)
+            with self._options():
+                call = self._route.guard.call(*args, **kwargs)
         return await self._route.gate.acheck(call)
 
     def _options(self) -> AbstractContextManager[None]:
-        return call_options(key=self._call.key, hold=self._call.hold)
+        call = self._call
+        return scope(Options(call.key, call.hold, current_scope().running, origin=call.origin))
 
     def _revision(self, approved: dict[str, Any]) -> dict[str, Any] | None:
         if same(approved, self._call.arguments):
@@ -173,6 +182,17 @@ def check_options(
         raise Misconfigured(f"hold must be one of {', '.join(holds)}")
     for target in targets.values():
         template_of(target)
+
+
+def check_run_id(run_id: object, hold: str) -> None:
+    """For frameworks that do not name their conversations."""
+    if run_id is None and hold == "tell":
+        raise Misconfigured(
+            'hold="tell" needs run_id=: only a repeat in the same conversation may carry out an '
+            "approved call"
+        )
+    if not (run_id is None or callable(run_id) or (isinstance(run_id, str) and run_id)):
+        raise Misconfigured("run_id must be a text that is not empty, or a function that gives one")
 
 
 def check_names(targets: Collection[str], tools: Collection[str]) -> None:

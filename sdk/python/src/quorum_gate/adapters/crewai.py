@@ -22,10 +22,12 @@ from crewai.tools import BaseTool
 from crewai.tools.tool_failure import ToolFailure
 from pydantic import PrivateAttr, ValidationError
 
+from .._json import encode
+from .._origin import Origin
 from ..client import BaseGate
 from ..errors import GateError, Misconfigured
 from ._schema import Schema, invalid
-from ._tool_call import Recorded, Route, Target, ToolCall, check_options, for_model
+from ._tool_call import Recorded, Route, Target, ToolCall, check_options, check_run_id, for_model
 
 __all__ = ["guard_tool"]
 
@@ -47,9 +49,10 @@ def guard_tool(
         target: the resource; not needed for a guarded function.
         hold: a held call blocks until people decide, or returns text for the model.
         run_id: names the job, such as a ticket, in place of kickoff and task. Equal calls are then
-            one call also after a restart.
+            one call also after a restart. `tell` needs it.
     """
     check_options({}, hold, ("wait", "tell"))
+    check_run_id(run_id, hold)
     if not isinstance(tool, BaseTool):
         raise Misconfigured(
             "guard_tool takes a CrewAI tool: decorate the function with @tool first"
@@ -112,13 +115,15 @@ class GuardedTool(BaseTool):
             raise TypeError(f"pass the arguments of {self.name} by name")
         if self._run_id is not None:
             run = [self._run_id() if callable(self._run_id) else self._run_id]
+            origin = Origin(known=(encode(run, "run_id"),))
         else:
             run = [get_execution_uuid() or uuid.uuid4().hex, get_current_task_id() or ""]
+            # A new kickoff may be the restart of one that crashed.
+            origin = Origin(presumed=(run,))
         schema = Schema(self.args_schema.model_json_schema())
         payload = schema.of_validated(kwargs)
-        return ToolCall(
-            self._route, schema, payload, ["crewai", run, self.name, payload], self._hold
-        )
+        identity = ["crewai", run, self.name, payload]
+        return ToolCall(self._route, schema, payload, identity, self._hold, self.name, origin)
 
     def _arguments(self, asked: dict[str, Any], revised: dict[str, Any] | None) -> dict[str, Any]:
         if revised is None:

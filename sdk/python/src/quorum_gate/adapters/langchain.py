@@ -23,13 +23,14 @@ from typing import Any, NoReturn
 from langchain.agents.middleware import AgentMiddleware
 from langchain_core.messages import AIMessage, ToolMessage
 from langchain_core.tools import BaseTool, Tool
-from langgraph.prebuilt.tool_node import ToolCallRequest
+from langgraph.prebuilt.tool_node import ToolCallRequest, ToolRuntime
 from langgraph.types import Command, interrupt
 from pydantic import BaseModel, ValidationError
 
 from .._json import encode
+from .._origin import Origin, data_of
 from ..client import BaseGate
-from ..errors import GateError, Held, NotDone
+from ..errors import GateError, Held, KeyReused, Misconfigured, NotDone
 from ._schema import Schema, invalid
 from ._tool_call import (
     Recorded,
@@ -47,6 +48,7 @@ from ._tool_call import (
 __all__ = ["GateMiddleware"]
 
 _Result = ToolMessage | Command[Any]
+_Scope = Callable[[ToolRuntime[Any, Any]], str]
 
 # The calls of one ToolNode share their resume values, and `interrupt` is not safe from threads.
 _interrupting = threading.Lock()
@@ -67,6 +69,9 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         tools: tool names with their resources. Other tools run as before.
         hold: `suspend` needs a checkpointer; in a run without a `thread_id` it waits.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
+        scope: reads from the runtime what decides where a write goes, besides thread and node.
+            Default: the data in `context`, for tools that take the runtime. A resume with another
+            scope raises `KeyReused`.
     """
 
     def __init__(
@@ -76,12 +81,14 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         *,
         hold: ToolHold = "suspend",
         allow_missing: bool = False,
+        scope: _Scope | None = None,
     ) -> None:
         super().__init__()
         self._gate = gate
         self._targets = dict(tools or {})
         self._hold = hold
         self._allow_missing = allow_missing
+        self._scope = scope
         self._running: dict[str, set[asyncio.Future[None]]] = {}
         check_options(self._targets, hold)
 
@@ -91,7 +98,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         route = self._route(request)
         if route is None:
             return handler(request)
-        run = _Run(request, self._hold)
+        run = _Run(request, self._hold, self._scope)
 
         def invoke(revised: dict[str, Any] | None) -> _Result:
             return run.checked(handler(run.request_for(revised)))
@@ -107,7 +114,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         route = self._route(request)
         if route is None:
             return await handler(request)
-        run = _Run(request, self._hold)
+        run = _Run(request, self._hold, self._scope)
 
         async def invoke(revised: dict[str, Any] | None) -> _Result:
             return run.checked(await handler(run.request_for(revised)))
@@ -148,27 +155,53 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
 class _Run:
     """What the sync and the async hook share for one call."""
 
-    def __init__(self, request: ToolCallRequest, hold: ToolHold) -> None:
+    def __init__(self, request: ToolCallRequest, hold: ToolHold, scope: _Scope | None) -> None:
         info = request.runtime.execution_info
         self.task_id = info.task_id if info else uuid.uuid4().hex
         self._thread_id = info.thread_id if info else None
         self._hold: ToolHold = "wait" if hold == "suspend" and self._thread_id is None else hold
         self._request = request
+        self._scope = scope
+        # Without the ids of tasks. Agents in one thread may have tools of the same name.
+        self._nodes = [part.split(":")[0] for part in info.checkpoint_ns.split("|")] if info else []
         self._name, self._id = request.tool_call["name"], request.tool_call["id"]
         self._schema = Schema(_json_schema(request.tool))
         self._payload = self._schema.of_sent(request.tool_call["args"])
         self._once: _Once | None = None
         self._is_guarded = False
+        self._has_own_key = False
 
     def call(self, route: Route) -> ToolCall:
         self._is_guarded = route.guard is not None
+        self._has_own_key = route.guard is not None and route.guard.has_key
         self._validate(self._payload)
         # Some providers number their calls from 0 in every turn; the message tells turns apart.
         # Unlike the task's id, it also survives `update_state` and a replay of the checkpoint.
-        turn = (self._thread_id is not None and _message_id(self._request)) or self.task_id
+        turns = _turns(self._request)
+        turn = self.task_id if self._thread_id is None else turns and turns[-1].id
+        if not turn:
+            raise Misconfigured(
+                f"the call of {self._name} has no name that survives a resume, and could write "
+                "twice. Keep the AIMessage that makes it last in one list of the tool node's "
+                "state, with an id: use the reducer add_messages, or set id="
+            )
         sent = self._request.tool_call["args"]
         identity = ["langchain", str(self._thread_id), turn, self._id, self._name, sent]
-        return ToolCall(route, self._schema, self._payload, identity, self._hold)
+        origin = self._origin(turns)
+        return ToolCall(
+            route, self._schema, self._payload, identity, self._hold, self._name, origin
+        )
+
+    def _origin(self, turns: list[AIMessage]) -> Origin:
+        request = self._request
+        scope = None if self._scope is None else str(self._scope(request.runtime))
+        presumed = _context(request) if scope is None else ()
+        if self._thread_id is not None:
+            return Origin((str(self._thread_id), self._nodes, scope), presumed)
+        # Without a thread, only the history shows that a call is a repeat.
+        asked = (m for m in turns if any(_are_equal(c, request.tool_call) for c in m.tool_calls))
+        first = next((message.id for message in asked), None)
+        return Origin((self._nodes, scope), (*presumed, first or self.task_id))
 
     def request_for(self, revised: dict[str, Any] | None) -> ToolCallRequest:
         if revised is not None:
@@ -197,7 +230,8 @@ class _Run:
         return ToolMessage(content, name=self._name, tool_call_id=self._id)
 
     def refused(self, error: GateError) -> ToolMessage:
-        if stops_the_run(error):
+        # Under the adapter's key only the context can differ, and a resume can put that right.
+        if stops_the_run(error) or (isinstance(error, KeyReused) and not self._has_own_key):
             raise error
         if isinstance(error, Held) and self._hold == "suspend":
             _suspend({**describe(error), "tool": self._name, "tool_call_id": self._id})
@@ -285,16 +319,43 @@ def _is_untyped(tool: BaseTool) -> bool:
     return isinstance(tool, Tool) and tool.args_schema is None
 
 
-def _message_id(request: ToolCallRequest) -> str | None:
-    state = request.state
-    if not isinstance(state, list):
-        state = (
-            state.get("messages") if isinstance(state, dict) else getattr(state, "messages", None)
-        )
-    last = next((m for m in reversed(state or []) if isinstance(m, AIMessage)), None)
-    if last is not None and any(call["id"] == request.tool_call["id"] for call in last.tool_calls):
-        return last.id
-    return None
+def _channels(state: object) -> Mapping[str, Any]:
+    if isinstance(state, Mapping):
+        return state
+    names = getattr(state, "__dataclass_fields__", None) or getattr(state, "__dict__", ())
+    return {name: getattr(state, name, None) for name in names}
+
+
+def _turns(request: ToolCallRequest) -> list[AIMessage]:
+    """The model's messages up to the one with this call; none if that is not certain."""
+    state, call = request.state, request.tool_call
+    # The node does not tell its `messages_key`.
+    found, equal = [], []
+    for channel in [state] if isinstance(state, list) else _channels(state).values():
+        listed = channel if isinstance(channel, list | tuple) else ()
+        turns = [message for message in listed if isinstance(message, AIMessage)]
+        for made in turns[-1].tool_calls if turns else ():
+            if made["id"] == call["id"]:
+                found.append(turns)
+                if _are_equal(made, call):
+                    equal.append(turns)
+    found = equal or found
+    return found[0] if len({turns[-1].id for turns in found}) == 1 else []
+
+
+def _are_equal(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+    return bool((one["name"], one["args"]) == (other["name"], other["args"]))
+
+
+def _context(request: ToolCallRequest) -> tuple[Any, ...]:
+    """The data in the run's context, if the tool takes the runtime."""
+    context, tool = request.runtime.context, request.tool
+    if context is None or tool is None:
+        return ()
+    fields = getattr(tool.get_input_schema(), "model_fields", {})
+    if not any(n == "runtime" or "Runtime" in str(f.annotation) for n, f in fields.items()):
+        return ()
+    return (data_of(context) or {n: data_of(v) for n, v in _channels(context).items()},)
 
 
 def _content(result: object) -> Any:

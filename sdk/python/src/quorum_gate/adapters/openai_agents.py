@@ -22,6 +22,8 @@ from agents.tool import invoke_function_tool, set_function_tool_failure_error_fu
 from agents.tool_context import ToolContext
 from pydantic import ValidationError
 
+from .._json import encode
+from .._origin import Origin
 from ..client import BaseGate
 from ..errors import GateError, Misconfigured, NotDone
 from ..models import Intent
@@ -33,13 +35,14 @@ from ._tool_call import (
     ToolCall,
     ToolHold,
     check_options,
+    check_run_id,
     for_model,
     stops_the_run,
 )
 
 __all__ = ["guard_tool", "held_intents", "wake"]
 
-RunId = Callable[[RunContextWrapper[Any]], str]
+RunId = str | Callable[[RunContextWrapper[Any]], str]
 
 
 def guard_tool(
@@ -57,11 +60,13 @@ def guard_tool(
 
     Args:
         target: the resource; not needed for a guarded function.
-        run_id: reads from the context what names this run, also after a resume. The SDK has no such
-            id, and OpenAI's call ids need none. Pass it if your provider reuses ids, as `call_0`:
-            else an equal call of another run gets the first one's outcome, and does not write.
+        run_id: names the conversation, or reads its name from the context, also after a resume.
+            The SDK has no such id. Without it a model's repeat of a held call is another intent,
+            so `tell` needs it. So does a provider that reuses call ids, as `call_0`: else an equal
+            call of another run gets the first one's approval and outcome.
     """
     check_options({}, hold)
+    check_run_id(run_id, hold)
     if not isinstance(tool, FunctionTool):
         raise Misconfigured("guard_tool takes a FunctionTool: decorate with @function_tool first")
     if tool.needs_approval is not False:
@@ -171,9 +176,11 @@ class _Gated:
             raise NotDone("the arguments are not a JSON object")
         payload = self._schema.of_sent(arguments)
         # Within one run the SDK itself refuses a reused call id.
-        run = self._run_id(context) if self._run_id else None
+        run = encode(self._run_id(context) if callable(self._run_id) else self._run_id, "run_id")
+        origin = Origin(presumed=(call_id,)) if run is None else Origin(known=(run,))
         identity = ["openai-agents", run, call_id, self.name, arguments]
-        return ToolCall(self._route, self._schema, payload, identity, self._hold), payload
+        call = ToolCall(self._route, self._schema, payload, identity, self._hold, self.name, origin)
+        return call, payload
 
     def _bind(
         self, context: RunContextWrapper[Any], payload: dict[str, Any]

@@ -10,7 +10,7 @@ deferred again. `override_args` are refused; reviewers revise at the gate.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from typing import Any
 
@@ -22,6 +22,7 @@ from pydantic_ai.messages import ModelResponse, ToolReturn
 from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
 
 from .._json import dump
+from .._origin import Origin, constant_of
 from ..client import BaseGate
 from ..errors import GateError, Held
 from ._schema import Schema, invalid
@@ -52,6 +53,8 @@ class GateCapability(AbstractCapability[Any]):
         tools: tool names with their resources. Other tools run as before.
         hold: `suspend` needs `DeferredToolRequests` among the agent's output types.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
+        scope: reads from the context what decides where a write goes, besides the conversation.
+            Default: `deps`, if that is immutable data. It must be the same on a resume.
     """
 
     gate: BaseGate
@@ -59,6 +62,7 @@ class GateCapability(AbstractCapability[Any]):
     _: KW_ONLY
     hold: ToolHold = "suspend"
     allow_missing: bool = False
+    scope: Callable[[RunContext[Any]], str] | None = None
 
     def __post_init__(self) -> None:
         check_options(self.tools, self.hold)
@@ -98,7 +102,8 @@ class _GateToolset(WrapperToolset[Any]):
         schema = Schema(tool.tool_def.parameters_json_schema)
         payload = schema.of_validated(tool_args)
         try:
-            call = ToolCall(route, schema, payload, _identity(ctx, name, payload), options.hold)
+            identity, origin = _identity(ctx, name, payload), _origin(ctx, options)
+            call = ToolCall(route, schema, payload, identity, options.hold, name, origin)
             result = await call.arun(invoke, _return_value)
         except GateError as error:
             if stops_the_run(error):
@@ -122,6 +127,13 @@ def _identity(ctx: RunContext[Any], name: str, payload: dict[str, Any]) -> list[
     sent = uses[-1].args_as_dict() if uses else payload
     # Some providers number their calls from 0 in every turn.
     return ["pydantic-ai", ctx.conversation_id, len(uses), ctx.tool_call_id, name, sent]
+
+
+def _origin(ctx: RunContext[Any], options: GateCapability) -> Origin:
+    if options.scope is not None:
+        return Origin(known=(ctx.conversation_id, str(options.scope(ctx))))
+    deps = None if ctx.deps is None else constant_of(ctx.deps)
+    return Origin(known=(ctx.conversation_id,), presumed=tuple(deps or ()))
 
 
 def _validate(revised: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]) -> Any:

@@ -118,6 +118,7 @@ class Ledger:
             "sender_agent_id": f"agt_{request.role}",
             "resource": body["resource"],
             "trigger": body.get("trigger"),
+            "action": body.get("action") or body["resource"],
             "metadata": body.get("metadata"),
             "reasons": judged["reasons"],
             "revision": 0,

@@ -1,0 +1,95 @@
+"""What a guarded function gets besides its payload, as the origin of a call."""
+
+from __future__ import annotations
+
+import functools
+import inspect
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import Any
+
+from ._origin import constant_of, data_of, token_of
+from ._parameters import Parameters
+from .errors import Misconfigured
+
+# New for each call, and without a say in where it writes.
+_PLUMBING = {"CancellationToken", "BaseRunManager", "BaseCallbackManager"}
+
+# The conversation or session in the contexts of Pydantic AI, LangGraph, OpenAI Agents and MCP.
+_CONVERSATIONS: tuple[Callable[[Any], Any], ...] = (
+    lambda context: context.conversation_id,
+    lambda context: context.execution_info.thread_id,
+    lambda context: context["configurable"]["thread_id"],
+    lambda context: token_of(context.usage),
+    lambda context: token_of(context.session),
+)
+
+
+class Hidden:
+    """Data is compared by value, and any other object by identity."""
+
+    def __init__(self, function: Callable[..., Any], parameters: Parameters) -> None:
+        self._parameters = parameters
+        self._bound: dict[str, object] = {}
+        while True:
+            if inspect.ismethod(function):
+                self._bound["self"], function = function.__self__, function.__func__
+            elif isinstance(function, functools.partial):
+                self._bound |= {f"argument {n + 1}": v for n, v in enumerate(function.args)}
+                function = function.func
+            elif hasattr(function, "__wrapped__"):
+                function = function.__wrapped__
+            else:
+                break
+        if not inspect.isroutine(function):
+            self._bound["self"] = function
+        # As they are now: a function may count its own calls in a variable around it.
+        self._enclosed: list[Any] = []
+        for cell in getattr(function, "__closure__", None) or ():
+            with suppress(ValueError):
+                self._enclosed.append(_fixed(cell.cell_contents))
+
+    def of_call(self, named: Mapping[str, Any], has_key: bool) -> tuple[Any, ...]:
+        """For the arguments that are not in the payload."""
+        found: list[tuple[str, object]] = [(n, _fixed(v)) for n, v in self._bound.items()]
+        for name, value in named.items():
+            if any(kind.__name__ in _PLUMBING for kind in type(value).__mro__):
+                continue
+            if self._parameters.is_injected(name, value):
+                found.append((name, _conversation(value)))
+            elif name in ("self", "cls"):
+                found.append((name, _fixed(value)))
+            else:
+                found.append((name, data_of(value) or token_of(value)))
+        if not has_key:
+            return (*found, *self._enclosed)
+        for name, value in found:
+            if not isinstance(value, list):
+                raise Misconfigured(
+                    f"a key names a call across processes, but {name} is not in the payload and "
+                    'cannot be compared across them. Say where it writes, as scope="{self.region}",'
+                    ' or pass scope="" if that is always the same place'
+                )
+        return (*found, *(value for value in self._enclosed if isinstance(value, list)))
+
+    def of_tool_call(self, named: Mapping[str, Any]) -> tuple[Any, ...]:
+        """Only data: the adapter names the conversation, and a resumed run has new objects."""
+        return tuple(
+            (name, data)
+            for name, value in named.items()
+            if name not in ("self", "cls") and not self._parameters.is_injected(name, value)
+            if (data := data_of(value))
+        )
+
+
+def _fixed(value: object) -> list[Any] | str:
+    """For what the write itself may change."""
+    return constant_of(value) or token_of(value)
+
+
+def _conversation(context: object) -> object:
+    for read in _CONVERSATIONS:
+        with suppress(AttributeError, LookupError, TypeError, ValueError, RuntimeError):
+            if (found := read(context)) is not None:
+                return str(found)
+    return {"data": data} if (data := data_of(context)) else token_of(context)

@@ -1,0 +1,120 @@
+"""What tells calls with equal payloads apart, and how the gate learns of it.
+
+The gate joins equal requests, so whatever else decides where a write goes must be in the request.
+It may be secret, and reviewers read metadata: only digests keyed with the API key are sent.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import hmac
+import inspect
+import uuid
+import weakref
+from collections import deque
+from collections.abc import Callable, Mapping, Set
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from ._json import canonical, encode, is_model
+from .errors import Misconfigured, Unencodable
+
+MEMBER = "quorum_gate"
+"""The member of an intent's metadata that has the digests."""
+
+_PINNED_MAX = 32
+_tokens: dict[int, str] = {}
+# Objects without weak references stay alive while they have a token, or their id could be reused.
+_pinned: deque[object] = deque()
+
+
+@dataclass(frozen=True)
+class Origin:
+    """Where a call comes from, as JSON values. Calls join only if all of it is equal."""
+
+    known: tuple[Any, ...] = ()
+    """What is certain to make it another call, such as a conversation."""
+    presumed: tuple[Any, ...] = ()
+    """What may also differ in a retry, such as a connection. It does not get past a doubt."""
+    is_tool_call: bool = False
+    """An adapter made the key, and a model's repeat has another."""
+
+
+def seal(api_key: str, *parts: object) -> str:
+    return hmac.digest(f"origin {api_key}".encode(), canonical(parts).encode(), "sha256").hex()[:32]
+
+
+def name_of(function: Callable[..., Any]) -> str:
+    """Module and qualified name, the same whether the module is imported or run."""
+    function = inspect.unwrap(function)
+    while hasattr(function, "func") and not hasattr(function, "__qualname__"):
+        function = inspect.unwrap(function.func)
+    name: str = getattr(function, "__qualname__", type(function).__qualname__)
+    if name.endswith("<lambda>"):
+        raise Misconfigured("a lambda has no name to show to reviewers: pass action=")
+    body = function if inspect.isroutine(function) else type(function).__call__
+    file = getattr(body, "__globals__", {}).get("__file__")
+    if not isinstance(file, str):
+        return name
+    path = Path(file).absolute()
+    parts = [] if path.stem == "__init__" else [path.stem]
+    for folder in path.parents:
+        if not (folder / "__init__.py").exists():
+            break
+        parts.insert(0, folder.name)
+    return ".".join([*parts, name.replace(".<locals>", "")])
+
+
+def data_of(value: object) -> list[Any] | None:
+    """The value in a list if it is data, and so can be compared across processes."""
+    try:
+        # `encode` first, since it bounds depth and size.
+        if not isinstance(value, type) and not hasattr(value, "get_secret_value"):
+            encode(value)
+        return [encode(_unmasked(value))]
+    except (Unencodable, RecursionError):
+        return None
+
+
+def constant_of(value: object) -> list[Any] | None:
+    """`data_of` for what cannot change between a call and its repeat."""
+    try:
+        hash(value)
+    except TypeError:
+        return None
+    return data_of(value)
+
+
+def token_of(value: object) -> str:
+    """Names this very object, in this process."""
+    address, token = id(value), uuid.uuid4().hex
+    if (known := _tokens.setdefault(address, token)) is not token:
+        return known
+    try:
+        weakref.finalize(value, _tokens.pop, address, None)
+    except TypeError:
+        _pinned.append(value)
+        if len(_pinned) > _PINNED_MAX:
+            oldest = _pinned.popleft()
+            del _tokens[id(oldest)]
+    return token
+
+
+def _unmasked(value: Any) -> Any:
+    """With the secrets and private attributes that Pydantic's JSON hides."""
+    if isinstance(value, type):
+        return value.__qualname__
+    if hasattr(value, "get_secret_value"):
+        return value.get_secret_value()
+    if is_model(type(value)):
+        value = dict(value) | (value.__pydantic_private__ or {})
+    elif dataclasses.is_dataclass(value):
+        value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if isinstance(value, Mapping):
+        return {key: _unmasked(item) for key, item in value.items()}
+    if isinstance(value, list | tuple | deque):
+        return [_unmasked(item) for item in value]
+    if isinstance(value, Set):
+        return sorted((encode(_unmasked(item)) for item in value), key=canonical)
+    return value
