@@ -16,20 +16,19 @@ PROGRESS = {"progressToken": 1}
 
 
 @pytest.mark.routes("stdio", "child", "handshake")
-def test_an_error_is_a_doubt_unless_the_tool_is_atomic(shop):
-    failed = shop.connect().call("fail")
-    assert failed["isError"] and "disk full\nThe call int_" in text_of(failed)
-    assert "in doubt" in text_of(failed)
-    repeated = text_of(shop.connect().call("fail"))
-    assert "disk full" in repeated and "in doubt" in repeated
-    assert len(shop.calls()) == 1
+def test_an_error_may_have_changed_something_unless_the_tool_is_atomic(shop):
+    for _ in range(2):
+        failed = shop.connect().call("fail")
+        assert failed["isError"] and "disk full\nThe call int_" in text_of(failed)
+        assert "may have changed something" in text_of(failed)
     assert text_of(shop.connect("--atomic", "fail").call("fail", {"a": 1})) == "disk full"
-    assert shop.outcomes() == [("in_doubt", None), ("failed", "none")]
+    assert shop.outcomes() == [("failed", "unknown"), ("failed", "unknown"), ("failed", "none")]
 
 
 @pytest.mark.routes("handshake")
 def test_a_server_that_dies_during_a_call_leaves_it_in_doubt(shop):
     assert "in doubt" in text_of(shop.connect().call("crash"))
+    assert "until a reviewer has resolved it" in text_of(shop.connect().call("crash"))
     assert shop.outcomes() == [("in_doubt", None)]
     assert len(shop.calls()) == 1
 

@@ -71,6 +71,22 @@ def test_a_held_call_runs_once_when_it_is_repeated_after_its_approval(processes,
     assert "being carried out" in denial(hook.before("Write", {"a": 1}))
 
 
+def test_an_approval_is_for_its_session_and_directory(processes, gate):
+    hook = Hook(processes, gate, prefix="reviewed")
+
+    def reset(session, cwd):
+        hook.use = f"toolu_{next(NUMBERS)}"
+        call = {"tool_name": "Bash", "tool_input": {"command": "git reset --hard"}}
+        return hook.event("PreToolUse", session_id=session, cwd=cwd, **call)
+
+    intent = intent_in(denial(reset("a", "/scratch")))
+    assert gate.intent(intent)["metadata"] == {"session_id": "a", "cwd": "/scratch"}
+    gate.approve(intent)
+    for elsewhere in [("b", "/scratch"), ("a", "/prod")]:
+        assert intent_in(denial(reset(*elsewhere))) != intent
+    assert "updatedInput" in reset("a", "/scratch")
+
+
 def test_whatever_is_wrong_is_a_deny_with_status_200(processes, gate):
     event = {"hook_event_name": "PreToolUse", "session_id": "s", "tool_use_id": "t"}
     event |= {"tool_name": "Write", "tool_input": {}}

@@ -100,7 +100,9 @@ impl Hook {
         let input = input.ok_or_else(|| unusable("tool_input is not an object"))?;
         let key = call_key(event, event).ok_or_else(|| unusable("no session_id or tool_use_id"))?;
         self.make_room()?;
-        let order = self.claim(&tool, input, &key).await?;
+        // The same command does something else in another directory.
+        let place = json!({"session_id": event.text("session_id"), "cwd": event.text("cwd")});
+        let order = self.claim(&tool, input, (key.clone(), place)).await?;
         if !order.arguments.is_object() {
             let why = "the approved payload is not an object of arguments";
             order.report(&Outcome::not_done(why)).await;
@@ -122,13 +124,13 @@ impl Hook {
         &self,
         tool: &str,
         input: &serde_json::value::RawValue,
-        key: &str,
+        origin: (String, Value),
     ) -> Result<Order, String> {
         let failed = |error| {
             tracing::warn!(%error, "a call was denied: the gate did not allow it");
             not_asked(&error)
         };
-        let mut intent = self.gate.submit(tool, input, Some(key.into())).await.map_err(failed)?;
+        let mut intent = self.gate.submit(tool, input, Some(origin)).await.map_err(failed)?;
         tracing::info!(intent = intent.id, ?tool, phase = intent.phase.name(), "submitted");
         let ends = Instant::now() + self.wait;
         while intent.phase == Phase::Held && Instant::now() < ends {
@@ -162,13 +164,13 @@ impl Hook {
         let member = |key| event.raw(key).unwrap_or(&none);
         let outcome = match name {
             "PostToolUse" => Outcome::new(Effect::Done, "value", member("tool_response")),
-            "PostToolUseFailure" => Outcome::new(Effect::Witnessed, "error", member("error")),
+            "PostToolUseFailure" => Outcome::new(Effect::Failed, "error", member("error")),
             "PermissionDenied" => Outcome::new(Effect::Nothing, "message", member("reason")),
             // Nothing else tells of a call that was declined at Claude Code's own prompt.
             "PostToolBatch" => {
                 for call in event.get::<Vec<Object>>("tool_calls").unwrap_or_default() {
                     let said = call.raw("tool_response").unwrap_or(&none);
-                    let outcome = Outcome::new(Effect::Witnessed, "error", said);
+                    let outcome = Outcome::new(Effect::Failed, "error", said);
                     self.report(call_key(event, &call), outcome).await;
                 }
                 return;

@@ -122,7 +122,11 @@ impl Intent {
             Phase::Failed if self.changed_nothing => {
                 format!("The call {id} failed and changed nothing. It may be repeated.")
             }
-            Phase::InDoubt | Phase::Failed => format!("The call {id} is in doubt. {IN_DOUBT}"),
+            Phase::Failed => format!("The call {id} failed. {IN_DOUBT}"),
+            Phase::InDoubt => format!(
+                "The call {id} is in doubt. It may have changed something, so an equal call is \
+                 not sent until a reviewer has resolved it. Tell the user."
+            ),
             Phase::Blocked => format!("Blocked by policy as {id}: {rules}. {stop}"),
             Phase::Rejected => format!("A reviewer rejected {id}{remark}. {stop}"),
             Phase::Cancelled => format!("The call {id} was cancelled{remark}. {stop}"),

@@ -46,17 +46,22 @@ pub(crate) struct Change {
 }
 
 impl Gate {
-    /// Submits a call, or joins the equal one that is open.
+    /// Submits a call, or joins the equal one that is open. `origin` is its key, and metadata that
+    /// reviewers see and that an equal call must share.
     pub(crate) async fn submit(
         &self,
         tool: &str,
         arguments: &RawValue,
-        key: Option<String>,
+        origin: Option<(String, Value)>,
     ) -> Result<Intent, Error> {
-        let body = Object::of(&json!({
+        let mut body = Object::of(&json!({
             "resource": resource_of(&self.prefix, tool), "trigger": TRIGGER, "join": true,
             "expiresIn": seconds(self.expires_in),
         }));
+        let (key, metadata) = origin.unzip();
+        if let Some(metadata) = metadata {
+            body = body.with("metadata", &metadata);
+        }
         let request = Request::post(&["v1", "intents"], &Value::Null)
             .json_text(body.with("payload", arguments).to_string())
             .idempotency_key(key.unwrap_or_else(client::fresh_key));

@@ -33,8 +33,8 @@ pub(crate) enum Effect {
     Nothing,
     /// In doubt: an equal call is not carried out until a person resolves it.
     Unknown,
-    /// It failed before the eyes of a person, who decides whether it is repeated.
-    Witnessed,
+    /// The tool answered with an error. Its caller may correct the cause and call again.
+    Failed,
 }
 
 /// What is reported: `result` has `value`, `error` or `message`.
@@ -124,7 +124,7 @@ impl Order {
             Effect::Done => json!({"status": "succeeded"}),
             Effect::Nothing => json!({"status": "failed", "effect": "none"}),
             Effect::Unknown => json!({"status": "in_doubt"}),
-            Effect::Witnessed => json!({"status": "failed", "effect": "unknown"}),
+            Effect::Failed => json!({"status": "failed", "effect": "unknown"}),
         });
         for result in forms(&outcome.result) {
             let request = Request::post(&["v1", "executions", &self.id, "report"], &Value::Null)

@@ -110,7 +110,7 @@ impl Run<'_> {
             if !result.is("resultType", "input_required") {
                 // An earlier round may have changed something.
                 if !is_first && end.outcome.effect == Effect::Nothing && !self.is_atomic() {
-                    end.outcome.effect = Effect::Unknown;
+                    end.outcome.effect = Effect::Failed;
                 }
                 return end;
             }
@@ -275,7 +275,7 @@ impl Run<'_> {
     }
 
     fn judged(&self, response: Object) -> End {
-        let failed = if self.is_atomic() { Effect::Nothing } else { Effect::Unknown };
+        let failed = if self.is_atomic() { Effect::Nothing } else { Effect::Failed };
         let outcome = match (response.raw("error"), response.raw("result")) {
             // Servers also use the other codes after the tool has run: for an invalid output, or to
             // pass on an error of the client's.
@@ -317,18 +317,19 @@ impl End {
 
     /// The server's response, with a note where the model must know more than it says.
     fn for_client(&self, order: &Order) -> Object {
-        let doubt = format!("The call {} is in doubt. {IN_DOUBT}", order.intent);
         let Some(response) = self.response.clone() else {
             let why = self.outcome.result.text("message").unwrap_or_default();
             let text = match self.outcome.effect {
                 Effect::Nothing => format!("Nothing was done: {why}. The call may be repeated."),
-                _ => format!("{doubt} Cause: {why}."),
+                _ => format!("The call {} is in doubt. {IN_DOUBT} Cause: {why}.", order.intent),
             };
             let result = results::failure(&text).with("resultType", "complete");
             return message::result(&Value::Null, &result);
         };
         let note = match self.outcome.effect {
-            Effect::Unknown => doubt,
+            Effect::Unknown | Effect::Failed => {
+                format!("The call {} failed. {IN_DOUBT}", order.intent)
+            }
             _ if order.is_revised => results::REVISED.to_owned(),
             _ => return response,
         };

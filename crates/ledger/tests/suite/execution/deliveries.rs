@@ -114,6 +114,31 @@ fn a_channel_is_told_what_its_document_asks_for() {
     assert_eq!(told[1], "mail expired system -");
 }
 
+#[test]
+fn a_webhook_is_told_of_an_end_only_if_it_asks() {
+    let notices = [Notice::Expired, Notice::Executed, Notice::Failed, Notice::InDoubt];
+    for (notice, asks) in notices.into_iter().flat_map(|notice| [(notice, true), (notice, false)]) {
+        let mut scene = Scene::with_channels(Vec::new());
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(5));
+        let (agent, intent) = (Some(scene.agent), scene.submit("crm", 1));
+        let events = Some(notices.into_iter().filter(|one| (*one == notice) == asks).collect());
+        let (webhook, url, secret_sealed) = (WebhookId(7), "http://a/".into(), Vec::new());
+        let register = RegisterWebhook { intent, webhook, url, secret_sealed, events };
+        scene.node.send(agent, Command::RegisterWebhook(register));
+        if notice != Notice::Expired {
+            scene.node.send(agent, crate::support::phone::issue(intent));
+        }
+        match (notice, scene.node.head(intent).execution) {
+            (Notice::Executed | Notice::Failed, Some(order)) => {
+                scene.node.report_order(agent, order, None, notice == Notice::Executed);
+            }
+            _ => scene.node.pass(HOUR_MS),
+        }
+        let told: Vec<Notice> = scene.pending().iter().map(|row| row.notice).collect();
+        assert_eq!(told, Vec::from_iter(asks.then_some(notice)));
+    }
+}
+
 /// Sent once, a quarter of its time before it expires, and only while nobody has decided.
 #[test]
 fn people_are_reminded_before_a_held_intent_expires() {
