@@ -456,13 +456,13 @@ async fn a_slow_follower_holds_so_many_bytes_and_nobody_up() {
         })
         .await;
         let healed = Healed(disk.clone());
-        let leader = nodes.node(1);
         nodes.ways[&3].held.store(slow == Slow::Way, Ordering::SeqCst);
         disk.hangs.store(slow == Slow::Disk, Ordering::SeqCst);
         let (mut most, mut last) = (0, LogIndex(0));
         for number in 0..COMMANDS {
             last = nodes.propose(1, create_large_namespace(1_000 + number, COMMAND_BYTES)).await;
-            most = most.max(leader.held_bytes());
+            // On a busy machine node 2 may take the lead.
+            most = most.max(nodes.node(1).held_bytes()).max(nodes.node(2).held_bytes());
         }
         // The other follower keeps up, and holds what it has not acknowledged at that moment.
         let bound = 2 * REPLICATION_HELD_BYTES_MAX;
@@ -473,10 +473,10 @@ async fn a_slow_follower_holds_so_many_bytes_and_nobody_up() {
             let member = status.members.iter().find(|member| member.node == NodeId(3));
             member.and_then(|member| member.matched) < Some(last)
         };
-        assert!(behind(&leader.status()), "it was slow");
+        assert!([1, 2].iter().all(|node| behind(&nodes.node(*node).status())), "it was slow");
         nodes.ways[&3].held.store(false, Ordering::SeqCst);
         drop(healed);
-        nodes.until(1, |status| !behind(status)).await;
+        nodes.until(3, |status| status.applied >= last).await;
         nodes.assert_equal(1).await;
     }
 }
