@@ -186,7 +186,10 @@ impl Gate {
     /// Only of an intent as [`Gate::submit`] makes it: with another trigger, a named policy or
     /// metadata, other rules may have judged it.
     fn tool_in(&self, intent: &Value) -> Option<String> {
-        let is_plain = intent["policy_id"].is_null() && intent["metadata"].is_null();
+        // No rule reads what the hook says about a call's origin.
+        let mut metadata = intent["metadata"].as_object().into_iter().flat_map(|all| all.keys());
+        let is_origin = metadata.all(|key| matches!(key.as_str(), "session_id" | "cwd"));
+        let is_plain = intent["policy_id"].is_null() && is_origin;
         let resource = intent["resource"].as_str().filter(|_| intent["trigger"] == TRIGGER)?;
         tool_of(&self.prefix, resource).filter(|_| is_plain)
     }
