@@ -8,7 +8,9 @@ mod deploy;
 mod dev;
 mod grpc;
 mod python_client;
+mod retries;
 #[path = "../support/mod.rs"]
 mod support;
+mod tls;
 mod ui;
 mod worker;

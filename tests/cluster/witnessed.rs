@@ -57,8 +57,12 @@ impl Witness {
 
     /// Its answer to a request: the status and the text.
     async fn asked(&self, request: &AddCheckpoint) -> (u16, String) {
-        let http =
-            reqwest::Client::builder().no_proxy().timeout(DEADLINE).build().expect("a client");
+        let http = client::TlsFiles::default()
+            .transport(false)
+            .unwrap()
+            .timeout(DEADLINE)
+            .build()
+            .expect("a client");
         let url = format!("{}/add-checkpoint", self.url);
         let answer = http.post(url).body(request.to_string()).send().await.expect("it answers");
         (answer.status().as_u16(), answer.text().await.expect("a text"))

@@ -19,7 +19,7 @@ pub enum EndpointError {
     #[error("`{0}` is not a valid URL; write it like http://127.0.0.1:4000")]
     NoAddress(String),
     /// A scheme that this build does not support.
-    #[error("`{address}`: this build supports http, not {scheme}")]
+    #[error("`{address}`: use http or https, not {scheme}")]
     Scheme {
         /// As written.
         address: String,
@@ -59,6 +59,11 @@ impl Endpoint {
         }
     }
 
+    /// Whether it speaks TLS.
+    pub(crate) fn is_https(&self) -> bool {
+        self.0.scheme() == "https"
+    }
+
     /// The URL of a path below this endpoint. Each segment is percent-encoded.
     pub(crate) fn url(&self, segments: &[String], query: &[(String, String)]) -> Url {
         let mut url = self.0.clone();
@@ -81,8 +86,7 @@ impl FromStr for Endpoint {
         if !url.username().is_empty() || url.password().is_some() {
             return Err(EndpointError::Credentials);
         }
-        // The one place to change when this build supports TLS (see also `send::transport`).
-        if url.scheme() != "http" {
+        if !matches!(url.scheme(), "http" | "https") {
             // `localhost:4000` seems to have the scheme `localhost`.
             if !text.contains("://") {
                 return Err(EndpointError::NoAddress(text.to_owned()));
@@ -126,7 +130,8 @@ mod tests {
             ("", "no endpoint is configured; write one like http://127.0.0.1:4000"),
             ("localhost:4000", &format!("`localhost:4000` {no_address}")),
             ("127.0.0.1:4000", &format!("`127.0.0.1:4000` {no_address}")),
-            ("https://a:1", "`https://a:1`: this build supports http, not https"),
+            ("https://a:1", "[https://a:1]"),
+            ("ftp://a:1", "`ftp://a:1`: use http or https, not ftp"),
             ("http://a:1/v1", "`http://a:1/v1` must end after host and port"),
             ("http://user:word@a:1", "an endpoint must not contain credentials; use the API key"),
         ];

@@ -7,7 +7,7 @@ use std::fmt;
 use serde_json::Value;
 
 use crate::answer::ApiResponse;
-use crate::endpoint::EndpointError;
+use crate::endpoint::{Endpoint, EndpointError};
 
 /// Why a request failed.
 #[derive(Debug, thiserror::Error)]
@@ -47,6 +47,38 @@ pub struct FailedAttempt {
     pub endpoint: String,
     /// What went wrong.
     pub what: String,
+    /// See [`Error::open_key`].
+    pub open_key: Option<String>,
+}
+
+impl Error {
+    /// The `Idempotency-Key` of a change whose outcome is unknown. Sent again with this key, it
+    /// takes effect once.
+    #[must_use]
+    pub fn open_key(&self) -> Option<&str> {
+        match self {
+            Self::Unreachable(attempts) => attempts.first()?.open_key.as_deref(),
+            Self::NoQuorum(refusal) => refusal.open_key.as_deref(),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn with_open_key(mut self, key: String) -> Self {
+        match &mut self {
+            Self::Unreachable(attempts) => {
+                attempts.iter_mut().for_each(|attempt| attempt.open_key = Some(key.clone()));
+            }
+            Self::NoQuorum(refusal) => refusal.open_key = Some(key),
+            _ => {}
+        }
+        self
+    }
+}
+
+impl FailedAttempt {
+    pub(crate) fn at(endpoint: &Endpoint, what: String) -> Self {
+        Self { endpoint: endpoint.to_string(), what, open_key: None }
+    }
 }
 
 /// An error response.
@@ -64,6 +96,8 @@ pub struct Refusal {
     pub request_id: Option<String>,
     /// The whole body.
     pub body: Value,
+    /// See [`Error::open_key`].
+    pub open_key: Option<String>,
 }
 
 impl Refusal {
@@ -87,6 +121,7 @@ impl Refusal {
             request_id: field("request_id")
                 .or_else(|| answer.header("x-request-id").map(str::to_owned)),
             body: answer.body.clone(),
+            open_key: None,
         }
     }
 

@@ -114,7 +114,7 @@ impl Events {
                     Err(_) => "timed out".to_owned(),
                 };
                 silent.retain(|trouble| trouble.endpoint != endpoint.to_string());
-                silent.push(FailedAttempt { endpoint: endpoint.to_string(), what });
+                silent.push(FailedAttempt::at(&endpoint, what));
                 self.endpoint += 1;
             }
             let pause = backoff.pause();

@@ -14,6 +14,7 @@ mod events;
 mod intents;
 mod request;
 mod send;
+mod tls;
 
 pub use answer::ApiResponse;
 pub use backoff::Backoff;
@@ -24,3 +25,4 @@ pub use events::{Event, Events};
 pub use intents::{Decision, Resolution, Submitted, Verdict};
 pub use request::{Method, Request, Shape, fresh_key};
 pub use send::{Client, Settings};
+pub use tls::TlsFiles;

@@ -64,6 +64,8 @@ pub struct Request {
     pub(crate) headers: Vec<(&'static str, String)>,
     pub(crate) body: Body,
     pub(crate) idempotency_key: Option<String>,
+    /// Nobody chose the key.
+    pub(crate) has_drawn_key: bool,
     pub(crate) patience: Duration,
     pub(crate) anonymous: bool,
     pub(crate) expected: Vec<(&'static str, Shape)>,
@@ -80,6 +82,7 @@ impl Request {
             headers: Vec::new(),
             body: Body::None,
             idempotency_key: (method == Method::Post).then(fresh_key),
+            has_drawn_key: method == Method::Post,
             patience: Duration::ZERO,
             anonymous: false,
             expected: Vec::new(),
@@ -136,6 +139,7 @@ impl Request {
     pub(crate) fn lines(mut self, lines: Vec<u8>) -> Self {
         self.body = Body::Lines(lines);
         self.idempotency_key = None;
+        self.has_drawn_key = false;
         self
     }
 
@@ -165,6 +169,7 @@ impl Request {
     /// With the caller's `Idempotency-Key`, so that a later run of the program is a retry too.
     #[must_use]
     pub fn idempotency_key(mut self, key: impl Into<String>) -> Self {
+        self.has_drawn_key = false;
         self.idempotency_key = Some(key.into());
         self
     }

@@ -15,6 +15,7 @@ use crate::backoff::Backoff;
 use crate::endpoint::Endpoint;
 use crate::error::{Error, FailedAttempt, Refusal};
 use crate::request::{Body, Method, Request, fresh_key, missing};
+use crate::tls::{self, TlsFiles};
 
 /// Deadline of a request with all retries, without its patience.
 const DEADLINE: Duration = Duration::from_secs(15);
@@ -41,6 +42,11 @@ pub struct Settings {
     pub key: Option<String>,
     /// Deadline of a request with all retries, without its patience.
     pub deadline: Duration,
+    /// For `https` endpoints.
+    pub tls: TlsFiles,
+    /// The `Idempotency-Key` of requests that name none, in place of a new one for each: for a
+    /// program that makes one change, and is run again to learn its outcome.
+    pub idempotency_key: Option<String>,
 }
 
 /// The client. Cheap to clone.
@@ -50,6 +56,7 @@ pub struct Client {
     pub(crate) endpoints: Vec<Endpoint>,
     authorization: Option<HeaderValue>,
     pub(crate) deadline: Duration,
+    idempotency_key: Option<String>,
 }
 
 /// The result of one attempt.
@@ -57,13 +64,21 @@ enum AttemptResult {
     Answered(ApiResponse),
     /// No response; another endpoint may give one.
     Silent(FailedAttempt),
+    /// No connection.
+    Unsent(FailedAttempt),
 }
 
 impl Settings {
     /// These endpoints, without a key, with the default deadline.
     #[must_use]
     pub fn new(endpoints: Vec<Endpoint>) -> Self {
-        Self { endpoints, key: None, deadline: DEADLINE }
+        Self {
+            endpoints,
+            key: None,
+            deadline: DEADLINE,
+            tls: TlsFiles::default(),
+            idempotency_key: None,
+        }
     }
 
     /// With this API key.
@@ -78,17 +93,18 @@ impl Client {
     /// A client of these endpoints.
     ///
     /// # Errors
-    /// Without endpoints, and for a key that is not allowed in a header.
+    /// Without endpoints, for a key that is not allowed in a header, and for unusable TLS files.
     pub fn new(settings: Settings) -> Result<Self, Error> {
         if settings.endpoints.is_empty() {
             return Err(crate::EndpointError::Empty.into());
         }
         let authorization = settings.key.as_deref().map(bearer).transpose()?;
         Ok(Self {
-            http: transport()?,
+            http: transport(&settings)?,
             endpoints: settings.endpoints,
             authorization,
             deadline: settings.deadline,
+            idempotency_key: settings.idempotency_key,
         })
     }
 
@@ -170,10 +186,7 @@ impl Client {
         };
         let name = endpoint.to_string();
         let silent = |error: &reqwest::Error| {
-            Error::Unreachable(vec![FailedAttempt {
-                endpoint: name.clone(),
-                what: innermost(error),
-            }])
+            Error::Unreachable(vec![FailedAttempt::at(endpoint, innermost(error))])
         };
         let request = Request::get(segments).anonymous();
         let built = self.build(endpoint, &request, &fresh_key()).timeout(self.deadline);
@@ -194,7 +207,21 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`] without [`Error::Refused`].
-    pub async fn send_raw(&self, request: Request) -> Result<ApiResponse, Error> {
+    pub async fn send_raw(&self, mut request: Request) -> Result<ApiResponse, Error> {
+        if let Some(key) = self.idempotency_key.as_ref().filter(|_| request.has_drawn_key) {
+            request.idempotency_key = Some(key.clone());
+        }
+        let mut may_have_happened = false;
+        let sent = self.send_in_rounds(&request, &mut may_have_happened).await;
+        let Some(key) = request.idempotency_key.filter(|_| may_have_happened) else { return sent };
+        sent.map_err(|error| error.with_open_key(key))
+    }
+
+    async fn send_in_rounds(
+        &self,
+        request: &Request,
+        may_have_happened: &mut bool,
+    ) -> Result<ApiResponse, Error> {
         let ends = Instant::now() + self.deadline + request.patience;
         let request_id = fresh_key();
         let mut backoff = Backoff::default();
@@ -206,16 +233,21 @@ impl Client {
                 let left = ends.saturating_duration_since(Instant::now());
                 if left.is_zero() {
                     let what = "not tried: the deadline had passed".to_owned();
-                    silent.push(FailedAttempt { endpoint: endpoint.to_string(), what });
+                    silent.push(FailedAttempt::at(endpoint, what));
                     continue;
                 }
-                match self.try_one(endpoint, &request, &request_id, left).await? {
+                match self.try_one(endpoint, request, &request_id, left).await? {
                     AttemptResult::Answered(answer) if answer.status == 503 => {
                         asked_to_wait = asked_to_wait.max(retry_after(&answer));
+                        *may_have_happened |= answer.text("outcome") != Some("none");
                         unavailable = Some(Refusal::of(&answer));
                     }
                     AttemptResult::Answered(answer) => return Ok(answer),
-                    AttemptResult::Silent(trouble) => silent.push(trouble),
+                    AttemptResult::Unsent(trouble) => silent.push(trouble),
+                    AttemptResult::Silent(trouble) => {
+                        *may_have_happened = true;
+                        silent.push(trouble);
+                    }
                 }
             }
             let pause = backoff.pause().max(asked_to_wait);
@@ -239,13 +271,13 @@ impl Client {
     ) -> Result<AttemptResult, Error> {
         let patience = TRY + request.patience;
         let limit = if self.endpoints.len() > 1 { left.min(patience) } else { left };
-        let silent =
-            |what| AttemptResult::Silent(FailedAttempt { endpoint: endpoint.to_string(), what });
+        let failed = |error| FailedAttempt::at(endpoint, innermost(&error));
         let built = self.build(endpoint, request, request_id).timeout(limit);
         let response = match built.send().await {
             Ok(response) => response,
             Err(error) if error.is_builder() => return Err(Error::Setup(innermost(&error))),
-            Err(error) => return Ok(silent(innermost(&error))),
+            Err(error) if error.is_connect() => return Ok(AttemptResult::Unsent(failed(error))),
+            Err(error) => return Ok(AttemptResult::Silent(failed(error))),
         };
         let (status, headers) = (response.status().as_u16(), response.headers().clone());
         let bytes = match body_of(response).await {
@@ -255,7 +287,7 @@ impl Client {
                 return Err(Error::NotAGate { endpoint: endpoint.to_string(), what });
             }
             // The request may have been processed; a retry with the same key finds out.
-            Err(error) => return Ok(silent(innermost(&error))),
+            Err(error) => return Ok(AttemptResult::Silent(failed(error))),
         };
         let endpoint = endpoint.to_string();
         let is_lines = headers.get(CONTENT_TYPE).is_some_and(|kind| kind == NDJSON);
@@ -317,12 +349,10 @@ fn parsed(bytes: &[u8], is_lines: bool) -> Option<Value> {
     lines.map(Value::Array)
 }
 
-/// The configured HTTP library. TLS is enabled here and in `Endpoint::from_str`. Proxy variables
-/// of the environment are ignored: keys go to the endpoint and nowhere else.
-fn transport() -> Result<reqwest::Client, Error> {
-    reqwest::Client::builder()
-        .no_proxy()
-        .redirect(reqwest::redirect::Policy::none())
+fn transport(settings: &Settings) -> Result<reqwest::Client, Error> {
+    settings
+        .tls
+        .transport(settings.endpoints.iter().any(Endpoint::is_https))?
         .connect_timeout(CONNECT)
         .user_agent(concat!("qgate/", env!("CARGO_PKG_VERSION")))
         .build()
@@ -360,6 +390,9 @@ pub(crate) fn innermost(error: &reqwest::Error) -> String {
     }
     let mut innermost: &dyn std::error::Error = error;
     while let Some(source) = innermost.source() {
+        if let Some(explained) = tls::explained(source) {
+            return explained;
+        }
         innermost = source;
     }
     innermost.to_string()

@@ -7,7 +7,7 @@ use ledger::{
     Command, Envelope, LowSpace, Reply, RequestKey, Sender, WitnessKey, encode_command, query,
 };
 use tokio::time::Instant;
-use types::{NamespaceId, NodeId, Phase};
+use types::{Digest, NamespaceId, NodeId, Phase};
 
 use crate::admin::checks::DocumentChecks;
 use crate::errors::GateError;
@@ -99,6 +99,35 @@ impl Gate {
     /// [`GateError::UnknownKey`] or [`GateError::Inactive`].
     pub fn authenticate(&self, key: &str) -> Result<Caller, GateError> {
         self.callers.find(self.log.as_ref(), &crate::keys::hash(key))
+    }
+
+    /// As [`Gate::authenticate`], by the hash of the key.
+    ///
+    /// # Errors
+    /// As there.
+    pub fn caller_of(&self, key_hash: &Digest) -> Result<Caller, GateError> {
+        self.callers.find(self.log.as_ref(), key_hash)
+    }
+
+    /// The hash of the newest key of the principal that a client certificate names, as `agt_…` or
+    /// `NAMESPACE/agt_…`. The principal acts as with that key.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn key_of_certified(&self, common_name: &str) -> Result<Option<Digest>, GateError> {
+        let (namespace, id) = common_name.rsplit_once('/').unwrap_or(("default", common_name));
+        let Ok(id) = id.parse() else { return Ok(None) };
+        let (hash, _) = self.look(|state, _| {
+            let Some(namespace) = query::namespace_by_name(state, namespace)? else {
+                return Ok(None);
+            };
+            let agent = query::agent(state, namespace, id)?;
+            let Some(key) = agent.and_then(|agent| agent.keys.last().copied()) else {
+                return Ok(None);
+            };
+            Ok(query::key(state, key)?.map(|row| row.hash))
+        })?;
+        Ok(hash)
     }
 
     /// Sends a command of a caller and waits for its answer.

@@ -9,65 +9,67 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures::{Stream, stream};
+use futures::{Stream, StreamExt as _, stream};
+use tls::{ClientName, Connection, Entrance};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio::time::{Sleep, sleep};
+use tokio::time::sleep;
 use tonic::transport::server::Connected;
 use types::limits::{CONNECTIONS_MAX, HEAD_WAIT_MS_MAX};
 
 /// Back-off after a failed accept, for example when no file descriptors are left.
 const ACCEPT_REST: Duration = Duration::from_millis(50);
-/// Length of the HTTP/2 connection preface.
-const PREFACE_BYTES: usize = 24;
 
-/// Accepts connections up to the limit.
-pub(crate) fn arrivals(listener: TcpListener) -> impl Stream<Item = io::Result<Arrived>> {
+/// Accepts connections up to the limit; a slow handshake delays no other.
+pub(crate) fn arrivals(
+    listener: TcpListener,
+    entrance: Entrance,
+) -> impl Stream<Item = io::Result<Arrived>> {
     let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    stream::unfold((listener, places), |(listener, places)| async move {
-        let arrived = loop {
+    let accepted = stream::unfold((listener, places), |(listener, places)| async move {
+        let accepted = loop {
             match next(&listener, &places).await {
-                Ok(arrived) => break arrived,
+                Ok(accepted) => break accepted,
                 Err(error) => {
                     tracing::warn!(%error, "cannot accept a gRPC connection");
                     sleep(ACCEPT_REST).await;
                 }
             }
         };
-        Some((Ok(arrived), (listener, places)))
-    })
+        Some((accepted, (listener, places)))
+    });
+    let take = move |(tcp, place)| {
+        let entrance = entrance.clone();
+        async move {
+            let stream = entrance.take(tcp, Duration::from_millis(HEAD_WAIT_MS_MAX)).await?;
+            stream.is_http2.then_some(Ok(Arrived { stream, _place: place }))
+        }
+    };
+    accepted.map(take).buffer_unordered(CONNECTIONS_MAX).filter_map(std::future::ready)
 }
 
-async fn next(listener: &TcpListener, places: &Arc<Semaphore>) -> io::Result<Arrived> {
+async fn next(
+    listener: &TcpListener,
+    places: &Arc<Semaphore>,
+) -> io::Result<(TcpStream, OwnedSemaphorePermit)> {
     // The semaphore is never closed, so this cannot fail.
     let place = places.clone().acquire_owned().await.map_err(io::Error::other)?;
-    let (stream, _) = listener.accept().await?;
-    if let Err(error) = stream.set_nodelay(true) {
-        tracing::debug!(%error, "cannot set TCP_NODELAY");
-    }
-    let ends = Box::pin(sleep(Duration::from_millis(HEAD_WAIT_MS_MAX)));
-    let preface = Some(Preface { bytes_left: PREFACE_BYTES, ends });
-    Ok(Arrived { stream, preface, _place: place })
+    Ok((listener.accept().await?.0, place))
 }
 
 /// A connection with its semaphore permit.
 pub(crate) struct Arrived {
-    stream: TcpStream,
-    /// `None` once it has arrived.
-    preface: Option<Preface>,
+    stream: Connection,
     _place: OwnedSemaphorePermit,
 }
 
-struct Preface {
-    bytes_left: usize,
-    ends: Pin<Box<Sleep>>,
-}
-
 impl Connected for Arrived {
-    type ConnectInfo = ();
+    type ConnectInfo = Option<ClientName>;
 
-    fn connect_info(&self) {}
+    fn connect_info(&self) -> Option<ClientName> {
+        self.stream.client.clone()
+    }
 }
 
 impl AsyncRead for Arrived {
@@ -76,17 +78,7 @@ impl AsyncRead for Arrived {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let this = self.get_mut();
-        let before = buffer.filled().len();
-        let read = Pin::new(&mut this.stream).poll_read(context, buffer);
-        let Some(preface) = &mut this.preface else { return read };
-        preface.bytes_left = preface.bytes_left.saturating_sub(buffer.filled().len() - before);
-        if preface.bytes_left == 0 {
-            this.preface = None;
-        } else if read.is_pending() && preface.ends.as_mut().poll(context).is_ready() {
-            return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
-        }
-        read
+        Pin::new(&mut self.get_mut().stream).poll_read(context, buffer)
     }
 }
 

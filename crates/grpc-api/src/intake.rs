@@ -19,7 +19,7 @@ use tower::{Layer, Service};
 use types::limits::{BODY_WAIT_MS_MAX, INLINE_BYTES_MAX};
 
 use crate::http::Http;
-use crate::question::forwarded;
+use crate::question::{forward, note_client};
 
 /// The layer in front of all services.
 #[derive(Clone)]
@@ -54,7 +54,8 @@ where
         self.inner.poll_ready(context)
     }
 
-    fn call(&mut self, request: Request<Body>) -> Self::Future {
+    fn call(&mut self, mut request: Request<Body>) -> Self::Future {
+        note_client(&mut request);
         // Calls the instance that reported ready, not its clone.
         let next = self.inner.clone();
         let mut inner = std::mem::replace(&mut self.inner, next);
@@ -81,7 +82,7 @@ async fn take_in(http: &Http, request: Request<Body>) -> Result<Request<Body>, S
             let mut request = Request::new(Body::new(whole));
             *request.method_mut() = Method::POST;
             *request.uri_mut() = head.uri.clone();
-            *request.headers_mut() = forwarded(&head.headers);
+            forward(&head.headers, &mut request);
             http.take_in(request).await?
         }
     };

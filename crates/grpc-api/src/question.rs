@@ -5,11 +5,12 @@
 
 use bytes::Bytes;
 use http_body_util::Full;
-use hyper::header::HeaderName;
+use hyper::header::{HeaderName, HeaderValue};
 use hyper::{HeaderMap, Method, Request};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use proto::gate::{Freshness, LeafFilter, ReadConsistency};
 use serde::Serialize;
+use tls::ClientName;
 use tonic::Status;
 use tonic::body::Body;
 
@@ -20,6 +21,9 @@ use crate::refusal::unreadable;
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-');
 /// Metadata that is forwarded as headers.
 const FORWARDED: [&str; 3] = ["authorization", "idempotency-key", "x-request-id"];
+
+/// See [`note_client`].
+const CLIENT: &str = "gate-client-certificate";
 
 /// A request before it is sent.
 pub(crate) struct Question {
@@ -98,14 +102,27 @@ impl Question {
         let body = Body::new(Full::new(Bytes::from(self.body)));
         let request = Request::builder().method(self.method).uri(self.target).body(body);
         let mut request = request.map_err(|error| unreadable(error.to_string()))?;
-        *request.headers_mut() = forwarded(caller);
+        forward(caller, &mut request);
         Ok(request)
     }
 }
 
-/// The headers of a call that the HTTP API gets.
-pub(crate) fn forwarded(caller: &HeaderMap) -> HeaderMap {
-    picked(caller, &FORWARDED)
+/// Puts the name in the connection's client certificate into the metadata of a call, which is all
+/// that services pass on, in place of whatever the caller wrote there.
+pub(crate) fn note_client(call: &mut Request<Body>) {
+    let client = call.extensions().get::<Option<ClientName>>().cloned().flatten();
+    match client.and_then(|ClientName(name)| HeaderValue::from_str(&name).ok()) {
+        Some(name) => call.headers_mut().insert(CLIENT, name),
+        None => call.headers_mut().remove(CLIENT),
+    };
+}
+
+/// Gives a request to the HTTP API the headers and the client of a call.
+pub(crate) fn forward(caller: &HeaderMap, request: &mut Request<Body>) {
+    *request.headers_mut() = picked(caller, &FORWARDED);
+    if let Some(name) = caller.get(CLIENT).and_then(|name| name.to_str().ok()) {
+        request.extensions_mut().insert(ClientName(name.into()));
+    }
 }
 
 /// All values of the headers with these names.

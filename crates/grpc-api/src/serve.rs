@@ -8,15 +8,16 @@ use std::time::Duration;
 
 use proto::gate::audit_server::AuditServer;
 use proto::gate::intents_server::IntentsServer;
+use proto::health::health_check_response::ServingStatus;
 use proto::health::health_server::HealthServer;
 use tokio::net::TcpListener;
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 use tonic::transport::Server;
 use types::limits::{BODY_BYTES_MAX, DRAIN_MS_MAX, GRPC_STREAMS_MAX};
 
 use crate::arrivals::arrivals;
 use crate::audit::AuditService;
-use crate::health::HealthService;
+use crate::health::{HealthService, keep_checking};
 use crate::http::Http;
 use crate::intake::Intake;
 use crate::intents::IntentsService;
@@ -32,12 +33,18 @@ const SILENCE_MAX: Duration = Duration::from_secs(20);
 /// If the server fails.
 pub async fn serve(
     listener: TcpListener,
+    entrance: tls::Entrance,
     http: Http,
     shutdown: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
     let (stop, stopped) = oneshot::channel();
+    let (checks, status) = watch::channel(ServingStatus::Unknown);
+    let checking = keep_checking(http.clone(), checks);
     let told = async move {
-        shutdown.await;
+        tokio::select! {
+            () = shutdown => {}
+            () = checking => {}
+        }
         // The receiver is gone if the server has ended already.
         let _ = stop.send(());
     };
@@ -49,8 +56,8 @@ pub async fn serve(
         .layer(Intake(http.clone()))
         .add_service(intents.max_decoding_message_size(BODY_BYTES_MAX))
         .add_service(AuditServer::new(AuditService(http.clone())))
-        .add_service(HealthServer::new(HealthService(http)))
-        .serve_with_incoming_shutdown(arrivals(listener), told);
+        .add_service(HealthServer::new(HealthService { http, status }))
+        .serve_with_incoming_shutdown(arrivals(listener, entrance), told);
     let drained = async {
         if stopped.await.is_err() {
             // The server ended without a stop signal; the other branch returns its error.

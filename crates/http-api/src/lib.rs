@@ -24,6 +24,7 @@ use gate::Gate;
 pub use intents::offline::read_intent;
 pub use server::exporter::{Exporter, Sampler, Samplers};
 pub use server::state::HttpConfig;
+pub use tls::Entrance;
 
 /// The HTTP API of one node. Requests from its listener and from this process share the limits for
 /// requests in flight and for buffered bodies.

@@ -146,9 +146,13 @@ async fn requests_are_found_by_their_id_and_secrets_never() {
     let address = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();
     let config = HttpConfig { version: "0.0.0-test", audit_is_public: false };
-    let serving = http_api::HttpServer::new(api.gate.clone(), config).serve(listener, async move {
-        let _ = stopped.await;
-    });
+    let serving = http_api::HttpServer::new(api.gate.clone(), config).serve(
+        listener,
+        http_api::Entrance::plain("http"),
+        async move {
+            let _ = stopped.await;
+        },
+    );
     let serving = tokio::spawn(serving);
     let (secrets, intent) = drive(&api, address).await;
     stop.send(()).unwrap();

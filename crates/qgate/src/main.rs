@@ -47,6 +47,14 @@ fn main() -> ExitCode {
 
 fn run(cli: Cli) -> Outcome {
     let Cli { global, command } = cli;
+    let makes_many_changes = matches!(
+        command,
+        Command::Dev(_) | Command::Demo(_) | Command::Mcp(_) | Command::Hook(_) | Command::Bench(_)
+    );
+    if makes_many_changes && global.idempotency_key.is_some() {
+        let what = "--idempotency-key names one change, and this command makes many";
+        return Err(Failure::usage(what).next("run it without the option"));
+    }
     let threads = match &command {
         Command::Serve(args) => args.threads(),
         _ => 1,

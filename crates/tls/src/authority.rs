@@ -2,7 +2,7 @@
 //!
 //! Text in, text out: the caller keeps the files. Whoever has a CA already issues each node a
 //! certificate from that one, with the node's name among its DNS names.
-//! Invariant: a CA signs nodes only, no intermediate CAs, and no certificate outlives it.
+//! Invariant: a CA signs no intermediate CAs, and no certificate outlives it.
 
 use std::fmt;
 use std::time::{Duration, SystemTime};
@@ -138,6 +138,31 @@ impl Authority {
         extra_names: &[String],
         valid_days: u32,
     ) -> Result<CertificateAndKey, AuthorityError> {
+        // The full name is longer than a common name may be.
+        self.sign(&format!("node-{}", node.node()), Some(node), extra_names, valid_days)
+    }
+
+    /// Issues a certificate that names no node: for a listener with these DNS names and IP
+    /// addresses, or for the client with this common name.
+    ///
+    /// # Errors
+    /// As for [`Authority::issue`].
+    pub fn issue_for(
+        &self,
+        common_name: &str,
+        names: &[String],
+        valid_days: u32,
+    ) -> Result<CertificateAndKey, AuthorityError> {
+        self.sign(common_name, None, names, valid_days)
+    }
+
+    fn sign(
+        &self,
+        common_name: &str,
+        node: Option<&NodeName>,
+        extra_names: &[String],
+        valid_days: u32,
+    ) -> Result<CertificateAndKey, AuthorityError> {
         if !(1..=NODE_DAYS_MAX).contains(&valid_days) {
             return Err(AuthorityError::Days(valid_days));
         }
@@ -149,11 +174,9 @@ impl Authority {
                 return Err(AuthorityError::ExtraName(name.clone()));
             }
         }
-        let mut names = vec![node.to_string()];
-        names.extend_from_slice(extra_names);
-        let named = CertificateParams::new(names).map_err(failed)?;
-        // The full name is longer than a common name may be.
-        let mut parameters = parameters(&format!("node-{}", node.node()), valid_days)?;
+        let names = node.map(NodeName::to_string).into_iter().chain(extra_names.iter().cloned());
+        let named = CertificateParams::new(names.collect::<Vec<_>>()).map_err(failed)?;
+        let mut parameters = parameters(common_name, valid_days)?;
         parameters.subject_alt_names = named.subject_alt_names;
         parameters.is_ca = IsCa::ExplicitNoCa;
         parameters.use_authority_key_identifier_extension = true;

@@ -16,6 +16,8 @@ use crate::name::{NodeName, is_in_domain};
 pub(crate) struct Contents {
     /// DNS names in the domain of nodes, as they are spelled.
     node_names: Vec<String>,
+    /// The common name of its subject, if it has exactly one.
+    pub(crate) common_name: Option<String>,
     /// It is a CA certificate.
     pub(crate) is_authority: bool,
     /// When it expires, in seconds since 1970.
@@ -46,8 +48,11 @@ impl Contents {
                 _ => {}
             }
         }
+        let mut common_names = parsed.subject().iter_common_name();
+        let common_name = common_names.next().filter(|_| common_names.next().is_none());
         Ok(Self {
             node_names,
+            common_name: common_name.and_then(|name| name.as_str().ok()).map(str::to_owned),
             is_authority: parsed.is_ca(),
             ends_at: parsed.validity().not_after.timestamp().try_into().unwrap_or(0),
             public_key: parsed.public_key().raw.to_vec(),

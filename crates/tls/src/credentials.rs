@@ -76,9 +76,9 @@ impl Credentials {
 }
 
 /// One of the files.
-struct Source<'a> {
-    role: &'static str,
-    path: &'a Path,
+pub(crate) struct Source<'a> {
+    pub(crate) role: &'static str,
+    pub(crate) path: &'a Path,
 }
 
 impl Source<'_> {
@@ -86,7 +86,7 @@ impl Source<'_> {
         TlsError::File { role: self.role, path: self.path.into(), problem: problem.into(), next }
     }
 
-    fn fault(&self, Fault { problem, next }: Fault) -> TlsError {
+    pub(crate) fn fault(&self, Fault { problem, next }: Fault) -> TlsError {
         self.error(format!("the certificate {problem}"), next)
     }
 
@@ -116,7 +116,7 @@ impl Source<'_> {
 }
 
 /// All certificates of a file; at least one.
-fn certificates(source: &Source<'_>) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+pub(crate) fn certificates(source: &Source<'_>) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let bytes = source.read()?;
     let mut found = Vec::new();
     for certificate in CertificateDer::pem_slice_iter(&bytes) {
@@ -130,7 +130,7 @@ fn certificates(source: &Source<'_>) -> Result<Vec<CertificateDer<'static>>, Tls
 
 /// The unexpired CAs of the CA file, and when the last of them expires. Verification does not check
 /// a CA's expiry, so an expired one is dropped here, at the next read.
-fn authorities(
+pub(crate) fn authorities(
     source: &Source<'_>,
     now: UnixTime,
 ) -> Result<(Vec<CertificateDer<'static>>, u64), TlsError> {
@@ -152,7 +152,7 @@ fn authorities(
     Ok((found, last_end))
 }
 
-fn roots(
+pub(crate) fn roots(
     source: &Source<'_>,
     authorities: &[CertificateDer<'static>],
 ) -> Result<RootCertStore, TlsError> {
@@ -200,7 +200,7 @@ fn verify(
 }
 
 /// The key, if it matches the first certificate.
-fn key_of(
+pub(crate) fn key_of(
     source: &Source<'_>,
     certificate: &Source<'_>,
     chain: Vec<CertificateDer<'static>>,

@@ -16,23 +16,41 @@ use crate::identity::Identity;
 /// The shortest polling interval.
 const EVERY_MIN: Duration = Duration::from_millis(100);
 
+/// Certificates that are read again from their files.
+pub(crate) trait Reloads: Send + Sync + 'static {
+    fn reload(&self) -> Result<bool, TlsError>;
+    /// Whose they are, and when they expire.
+    fn subject(&self) -> (String, u64);
+}
+
+impl Reloads for Identity {
+    fn reload(&self) -> Result<bool, TlsError> {
+        Self::reload(self)
+    }
+
+    fn subject(&self) -> (String, u64) {
+        (self.name().to_string(), self.expires_at())
+    }
+}
+
 impl Identity {
     /// Reloads at this interval, and logs changes and new errors. Never ends: its owner drops it.
     pub fn watch(self: &Arc<Self>, every: Duration) -> impl Future<Output = ()> + Send + use<> {
-        let identity = Arc::clone(self);
-        async move {
-            let mut told = LastError::default();
-            loop {
-                sleep(every.max(EVERY_MIN)).await;
-                let reader = Arc::clone(&identity);
-                // A disk may be slow, and this thread may serve requests.
-                let result = blocking(move || reader.reload()).await;
-                let result = result.unwrap_or_else(|error| {
-                    Err(TlsError::Unusable(format!("reading the files failed ({error})")))
-                });
-                log(&identity, told.news(result));
-            }
-        }
+        watch(Arc::clone(self), every)
+    }
+}
+
+pub(crate) async fn watch(certificates: Arc<impl Reloads>, every: Duration) {
+    let mut told = LastError::default();
+    loop {
+        sleep(every.max(EVERY_MIN)).await;
+        let reader = Arc::clone(&certificates);
+        // A disk may be slow, and this thread may serve requests.
+        let result = blocking(move || reader.reload()).await;
+        let result = result.unwrap_or_else(|error| {
+            Err(TlsError::Unusable(format!("reading the files failed ({error})")))
+        });
+        log(certificates.as_ref(), told.news(result));
     }
 }
 
@@ -67,18 +85,18 @@ impl LastError {
     }
 }
 
-fn log(identity: &Identity, news: News) {
-    let (node, expires_at) = (identity.name(), identity.expires_at());
+fn log(certificates: &impl Reloads, news: News) {
+    let (of, expires_at) = certificates.subject();
     match news {
         News::Nothing => {}
         News::Changed => {
-            tracing::info!(%node, expires_at, "new certificates are active for new connections");
+            tracing::info!(%of, expires_at, "new certificates are active for new connections");
         }
         News::Failed(error) => {
-            tracing::error!(%node, expires_at, %error, "reload failed; old certificates kept");
+            tracing::error!(%of, expires_at, %error, "reload failed; old certificates kept");
         }
         News::Mended => {
-            tracing::info!(%node, expires_at, "the certificate files are valid again");
+            tracing::info!(%of, expires_at, "the certificate files are valid again");
         }
     }
 }

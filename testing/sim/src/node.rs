@@ -42,7 +42,11 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>) -> turmoil::Result {
     let (_running, stopping) = watch::channel(false);
     tokio::spawn(executor::run(gate.clone(), Arc::new(context()), stopping));
     let config = HttpConfig { version: "simulated", audit_is_public: false };
-    tokio::spawn(http_api::HttpServer::new(gate, config).serve(listener, std::future::pending()));
+    tokio::spawn(http_api::HttpServer::new(gate, config).serve(
+        listener,
+        http_api::Entrance::http1("http"),
+        std::future::pending(),
+    ));
     let why = replica.failed().await;
     ended(&cluster, id, &why)
 }

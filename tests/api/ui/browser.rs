@@ -53,7 +53,12 @@ impl Browser {
             let said = fs::read_to_string(home.path().join("driver.log")).unwrap();
             Some(said.split_once("successfully on port ")?.1.split_once('.')?.0.to_owned())
         });
-        let http = reqwest::Client::builder().no_proxy().timeout(DEADLINE).build().unwrap();
+        let http = client::TlsFiles::default()
+            .transport(false)
+            .unwrap()
+            .timeout(DEADLINE)
+            .build()
+            .unwrap();
         let mut browser = Self {
             http,
             address: format!("127.0.0.1:{port}"),

@@ -121,7 +121,7 @@ impl FromRequestParts<App> for Reporter {
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Problem> {
         let call = Call::from_request_parts(parts, app).await?;
-        let bearer = call.bearer_in_any_case().ok_or_else(unauthorized)?.to_owned();
+        let bearer = call.bearer_in_any_case().unwrap_or_default().to_owned();
         if !bearer.starts_with(TOKEN_PREFIX) {
             return call.authenticate().await.map(Self::Key).map_err(not_authorized);
         }

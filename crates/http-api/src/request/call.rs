@@ -10,10 +10,11 @@ use std::time::Duration;
 use axum::extract::{FromRequestParts, Query, RawPathParams};
 use axum::http::header::{AUTHORIZATION, IF_MATCH};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri};
 use gate::log::{Consistency, Progress, ProposeError, ReadPoint};
 use gate::{Caller, Freshness, GateError};
 use ledger::{AgentRow, Fault, Read, query};
+use tls::ClientName;
 use types::limits::{PAGE_ROWS_MAX, READ_WAIT_MS_MAX};
 use types::{AgentStatus, Digest, KeyId, LogIndex, NamespaceId, ParseIdError, Role};
 
@@ -31,6 +32,8 @@ pub(crate) struct Call {
     pub(crate) app: App,
     pub(crate) uri: Uri,
     authorization: Option<HeaderValue>,
+    /// Stands in for a key where the request has no `Authorization`.
+    certified: Option<ClientName>,
     pub(crate) idempotency_key: Option<HeaderValue>,
     pub(crate) if_match: Option<HeaderValue>,
     path: Vec<(String, String)>,
@@ -56,6 +59,7 @@ impl FromRequestParts<App> for Call {
             app: app.clone(),
             uri: parts.uri.clone(),
             authorization: parts.headers.get(AUTHORIZATION).cloned(),
+            certified: certified(parts),
             idempotency_key: only_one(&parts.headers, &IDEMPOTENCY_KEY)?,
             if_match: parts.headers.get(IF_MATCH).cloned(),
             path: path.collect(),
@@ -142,9 +146,9 @@ impl Call {
         (scheme.eq_ignore_ascii_case("bearer") && !value.is_empty()).then_some(value)
     }
 
-    /// Whether there is an `Authorization` header.
+    /// Whether there is an `Authorization` header, or a client certificate in its place.
     pub(crate) fn has_authorization(&self) -> bool {
-        self.authorization.is_some()
+        self.authorization.is_some() || self.certified.is_some()
     }
 
     /// Reads one consistent view of public data, with the requested freshness. All such requests
@@ -187,19 +191,46 @@ impl Call {
 
     /// Authenticates the caller.
     pub(crate) async fn authenticate(self) -> Result<Authed, Problem> {
-        let key = self.bearer().ok_or_else(Problem::no_key)?.to_owned();
-        let caller = match self.app.gate.authenticate(&key) {
+        let (key_hash, may_be_new) = match (&self.certified, self.bearer()) {
+            (Some(name), _) => (self.key_of(name).await?, true),
+            (None, Some(key)) => (gate::keys::hash(key), looks_like_a_key(key)),
+            (None, None) => return Err(Problem::no_key()),
+        };
+        let caller = match self.app.gate.caller_of(&key_hash) {
             Ok(caller) => caller,
-            Err(GateError::UnknownKey | GateError::Inactive(_)) if looks_like_a_key(&key) => {
+            Err(GateError::UnknownKey | GateError::Inactive(_)) if may_be_new => {
                 catch_up(&self.app).await?;
-                self.app.gate.authenticate(&key)?
+                self.app.gate.caller_of(&key_hash)?
             }
             Err(error) => return Err(error.into()),
         };
         let place = self.app.enter(caller.key).ok_or_else(too_many_in_flight)?;
-        let key_hash = gate::keys::hash(&key);
-        Ok(Authed { call: self, key, key_hash, caller, place })
+        Ok(Authed { call: self, key_hash, caller, place })
     }
+
+    /// The key that a client certificate stands for.
+    async fn key_of(&self, ClientName(name): &ClientName) -> Result<Digest, Problem> {
+        if let Some(hash) = self.app.gate.key_of_certified(name)? {
+            return Ok(hash);
+        }
+        catch_up(&self.app).await?;
+        self.app.gate.key_of_certified(name)?.ok_or_else(|| {
+            let message = format!(
+                "the client certificate's common name {name:?} is no principal's id (`agt_…`, or \
+                 `NAMESPACE/agt_…`); use such a certificate, or send an API key"
+            );
+            Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", message)
+        })
+    }
+}
+
+/// A browser shows its certificate also for the requests of other sites, so there it counts for
+/// nothing.
+fn certified(parts: &Parts) -> Option<ClientName> {
+    let name = parts.extensions.get::<ClientName>()?;
+    let is_of_a_browser =
+        ["origin", "sec-fetch-site"].iter().any(|name| parts.headers.contains_key(*name));
+    (!is_of_a_browser && !parts.headers.contains_key(AUTHORIZATION)).then(|| name.clone())
 }
 
 fn too_many_in_flight() -> Problem {
@@ -248,7 +279,6 @@ pub(crate) fn read_problem(error: GateError) -> Problem {
 /// The head of a request with a valid key.
 pub(crate) struct Authed {
     call: Call,
-    key: String,
     key_hash: Digest,
     pub(crate) caller: Caller,
     place: InFlight,
@@ -290,7 +320,7 @@ impl Authed {
     ) -> Result<(), Problem> {
         if !allows(self.caller.agent.role) {
             catch_up(&self.call.app).await?;
-            self.caller = self.call.app.gate.authenticate(&self.key)?;
+            self.caller = self.call.app.gate.caller_of(&self.key_hash)?;
         }
         if allows(self.caller.agent.role) { Ok(()) } else { Err(Problem::forbidden(otherwise)) }
     }

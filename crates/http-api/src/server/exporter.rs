@@ -98,6 +98,7 @@ impl Exporter {
     pub async fn serve(
         self,
         listener: TcpListener,
+        entrance: crate::Entrance,
         samplers: Samplers,
         shutdown: impl Future<Output = ()> + Send + 'static,
     ) {
@@ -109,8 +110,9 @@ impl Exporter {
                 self.handle.run_upkeep();
             }
         };
+        let router = self.router(samplers);
         tokio::select! {
-            () = serve::connections(listener, self.router(samplers), shutdown, || {}) => {}
+            () = serve::connections((listener, entrance), router, shutdown, || {}) => {}
             () = upkeep => {}
         }
     }

@@ -17,6 +17,7 @@ use axum::extract::Request;
 use hyper::body::{Frame, Incoming, SizeHint};
 use hyper::service::Service;
 use hyper_util::service::{TowerToHyperService, TowerToHyperServiceFuture};
+use tls::ClientName;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 use types::limits::{LINGER_BYTES_MAX, LINGER_MS_MAX};
@@ -36,17 +37,25 @@ pub(crate) struct Lingering<S> {
     dropped: usize,
 }
 
-/// A router that records whether a body was left unread.
+/// A router that records whether a body was left unread, and tells requests who their client is.
 pub(crate) struct TrackedService {
     router: TowerToHyperService<Router>,
     is_unread: IsUnread,
+    client: Option<ClientName>,
 }
 
 /// The stream and the service of a connection.
-pub(crate) fn lingering<S>(stream: S, router: Router) -> (Lingering<S>, TrackedService) {
+pub(crate) fn lingering<S>(
+    stream: S,
+    router: Router,
+    client: Option<ClientName>,
+) -> (Lingering<S>, TrackedService) {
     let is_unread = IsUnread::default();
-    let noting =
-        TrackedService { router: TowerToHyperService::new(router), is_unread: is_unread.clone() };
+    let noting = TrackedService {
+        router: TowerToHyperService::new(router),
+        is_unread: is_unread.clone(),
+        client,
+    };
     (Lingering { stream, is_unread, until: None, dropped: 0 }, noting)
 }
 
@@ -55,7 +64,10 @@ impl Service<Request<Incoming>> for TrackedService {
     type Error = std::convert::Infallible;
     type Future = TowerToHyperServiceFuture<Router, Request<Body>>;
 
-    fn call(&self, request: Request<Incoming>) -> Self::Future {
+    fn call(&self, mut request: Request<Incoming>) -> Self::Future {
+        if let Some(client) = &self.client {
+            request.extensions_mut().insert(client.clone());
+        }
         self.is_unread.0.store(false, Ordering::Relaxed);
         let is_unread = self.is_unread.clone();
         self.router.call(request.map(|body| Body::new(TrackedBody { body, is_unread })))
@@ -194,8 +206,12 @@ mod tests {
         let router = Router::new().fallback(|| async { (StatusCode::PAYLOAD_TOO_LARGE, "no") });
         let (stop, stopped) = oneshot::channel::<()>();
         let told = async { stopped.await.unwrap_or_default() };
-        let serving =
-            tokio::spawn(crate::server::serve::connections(listener, router, told, || {}));
+        let serving = tokio::spawn(crate::server::serve::connections(
+            (listener, tls::Entrance::plain("http")),
+            router,
+            told,
+            || {},
+        ));
         let bytes = 16 * 1024 * 1024 + 1;
         let said = tokio::task::spawn_blocking(move || post(address, bytes)).await;
         let said = said.expect("a caller").expect("an answer");

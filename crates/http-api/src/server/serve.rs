@@ -5,20 +5,23 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hyper::server::conn::http1;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::server::graceful::GracefulShutdown;
+use hyper::server::conn::{http1, http2};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::server::graceful::{GracefulShutdown, Watcher};
 use platform::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
+use tls::Entrance;
+use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
-use types::limits::{CONNECTIONS_MAX, DRAIN_MS_MAX, HEAD_WAIT_MS_MAX};
+use types::limits::{CONNECTIONS_MAX, DRAIN_MS_MAX, GRPC_STREAMS_MAX, HEAD_WAIT_MS_MAX};
 
 use crate::HttpServer;
-use crate::server::linger::{Lingering, TrackedService, lingering};
+use crate::server::linger::lingering;
 use crate::server::turns::Turns;
 
 /// Back-off after a failed accept, for example when no file descriptors are left.
 const ACCEPT_REST: Duration = Duration::from_millis(50);
+/// Interval of HTTP/2 keep-alive pings.
+const PING_EVERY: Duration = Duration::from_secs(30);
 
 impl HttpServer {
     /// Serves until `shutdown` resolves, then drains requests within the deadline.
@@ -28,23 +31,24 @@ impl HttpServer {
     pub async fn serve(
         self,
         listener: TcpListener,
+        entrance: Entrance,
         shutdown: impl Future<Output = ()> + Send + 'static,
     ) -> std::io::Result<()> {
-        connections(listener, self.routes(), shutdown, || self.0.stop()).await;
+        connections((listener, entrance), self.routes(), shutdown, || self.0.stop()).await;
         Ok(())
     }
 }
 
 /// Serves one router on one listener; `stop` is called when no more connections are accepted.
 pub(crate) async fn connections(
-    listener: TcpListener,
+    (listener, entrance): (TcpListener, Entrance),
     router: axum::Router,
     shutdown: impl Future<Output = ()> + Send + 'static,
     stop: impl FnOnce(),
 ) {
     let graceful = GracefulShutdown::new();
     let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    let turns = Turns::new();
+    let (turns, closing) = (Turns::new(), watch::Sender::new(()));
     let mut connections = JoinSet::new();
     tokio::pin!(shutdown);
     loop {
@@ -66,7 +70,8 @@ pub(crate) async fn connections(
                 continue;
             }
         };
-        let connection = turns.serve(graceful.watch(connect(stream, router.clone())));
+        let served = Served { entrance: entrance.clone(), router: router.clone() };
+        let connection = turns.serve(served.serve(stream, graceful.watcher(), closing.subscribe()));
         connections.spawn(async move {
             if let Err(error) = connection.await {
                 tracing::debug!(%error, "a connection failed");
@@ -75,23 +80,47 @@ pub(crate) async fn connections(
         });
         while connections.try_join_next().is_some() {}
     }
-    drop(listener);
+    drop((listener, closing));
     stop();
     drain(graceful, connections).await;
 }
 
-fn connect(
-    stream: TcpStream,
+/// What a connection is served with.
+struct Served {
+    entrance: Entrance,
     router: axum::Router,
-) -> http1::Connection<TokioIo<Lingering<TcpStream>>, TrackedService> {
-    if let Err(error) = stream.set_nodelay(true) {
-        tracing::debug!(%error, "cannot set TCP_NODELAY");
+}
+
+impl Served {
+    /// A connection that has sent no request yet is dropped when `closing` ends.
+    async fn serve(
+        self,
+        tcp: TcpStream,
+        watcher: Watcher,
+        mut closing: watch::Receiver<()>,
+    ) -> hyper::Result<()> {
+        let head_wait = Duration::from_millis(HEAD_WAIT_MS_MAX);
+        let taken = tokio::select! {
+            biased;
+            taken = self.entrance.take(tcp, head_wait) => taken,
+            _ = closing.changed() => None,
+        };
+        let Some(connection) = taken else { return Ok(()) };
+        let (is_http2, client) = (connection.is_http2, connection.client.clone());
+        let (stream, service) = lingering(connection, self.router, client);
+        let stream = TokioIo::new(stream);
+        if is_http2 {
+            let mut builder = http2::Builder::new(TokioExecutor::new());
+            builder
+                .timer(TokioTimer::new())
+                .keep_alive_interval(PING_EVERY)
+                .max_concurrent_streams(GRPC_STREAMS_MAX);
+            return watcher.watch(builder.serve_connection(stream, service)).await;
+        }
+        let mut builder = http1::Builder::new();
+        builder.timer(TokioTimer::new()).header_read_timeout(head_wait);
+        watcher.watch(builder.serve_connection(stream, service)).await
     }
-    let (stream, answering) = lingering(stream, router);
-    http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(Duration::from_millis(HEAD_WAIT_MS_MAX))
-        .serve_connection(TokioIo::new(stream), answering)
 }
 
 async fn drain(graceful: GracefulShutdown, mut connections: JoinSet<()>) {

@@ -24,7 +24,8 @@ use crate::read::Fault;
 /// | 3 | reminders before a held intent expires; `expires_after`; the newer keys of destinations |
 /// | 4 | interrupted lists resume; a circuit breaker stays open for a `Retry-After` |
 /// | 5 | joins, revisions, agents' leases, reported doubts, webhook events; longer-lived keys |
-pub const FEATURE_LEVEL: u32 = 5;
+/// | 6 | quotas; `of: gate` in rate limits; temporary namespaces |
+pub const FEATURE_LEVEL: u32 = 6;
 
 /// The level of a cluster whose first command names none: older builds knew no other.
 pub const FIRST_FEATURE_LEVEL: u32 = 1;

@@ -191,6 +191,7 @@ mod tests {
             message: "why".into(),
             request_id: None,
             body: Value::Null,
+            open_key: None,
         })
     }
 

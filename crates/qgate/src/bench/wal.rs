@@ -3,7 +3,7 @@
 //! Counters of a process start at 0, and a node that led for a part of a run only wrote a part of
 //! its entries: without one leader for the whole run there are no figures.
 
-use client::{Client, Endpoint, Settings};
+use client::{Client, Endpoint, Settings, TlsFiles};
 use serde_json::{Value, json};
 
 use crate::terminal::failure::Failure;
@@ -48,9 +48,10 @@ impl Ports {
     ///
     /// # Errors
     /// If the HTTP client cannot start.
-    pub(crate) fn of(ports: &[Endpoint]) -> Result<Self, Failure> {
+    pub(crate) fn of(ports: &[Endpoint], tls: &TlsFiles) -> Result<Self, Failure> {
         let client = |port: &Endpoint| {
-            Ok((port.to_string(), Client::new(Settings::new(vec![port.clone()]))?))
+            let settings = Settings { tls: tls.clone(), ..Settings::new(vec![port.clone()]) };
+            Ok((port.to_string(), Client::new(settings)?))
         };
         ports.iter().map(client).collect::<Result<_, client::Error>>().map(Self).map_err(Into::into)
     }
@@ -142,7 +143,7 @@ mod tests {
     fn ports(count: u16) -> Ports {
         let ports: Vec<Endpoint> =
             (0..count).map(|port| format!("http://127.0.0.1:{port}").parse().unwrap()).collect();
-        Ports::of(&ports).unwrap()
+        Ports::of(&ports, &TlsFiles::default()).unwrap()
     }
 
     fn seen(leads: bool, started: &str, syncs: u64, leader_changes: u64) -> WalSample {

@@ -17,7 +17,7 @@ use crate::commands::policy::{apply_set, checked};
 use crate::config::secret_sources;
 use crate::config::secret_sources::Secret;
 use crate::dev::child::Child;
-use crate::dev::cluster::DevCluster;
+use crate::dev::cluster::{DevCluster, certify_listeners};
 use crate::dev::keys;
 use crate::dev::ports::Ports;
 use crate::dev::state::{Common, DevDir, DevFile, DevKeys, DevNode, DevSet, write_config};
@@ -46,10 +46,12 @@ const ASK_EVERY: Duration = Duration::from_millis(50);
     with certificates of an authority in DIR/ca. To restart a node that was killed:\n\
     qgate serve --config DIR/node-<id>/node.yaml")]
 pub(crate) struct DevArgs {
-    /// Nodes of the cluster, e.g. 3
-    #[arg(long, value_name = "N", default_value_t = 1,
-        value_parser = clap::value_parser!(u16).range(1..=NODES_MAX))]
-    nodes: u16,
+    /// Nodes of the cluster; by default as many as the directory has, or one, e.g. 3
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=NODES_MAX))]
+    nodes: Option<u16>,
+    /// Serve HTTP and gRPC over TLS, with a certificate of an authority in DIR/tls
+    #[arg(long)]
+    tls: bool,
     /// Data directory; the same one resumes with the same keys, e.g. .qgate/dev
     #[arg(long, value_name = "DIR", default_value = ".qgate/dev")]
     data: PathBuf,
@@ -90,14 +92,18 @@ pub(crate) struct Checked {
 /// Runs `qgate dev`.
 pub(crate) async fn run(args: DevArgs) -> Outcome {
     let policies = args.policies.as_deref().map(read_policies).transpose()?;
-    let ports = Ports::row(args.base_port, args.nodes)?;
-    let set = DevSet { open_registration: args.open_registration, secrets: secrets(&args)? };
+    let has_data = |id: &u16| args.data.join(format!("node-{id}")).join("data").is_dir();
+    let known = (1..).take_while(has_data).last();
+    let ports = Ports::row(args.base_port, args.nodes.or(known).unwrap_or(1))?;
+    let (open_registration, secrets) = (args.open_registration, secrets(&args)?);
     let mut stop = StopSignals::new()?;
     let dir = DevDir::take(&args.data)?;
     for ports in &ports {
         ports.check_free().map_err(|failure| dir.blamed(failure))?;
     }
     dir.withdraw()?;
+    let tls = args.tls.then(|| certify_listeners(dir.path())).transpose()?;
+    let set = DevSet { open_registration, secrets, tls };
 
     let mut nodes = Nodes::default();
     let started = tokio::select! {
@@ -174,7 +180,7 @@ impl Nodes {
         let (data, file) = (home.join("data"), home.join("node.yaml"));
         write_config(&file, &ports.config(id, data.clone(), set, common))?;
         let child = Child::start(id, &file, &home.join("node.log"))?;
-        let node = ports.node(id, child.pid(), data, file);
+        let node = ports.node(id, child.pid(), set, data, file);
         self.0.push(child);
         Ok(node)
     }
@@ -244,39 +250,38 @@ pub(crate) async fn set_up(
     let mut endpoints = Vec::new();
     for node in &started {
         let endpoint: Endpoint = node.http.parse().map_err(Error::from)?;
-        wait_until_ready(&endpoint, nodes).await?;
+        wait_until_ready(set.settings(&endpoint), nodes).await?;
         endpoints.push(endpoint);
     }
-    let first = &endpoints[0];
+    let first = set.settings(&endpoints[0]);
     let keys = match dir.keys()? {
         Some(keys) => {
-            keys::check(first, &keys).await?;
+            keys::check(first.clone(), &keys).await?;
             keys
         }
         None => {
-            let keys = keys::make(first, &dir.node_dir(1).join("admin.key")).await?;
+            let keys = keys::make(first.clone(), &dir.node_dir(1).join("admin.key")).await?;
             dir.keep_keys(&keys)?;
             keys
         }
     };
-    wait_until_all_vote(first, &keys.admin_key, nodes).await?;
+    let admin = Client::new(first.with_key(&keys.admin_key))?;
+    wait_until_all_vote(&admin, nodes).await?;
     if let Some(Checked { sources, compiled }) = policies
         && dir.must_apply(&sources.directory, &compiled.set.digest)?
     {
-        let admin = Settings::new(vec![first.clone()]).with_key(&keys.admin_key);
-        apply_set(&Client::new(admin)?, sources, &compiled.warnings, None).await?;
+        apply_set(&admin, sources, &compiled.warnings, None).await?;
         dir.keep_applied(&sources.directory, &compiled.set.digest)?;
     }
     for endpoint in &endpoints {
-        wait_until_ready(endpoint, nodes).await?;
+        wait_until_ready(set.settings(endpoint), nodes).await?;
     }
-    Ok(DevFile { nodes: started, keys })
+    Ok(DevFile { nodes: started, ca_file: set.tls.as_ref().map(|tls| tls.ca.clone()), keys })
 }
 
-async fn wait_until_ready(endpoint: &Endpoint, nodes: &mut Nodes) -> Result<(), Failure> {
-    let mut settings = Settings::new(vec![endpoint.clone()]);
-    settings.deadline = ASK_FOR;
-    let client = Client::new(settings)?;
+async fn wait_until_ready(node: Settings, nodes: &mut Nodes) -> Result<(), Failure> {
+    let endpoint = node.endpoints[0].to_string();
+    let client = Client::new(Settings { deadline: ASK_FOR, ..node })?;
     let ends = Instant::now() + START_WITHIN;
     loop {
         nodes.check_run()?;
@@ -294,12 +299,7 @@ async fn wait_until_ready(endpoint: &Endpoint, nodes: &mut Nodes) -> Result<(), 
 }
 
 /// Waits until every node has caught up, and votes.
-async fn wait_until_all_vote(
-    endpoint: &Endpoint,
-    admin_key: &str,
-    nodes: &mut Nodes,
-) -> Result<(), Failure> {
-    let client = Client::new(Settings::new(vec![endpoint.clone()]).with_key(admin_key))?;
+async fn wait_until_all_vote(client: &Client, nodes: &mut Nodes) -> Result<(), Failure> {
     let ends = Instant::now() + START_WITHIN;
     let all = nodes.0.len();
     loop {
@@ -346,6 +346,8 @@ fn banner(file: &DevFile, env: &Path) -> String {
     let log = env.with_file_name("node-1").join("node.log");
     let log = log.display();
     let (all, env) = (all.join(" "), env.display());
+    let trust = file.ca_file.as_ref().map(|path| format!(" --cacert '{}'", path.display()));
+    let trust = trust.unwrap_or_default();
     format!(
         "\
 The gate answers at {all} - Ctrl-C stops it
@@ -364,11 +366,11 @@ In another terminal, for `qgate` and the examples of the docs:
   . {env}
 
 Submit an intent; it is held for a person:
-  ID=$(curl -s {http}/v1/intents -H 'Authorization: Bearer {agent_key}' \\
+  ID=$(curl -s{trust} {http}/v1/intents -H 'Authorization: Bearer {agent_key}' \\
     -H 'Content-Type: application/json' -d '{intent}' \\
     | tee /dev/stderr | sed 's/.*\"intentId\":\"\\([^\"]*\\)\".*/\\1/')
 
 Approve it:
-  curl -s -X POST {http}/v1/intents/$ID/approve -H 'Authorization: Bearer {one}'"
+  curl -s{trust} -X POST {http}/v1/intents/$ID/approve -H 'Authorization: Bearer {one}'"
     )
 }

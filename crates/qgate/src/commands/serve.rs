@@ -33,7 +33,7 @@ use crate::keys::audit_key;
 use crate::keys::data_key;
 use crate::keys::first_key::FirstKeyFile;
 use crate::node::listeners;
-use crate::node::listeners::{Listeners, told_to};
+use crate::node::listeners::{Listener, Listeners, RELOAD_EVERY, told_to};
 use crate::node::logging;
 use crate::node::metrics_listener::MetricsListener;
 use crate::node::service_manager;
@@ -84,9 +84,6 @@ pub(crate) struct ServeArgs {
 /// How long a node that failed may take to release its data.
 const STOP_WITHIN: Duration = Duration::from_secs(30);
 
-/// How often certificate and key files are checked for changes.
-const RELOAD_EVERY: Duration = Duration::from_secs(1);
-
 /// Bytes of the file with a join token.
 const TOKEN_BYTES_MAX: usize = 1_024;
 
@@ -109,22 +106,23 @@ pub(crate) async fn run(args: ServeArgs) -> Outcome {
     let config = Config::load(&args.config).map_err(Failure::usage)?;
     if args.check {
         outward(&config)?;
+        config.listeners().try_for_each(|(name, listener)| listener.certificate(name).map(drop))?;
         line(&format!("{}: valid", args.config.display()));
         return Ok(Exit::Done);
     }
     logging::start(&config.log)?;
     let mut stop = StopSignals::of_a_node()?;
-    let http = listen("http", config.http.listen).await?;
+    let http = Listener::open("http", &config.http).await?;
     let grpc = match &config.grpc {
-        Some(grpc) => Some(listen("grpc", grpc.listen).await?),
+        Some(grpc) => Some(Listener::open("grpc", grpc).await?),
         None => None,
     };
     let peers = match &config.peer {
-        Some(peer) => Some(listen("peer", peer.listen).await?),
+        Some(peer) => Some(listeners::bind("peer", peer.listen).await?),
         None => None,
     };
     let metrics = match &config.metrics {
-        Some(port) => Some(MetricsListener::new(listen("metrics", port.listen).await?)?),
+        Some(port) => Some(MetricsListener::new(Listener::open("metrics", port).await?)?),
         None => None,
     };
     let node = Node::start(&config, peers).await?;
@@ -156,14 +154,6 @@ fn outward(config: &Config) -> Result<Egress, Failure> {
     let Config { outbound, secrets, sinks, audit, base, .. } = config;
     let outward = Egress::of(outbound, secrets, sinks, base);
     outward.and_then(|all| all.with_witnesses(&audit.witnesses)).map_err(unusable)
-}
-
-/// Bound first, so that a port in use is reported before the disk is touched.
-async fn listen(name: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
-    TcpListener::bind(address).await.map_err(|error| {
-        Failure::refused(format!("{name} cannot listen on {address}: {error}"))
-            .next(format!("stop what listens there, or set another {name}.listen"))
-    })
 }
 
 /// A running node without its listeners.
@@ -289,7 +279,7 @@ impl Node {
         sockets: Listeners,
         stop: &mut StopSignals,
     ) -> Result<(), Failure> {
-        let address = sockets.http.local_addr().map(|address| address.to_string());
+        let address = sockets.http.socket.local_addr().map(|address| address.to_string());
         tracing::info!(
             node = self.id,
             http = address.unwrap_or_default(),

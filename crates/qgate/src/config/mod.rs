@@ -6,6 +6,7 @@
 
 pub(crate) mod disk_limits;
 pub(crate) mod egress;
+mod listener;
 pub(crate) mod secret_sources;
 pub(crate) mod sink_files;
 pub(crate) mod witness_list;
@@ -22,6 +23,7 @@ use types::limits::{
 use types::text;
 
 use crate::config::egress::Outbound;
+pub(crate) use crate::config::listener::{Http, ListenerTls};
 use crate::config::secret_sources::Secret;
 use crate::config::sink_files::Sinks;
 use crate::config::witness_list::NamedWitness;
@@ -112,19 +114,6 @@ pub(crate) struct Node {
     /// Among up-to-date voters, the one with the highest priority becomes leader.
     #[serde(default)]
     pub(crate) priority: u32,
-}
-
-/// An HTTP listener.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Http {
-    pub(crate) listen: SocketAddr,
-    /// Where others reach it, as host:port, if that is not `listen`.
-    #[serde(default)]
-    pub(crate) advertise: Option<String>,
-    /// Serve plain text to other machines too, behind a TLS proxy.
-    #[serde(default)]
-    pub(crate) plaintext: bool,
 }
 
 /// The listener for other nodes.
@@ -273,6 +262,11 @@ impl Config {
                 *file = base.join(&file);
             }
         }
+        for listener in
+            [&mut config.http].into_iter().chain(&mut config.grpc).chain(&mut config.metrics)
+        {
+            listener.resolve(base);
+        }
         config.base = base.to_path_buf();
         Ok(config)
     }
@@ -288,13 +282,8 @@ impl Config {
             self.node.priority,
             quoted(&self.data_dir),
         );
-        for (name, listener) in self.plain_listeners() {
-            let Some(Http { listen, advertise, plaintext }) = listener else { continue };
-            text.push_str(&format!("{name}: {{listen: \"{listen}\", plaintext: {plaintext}"));
-            if let Some(advertise) = advertise {
-                text.push_str(&format!(", advertise: {}", quoted(Path::new(advertise))));
-            }
-            text.push_str("}\n");
+        for (name, listener) in self.listeners() {
+            text.push_str(&format!("{name}: {}\n", listener.to_yaml()));
         }
         if let Some(Peer { listen, advertise, tls }) = &self.peer {
             text.push_str(&format!("peer:\n  listen: \"{listen}\"\n"));
@@ -374,17 +363,7 @@ impl Config {
             return Err(format!("node.id is {id}; node ids are 1 to {NODE_ID_MAX}"));
         }
         let listen = self.http.listen;
-        for (name, listener) in self.plain_listeners() {
-            if let Some(Http { listen, plaintext: false, .. }) = listener
-                && !listen.ip().is_loopback()
-            {
-                return Err(format!(
-                    "{name}.listen is {listen}, which other machines reach, and {name} serves \
-                     plain text; listen on 127.0.0.1, or set `plaintext: true` if TLS ends in \
-                     front of it"
-                ));
-            }
-        }
+        self.listeners().try_for_each(|(name, listener)| listener.check(name))?;
         if self.registration.open && !listen.ip().is_loopback() {
             return Err(format!(
                 "registration.open is for loopback only, and http.listen is {listen}; \
@@ -446,10 +425,11 @@ impl Config {
         self.check_addresses()
     }
 
-    /// The listeners that have no TLS of their own.
-    fn plain_listeners(&self) -> [(&'static str, Option<&Http>); 3] {
+    /// The listeners for callers.
+    pub(crate) fn listeners(&self) -> impl Iterator<Item = (&'static str, &Http)> {
         let (grpc, metrics) = (self.grpc.as_ref(), self.metrics.as_ref());
-        [("http", Some(&self.http)), ("grpc", grpc), ("metrics", metrics)]
+        let all = [("http", Some(&self.http)), ("grpc", grpc), ("metrics", metrics)];
+        all.into_iter().filter_map(|(name, listener)| Some((name, listener?)))
     }
 
     fn check_addresses(&self) -> Result<(), String> {

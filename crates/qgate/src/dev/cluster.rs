@@ -80,3 +80,13 @@ impl DevCluster {
         Ok(Join { ask, token_file })
     }
 }
+
+/// A certificate for the listeners on loopback, of an authority that signs no node.
+///
+/// # Errors
+/// I/O errors and invalid files.
+pub(crate) fn certify_listeners(directory: &Path) -> Result<PeerTls, Failure> {
+    let authority =
+        AuthorityDir::open(&directory.join("tls"), "Quorum Gate development listeners")?;
+    authority.issue_for_loopback(CERTIFICATE_DAYS)
+}

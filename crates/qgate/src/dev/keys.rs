@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use client::{Client, Endpoint, Error, Settings};
+use client::{Client, Error, Settings};
 use serde_json::json;
 use types::Role;
 
@@ -19,13 +19,13 @@ const KEY_BYTES_MAX: usize = 256;
 ///
 /// # Errors
 /// If the first admin key is not where the node writes it, and errors of the gate.
-pub(crate) async fn make(endpoint: &Endpoint, admin_key_file: &Path) -> Result<DevKeys, Failure> {
+pub(crate) async fn make(node: Settings, admin_key_file: &Path) -> Result<DevKeys, Failure> {
     let bytes = files::read(admin_key_file, KEY_BYTES_MAX).map_err(|error| {
         Failure::refused(format!("the cluster has an admin, but its key is lost: {error}"))
             .next("start with an empty directory: name another one with --data")
     })?;
     let admin_key = String::from_utf8_lossy(&bytes).trim().to_owned();
-    let admin = client(endpoint, &admin_key)?;
+    let admin = Client::new(node.with_key(&admin_key))?;
     let mut reviewer_keys = Vec::new();
     for number in 1..=3 {
         let name = format!("dev-reviewer-{number}");
@@ -42,8 +42,8 @@ pub(crate) async fn make(endpoint: &Endpoint, admin_key_file: &Path) -> Result<D
 ///
 /// # Errors
 /// If they do not.
-pub(crate) async fn check(endpoint: &Endpoint, keys: &DevKeys) -> Result<(), Failure> {
-    match client(endpoint, &keys.admin_key)?.get(&["v1", "policies"]).await {
+pub(crate) async fn check(node: Settings, keys: &DevKeys) -> Result<(), Failure> {
+    match Client::new(node.with_key(&keys.admin_key))?.get(&["v1", "policies"]).await {
         Err(Error::Refused(refusal)) if refusal.status == 401 => {
             let what = "the keys of this directory are of another cluster than its data";
             Err(Failure::refused(what).next("start with an empty directory: name one with --data"))
@@ -64,8 +64,4 @@ pub(crate) async fn register(admin: &Client, name: &str, role: Role) -> Result<S
     }
     let key = answer.text("apiKey").map(str::to_owned);
     key.ok_or_else(|| Failure::refused(format!("the key of {name} was lost; run this again")))
-}
-
-fn client(endpoint: &Endpoint, key: &str) -> Result<Client, Failure> {
-    Ok(Client::new(Settings::new(vec![endpoint.clone()]).with_key(key))?)
 }

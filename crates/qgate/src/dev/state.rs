@@ -8,6 +8,7 @@ use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use client::{Endpoint, Settings, TlsFiles};
 use serde::{Deserialize, Serialize};
 use types::Digest;
 use types::limits::DRAIN_MS_MAX;
@@ -15,7 +16,9 @@ use types::limits::DRAIN_MS_MAX;
 use crate::config::egress::Outbound;
 use crate::config::secret_sources::Secret;
 use crate::config::sink_files::Sinks;
-use crate::config::{Audit, Cluster, Config, Http, Join, Log, Node, Peer, PeerTls, Registration};
+use crate::config::{
+    Audit, Cluster, Config, Http, Join, ListenerTls, Log, Node, Peer, PeerTls, Registration,
+};
 use crate::dev::ports::Ports;
 use crate::files;
 use crate::files::Readable;
@@ -60,6 +63,9 @@ pub(crate) struct DevKeys {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct DevFile {
     pub(crate) nodes: Vec<DevNode>,
+    /// The CA of the listeners, if they speak TLS.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) ca_file: Option<PathBuf>,
     #[serde(flatten)]
     pub(crate) keys: DevKeys,
 }
@@ -205,6 +211,20 @@ impl Applied {
 pub(crate) struct DevSet {
     pub(crate) open_registration: bool,
     pub(crate) secrets: BTreeMap<String, Secret>,
+    /// The certificate of the HTTP and gRPC listeners, and its CA.
+    pub(crate) tls: Option<PeerTls>,
+}
+
+impl DevSet {
+    fn scheme(&self) -> &'static str {
+        if self.tls.is_some() { "https" } else { "http" }
+    }
+
+    /// The settings of a client of one node.
+    pub(crate) fn settings(&self, endpoint: &Endpoint) -> Settings {
+        let tls = TlsFiles { ca: self.tls.as_ref().map(|tls| tls.ca.clone()), identity: None };
+        Settings { tls, ..Settings::new(vec![endpoint.clone()]) }
+    }
 }
 
 /// A node's part of its cluster.
@@ -218,8 +238,19 @@ impl Ports {
     /// The configuration of a node on these ports, which creates the cluster unless it joins it.
     pub(crate) fn config(self, id: u64, data_dir: PathBuf, set: &DevSet, common: Common) -> Config {
         let Common { tls, join, data_key_file } = common;
-        let http =
-            |offset| Http { listen: self.address(offset), advertise: None, plaintext: false };
+        let plain = |offset| Http {
+            listen: self.address(offset),
+            advertise: None,
+            plaintext: false,
+            tls: None,
+        };
+        let secured = set.tls.clone().map(|PeerTls { certificate, key, .. }| ListenerTls {
+            certificate,
+            key,
+            client_ca: None,
+            require_client_certificate: false,
+        });
+        let http = |offset| Http { tls: secured.clone(), ..plain(offset) };
         let (initialise, backup_dir) = (join.is_none(), data_dir.with_file_name("backups"));
         Config {
             node: Node { id, region: String::new(), priority: 0 },
@@ -227,7 +258,7 @@ impl Ports {
             http: http(0),
             grpc: Some(http(1)),
             peer: Some(Peer { listen: self.address(2), advertise: None, tls: Some(tls) }),
-            metrics: Some(http(3)),
+            metrics: Some(plain(3)),
             cluster: Cluster { initialise, join, ..Cluster::default() },
             registration: Registration { open: set.open_registration },
             audit: Audit::default(),
@@ -235,7 +266,7 @@ impl Ports {
             data_key_file,
             // A local gate speaks to targets on the same machine.
             outbound: Outbound {
-                page_url: Some(format!("http://{}", self.address(0))),
+                page_url: Some(format!("{}://{}", set.scheme(), self.address(0))),
                 ..Outbound::of_loopback()
             },
             secrets: set.secrets.clone(),
@@ -253,13 +284,21 @@ impl Ports {
     }
 
     /// The node as `dev.json` shows it.
-    pub(crate) fn node(self, id: u64, pid: u32, data_dir: PathBuf, config: PathBuf) -> DevNode {
+    pub(crate) fn node(
+        self,
+        id: u64,
+        pid: u32,
+        set: &DevSet,
+        data_dir: PathBuf,
+        config: PathBuf,
+    ) -> DevNode {
+        let served = |offset| format!("{}://{}", set.scheme(), self.address(offset));
         let url = |offset| format!("http://{}", self.address(offset));
         DevNode {
             id,
             pid,
-            http: url(0),
-            grpc: url(1),
+            http: served(0),
+            grpc: served(1),
             peer: url(2),
             metrics: url(3),
             data_dir,
@@ -310,7 +349,9 @@ fn env_of(file: &DevFile) -> String {
         ("AUDITOR_KEY", auditor_key),
         ("ADMIN_KEY", admin_key),
     ];
-    lines.iter().map(|(name, value)| format!("export QGATE_{name}='{value}'\n")).collect()
+    let ca = file.ca_file.as_ref().map(|path| path.to_string_lossy().replace('\'', r"'\''"));
+    let lines = lines.into_iter().chain(ca.as_ref().map(|path| ("CA_FILE", path)));
+    lines.map(|(name, value)| format!("export QGATE_{name}='{value}'\n")).collect()
 }
 
 fn broken(error: &io::Error) -> Failure {
@@ -337,8 +378,14 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let dev = DevDir::take(dir.path()).unwrap();
         let ports = Ports::of(4000, 0).unwrap();
-        let node = ports.node(1, 77, "/d/node-1/data".into(), "/d/node-1/node.yaml".into());
-        dev.publish(&DevFile { nodes: vec![node], keys: keys() }).unwrap();
+        let node = ports.node(
+            1,
+            77,
+            &DevSet::default(),
+            "/d/node-1/data".into(),
+            "/d/node-1/node.yaml".into(),
+        );
+        dev.publish(&DevFile { nodes: vec![node], keys: keys(), ca_file: None }).unwrap();
         let text = fs::read_to_string(dir.path().join("dev.json")).unwrap();
         let expected = json!({
             "nodes": [{
@@ -393,9 +440,9 @@ mod tests {
     fn a_shell_gets_endpoints_and_keys() {
         let node = |id: u16| {
             let ports = Ports::of(4000, id - 1).unwrap();
-            ports.node(id.into(), 7, PathBuf::new(), PathBuf::new())
+            ports.node(id.into(), 7, &DevSet::default(), PathBuf::new(), PathBuf::new())
         };
-        let env = env_of(&DevFile { nodes: vec![node(1), node(2)], keys: keys() });
+        let env = env_of(&DevFile { nodes: vec![node(1), node(2)], keys: keys(), ca_file: None });
         let lines: Vec<&str> = env.lines().collect();
         let endpoints = "export QGATE_ENDPOINT='http://127.0.0.1:4000,http://127.0.0.1:4010'";
         assert_eq!(lines[..2], [endpoints, "export QGATE_API_KEY='g'"]);
@@ -412,8 +459,14 @@ mod tests {
         // This test's own process, once under a word of its command line and once not.
         let own = std::env::args().next().unwrap();
         for (config, named) in [(own.as_str(), true), ("/elsewhere/node.yaml", false)] {
-            let node = ports.node(1, std::process::id(), PathBuf::from("data"), config.into());
-            dev.publish(&DevFile { nodes: vec![node], keys: keys() }).unwrap();
+            let node = ports.node(
+                1,
+                std::process::id(),
+                &DevSet::default(),
+                PathBuf::from("data"),
+                config.into(),
+            );
+            dev.publish(&DevFile { nodes: vec![node], keys: keys(), ca_file: None }).unwrap();
             let said = dev.blamed(failed()).next.unwrap_or_default();
             assert_eq!(said.contains(&format!("kill {}", std::process::id())), named, "{said}");
         }
@@ -428,7 +481,7 @@ mod tests {
         let secret = |text| Secret::parse(text, &hosts).unwrap();
         let secrets = [("a.b", "env:TOKEN"), ("c", "file:/run/\"token")];
         let secrets = secrets.map(|(name, text)| (name.to_owned(), secret(text))).into();
-        let set = DevSet { open_registration: true, secrets };
+        let set = DevSet { open_registration: true, secrets, tls: None };
         let file = |name: &str| dir.path().join(name);
         let tls = PeerTls { ca: file("ca"), certificate: file("c"), key: file("k\"") };
         let ask = [(1, "127.0.0.1:4002".to_owned()), (3, "h:1".to_owned())].into();

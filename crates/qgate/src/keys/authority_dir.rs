@@ -6,7 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use tls::NodeName;
-use tls::authority::Authority;
+use tls::authority::{Authority, CertificateAndKey};
 
 use crate::config::PeerTls;
 use crate::files;
@@ -61,6 +61,25 @@ impl AuthorityDir {
         name: &str,
     ) -> Result<PeerTls, Failure> {
         let issued = self.authority.issue(node, &[], days).map_err(|error| cannot(&error))?;
+        self.store(&issued, home, name)
+    }
+
+    /// The same for the listeners of a development cluster, next to the authority.
+    ///
+    /// # Errors
+    /// As [`AuthorityDir::issue`].
+    pub(crate) fn issue_for_loopback(&self, days: u32) -> Result<PeerTls, Failure> {
+        let names = ["localhost", "127.0.0.1", "::1"].map(str::to_owned);
+        let issued = self.authority.issue_for("localhost", &names, days);
+        self.store(&issued.map_err(|error| cannot(&error))?, &self.directory, "localhost")
+    }
+
+    fn store(
+        &self,
+        issued: &CertificateAndKey,
+        home: &Path,
+        name: &str,
+    ) -> Result<PeerTls, Failure> {
         let [certificate, key] = ["pem", "key"].map(|kind| home.join(format!("{name}.{kind}")));
         write(&certificate, &issued.certificate_pem, Readable::All)?;
         write(&key, &issued.key_pem, Readable::Owner)?;

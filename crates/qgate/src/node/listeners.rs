@@ -3,19 +3,81 @@
 //! Invariant: a node that has lost one of them does not continue with the other one.
 
 use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
 
 use grpc_api::Http;
 use http_api::HttpServer;
+use tls::Entrance;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
-use tokio::task::JoinError;
+use tokio::task::{JoinError, JoinSet};
+use tokio::time::{Instant, sleep};
 
+use crate::config;
 use crate::terminal::failure::Failure;
+
+/// How often certificate and key files are checked for changes.
+pub(crate) const RELOAD_EVERY: Duration = Duration::from_secs(1);
+/// How long a port that is in use is tried again, and how often.
+const BIND_WITHIN: Duration = Duration::from_secs(2);
+const BIND_EVERY: Duration = Duration::from_millis(50);
 
 /// Where they listen.
 pub(crate) struct Listeners {
-    pub(crate) http: TcpListener,
-    pub(crate) grpc: Option<TcpListener>,
+    pub(crate) http: Listener,
+    pub(crate) grpc: Option<Listener>,
+}
+
+/// A bound port for callers.
+pub(crate) struct Listener {
+    pub(crate) socket: TcpListener,
+    pub(crate) entrance: Entrance,
+    /// Reloads its certificate until it is dropped.
+    pub(crate) reloading: JoinSet<()>,
+}
+
+impl Listener {
+    /// Reads the certificate, and binds the port.
+    ///
+    /// # Errors
+    /// If one of them cannot be used.
+    pub(crate) async fn open(name: &'static str, config: &config::Http) -> Result<Self, Failure> {
+        let mut reloading = JoinSet::new();
+        let entrance = match config.certificate(name)? {
+            Some(tls) => {
+                reloading.spawn(tls.watch(RELOAD_EVERY));
+                Entrance::tls(name, tls)
+            }
+            None if name == "grpc" || config.listen.ip().is_loopback() => Entrance::plain(name),
+            // A proxy in front must not be bypassed by a protocol that it does not inspect.
+            None => Entrance::http1(name),
+        };
+        Ok(Self { socket: bind(name, config.listen).await?, entrance, reloading })
+    }
+}
+
+/// Binds a port before the disk is touched. A process that has just died may hold it for a moment.
+pub(crate) async fn bind(name: &str, address: SocketAddr) -> Result<TcpListener, Failure> {
+    let ends = Instant::now() + BIND_WITHIN;
+    let mut is_first = true;
+    loop {
+        match TcpListener::bind(address).await {
+            Ok(socket) => return Ok(socket),
+            Err(error) if error.kind() == io::ErrorKind::AddrInUse && Instant::now() < ends => {
+                if std::mem::take(&mut is_first) {
+                    tracing::warn!(listener = name, %address, "port in use; retrying for 2 s");
+                }
+                sleep(BIND_EVERY).await;
+            }
+            Err(error) => {
+                return Err(Failure::refused(format!(
+                    "{name} cannot listen on {address}: {error}"
+                ))
+                .next(format!("stop what listens there, or set another {name}.listen")));
+            }
+        }
+    }
 }
 
 impl Listeners {
@@ -28,14 +90,14 @@ impl Listeners {
         server: HttpServer,
         stopping: watch::Receiver<bool>,
     ) -> io::Result<()> {
-        let Some(listener) = self.grpc else {
-            return server.serve(self.http, told_to(stopping)).await;
-        };
-        let address = listener.local_addr().map(|address| address.to_string());
+        let http =
+            server.clone().serve(self.http.socket, self.http.entrance, told_to(stopping.clone()));
+        let Some(listener) = self.grpc else { return http.await };
+        let address = listener.socket.local_addr().map(|address| address.to_string());
         tracing::info!(grpc = address.unwrap_or_default(), "serving gRPC");
         let behind = Http::new(server.routes(), server.intake());
-        let grpc = grpc_api::serve(listener, behind, told_to(stopping.clone()));
-        tokio::try_join!(server.serve(self.http, told_to(stopping)), grpc)?;
+        let grpc = grpc_api::serve(listener.socket, listener.entrance, behind, told_to(stopping));
+        tokio::try_join!(http, grpc)?;
         Ok(())
     }
 }

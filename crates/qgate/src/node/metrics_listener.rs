@@ -10,15 +10,15 @@ use http_api::{Exporter, Sampler, Samplers};
 use procfs::process::{LimitValue, Process};
 use replica::Replica;
 use telemetry::{Counter, Gauge, number};
-use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
+use crate::node::listeners::Listener;
 use crate::terminal::failure::Failure;
 
 /// The listener, before the node has started.
 pub(crate) struct MetricsListener {
-    listener: TcpListener,
+    listener: Listener,
     exporter: Exporter,
 }
 
@@ -27,7 +27,7 @@ impl MetricsListener {
     ///
     /// # Errors
     /// If the process has a recorder already.
-    pub(crate) fn new(listener: TcpListener) -> Result<Self, Failure> {
+    pub(crate) fn new(listener: Listener) -> Result<Self, Failure> {
         let cannot = |error: String| Failure::refused(format!("no metrics: {error}"));
         let exporter = Exporter::new().map_err(|error| cannot(error.to_string()))?;
         exporter.install().map_err(|error| cannot(error.to_string()))?;
@@ -47,13 +47,15 @@ impl MetricsListener {
         let passing: Vec<Sampler> =
             vec![Box::new(move || peers.sample_peers()), Box::new(move || sinks.sample_sinks())];
         let samplers = Samplers { kept, passing };
-        let address = self.listener.local_addr().map(|address| address.to_string());
+        let address = self.listener.socket.local_addr().map(|address| address.to_string());
         tracing::info!(node, metrics = address.unwrap_or_default(), "serving metrics");
         let stopping = watch::Sender::new(false);
         let mut told = stopping.subscribe();
-        let serving = self.exporter.serve(self.listener, samplers, async move {
+        let Listener { socket, entrance, reloading } = self.listener;
+        let serving = self.exporter.serve(socket, entrance, samplers, async move {
             // An error means that the node has stopped, which is the same.
             let _ = told.wait_for(|stop| *stop).await;
+            drop(reloading);
         });
         MetricsServer { node, stopping, serving: tokio::spawn(serving) }
     }

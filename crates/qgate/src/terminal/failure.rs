@@ -125,6 +125,9 @@ impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         let what = error.to_string();
         let (exit, next) = match &error {
+            Error::Unreachable(tried) if tried.iter().all(|one| one.what.starts_with("TLS ")) => {
+                (Exit::Unreachable, None)
+            }
             Error::Unreachable(_) => (
                 Exit::Unreachable,
                 Some("start a node (`qgate dev`), or name one that runs with --endpoint".into()),
@@ -138,12 +141,21 @@ impl From<Error> for Failure {
             Error::Endpoint(_) | Error::BadKey => (Exit::Usage, None),
             Error::Setup(_) => (Exit::Refused, None),
         };
+        let next = error.open_key().map(next_if_open).or(next);
         let refusal = match error {
             Error::Refused(refusal) | Error::NoQuorum(refusal) => Some(refusal),
             _ => None,
         };
         Self { exit, what, next, refusal }
     }
+}
+
+/// Another run would draw another key, and make the change a second time.
+fn next_if_open(key: &str) -> String {
+    let quoted = key.replace('\'', r"'\''");
+    format!(
+        "the outcome is unknown: run the same command with --idempotency-key '{quoted}' to learn it"
+    )
 }
 
 fn next_without_quorum(refusal: &Refusal) -> String {
@@ -212,6 +224,7 @@ mod tests {
             message: "why".into(),
             request_id: None,
             body,
+            open_key: None,
         })
     }
 

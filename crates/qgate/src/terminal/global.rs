@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use client::{Client, Endpoint, Settings};
+use client::{Client, Endpoint, Settings, TlsFiles};
 
 use crate::terminal::failure::Failure;
 use crate::terminal::output::{Format, Output};
@@ -25,6 +25,19 @@ pub(crate) struct Global {
     /// API key, e.g. gate_sk_... ; better in the environment, hidden from other users
     #[arg(long, global = true, env = "QGATE_API_KEY", value_name = "KEY", hide_env_values = true)]
     key: Option<String>,
+    /// CAs that https endpoints are verified with, in place of the system's, e.g. ca.pem
+    #[arg(long, global = true, env = "QGATE_CA_FILE", value_name = "FILE")]
+    ca_file: Option<PathBuf>,
+    /// Certificate that this client shows to https endpoints, e.g. client.pem
+    #[arg(long, global = true, env = "QGATE_CLIENT_CERTIFICATE", value_name = "FILE")]
+    client_certificate: Option<PathBuf>,
+    /// Its private key, if that is in another file, e.g. client.key
+    #[arg(long, global = true, env = "QGATE_CLIENT_KEY", value_name = "FILE")]
+    client_key: Option<PathBuf>,
+    /// The same command with the same key takes effect once, however often it is run,
+    /// e.g. import-2026-11-22
+    #[arg(long, global = true, value_name = "KEY", value_parser = header_text)]
+    pub(crate) idempotency_key: Option<String>,
     /// Output format, e.g. json
     #[arg(long, global = true, value_name = "FORMAT", default_value = "table")]
     output: Format,
@@ -79,7 +92,20 @@ impl Global {
     fn settings(&self, endpoints: Vec<Endpoint>) -> Settings {
         let mut settings = Settings::new(endpoints);
         settings.key = self.key.clone().filter(|key| !key.is_empty());
+        settings.idempotency_key.clone_from(&self.idempotency_key);
+        settings.tls = self.tls();
         settings
+    }
+
+    /// The files for `https` endpoints.
+    pub(crate) fn tls(&self) -> TlsFiles {
+        let with_key = |certificate: &PathBuf| {
+            (certificate.clone(), self.client_key.as_ref().unwrap_or(certificate).clone())
+        };
+        TlsFiles {
+            ca: self.ca_file.clone(),
+            identity: self.client_certificate.as_ref().map(with_key),
+        }
     }
 }
 
@@ -113,4 +139,10 @@ fn intent_id(text: &str) -> Result<String, String> {
 
 fn agent_id(text: &str) -> Result<String, String> {
     text.parse::<types::AgentId>().map(|id| id.to_string()).map_err(|error| error.to_string())
+}
+
+/// What an HTTP header can carry.
+fn header_text(text: &str) -> Result<String, String> {
+    let visible = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_graphic());
+    if visible { Ok(text.to_owned()) } else { Err("write it without spaces, in ASCII".into()) }
 }

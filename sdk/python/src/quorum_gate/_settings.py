@@ -41,6 +41,15 @@ def read_api_key(given: str | None) -> str:
     return key
 
 
+def default_context() -> ssl.SSLContext:
+    """Trusts the CAs in QGATE_CA_FILE, else the system's."""
+    path = os.environ.get("QGATE_CA_FILE") or None
+    try:
+        return ssl.create_default_context(cafile=path)
+    except OSError as error:
+        raise Misconfigured(f"QGATE_CA_FILE names {path}, which cannot be used: {error}") from None
+
+
 def check_seconds(name: str, seconds: float, least: float = 0, most: float = math.inf) -> float:
     if not isinstance(seconds, int | float) or not math.isfinite(seconds):
         raise Misconfigured(f"{name} must be a number of seconds")

@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import json
 import random
-import ssl
 import time
 import uuid
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
@@ -19,7 +18,7 @@ from urllib.parse import urlencode
 
 from . import _io
 from ._http import ANSWER_BYTES_MAX, NO_ANSWER, Connection, Endpoint, Malformed
-from ._settings import Settings
+from ._settings import Settings, default_context
 from .errors import KeyReused, Refused, Unavailable, Unencodable
 
 T = TypeVar("T")
@@ -260,7 +259,7 @@ class Transport:
                 return idle
             idle.close()
         if endpoint.tls and self._tls is None:
-            self._tls = ssl.create_default_context()
+            self._tls = default_context()
         opening = Connection.open(endpoint, self._tls if endpoint.tls else None)
         # A long poll's patience is for the answer, not for a node that is gone.
         return await _io.within(_ATTEMPT_SECONDS, opening)

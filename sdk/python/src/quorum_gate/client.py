@@ -42,7 +42,7 @@ class BaseGate:
             at the first request.
         timeout: seconds for one request, with all its retries.
         max_outage: seconds for which calls keep waiting for a decision while no node answers.
-        ssl_context: for https, if the system's certificate authorities will not do.
+        ssl_context: for https. Default: trusts the CAs in `QGATE_CA_FILE`, else the system's.
     """
 
     def __init__(

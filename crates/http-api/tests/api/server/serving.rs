@@ -33,9 +33,13 @@ async fn a_long_poll_is_answered_and_the_server_closes_when_it_is_told_to() {
     let address = listener.local_addr().unwrap();
     let (stop, stopped) = oneshot::channel::<()>();
     let config = HttpConfig { version: "0.0.0-test", audit_is_public: false };
-    let serving = http_api::HttpServer::new(api.gate.clone(), config).serve(listener, async move {
-        let _ = stopped.await;
-    });
+    let serving = http_api::HttpServer::new(api.gate.clone(), config).serve(
+        listener,
+        http_api::Entrance::plain("http"),
+        async move {
+            let _ = stopped.await;
+        },
+    );
     let serving = tokio::spawn(serving);
     let mut stream = TcpStream::connect(address).await.unwrap();
     for _ in 0..2 {

@@ -48,7 +48,7 @@ pub(crate) struct SubmitArgs {
     /// in a line gives the same answer, however often it is sent, e.g. intents.ndjson
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "file", "resource", "trigger", "policy", "payload", "metadata", "record_count",
-        "expires_in", "on_behalf_of", "idempotency_key", "join",
+        "expires_in", "on_behalf_of", "join",
     ])]
     batch: Option<PathBuf>,
     /// What it writes to, e.g. crm.contacts
@@ -75,9 +75,6 @@ pub(crate) struct SubmitArgs {
     /// For whom the agent acts, e.g. customer-17
     #[arg(long, value_name = "WHO")]
     on_behalf_of: Option<String>,
-    /// The same key gives the same answer, however often it is sent, e.g. import-2026-11-22
-    #[arg(long, value_name = "KEY", value_parser = header_text)]
-    idempotency_key: Option<String>,
     /// If an equal intent is still open, answer with that one instead of creating another
     #[arg(long)]
     join: bool,
@@ -88,12 +85,16 @@ pub(crate) struct SubmitArgs {
 
 /// Runs `qgate intent submit`.
 pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
-    let (key, exit_decision) = (args.idempotency_key.clone(), args.exit_decision);
+    let exit_decision = args.exit_decision;
     if let Some(file) = &args.batch {
+        if global.idempotency_key.is_some() {
+            let what = "--idempotency-key cannot be used with --batch";
+            return Err(Failure::usage(what).next("give each line its own `request_key`"));
+        }
         return batch::run(global, file, exit_decision).await;
     }
     let intent = intent_of(args)?;
-    let submitted = global.client()?.submit(&intent, key.as_deref()).await?;
+    let submitted = global.client()?.submit(&intent, None).await?;
     let output = global.output();
     let has_joined = submitted.answer.body["joined"] == true;
     if submitted.verdict == Verdict::Duplicate && !has_joined {
@@ -156,12 +157,6 @@ fn intent_of(args: SubmitArgs) -> Result<Value, Failure> {
 
 fn json_or_text(text: &str) -> Value {
     ::policy::json::parse_str(text).unwrap_or_else(|_| Value::from(text))
-}
-
-/// What an HTTP header can carry.
-fn header_text(text: &str) -> Result<String, String> {
-    let visible = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_graphic());
-    if visible { Ok(text.to_owned()) } else { Err("write it without spaces, in ASCII".into()) }
 }
 
 #[cfg(test)]

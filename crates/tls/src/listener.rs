@@ -1,0 +1,189 @@
+//! TLS of a listener for callers: its certificate, and the CAs of clients that show one.
+//!
+//! Sessions are never resumed, so a client CA that was removed stops being trusted at once.
+//! Invariant: a handshake uses files that were complete and valid together when they became active.
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use parking_lot::Mutex;
+use platform::net::TcpStream;
+use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
+use rustls::sign::SingleCertAndKey;
+use rustls::{AlertDescription, CertificateError, Error, RootCertStore, ServerConfig};
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::server::TlsStream;
+
+use crate::certificate::{Contents, shown};
+use crate::credentials::{Source, authorities, certificates, key_of, roots};
+use crate::error::{Fault, TlsError};
+use crate::session::provider;
+use crate::watch::{Reloads, watch};
+
+/// The files of a listener, in PEM.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListenerFiles {
+    /// Its certificate, followed by any intermediate certificates.
+    pub certificate: PathBuf,
+    /// The private key.
+    pub key: PathBuf,
+    /// CAs of client certificates; without it none is asked for.
+    pub client_ca: Option<PathBuf>,
+    /// Clients without a certificate are refused.
+    pub requires_client: bool,
+}
+
+/// The common name of a verified client certificate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ClientName(pub Arc<str>);
+
+/// The active certificate of one listener.
+pub struct ListenerTls {
+    name: &'static str,
+    files: ListenerFiles,
+    active: ArcSwap<Active>,
+    /// Held while files are read: the later of two reads must win.
+    reading: Mutex<()>,
+}
+
+struct Active {
+    /// The chain and the CAs of clients. The key matches the chain.
+    certificates: [Vec<CertificateDer<'static>>; 2],
+    expires_at: u64,
+    acceptor: TlsAcceptor,
+}
+
+impl ListenerTls {
+    /// Reads the files of the listener with this name; blocks on the disk.
+    ///
+    /// # Errors
+    /// Which file is invalid and why.
+    pub fn load(name: &'static str, files: ListenerFiles) -> Result<Arc<Self>, TlsError> {
+        let active = ArcSwap::from_pointee(Active::read(&files)?);
+        Ok(Arc::new(Self { name, files, active, reading: Mutex::new(()) }))
+    }
+
+    /// Reloads at this interval, and logs changes and new errors. Never ends: its owner drops it.
+    pub fn watch(self: &Arc<Self>, every: Duration) -> impl Future<Output = ()> + Send + use<> {
+        watch(Arc::clone(self), every)
+    }
+
+    /// The server side of a handshake.
+    pub(crate) async fn accept(
+        &self,
+        tcp: TcpStream,
+    ) -> Result<(TlsStream<TcpStream>, Option<ClientName>), Option<Fault>> {
+        let acceptor = self.active.load().acceptor.clone();
+        let stream = acceptor.accept(tcp).await.map_err(|error| of_handshake(&error))?;
+        let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
+        let name = certificate.and_then(|first| Contents::read(first).ok()?.common_name);
+        Ok((stream, name.map(|name| ClientName(name.into()))))
+    }
+}
+
+impl Reloads for ListenerTls {
+    fn reload(&self) -> Result<bool, TlsError> {
+        let _reading = self.reading.lock();
+        let read = Active::read(&self.files)?;
+        let has_changed = read.certificates != self.active.load().certificates;
+        if has_changed {
+            self.active.store(Arc::new(read));
+        }
+        Ok(has_changed)
+    }
+
+    fn subject(&self) -> (String, u64) {
+        (format!("{}.tls", self.name), self.active.load().expires_at)
+    }
+}
+
+impl Active {
+    fn read(files: &ListenerFiles) -> Result<Self, TlsError> {
+        let certificate = Source { role: "certificate", path: &files.certificate };
+        let (chain, now) = (certificates(&certificate)?, UnixTime::now());
+        let renew = |problem| certificate.fault(Fault::new(problem, "issue a new one"));
+        let leaf = chain.first().ok_or_else(|| renew("is missing".to_owned()))?;
+        let expires_at = Contents::read(leaf).map_err(renew)?.ends_at;
+        if expires_at < now.as_secs() {
+            return Err(renew(format!("expired on {}", shown(expires_at))));
+        }
+        let key = key_of(&Source { role: "key", path: &files.key }, &certificate, chain.clone())?;
+        let (client_cas, roots) = match &files.client_ca {
+            None => (Vec::new(), None),
+            Some(path) => {
+                let source = Source { role: "client CA", path };
+                let (found, _) = authorities(&source, now)?;
+                let roots = roots(&source, &found)?;
+                (found, Some(roots))
+            }
+        };
+        let config = server_config(key.into(), roots, files.requires_client);
+        let acceptor = TlsAcceptor::from(Arc::new(config.map_err(TlsError::Unusable)?));
+        Ok(Self { certificates: [chain, client_cas], expires_at, acceptor })
+    }
+}
+
+fn server_config(
+    key: SingleCertAndKey,
+    clients: Option<RootCertStore>,
+    requires_client: bool,
+) -> Result<ServerConfig, String> {
+    let verifier = match clients {
+        None => WebPkiClientVerifier::no_client_auth(),
+        Some(roots) => {
+            let strict = WebPkiClientVerifier::builder_with_provider(roots.into(), provider());
+            let builder = if requires_client { strict } else { strict.allow_unauthenticated() };
+            builder.build().map_err(|error| error.to_string())?
+        }
+    };
+    let mut config = ServerConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .map_err(|error| error.to_string())?
+        .with_client_cert_verifier(verifier)
+        .with_cert_resolver(Arc::new(key));
+    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    config.session_storage = Arc::new(NoServerSessionStorage {});
+    config.send_tls13_tickets = 0;
+    Ok(config)
+}
+
+/// Why a client's handshake failed; `None` if it only disconnected, as probes do.
+fn of_handshake(error: &io::Error) -> Option<Fault> {
+    use AlertDescription::{BadCertificate, CertificateExpired, CertificateUnknown, UnknownCA};
+    Some(match error.get_ref()?.downcast_ref::<Error>()? {
+        Error::NoCertificatesPresented => Fault::new(
+            "it sent no client certificate",
+            "give it one, or turn `require_client_certificate` off",
+        ),
+        Error::InvalidCertificate(
+            CertificateError::UnknownIssuer | CertificateError::BadSignature,
+        ) => {
+            Fault::new("its certificate is not signed by a trusted CA", "add its CA to `client_ca`")
+        }
+        Error::InvalidCertificate(
+            CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. },
+        ) => Fault::new("its certificate is not a client's", "it needs the usage clientAuth"),
+        Error::InvalidCertificate(error) => {
+            let Fault { problem, next } = Fault::of_certificate(error);
+            Fault::new(format!("its certificate {problem}"), next)
+        }
+        Error::AlertReceived(
+            alert @ (UnknownCA | BadCertificate | CertificateUnknown | CertificateExpired),
+        ) => Fault::new(
+            format!("it does not trust this listener's certificate ({alert:?})"),
+            "give it the CA, and check the certificate's names, chain and expiry",
+        ),
+        Error::NoApplicationProtocol => {
+            Fault::new("it offers neither h2 nor http/1.1", "this port serves HTTP")
+        }
+        error @ Error::PeerIncompatible(_) => Fault::new(
+            format!("no common TLS version or algorithm ({error})"),
+            "this port speaks TLS 1.2 and 1.3",
+        ),
+        other => Fault::new(other.to_string(), "see the client's log"),
+    })
+}
