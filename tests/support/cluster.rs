@@ -103,6 +103,11 @@ impl Cluster {
         &self.gate
     }
 
+    /// Another binary for the nodes that are started from now on.
+    pub fn use_gate(&mut self, gate: &Path) {
+        gate.clone_into(&mut self.gate);
+    }
+
     /// The ids of all nodes.
     pub fn ids(&self) -> Vec<u64> {
         self.nodes.keys().copied().collect()

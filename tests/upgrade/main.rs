@@ -1,0 +1,9 @@
+//! Upgrades from the released build: both real binaries in one cluster, and data that it wrote.
+#![cfg(test)]
+
+mod mixed;
+mod rolling;
+mod samples;
+mod snapshots;
+#[path = "../support/mod.rs"]
+mod support;

@@ -1,0 +1,166 @@
+"""Has a released build write a sample of its data, for samples.rs. Run it once for each release:
+
+    python3 tests/upgrade/make_sample.py "$(scripts/build-commit ec99861)" \\
+        tests/fixtures/released/data/ec99861.tar.xz
+
+The sample has the data of a node that was killed (snapshot, state, and a log to replay), a backup,
+and the node's answers. It has no secrets: the data key and the admin's key are all zeros.
+"""
+
+import json
+import os
+import socket
+import subprocess
+import sys
+import tarfile
+import tempfile
+import time
+import urllib.request
+from pathlib import Path
+from typing import Any
+
+INCIDENT = Path(__file__).resolve().parent.parent / "fixtures/incident"
+ADMIN = "gate_sk_" + "0" * 48
+LISTS = "agents channels destinations freezes legal-holds namespaces policies"
+BLOCKING = """\
+gates:
+  - {name: notes, resource: notes, policies: [block_if_terms: [forbidden]]}
+  - {name: unsure, resource: unsure, policies: [block_if_terms: [forbidden]]}
+"""
+
+
+class Node:
+    def __init__(self, gate: str, home: Path) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            address = f"127.0.0.1:{free.getsockname()[1]}"
+        self.gate, self.home, self.url = gate, home, f"http://{address}"
+        (home / "data.key").write_text("0" * 64)
+        (home / "admin.key").write_text(ADMIN)
+        (home / "node.yaml").write_text(
+            f"node: {{id: 1}}\ndata_dir: data\nbackup_dir: backups\nadmin_key_file: admin.key\n"
+            f"http: {{listen: '{address}'}}\ndisk_ballast_bytes: 0\n"
+            "cluster: {initialise: true, snapshot_entries: 100, log_kept_entries: 100}\n"
+            "outbound: {allow: [127.0.0.0/8], webhooks_allow: [127.0.0.0/8]}\n"
+        )
+        serve = [gate, "serve", "--config", "node.yaml"]
+        self.process = subprocess.Popen(serve, cwd=home, stdout=subprocess.DEVNULL)
+
+    def run(self, *words: str) -> None:
+        environment = os.environ | {"QGATE_ENDPOINT": self.url, "QGATE_API_KEY": ADMIN}
+        subprocess.run([self.gate, *words], cwd=self.home, env=environment, check=True)
+
+    def ask(self, path: str, body: Any = None, key: str = ADMIN, **more: str) -> Any:
+        """POSTs a body, or PUTs it with `method`; a text is YAML. Else `more` are headers."""
+        method, is_yaml = more.pop("method", None), isinstance(body, str)
+        text = body if is_yaml else json.dumps(body, separators=(",", ":"))
+        data = None if body is None else text.encode()
+        kind = "application/yaml" if is_yaml else "application/json"
+        headers = {"Authorization": f"Bearer {key}", "Content-Type": kind, **more}
+        request = urllib.request.Request(self.url + path, data, headers, method=method)
+        with urllib.request.urlopen(request, timeout=60) as response:
+            return json.load(response)
+
+    def trust_head(self, name: str) -> None:
+        self.run("audit", "export", "--out", "audit.txt")
+        self.run("audit", "keys", "--out", "keys.txt")
+        self.run("audit", "verify", "audit.txt", "--keys", "keys.txt", "--trusted", name)
+
+
+def call(lead: str) -> dict[str, Any]:
+    return {"resource": "leads.outbound_call", "trigger": "webhook", "payload": {"lead_id": lead}}
+
+
+def write(score: int) -> dict[str, Any]:
+    records = [{"id": number, "set": {"score": score}} for number in range(101)]
+    return {"resource": "crm.contacts", "trigger": "write", "payload": {"records": records}}
+
+
+def configure(node: Node) -> None:
+    policies = {"incident": (INCIDENT / "gates.yaml").read_text(), "blocking": BLOCKING}
+    node.ask("/v1/policies", {"policies": policies}, method="PUT")
+    node.ask("/v1/namespaces", {"name": "second"})
+    node.ask("/v1/destinations/notes", "kind: worker\n", method="PUT")
+    # The node itself, which answers 404: no proof that nothing happened.
+    target = f"kind: http\nrequest: {{url: '{node.url}/nothing'}}\n"
+    node.ask("/v1/destinations/unsure", target, method="PUT")
+    channel = f"kind: webhook\nurl: {node.url}/nothing\nevents: [expired]\n"
+    node.ask("/v1/channels/operators", channel, method="PUT")
+
+
+def intents_in_every_phase(node: Node, agent: str) -> dict[str, str]:
+    intents = {name: write(score) for score, name in enumerate(["held", "approved", "rejected"])}
+    intents |= {name: call(name) for name in ["allowed", "succeeded", "failed", "cancelled"]}
+    intents["blocked"] = {"resource": "notes", "payload": {"text": "forbidden"}}
+    intents["in_doubt"] = {"resource": "unsure", "payload": {"text": "maybe"}}
+    intents["redacted"] = {"resource": "notes", "payload": {"text": "forbidden, and private"}}
+    intents |= {f"filler-{number}": call(f"filler-{number}") for number in range(220)}
+    ids = {name: node.ask("/v1/intents", body, agent)["intentId"] for name, body in intents.items()}
+    reason = {"reason": "for the sample"}
+    for name, verb in [("approved", "approve"), ("rejected", "reject"), ("redacted", "redact")]:
+        node.ask(f"/v1/intents/{ids[name]}/{verb}", reason)
+    node.ask(f"/v1/intents/{ids['cancelled']}/cancel", reason, agent)
+    for status in ["succeeded", "failed"]:
+        order = node.ask(f"/v1/intents/{ids[status]}/execute", {}, agent)
+        report = f"/v1/executions/{order['executionId']}/report"
+        node.ask(report, {"status": status}, order["execution_token"])
+    assert node.ask(f"/v1/intents/{ids['in_doubt']}?wait=30s&until=done")["phase"] == "in_doubt"
+    return ids
+
+
+def fill(node: Node) -> dict[str, Any]:
+    node.run("health", "--ready", "--wait", "60s")
+    configure(node)
+    agent = node.ask("/v1/agents/register", {"name": "sample-agent"})
+    ids = intents_in_every_phase(node, agent["apiKey"])
+    in_backup = list(ids.values())
+    node.trust_head("trusted-before-backup.txt")
+    Path(node.ask("/v1/cluster/backup", {})["path"]).rename(node.home / "backup")
+
+    # Only the log has these.
+    keyed = node.ask("/v1/intents", call("keyed"), **{"Idempotency-Key": "sample"})
+    ids["keyed"] = keyed["intentId"]
+    freeze = {"scope": "resource", "match": "notes", "reason": "for the sample"}
+    node.ask("/v1/freezes", freeze, method="PUT")
+    node.trust_head("trusted.txt")
+
+    paths = [f"/v1/{name}" for name in LISTS.split()]
+    paths += [f"/v1/intents/{intent}" for intent in ids.values()]
+    named = {name: intent for name, intent in ids.items() if not name.startswith("filler")}
+    paths += [f"/v1/intents/{intent}/audit" for intent in named.values()]
+    answers = {path: node.ask(path) for path in paths}
+    for answer in answers.values():
+        answer.pop("index", None)  # of the log when it was read
+    return {
+        "made_at": int(time.time()) + 1,
+        "intents": named,
+        "in_backup": in_backup,
+        "keyed": call("keyed"),
+        "answers": answers,
+    }
+
+
+def kept(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
+    """Without the signing key, and RocksDB's diagnostics, which name this machine's paths."""
+    name = Path(entry.name).name
+    entry.uid = entry.gid = 0
+    entry.uname = entry.gname = ""
+    return None if name == "audit.key" or name.startswith("LOG") else entry
+
+
+def main(gate: str, archive: str) -> None:
+    with tempfile.TemporaryDirectory() as directory:
+        home = Path(directory)
+        node = Node(os.path.abspath(gate), home)
+        try:
+            (home / "expected.json").write_text(json.dumps(fill(node), indent=1))
+        finally:
+            node.process.kill()
+            node.process.wait()
+        with tarfile.open(archive, "w:xz") as sample:
+            for path in [*home.glob("trusted*"), home / "expected.json", home / "backup"]:
+                sample.add(path, path.name, filter=kept)
+            sample.add(home / "data", "data", filter=kept)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

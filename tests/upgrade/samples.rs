@@ -1,0 +1,165 @@
+//! Data and backups that released builds wrote open whole: every answer that `make_sample.py`
+//! recorded is given again. The node's clock is set back to then, so that nothing has expired.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use client::{Client, Decision, Endpoint, Request, Settings, Verdict};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::support::node::{NO_BALLAST, eventually};
+use crate::support::ports::base_port;
+use crate::support::{Process, log_file, qgate, turns};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_data_of_a_killed_node_opens() {
+    let _turn = turns::together();
+    for archive in archives() {
+        let sample = Sample::unpack(&archive, "{id: 1}", "data");
+        let (_node, admin) = sample.serve().await;
+        for (path, then) in sample.expected["answers"].as_object().unwrap() {
+            assert_has(&get(&admin, path).await, then, path);
+        }
+
+        // Its idempotency keys and dedup windows hold, and what was held can be approved.
+        let keyed = &sample.expected["keyed"];
+        for (key, verdict) in [("sample", Verdict::Allowed), ("other", Verdict::Duplicate)] {
+            let again = admin.submit(keyed, Some(key)).await.unwrap();
+            assert_eq!((again.verdict, &*again.id), (verdict, sample.text("/intents/keyed")));
+        }
+        admin.approve(sample.text("/intents/held"), &Decision::default()).await.unwrap();
+        sample.verify_audit_log("trusted.txt");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backup_is_restored() {
+    let _turn = turns::together();
+    for archive in archives() {
+        let sample = Sample::unpack(&archive, "{id: 2}", "restored");
+        let restore = ["cluster", "restore", "--config", "node.yaml", "--from", "backup"];
+        sample.run(&[&restore[..], &["--by", "operator", "--reason", "a test"]].concat());
+        let (_node, admin) = sample.serve().await;
+        for id in sample.expected["in_backup"].as_array().unwrap() {
+            let path = format!("/v1/intents/{}", id.as_str().unwrap());
+            let (now, then) = (get(&admin, &path).await, &sample.expected["answers"][&path]);
+            assert_eq!(now["payload_hash"], then["payload_hash"], "{path}");
+            let phase =
+                if then["phase"] == "allowed" { &json!("in_doubt") } else { &then["phase"] };
+            assert_eq!(&now["phase"], phase, "{path}");
+        }
+        sample.verify_audit_log("trusted-before-backup.txt");
+    }
+}
+
+fn archives() -> Vec<PathBuf> {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/released/data");
+    let all: Vec<_> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+    assert!(!all.is_empty(), "no samples in {folder}");
+    all
+}
+
+struct Sample {
+    home: TempDir,
+    endpoint: String,
+    /// Of samples, as their data key: all zeros.
+    admin_key: String,
+    expected: Value,
+}
+
+impl Sample {
+    fn unpack(archive: &Path, node: &str, data_dir: &str) -> Self {
+        let home = TempDir::new().unwrap();
+        let unpacked = Command::new("tar").arg("-xf").arg(archive).current_dir(&home).status();
+        assert!(unpacked.unwrap().success(), "{}", archive.display());
+        let address = format!("127.0.0.1:{}", base_port());
+        let config = format!(
+            "node: {node}\ndata_dir: {data_dir}\nhttp: {{listen: \"{address}\"}}\n{NO_BALLAST}"
+        );
+        fs::write(home.path().join("node.yaml"), config).unwrap();
+        fs::write(home.path().join("data.key"), "0".repeat(64)).unwrap();
+        let expected = fs::read(home.path().join("expected.json")).unwrap();
+        Self {
+            endpoint: format!("http://{address}"),
+            admin_key: format!("gate_sk_{}", "0".repeat(48)),
+            expected: serde_json::from_slice(&expected).unwrap(),
+            home,
+        }
+    }
+
+    fn text(&self, pointer: &str) -> &str {
+        self.expected.pointer(pointer).and_then(Value::as_str).expect(pointer)
+    }
+
+    fn qgate(&self) -> Command {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
+        let offset = self.expected["made_at"].as_i64().unwrap() - i64::try_from(now).unwrap();
+        let mut command = qgate();
+        command.env("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1");
+        command.env("FAKETIME", format!("{offset:+}"));
+        command.envs([("FAKETIME_DONT_FAKE_MONOTONIC", "1"), ("FAKETIME_DISABLE_SHM", "1")]);
+        command.env("QGATE_ENDPOINT", &self.endpoint).env("QGATE_API_KEY", &self.admin_key);
+        command.current_dir(&self.home);
+        command
+    }
+
+    fn run(&self, words: &[&str]) {
+        let output = self.qgate().args(words).output().unwrap();
+        assert!(output.status.success(), "{words:?}: {output:?}");
+    }
+
+    async fn serve(&self) -> (Process, Client) {
+        let mut serve = self.qgate();
+        serve.args(["serve", "--config", "node.yaml"]).stdout(Stdio::null());
+        let mut node = Process::start(serve.stderr(log_file(self.home.path(), "serve.log")));
+        let settings = Settings::new(Endpoint::list(&self.endpoint).unwrap());
+        let admin = Client::new(settings.with_key(&self.admin_key)).unwrap();
+        eventually("the node is ready", || {
+            let log = || fs::read_to_string(self.home.path().join("serve.log")).unwrap();
+            assert!(node.0.try_wait().unwrap().is_none(), "{}", log());
+            async { admin.send(Request::get(&["readyz"]).anonymous()).await.ok() }
+        })
+        .await;
+        (node, admin)
+    }
+
+    /// The log must continue a head that the released build signed.
+    fn verify_audit_log(&self, trusted: &str) {
+        self.run(&["audit", "export", "--out", "audit.txt"]);
+        self.run(&["audit", "keys", "--out", "keys.txt"]);
+        let path = |name| self.home.path().join(name);
+        assert!(path(trusted).exists());
+        let files = verify::Files {
+            file: path("audit.txt"),
+            keys: path("keys.txt"),
+            witnesses: None,
+            trusted: Some(path(trusted)),
+        };
+        verify::check(&files).unwrap();
+    }
+}
+
+async fn get(client: &Client, path: &str) -> Value {
+    client.get(&path.split('/').skip(1).collect::<Vec<_>>()).await.expect(path).body
+}
+
+/// Fields may have been added since; none is missing or differs.
+fn assert_has(now: &Value, then: &Value, place: &str) {
+    match (now, then) {
+        (Value::Object(now), Value::Object(then)) => {
+            for (name, then) in then {
+                let place = format!("{place}.{name}");
+                assert_has(now.get(name).expect(&place), then, &place);
+            }
+        }
+        (Value::Array(now), Value::Array(then)) if now.len() == then.len() => {
+            for (number, (now, then)) in now.iter().zip(then).enumerate() {
+                assert_has(now, then, &format!("{place}[{number}]"));
+            }
+        }
+        _ => assert_eq!(now, then, "{place}"),
+    }
+}

@@ -1,0 +1,57 @@
+//! A node that the log has left behind installs a snapshot of the other build, in both directions.
+
+use std::time::Duration;
+
+use tempfile::TempDir;
+
+use crate::mixed::{Build, check, released_cluster, start_as};
+use crate::support::cluster::Cluster;
+use crate::support::load::Load;
+use crate::support::node::eventually;
+use crate::support::turns;
+
+/// The least that nodes accept, for entries between snapshots and entries kept behind one.
+const ENTRIES: u32 = 100;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_build_installs_a_snapshot_of_the_other() {
+    let _turn = turns::alone();
+    let home = TempDir::new().unwrap();
+    let mut cluster = released_cluster(&home);
+    let short =
+        format!("profile: lan\n  snapshot_entries: {ENTRIES}\n  log_kept_entries: {ENTRIES}");
+    cluster.restart_with("profile: lan", &short).await;
+    let load = Load::start(cluster.pairs(2), Duration::from_millis(5));
+
+    // Both other nodes have the other build, so whichever leads sends the snapshot.
+    let node = cluster.follower().await;
+    return_late(&mut cluster, node, Build::Current).await;
+    for other in cluster.ids().into_iter().filter(|other| *other != node) {
+        cluster.stop(&[other]);
+        start_as(&mut cluster, other, Build::Current).await;
+    }
+    return_late(&mut cluster, node, Build::Released).await;
+
+    check(&cluster, &mut load.stop().await, &[]).await;
+    cluster.stop(&cluster.ids());
+}
+
+/// Stops a node until the others have purged what it lacks.
+async fn return_late(cluster: &mut Cluster, node: u64, build: Build) {
+    cluster.stop(&[node]);
+    let others: Vec<u64> = cluster.ids().into_iter().filter(|other| *other != node).collect();
+    let status =
+        eventually("the leader answers", || async { cluster.status(cluster.leader().await).await })
+            .await;
+    let beyond = status["committed_index"].as_f64().unwrap() + f64::from(2 * ENTRIES);
+    eventually("the log is purged", || async {
+        let is_beyond = |other: &u64| cluster.metric(*other, "gate_snapshot_index") > beyond;
+        others.iter().all(is_beyond).then_some(())
+    })
+    .await;
+    start_as(cluster, node, build).await;
+    eventually("the snapshot is counted", || async {
+        (cluster.metric(node, "gate_snapshot_install_seconds_count") >= 1.0).then_some(())
+    })
+    .await;
+}
