@@ -25,6 +25,7 @@ demo: tools ## replay three incidents on a real gate with real targets, and chec
 
 test: lint alerts ## check the form, then run every test
 	@$(STAGE) build-tests cargo quick $(CARGO_FLAGS) --no-run
+	@$(STAGE) build-released scripts/build-commit ec99861
 	@$(STAGE) tests scripts/run-tests cargo quick $(CARGO_FLAGS)
 	@$(MAKE) --no-print-directory test-agents QGATE_BIN=$(abspath $(TARGET))/release/qgate
 	@$(STAGE) doc-tests cargo quick $(CARGO_FLAGS) --doc --quiet
@@ -48,8 +49,18 @@ lint: tools ## check the repository's structure, formatting and clippy
 
 .PHONY: dist bench bench-cluster bench-growth bench-audit bench-failover fuzz
 dist: tools ## build the release binary: slower to build, 10 % faster to run
-	@$(STAGE) dist cargo build --profile dist --workspace --bin qgate $(CARGO_FLAGS)
-	@echo 'built $(TARGET)/dist/qgate'
+	@$(STAGE) dist cargo build --profile dist --workspace --bin qgate --bin qgate-verify $(CARGO_FLAGS)
+	@echo 'built $(TARGET)/dist/qgate and qgate-verify'
+
+.PHONY: package test-packages
+package: dist ## make the Debian package, the tarball, the container image and the wheel
+	@$(STAGE) install-tools scripts/install-tools package
+	@$(STAGE) package scripts/package $(TARGET)/dist $(TARGET)/packages
+
+PROGRAMS ?= $(TARGET)/release
+test-packages: ## pack the programs that are built, and run each package on a clean system (as root); PROGRAMS=target/dist takes others
+	@$(STAGE) install-tools scripts/install-tools test-packages
+	@$(STAGE) packages scripts/test-packages $(PROGRAMS)
 
 bench: dist ## compare the release binary with its disk and PostgreSQL; BENCH='--seconds 5' changes a run
 	@$(STAGE) judgement cargo bench --workspace $(CARGO_FLAGS) --bench judgement

@@ -1,4 +1,5 @@
-# Quorum Gate as an image, built from the root of the repository:
+# Quorum Gate as an image on Debian; `make package` makes a smaller one without Docker. From the
+# root of the repository:
 #
 #   docker build -f deploy/Dockerfile -t quorum-gate .
 #       builds the release binary: some 20 minutes on two cores
@@ -18,8 +19,8 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /source
 COPY . .
-RUN cargo build --profile dist --locked --package qgate --bin qgate \
-    && mv target/dist/qgate /usr/local/bin/qgate \
+RUN cargo build --profile dist --locked --workspace --bin qgate --bin qgate-verify \
+    && mv target/dist/qgate target/dist/qgate-verify /usr/local/bin \
     && rm -rf target
 
 FROM debian:${DEBIAN}-slim AS base
@@ -35,8 +36,8 @@ RUN groupadd --gid 10001 qgate \
     && install -d -m 0700 -o qgate -g qgate /var/lib/quorum-gate /var/lib/quorum-gate/data
 USER 10001:10001
 WORKDIR /var/lib/quorum-gate
-# http, peer, metrics
-EXPOSE 4000 4002 4003
+# http, grpc, peer, metrics
+EXPOSE 4000 4001 4002 4003
 STOPSIGNAL SIGTERM
 # Liveness, not readiness: without a majority a restart does not help.
 HEALTHCHECK --interval=10s --timeout=8s --start-period=60s --retries=3 CMD ["qgate", "health"]
@@ -48,4 +49,4 @@ ARG BINARY=target/dist/qgate
 COPY --chmod=0755 ${BINARY} /usr/local/bin/qgate
 
 FROM base AS runtime
-COPY --from=builder /usr/local/bin/qgate /usr/local/bin/qgate
+COPY --from=builder /usr/local/bin/qgate /usr/local/bin/qgate-verify /usr/local/bin/
