@@ -7,7 +7,9 @@ mod demo;
 mod deploy;
 mod dev;
 mod grpc;
+mod held_back;
 mod python_client;
+mod resolve;
 mod retries;
 #[path = "../support/mod.rs"]
 mod support;

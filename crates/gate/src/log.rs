@@ -144,7 +144,7 @@ pub struct Progress {
     pub time: LogTime,
 }
 
-/// The version of keys, principals and policies, to validate caches of them.
+/// The version of keys, principals, policies and freezes, to validate caches of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct CacheVersion {
     /// Log index of their last change.

@@ -140,6 +140,7 @@ struct IntentView {
     phase: String,
     #[serde(default)]
     joined: bool,
+    held_back: Option<String>,
     resource: Option<String>,
     revision: u32,
     approval_digest: String,
@@ -174,6 +175,7 @@ fn intent(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
         policy_version: view.policy_version.unwrap_or_default(),
         created_at: view.created_at.map(|at| at.0),
         joined: view.joined,
+        held_back: view.held_back.unwrap_or_default(),
         expires_at: Some(view.expires_at.0),
         document: answer.document(),
         equal_intents: view.equal_intents.into_iter().map(equal).collect(),

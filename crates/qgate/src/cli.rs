@@ -23,7 +23,8 @@ use crate::terminal::global::Global;
         qgate policy lint policies          check policies, offline\n  \
         qgate intent list --status pending_approval\n\n\
         Exit codes: 0 done whatever the decision, 1 refused or lint failed, 2 usage,\n\
-        3 unreachable, 4 no quorum; with --exit-decision 10 held, 11 blocked, 12 duplicate."
+        3 unreachable, 4 no quorum; with --exit-decision 10 held, 11 blocked, 12 duplicate,\n\
+        13 allowed but held back."
 )]
 pub(crate) struct Cli {
     #[command(flatten)]
@@ -179,6 +180,11 @@ mod tests {
             "qgate intent submit x.json --idempotency-key é",
             "qgate intent submit x.json --batch y.ndjson",
             "qgate intent submit --batch y.ndjson --policy p",
+            "qgate intent resolve --outcome failed --reason x",
+            "qgate intent resolve --all --outcome failed",
+            "qgate intent resolve int_2c2846cac3071a90 --all --outcome failed --reason x",
+            "qgate intent resolve int_2c2846cac3071a90 --dry-run",
+            "qgate intent resolve --since yesterday --dry-run",
             "qgate destination put crm.contacts",
             "qgate channel delete ops --if-version soon",
             "qgate sink put siem",

@@ -23,12 +23,18 @@ pub(crate) struct Engines {
 pub(crate) struct InForce {
     pub(crate) engine: Arc<Engine>,
     destinations: Option<(u64, Arc<Vec<Destination>>)>,
+    has_freezes: bool,
 }
 
 impl InForce {
     /// The versions that facts are stamped with.
     pub(crate) fn versions(&self) -> (u64, Option<u64>) {
         (self.engine.version(), self.destinations.as_ref().map(|(version, _)| *version))
+    }
+
+    /// Whether a freeze, an order of execution or a circuit breaker is possible at all.
+    pub(crate) fn may_hold_back(&self) -> bool {
+        self.has_freezes || self.destinations.is_some()
     }
 
     /// Extracts the facts, in the environment that the destination declares, if any.
@@ -84,13 +90,14 @@ fn look_up(
         Some(head) => Some((head.version, state.destinations(namespace, head.version)?)),
         None => None,
     };
+    let has_freezes = query::has_freezes(state, namespace)?;
     let version = query::policy_head(state, namespace)?.map_or(0, |head| head.version);
     if let Some(engine) = kept.filter(|engine| engine.version() == version) {
-        return Ok(InForce { engine: engine.clone(), destinations });
+        return Ok(InForce { engine: engine.clone(), destinations, has_freezes });
     }
     let set = match version {
         0 => Arc::new(PolicySet::empty()),
         version => state.compiled(namespace, version)?,
     };
-    Ok(InForce { engine: Arc::new(Engine::new(set, version)), destinations })
+    Ok(InForce { engine: Arc::new(Engine::new(set, version)), destinations, has_freezes })
 }

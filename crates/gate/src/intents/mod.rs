@@ -3,6 +3,7 @@
 pub(crate) mod batch;
 pub(crate) mod candidate;
 pub(crate) mod engines;
+pub(crate) mod holdups;
 pub(crate) mod previews;
 pub(crate) mod revise;
 pub(crate) mod rollback;

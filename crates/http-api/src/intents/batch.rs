@@ -7,6 +7,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::State;
@@ -15,12 +16,12 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures::stream;
-use gate::{NotJudged, Piece, SubmitRequest};
+use gate::{Gate, NotJudged, Piece, SubmitRequest};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tracing::{Instrument, Span};
 use types::limits::{INLINE_BYTES_MAX, INTENT_BATCH_LINES_MAX, INTENT_PIECE_LINES_MAX};
-use types::{KeyId, Role};
+use types::{KeyId, NamespaceId, Role};
 
 use crate::intents::submit::{NEEDS, Spelling, read_named, told};
 use crate::intents::submitted::Embedding;
@@ -57,7 +58,7 @@ pub(crate) async fn batch(
     call.counts_as(lines)?;
     // Buffers answers for slow readers, so that they hold no other resources.
     let (out, judged) = mpsc::channel(lines);
-    let key = call.caller.key;
+    let (key, namespace, gate) = (call.caller.key, call.namespace(), app.gate.clone());
     let mut task = JoinSet::new();
     let work = async move {
         app.gate.submit_batch(&call.caller, pieces, move |lines| read(key, &lines), &out).await;
@@ -66,7 +67,7 @@ pub(crate) async fn batch(
     };
     task.spawn(work.in_current_span());
     let (buffer, next, span) = (VecDeque::new(), 1, Span::current());
-    let answers = Answers { judged, buffer, next, lines, task, request_id, span };
+    let answers = Answers { gate, namespace, judged, buffer, next, lines, task, request_id, span };
     let body = Body::from_stream(stream::unfold(answers, Answers::step));
     let mut response = (StatusCode::OK, body).into_response();
     let headers = response.headers_mut();
@@ -149,6 +150,8 @@ fn read_line(key: KeyId, line: &[u8], number: usize) -> Result<SubmitRequest, Pr
 
 /// The source of the response's body.
 struct Answers {
+    gate: Arc<Gate>,
+    namespace: NamespaceId,
     judged: mpsc::Receiver<Judged>,
     /// Judged and not sent yet.
     buffer: VecDeque<Judged>,
@@ -190,7 +193,8 @@ impl Answers {
             && let Some(judged) = self.buffer.pop_front()
         {
             let problem = match judged {
-                Ok(answer) => told(&answer, Embedding::Line).map(|told| told.write_line(&mut text)),
+                Ok(answer) => told(&self.gate, self.namespace, &answer, Embedding::Line)
+                    .map(|told| told.write_line(&mut text)),
                 Err(NotJudged::Unread(problem)) => Err(problem),
                 Err(NotJudged::Failed(error)) => Err(error.into()),
             };

@@ -2,12 +2,12 @@
 //!
 //! Payload and metadata are stored as canonical JSON and embedded unchanged.
 
-use ledger::query::TrailPage;
+use ledger::query::{Holdup, TrailPage};
 use ledger::{Content, Head, Vote};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
-use types::{AgentStatus, FreezeId, IntentId, Outcome, PayloadKind};
+use types::{IntentId, Outcome, PayloadKind};
 
 use crate::compat::trail::{AuditRow, audit_rows};
 use crate::intents::equals;
@@ -27,8 +27,6 @@ pub(crate) struct Rows {
     pub(crate) original: Option<(Content, Option<Vec<u8>>)>,
     pub(crate) trail: TrailPage,
     pub(crate) evidence: Option<Value>,
-    /// The current status of the submitting agent.
-    pub(crate) submitter: Option<AgentStatus>,
     /// The state of its preview.
     pub(crate) preview: Option<Value>,
     /// The rollback of this intent.
@@ -39,12 +37,8 @@ pub(crate) struct Rows {
     pub(crate) void_votes: Vec<Vote>,
     /// Set if fewer people may approve it than required.
     pub(crate) too_few: Option<Value>,
-    /// The freeze that prevents its execution.
-    pub(crate) frozen_by: Option<FreezeId>,
-    /// An earlier intent with the same ordering key that it waits for.
-    pub(crate) waits_for: Option<IntentId>,
-    /// Whether its destination's circuit breaker is open.
-    pub(crate) is_paused: bool,
+    /// What prevents its execution.
+    pub(crate) holdup: Holdup,
     /// The destination that serves the resource, for callers that may read destinations.
     pub(crate) carried_out_by: Option<Value>,
 }
@@ -98,8 +92,6 @@ impl Rows {
     /// The body of the answer.
     pub(crate) fn print(&self) -> Vec<u8> {
         let Self { head, content, payload, trail, evidence, carried_out_by, .. } = self;
-        let waits = !head.phase.is_terminal();
-        let frozen_by = self.frozen_by.filter(|_| waits);
         let proposal = &content.proposal;
         let reference = reference(content, payload.as_deref());
         let vote = |vote: &Vote| {
@@ -133,13 +125,8 @@ impl Rows {
             void_votes: self.void_votes.iter().map(vote).collect(),
             too_few_approvers: self.too_few.as_ref(),
             decided: head.decided.as_ref().map(decided),
-            held_back: held_back(
-                self.submitter.filter(|_| waits),
-                frozen_by,
-                self.waits_for,
-                self.is_paused,
-            ),
-            frozen_by: frozen_by.map(|id| id.to_string()),
+            held_back: self.holdup.reason,
+            frozen_by: self.holdup.frozen_by.map(|id| id.to_string()),
             execution_id: head.execution.map(|id| id.to_string()),
             attempts: head.attempts,
             carried_out_by: carried_out_by.as_ref(),
@@ -168,24 +155,6 @@ impl Rows {
     pub(crate) fn bytes(&self) -> usize {
         let original = self.original.as_ref().and_then(|(_, payload)| payload.as_ref());
         original.into_iter().chain(&self.payload).map(Vec::len).sum()
-    }
-}
-
-/// Why execution cannot start: a stopped agent, a freeze, the order, or an open circuit breaker.
-fn held_back(
-    submitter: Option<AgentStatus>,
-    frozen_by: Option<FreezeId>,
-    waits_for: Option<IntentId>,
-    is_paused: bool,
-) -> Option<&'static str> {
-    match submitter {
-        Some(AgentStatus::Suspended) => Some("submitter_suspended"),
-        Some(AgentStatus::Revoked) => Some("submitter_revoked"),
-        Some(AgentStatus::Active) | None => {
-            let turn = waits_for.map(|_| "not_its_turn");
-            let paused = is_paused.then_some("destination_paused");
-            frozen_by.map(|_| "frozen").or(turn).or(paused)
-        }
     }
 }
 

@@ -245,7 +245,7 @@ pub(crate) async fn roll_back(
     let reason = fields.words("reason")?;
     fields.nothing_else(&[])?;
     let answer = app.gate.roll_back(&call.caller, id, reason, request_key).await?;
-    told(&answer, Embedding::Body)
+    told(&app.gate, call.namespace(), &answer, Embedding::Body)
 }
 
 /// `POST /v1/intents/{id}/preview`.

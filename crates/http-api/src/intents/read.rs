@@ -11,7 +11,7 @@ use gate::{Freshness, Until};
 use ledger::{AgentRow, Head, Read, query};
 use serde_json::Value;
 use types::limits::PAGE_ROWS_MAX;
-use types::{IntentId, NamespaceId, Phase};
+use types::{IntentId, NamespaceId};
 
 use crate::admin::setting_view::carried_out_by;
 use crate::approvals::evidence::{EvidenceKey, read_evidence};
@@ -74,27 +74,14 @@ async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
             let equal = equals::equals(state, namespace, &head, &content)?;
             let void_votes = query::void_votes(state, namespace, &head)?;
             let too_few = equals::too_few(state, namespace, &head, &content)?;
-            let submitter = query::agent(state, namespace, head.agent)?.map(|agent| agent.status);
-            let serving = query::serving(state, namespace, &content.proposal.destination)?;
-            let is_allowed = head.phase == Phase::Allowed;
-            let is_paused = match serving.as_ref().filter(|_| is_allowed) {
-                Some(found) => query::breaker(state, namespace, found)?.is_some(),
-                None => false,
-            };
+            let resource = &content.proposal.destination;
+            let holdup = query::holdup(state, namespace, (&head, resource), progress.time)?;
+            let serving = query::serving(state, namespace, resource)?;
             let serving = serving.filter(|_| reader.role.may_read_all());
             let carried_out_by = serving.map(|found| carried_out_by(&found));
             let preview = query::preview(state, namespace, head.id)?;
             let preview = preview.map(|row| Value::Object(diff::summary(Some(&row))));
             let rolled_back_by = query::rolled_back_by(state, namespace, &head)?;
-            let frozen_by = match is_running(state, namespace, &head)? {
-                true => None,
-                false => query::frozen_by(state, namespace, head.id, progress.time)?,
-            };
-            let frozen_by = frozen_by.map(|row| row.id);
-            let waits_for = match head.phase {
-                Phase::Allowed | Phase::Claimed => query::before_it(state, namespace, &head)?,
-                _ => None,
-            };
             Ok(Rows {
                 head,
                 content,
@@ -102,15 +89,12 @@ async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
                 original: original.transpose()?,
                 trail,
                 evidence,
-                submitter,
                 preview,
                 rolled_back_by,
                 equal,
                 void_votes,
                 too_few,
-                frozen_by,
-                waits_for,
-                is_paused,
+                holdup,
                 carried_out_by,
             })
         })
@@ -118,14 +102,6 @@ async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
     let bytes = rows.bytes();
     let body = call.app.gate.pool().run(bytes, move || rows.print()).await?;
     Ok(Success::bytes(StatusCode::OK, body).at(point))
-}
-
-/// Whether its execution has started, so that nothing holds it back any more.
-fn is_running(state: &dyn Read, namespace: NamespaceId, head: &Head) -> Result<bool, Problem> {
-    let Some(execution) = head.execution.filter(|_| head.phase == Phase::Claimed) else {
-        return Ok(false);
-    };
-    Ok(query::order(state, namespace, execution)?.is_some_and(|order| !order.waits()))
 }
 
 /// The intent that the path names; an invalid id is not found.

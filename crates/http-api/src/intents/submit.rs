@@ -3,12 +3,13 @@
 //! Invariant: an ambiguous or invalid field is a 400 that names it, never a guess.
 
 use axum::extract::State;
-use gate::SubmitRequest;
+use gate::{Gate, SubmitRequest};
 use ledger::Reply;
+use ledger::query::Holdup;
 use policy::Payload;
 use serde_json::Value;
 use types::limits::{EXPIRES_IN_MS_DEFAULT, METADATA_BYTES_MAX, RECORD_COUNT_CLAIM_MAX};
-use types::{KeyId, PayloadKind, Proposal, Role};
+use types::{IntentId, KeyId, NamespaceId, PayloadKind, Proposal, Role};
 
 use crate::audit::proofs::proof_of;
 use crate::compat::approval_asks::refuse_unmet;
@@ -87,7 +88,7 @@ async fn submit(
     let reading = move || read_named(key, header.as_deref(), body, spelling);
     let request = app.gate.pool().run(bytes, reading).await??;
     let answer = app.gate.submit(&call.caller, request).await?;
-    let said = told(&answer, Embedding::Body)?;
+    let said = told(&app.gate, call.namespace(), &answer, Embedding::Body)?;
     let (Reply::Submitted(head, content), replayed) = answer.unwrapped() else { return Ok(said) };
     let notes = match replayed {
         true => Vec::new(),
@@ -104,16 +105,36 @@ async fn submit(
 ///
 /// # Errors
 /// Its refusals.
-pub(crate) fn told(answer: &gate::CommandReply, place: Embedding) -> Result<Success, Problem> {
+pub(crate) fn told(
+    gate: &Gate,
+    namespace: NamespaceId,
+    answer: &gate::CommandReply,
+    place: Embedding,
+) -> Result<Success, Problem> {
     let (reply, replayed) = answer.unwrapped();
-    match reply {
+    let said = match reply {
         Reply::Submitted(head, content) => {
-            Ok(accepted(head, content, place).committed(answer).replayed(replayed))
+            with_holdup(accepted(head, content, place), gate, namespace, head.id)
         }
-        Reply::Duplicate(found) => Ok(duplicate(found, place).committed(answer).replayed(replayed)),
-        Reply::Joined(open) => Ok(joined(open, place).committed(answer).replayed(replayed)),
-        Reply::Refused(refusal) => Err(refused(refusal).committed(answer)),
-        other => Err(unexpected(other)),
+        Reply::Duplicate(found) => duplicate(found, place),
+        Reply::Joined(open) => with_holdup(joined(open, place), gate, namespace, open.id),
+        Reply::Refused(refusal) => return Err(refused(refusal).committed(answer)),
+        other => return Err(unexpected(other)),
+    };
+    Ok(said.committed(answer).replayed(replayed))
+}
+
+/// Adds `held_back` as it is now, also to a replay. The intent is stored, so a failed read is no
+/// error; but it must not say that nothing holds it back.
+fn with_holdup(said: Success, gate: &Gate, namespace: NamespaceId, id: IntentId) -> Success {
+    let holdup = gate.holdup_of_submit(namespace, id).unwrap_or_else(|error| {
+        tracing::warn!(%error, intent = %id, "cannot read whether an intent is held back");
+        Holdup { reason: Some("unknown"), frozen_by: None }
+    });
+    let said = said.with("held_back", &holdup.reason);
+    match holdup.frozen_by {
+        Some(freeze) => said.with("frozen_by", &freeze.to_string()),
+        None => said,
     }
 }
 

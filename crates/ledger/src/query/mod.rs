@@ -3,6 +3,7 @@
 pub(crate) mod audit;
 pub(crate) mod feed;
 pub(crate) mod freezes;
+pub(crate) mod holdups;
 pub(crate) mod intents;
 pub(crate) mod leaves;
 pub(crate) mod links;
@@ -25,6 +26,7 @@ pub use crate::query::feed::{FeedPage, PhaseChange, feed};
 pub use crate::query::freezes::{
     freeze, freeze_marks, freezes, frozen_by, running_under, unsettled_freezes,
 };
+pub use crate::query::holdups::{Holdup, has_freezes, holdup};
 pub use crate::query::intents::{IntentFilter, IntentPage, intents};
 pub use crate::query::leaves::{FoundLeaves, LeafSearch, first_leaf_since, search};
 pub use crate::query::links::{link, link_objection, link_of};

@@ -30,6 +30,8 @@ pub(crate) enum Exit {
     Blocked = 11,
     /// With `--exit-decision`: it was asked for before.
     Duplicate = 12,
+    /// With `--exit-decision`: it is allowed, but must not run now.
+    HeldBack = 13,
 }
 
 impl Exit {

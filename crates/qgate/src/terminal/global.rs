@@ -133,11 +133,11 @@ pub(crate) struct PolicyDirectory {
     pub(crate) directory: PathBuf,
 }
 
-fn intent_id(text: &str) -> Result<String, String> {
+pub(crate) fn intent_id(text: &str) -> Result<String, String> {
     text.parse::<types::IntentId>().map(|id| id.to_string()).map_err(|error| error.to_string())
 }
 
-fn agent_id(text: &str) -> Result<String, String> {
+pub(crate) fn agent_id(text: &str) -> Result<String, String> {
     text.parse::<types::AgentId>().map(|id| id.to_string()).map_err(|error| error.to_string())
 }
 

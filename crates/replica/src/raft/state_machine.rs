@@ -143,11 +143,12 @@ impl StateMachine {
             let over = hashes.len().saturating_sub(HASHES_KEPT);
             hashes.drain(..over);
         }
-        self.publish(
-            outcome.effects.iter().any(|effect| {
-                matches!(effect, Effect::PrincipalsChanged | Effect::SettingsChanged)
-            }),
-        );
+        self.publish(outcome.effects.iter().any(|effect| {
+            matches!(
+                effect,
+                Effect::PrincipalsChanged | Effect::SettingsChanged | Effect::FreezesChanged
+            )
+        }));
         for (responder, replies) in responders.into_iter().zip(outcome.replies) {
             if let Some(responder) = responder {
                 responder.send(Replies(replies));

@@ -6,6 +6,7 @@ use client::{BatchLine, Verdict};
 use serde_json::Value;
 use types::limits::INTENT_BATCH_BYTES_MAX;
 
+use crate::commands::intent::held_back::exit_of_allowed;
 use crate::commands::read_bytes;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
@@ -18,7 +19,7 @@ const LINES: &[Column] = &[
     ("answer", &["answer_status", "code", "error"]),
     ("phase", &["phase"]),
     ("replayed", &["idempotency_replayed"]),
-    ("reason", &["message", "blockReason"]),
+    ("reason", &["message", "blockReason", "held_back"]),
 ];
 
 /// Submits the lines of a file and prints what each was answered.
@@ -29,13 +30,22 @@ pub(crate) async fn run(global: &Global, file: &Path, exit_decision: bool) -> Ou
     if text.trim().is_empty() {
         return Err(Failure::usage(format!("{name}: empty; write one JSON object a line")));
     }
-    let answers = global.client()?.submit_batch(&text).await?;
+    let client = global.client()?;
+    let answers = client.submit_batch(&text).await?;
     if global.output().is_json() {
         answers.iter().for_each(|found| json_line(&found.answer));
     } else {
         line(&table_of(&rows(&answers), LINES));
     }
-    Ok(exit_of(&answers, exit_decision))
+    let exit = exit_of(&answers, exit_decision);
+    if exit_decision && matches!(exit, Exit::Done | Exit::Duplicate) {
+        for found in answers.iter().filter(|found| found.verdict == Some(Verdict::Allowed)) {
+            if exit_of_allowed(&client, &found.answer).await? == Exit::HeldBack {
+                return Ok(Exit::HeldBack);
+            }
+        }
+    }
+    Ok(exit)
 }
 
 /// The answers with the number of each line.

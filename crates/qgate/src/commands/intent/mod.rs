@@ -7,7 +7,7 @@ use std::io::{BufRead, IsTerminal};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use client::{Decision, Request, Resolution, Shape, Verdict};
+use client::{Decision, Request, Shape, Verdict};
 use serde_json::json;
 use types::limits::{PAGE_ROWS_DEFAULT, WAIT_MS_MAX};
 
@@ -21,7 +21,11 @@ pub(crate) mod batch;
 
 pub(crate) mod diff;
 
+mod held_back;
+
 pub(crate) mod redact;
+
+pub(crate) mod resolve;
 
 pub(crate) mod revise;
 
@@ -63,14 +67,6 @@ pub(crate) const ORDER: &[Column] = &[
     ("expires", &["expires_at"]),
 ];
 
-const RESOLVED: &[Column] = &[
-    ("intent", &["intentId"]),
-    ("status", &["status"]),
-    ("phase", &["phase"]),
-    ("effect", &["effect"]),
-    ("reason", &["reason"]),
-];
-
 /// Intents.
 #[derive(Debug, Subcommand)]
 pub(crate) enum IntentCommand {
@@ -85,7 +81,7 @@ pub(crate) enum IntentCommand {
     Reject(RejectArgs),
     Cancel(CancelArgs),
     Execute(ExecuteArgs),
-    Resolve(ResolveArgs),
+    Resolve(Box<resolve::ResolveArgs>),
     Redact(redact::RedactArgs),
 }
 
@@ -122,7 +118,7 @@ pub(crate) struct ShowArgs {
     /// With --wait: wait until nothing more will happen
     #[arg(long, requires = "wait")]
     until_done: bool,
-    /// Exit with 10 if it is held, 11 if blocked
+    /// Exit with 10 if it is held, 11 if blocked, 13 if allowed but held back, as by a freeze
     #[arg(long)]
     exit_decision: bool,
 }
@@ -190,27 +186,6 @@ pub(crate) struct ExecuteArgs {
     mode: Option<String>,
 }
 
-/// Resolve an intent in doubt, after checking its target.
-#[derive(Debug, Args)]
-#[command(after_help = "Examples:\n  \
-    qgate intent resolve int_2c2846cac3071a90 --outcome succeeded --reason 'the call is listed'\n  \
-    qgate intent resolve int_2c2846cac3071a90 --outcome failed --effect none \
-    --reason 'no such call'")]
-pub(crate) struct ResolveArgs {
-    #[command(flatten)]
-    intent: IntentRef,
-    /// Its outcome, e.g. failed
-    #[arg(long, value_parser = ["succeeded", "failed"])]
-    outcome: String,
-    /// Effect of a failure, unknown by default; only none permits an equal intent again at once,
-    /// e.g. none
-    #[arg(long, value_parser = ["none", "partial", "unknown"])]
-    effect: Option<String>,
-    /// How you know, for the audit trail, e.g. 'the provider lists no such call'
-    #[arg(long, value_name = "TEXT")]
-    reason: String,
-}
-
 /// Runs `qgate intent …`.
 pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
     match command {
@@ -240,21 +215,9 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
             global.output().fields(&answer.body, ORDER);
             Ok(Exit::Done)
         }
-        IntentCommand::Resolve(args) => resolve(global, args).await,
+        IntentCommand::Resolve(args) => resolve::run(global, *args).await,
         IntentCommand::Redact(args) => redact::redact(global, args).await,
     }
-}
-
-async fn resolve(global: &Global, args: ResolveArgs) -> Outcome {
-    let succeeded = args.outcome == "succeeded";
-    if succeeded && args.effect.is_some() {
-        let what = "--effect is for failures; a success has its full effect";
-        return Err(Failure::usage(what).next("leave --effect out, or use --outcome failed"));
-    }
-    let resolution = Resolution { succeeded, effect: args.effect, reason: args.reason };
-    let answer = global.client()?.resolve(&args.intent.id, &resolution).await?;
-    global.output().fields(&answer.body, RESOLVED);
-    Ok(Exit::Done)
 }
 
 async fn list(global: &Global, args: ListArgs) -> Outcome {
@@ -305,6 +268,9 @@ async fn show(global: &Global, args: ShowArgs) -> Outcome {
     print_whole(&client, output, &answer.body).await?;
     // The client passes known ones on and no others.
     let verdict = answer.text("status").and_then(Verdict::of_intent).unwrap_or(Verdict::Blocked);
+    if args.exit_decision && verdict == Verdict::Allowed {
+        return held_back::exit_of_allowed(&client, &answer.body).await;
+    }
     Ok(Exit::of_verdict(verdict, args.exit_decision))
 }
 

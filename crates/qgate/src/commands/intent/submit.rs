@@ -7,6 +7,7 @@ use client::Verdict;
 use serde_json::{Map, Value};
 
 use crate::commands::intent::batch;
+use crate::commands::intent::held_back::exit_of_allowed;
 use crate::commands::intent::view::{equal, too_few};
 use crate::commands::{read_json, reasons};
 use crate::terminal::failure::{Exit, Failure, Outcome};
@@ -17,6 +18,8 @@ const SUBMITTED: &[Column] = &[
     ("intent", &["intentId"]),
     ("status", &["status"]),
     ("phase", &["phase"]),
+    ("held back", &["held_back"]),
+    ("frozen by", &["frozen_by"]),
     ("reason", &["blockReason", "block_reason"]),
     ("first is", &["existingStatus"]),
     ("window ends", &["windowEndsAt"]),
@@ -38,7 +41,7 @@ const SUBMITTED: &[Column] = &[
     Without --exit-decision a held or blocked intent exits with 0 too: to continue only if it may \
     run,\nwrite: qgate intent submit intent.json --exit-decision && do_the_write\n\n\
     A batch exits with 4 if the cluster could not decide a line, else 1 if a line was refused;\n\
-    with --exit-decision else 11, 10 or 12, the first that fits a line."
+    with --exit-decision else 11, 10, 13 or 12, the first that fits a line."
 )]
 pub(crate) struct SubmitArgs {
     /// JSON file with the request, or - for standard input; flags take precedence, e.g. intent.json
@@ -78,7 +81,8 @@ pub(crate) struct SubmitArgs {
     /// If an equal intent is still open, answer with that one instead of creating another
     #[arg(long)]
     join: bool,
-    /// Exit with 10 if it is held, 11 if blocked, 12 if a duplicate
+    /// Exit with 10 if it is held, 11 if blocked, 12 if a duplicate, 13 if allowed but held back,
+    /// as by a freeze
     #[arg(long)]
     exit_decision: bool,
 }
@@ -94,7 +98,8 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
         return batch::run(global, file, exit_decision).await;
     }
     let intent = intent_of(args)?;
-    let submitted = global.client()?.submit(&intent, None).await?;
+    let client = global.client()?;
+    let submitted = client.submit(&intent, None).await?;
     let output = global.output();
     let has_joined = submitted.answer.body["joined"] == true;
     if submitted.verdict == Verdict::Duplicate && !has_joined {
@@ -116,6 +121,9 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
         }
     }
     reasons(output, &submitted.answer.body);
+    if exit_decision && submitted.verdict == Verdict::Allowed {
+        return exit_of_allowed(&client, &submitted.answer.body).await;
+    }
     Ok(Exit::of_verdict(submitted.verdict, exit_decision))
 }
 

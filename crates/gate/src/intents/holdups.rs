@@ -1,0 +1,36 @@
+//! Whether an intent that was just submitted is held back.
+//!
+//! Invariant: a reply arrives after its entry is applied here, so this sees every freeze that was
+//! answered before the submit was sent.
+
+use ledger::query::{self, Holdup};
+use types::{IntentId, NamespaceId};
+
+use crate::errors::GateError;
+use crate::handle::Gate;
+
+impl Gate {
+    /// What holds back the intent that a submit was answered with. Its agent is active, or the
+    /// submit would have been refused: without freezes and destinations no state is read.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn holdup_of_submit(
+        &self,
+        namespace: NamespaceId,
+        id: IntentId,
+    ) -> Result<Holdup, GateError> {
+        if !self.engines.in_force(self.log.as_ref(), namespace)?.may_hold_back() {
+            return Ok(Holdup::default());
+        }
+        let (holdup, _) = self.look(|state, progress| {
+            let Some(head) = query::head(state, namespace, id)? else {
+                return Ok(Holdup::default());
+            };
+            let resource =
+                query::content(state, namespace, id, head.revision)?.proposal.destination;
+            Ok(query::holdup(state, namespace, (&head, &resource), progress.time)?)
+        })?;
+        Ok(holdup)
+    }
+}
