@@ -61,9 +61,7 @@ fn metadata(body: &LeafBody) -> Value {
             "policy_version": policy_version, "outcome": outcome.name(),
             "approval_digest": approval_digest.to_string(),
         }),
-        LeafBody::NamespaceCreated { name, admin } => {
-            json!({ "name": name, "agent_id": admin.to_string() })
-        }
+        LeafBody::NamespaceCreated(..) | LeafBody::Temporary(_) => of_a_namespace(body),
         LeafBody::PoliciesApplied { version, digest }
         | LeafBody::DestinationsApplied { version, digest }
         | LeafBody::ChannelsApplied { version, digest }
@@ -174,6 +172,18 @@ fn of_a_beginning(restored: &LeafRestore) -> Value {
             "node_id": lineage.node.0,
         }),
         LeafRestore::OutcomeUnknown(_) => json!({}),
+    }
+}
+
+fn of_a_namespace(body: &LeafBody) -> Value {
+    match body {
+        LeafBody::NamespaceCreated(name, admin) => {
+            json!({ "name": name, "agent_id": admin.to_string() })
+        }
+        LeafBody::Temporary(leaf) => json!({
+            "namespace_id": leaf.id.0, "name": leaf.name, "expires_at": leaf.expires_at.map(iso),
+        }),
+        _ => json!({}),
     }
 }
 

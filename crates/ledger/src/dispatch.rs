@@ -6,6 +6,7 @@ use crate::admin::agents;
 use crate::admin::bootstrap;
 use crate::admin::cluster;
 use crate::admin::freeze;
+use crate::admin::namespaces;
 use crate::admin::policies;
 use crate::admin::restore;
 use crate::admin::settings;
@@ -44,7 +45,18 @@ pub fn transition(
     if let Err(refusal) = names::check(&envelope.command) {
         return Ok(Transition::reply(Reply::Refused(refusal)));
     }
-    let done = match &envelope.command {
+    if let Some(refusal) = namespaces::objection(ledger, envelope)? {
+        return Ok(Transition::reply(Reply::Refused(refusal)));
+    }
+    match run(ledger, stamp, envelope) {
+        Ok(transition) => Ok(transition),
+        Err(Stop::Refused(refusal)) => Ok(Transition::reply(Reply::Refused(refusal))),
+        Err(Stop::Fault(fault)) => Err(fault),
+    }
+}
+
+fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transition, Stop> {
+    match &envelope.command {
         Command::Bootstrap(command) => bootstrap::bootstrap(ledger, stamp, command),
         Command::Tick => expire::tick(ledger, stamp),
         Command::Submit(command) => submit::submit(ledger, stamp, envelope, command),
@@ -56,9 +68,14 @@ pub fn transition(
         Command::SetAgentStatus(command) => agents::set_status(ledger, stamp, envelope, command),
         Command::RotateKey(command) => agents::rotate_key(ledger, stamp, envelope, command),
         Command::SetRole(command) => agents::set_role(ledger, stamp, envelope, command),
-        Command::CreateNamespace(command) => {
-            bootstrap::create_namespace(ledger, stamp, envelope, command)
+        Command::CreateNamespace(new) => {
+            namespaces::create(ledger, stamp, envelope, (&new.name, &new.admin), None)
         }
+        Command::CreateTemporaryNamespace(new) => {
+            let lifetime_ms = Some(new.lifetime_ms);
+            namespaces::create(ledger, stamp, envelope, (&new.name, &new.admin), lifetime_ms)
+        }
+        Command::RemoveNamespace(name) => namespaces::remove(ledger, stamp, envelope, name),
         Command::IssueOrder(command) => orders::issue_order(ledger, stamp, envelope, command),
         Command::ReportOrder(command) => orders::report(ledger, stamp, envelope, command),
         Command::IssueLink(command) => link::issue(ledger, stamp, envelope, command),
@@ -103,10 +120,5 @@ pub fn transition(
         Command::RaiseFeatureLevel(level) => {
             bootstrap::raise_feature_level(ledger, stamp, envelope, *level)
         }
-    };
-    match done {
-        Ok(transition) => Ok(transition),
-        Err(Stop::Refused(refusal)) => Ok(Transition::reply(Reply::Refused(refusal))),
-        Err(Stop::Fault(fault)) => Err(fault),
     }
 }

@@ -36,6 +36,7 @@ pub use audit::leaf::{
     Leaf, LeafBreaker, LeafDetail, LeafFreeze, LeafLate, LeafLists, LeafRetention, LeafRevision,
     LeafRows, LeafTree,
 };
+pub use audit::namespace::LeafTemporary;
 pub use audit::restore::{LeafRestore, Lineage};
 pub use audit::scrub::Scrub;
 pub use audit::sinks::StreamedLeaf;
@@ -53,6 +54,7 @@ pub use command::freeze::Settled;
 pub use command::freeze::{Freeze, SettleFreezes, Unfreeze};
 pub use command::guard::{ClaimedTime, NonceClaim, ReplayGuard, ReplayReason};
 pub use command::link::{DecideByLink, IssueLink};
+pub use command::namespace::CreateTemporaryNamespace;
 pub use command::outward::{
     ApplyChannels, ApplyDestinations, AttemptEnd, Claim, RegisterWebhook, ReportAttempt,
     ReportDelivery, TakeOver,
@@ -76,6 +78,7 @@ pub use event::Event;
 pub use event::audit::SinkEvent;
 pub use event::audit::TreeEvent;
 pub use event::intent::{OpenEvent, Revision};
+pub use event::namespace::NamespaceEvent;
 pub use event::parts::{FreezeEnd, Judgement, RefusedBy};
 pub use event::retention::{Justification, RetentionEvent};
 pub use identities::Identities;
@@ -92,6 +95,7 @@ pub use rows::breaker::BreakerRow;
 pub use rows::cluster::NodeRow;
 pub use rows::freeze::{FreezeRow, Running};
 pub use rows::link::{Factor, LinkMark, LinkRow};
+pub use rows::namespace::Removal;
 pub use rows::order::{ExecutorClaim, Lease, OrderReport, OrderRow, OrderStatus};
 pub use rows::outward::{
     DeliveryRow, DeliveryStatus, ExecutorRow, Receiver, SetHead, SettingsHead, WebhookRow,

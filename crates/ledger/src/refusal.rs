@@ -140,6 +140,18 @@ pub enum Refusal {
     #[n(16)]
     #[error("the cluster has reached its limit of namespaces; use an existing one")]
     NamespacesFull,
+    /// No namespace has this name.
+    #[n(64)]
+    #[error("no namespace has this name; list them with `qgate namespace list`")]
+    UnknownNamespace,
+    /// Only temporary namespaces can be removed.
+    #[n(65)]
+    #[error("only a temporary namespace can be removed; revoke its agents to close this one")]
+    NotTemporary,
+    /// A temporary namespace has nothing that reaches other systems or must be kept.
+    #[n(66)]
+    #[error("a temporary namespace has only agents, policies, intents and freezes; use another")]
+    InTemporaryNamespace,
     /// Revocation is permanent.
     #[n(17)]
     #[error("{id} is revoked permanently; register a new agent")]

@@ -72,7 +72,7 @@ pub(crate) enum Command {
     /// Register and administer agents, workers and people.
     #[command(subcommand, after_help = "Example: qgate agent register crm-bot --owner team-a")]
     Agent(agent::AgentCommand),
-    /// Create and list namespaces.
+    /// Create and list namespaces; remove temporary ones.
     #[command(subcommand, after_help = "Example: qgate namespace create sales")]
     Namespace(namespace::NamespaceCommand),
     /// Read the audit trail.

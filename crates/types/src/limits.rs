@@ -125,6 +125,10 @@ pub const PRUNED_CHUNKS_MAX: u32 = 64;
 pub const PRUNING_REST_MS: u64 = 7 * 24 * 60 * 60 * 1_000;
 /// Namespaces of one cluster.
 pub const NAMESPACES_MAX: u32 = 10_000;
+/// Lifetime of a temporary namespace, in milliseconds: a day.
+pub const NAMESPACE_LIFETIME_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
+/// Rows of a removed namespace that are deleted at a time.
+pub const REMOVAL_ROWS_MAX: usize = 1_000;
 /// Approvers that one intent may need.
 pub const APPROVALS_MAX: u32 = 32;
 /// Submits of one agent that a rate limit may count; a larger limit is refused when it is loaded.

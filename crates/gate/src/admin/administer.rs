@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use ledger::{
-    ApplyPolicies, Bootstrap, Command, CreateNamespace, FirstKey, PolicySourceRow, RegisterAgent,
-    Reply, RequestKey, RotateKey, SetAgentStatus, SetRole, SourceFile, query,
+    ApplyPolicies, Bootstrap, Command, CreateNamespace, CreateTemporaryNamespace, FirstKey,
+    PolicySourceRow, RegisterAgent, Reply, RequestKey, RotateKey, SetAgentStatus, SetRole,
+    SourceFile, query,
 };
 use policy::Problem;
 use types::{AgentId, AgentStatus, KeyId, NamespaceId, Role};
@@ -194,8 +195,8 @@ impl Gate {
         Err(GateError::NoFreeId)
     }
 
-    /// Creates a namespace with its first admin. If an `Idempotency-Key` replays the first answer,
-    /// ignore key and admin: the first ones remain valid.
+    /// Creates a namespace with its first admin; with a lifetime, a temporary one. If an
+    /// `Idempotency-Key` replays the first answer, ignore key and admin: the first ones are valid.
     ///
     /// # Errors
     /// [`GateError`]; refusals are answers.
@@ -203,19 +204,41 @@ impl Gate {
         &self,
         caller: &Caller,
         name: String,
+        lifetime_ms: Option<u64>,
         request_key: Option<RequestKey>,
     ) -> Result<NewNamespace, GateError> {
+        if lifetime_ms.is_some() {
+            self.need_level(6, "a temporary namespace")?;
+        }
         for _ in 0..TRIES_MAX {
             let (key, admin) = self.first_key("admin");
-            let agent = admin.agent;
-            let create = CreateNamespace { name: name.clone(), admin };
-            let command = Command::CreateNamespace(Box::new(create));
+            let (agent, name) = (admin.agent, name.clone());
+            let command = match lifetime_ms {
+                None => Command::CreateNamespace(Box::new(CreateNamespace { name, admin })),
+                Some(lifetime_ms) => {
+                    let create = CreateTemporaryNamespace { name, admin, lifetime_ms };
+                    Command::CreateTemporaryNamespace(Box::new(create))
+                }
+            };
             let answer = self.command(caller, request_key, command).await?;
             if answer.reply != Reply::IdTaken {
                 return Ok(NewNamespace { key, admin: agent, answer });
             }
         }
         Err(GateError::NoFreeId)
+    }
+
+    /// Removes a temporary namespace.
+    ///
+    /// # Errors
+    /// [`GateError`]; refusals are answers.
+    pub async fn remove_namespace(
+        &self,
+        caller: &Caller,
+        name: String,
+    ) -> Result<CommandReply, GateError> {
+        self.need_level(6, "removing a namespace")?;
+        self.command(caller, None, Command::RemoveNamespace(name)).await
     }
 
     /// Replaces the complete set of policies.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use ledger::{Read, query};
 use parking_lot::Mutex;
 use policy::{Engine, Facts, PolicySet, Subject};
+use types::limits::NAMESPACES_MAX;
 use types::{Destination, Digest, LogIndex, NamespaceId, destination};
 
 use crate::errors::GateError;
@@ -76,7 +77,12 @@ impl Engines {
             found = look_up(state, namespace, kept.as_ref()).map(Some);
         })?;
         let found: InForce = found?.ok_or_else(|| ledger::Fault("state was not read".into()))?;
-        self.kept.lock().insert(namespace, (changed, found.clone()));
+        let mut kept = self.kept.lock();
+        if kept.len() > NAMESPACES_MAX as usize {
+            // Some are of removed namespaces.
+            kept.clear();
+        }
+        kept.insert(namespace, (changed, found.clone()));
         Ok(found)
     }
 }

@@ -1,10 +1,11 @@
-//! Namespaces isolate teams. Admins of `default` run the cluster and create them.
+//! Namespaces isolate teams. Admins of `default` run the cluster and create them, and remove
+//! temporary ones.
 
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::Freshness;
 use gate::log::Consistency;
-use ledger::{NamespaceRow, Reply, query};
+use ledger::{NamespaceRow, Refusal, Reply, query};
 use serde_json::{Value, json};
 use types::limits::NAMESPACE_NAME_CHARS_MAX;
 use types::{AgentId, LogIndex, NamespaceId, Role};
@@ -13,6 +14,7 @@ use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path};
 use crate::request::request_key::request_key;
+use crate::request::spans::lifetime_ms;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
@@ -35,7 +37,10 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
 }
 
 fn view(row: &NamespaceRow) -> Value {
-    json!({ "id": row.id.0, "name": row.name, "created_at": iso(row.created_at) })
+    json!({
+        "id": row.id.0, "name": row.name, "created_at": iso(row.created_at),
+        "expires_at": row.expires_at.map(iso),
+    })
 }
 
 /// `POST /v1/namespaces`.
@@ -49,6 +54,7 @@ pub(crate) async fn create(
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
     let name = fields.words("name")?;
+    let lifetime_ms = fields.span("expires_in", lifetime_ms, "expected 1s to 24h, such as 10m")?;
     fields.nothing_else(&[])?;
     let name = name.filter(|name| is_name(name)).ok_or_else(|| {
         let message = format!(
@@ -56,7 +62,8 @@ pub(crate) async fn create(
         );
         Problem::field(path("name"), message)
     })?;
-    let made = app.gate.create_namespace(&call.caller, name.clone(), request_key).await?;
+    let made =
+        app.gate.create_namespace(&call.caller, name.clone(), lifetime_ms, request_key).await?;
     let (reply, replayed) = made.answer.unwrapped();
     match reply {
         Reply::Namespace(id) => {
@@ -77,6 +84,25 @@ pub(crate) async fn create(
             Ok(Success::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&made.answer)),
+        other => Err(unexpected(other)),
+    }
+}
+
+/// `DELETE /v1/namespaces/{name}`.
+pub(crate) async fn remove(State(app): State<App>, mut call: Authed) -> Result<Success, Problem> {
+    const FORBIDDEN: &str = "removing namespaces needs a key of role admin of namespace default";
+    call.need(Role::may_administer, FORBIDDEN).await?;
+    let name = call.path("name");
+    if !is_name(name) {
+        return Err(refused(&Refusal::UnknownNamespace));
+    }
+    let answer = app.gate.remove_namespace(&call.caller, name.to_owned()).await?;
+    match &answer.reply {
+        Reply::Namespace(id) => {
+            let body = json!({ "id": id.0, "name": name, "removed": true });
+            Ok(Success::ok(&body).committed(&answer))
+        }
+        Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
         other => Err(unexpected(other)),
     }
 }

@@ -1,7 +1,8 @@
 //! Durations such as `90m` or `30s`.
 
 use types::limits::{
-    EXPIRES_IN_MS_DEFAULT, EXPIRES_IN_MS_MAX, LEASE_MS_MIN, ORDER_MS, WAIT_MS_MAX,
+    EXPIRES_IN_MS_DEFAULT, EXPIRES_IN_MS_MAX, LEASE_MS_MIN, NAMESPACE_LIFETIME_MS_MAX, ORDER_MS,
+    WAIT_MS_MAX,
 };
 
 const SECOND_MS: u64 = 1_000;
@@ -32,6 +33,14 @@ pub(crate) fn wait_ms(text: &str) -> Option<u64> {
 /// `lease`: in the format of `wait`. `None` for other text and outside of the limits.
 pub(crate) fn lease_ms(text: &str) -> Option<u64> {
     short_ms(text).filter(|ms| (LEASE_MS_MIN..=ORDER_MS).contains(ms))
+}
+
+/// `expires_in` of a namespace: digits and `s`, `m` or `h`. `None` for other text and outside of
+/// the limits.
+pub(crate) fn lifetime_ms(text: &str) -> Option<u64> {
+    let (_, unit) = parts(text)?;
+    let ms = expires_in_ms(text).filter(|_| matches!(unit, "s" | "m" | "h"));
+    ms.filter(|ms| (SECOND_MS..=NAMESPACE_LIFETIME_MS_MAX).contains(ms))
 }
 
 fn short_ms(text: &str) -> Option<u64> {

@@ -45,6 +45,9 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
         }
         Refusal::NamespaceExists => conflict("namespace_exists"),
         Refusal::NamespacesFull => conflict("namespaces_full"),
+        Refusal::UnknownNamespace => Problem::not_found("Namespace not found", message),
+        Refusal::NotTemporary => conflict("not_temporary"),
+        Refusal::InTemporaryNamespace => conflict("temporary_namespace"),
         Refusal::Revoked { .. } => conflict("revoked").with("status", "revoked"),
         Refusal::LastAdmin => conflict("last_admin"),
         Refusal::SubmitterInactive { status, .. } => {

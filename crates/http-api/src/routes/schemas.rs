@@ -215,7 +215,7 @@ const OBJECTS: &[(&str, Members)] = &[
         ("resource", "string?"), ("since", "string?"), ("until", "string?"), ("reason", "string"),
         ("by", "string"), ("by_name", "string"), ("placed_at", "string"), ("index", "integer")]),
     ("LegalHoldList", &[("legal_holds", "LegalHold[]"), ("count", "integer")]),
-    ("NewNamespace", &[("name", "string")]),
+    ("NewNamespace", &[("name", "string"), ("expires_in", "string?")]),
     ("Cluster", &[("cluster_id", "string"), ("node_id", "integer"), ("leader_id", "integer?"),
         ("term", "integer"), ("committed_index", "integer"), ("applied_index", "integer"),
         ("changing", "boolean"), ("profile", "string"), ("nodes", "objects"),

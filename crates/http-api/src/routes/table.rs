@@ -423,6 +423,8 @@ fn other_routes() -> Vec<Route> {
             .who(Access::Key("admin of namespace default"))
             .body("NewNamespace")
             .answers(&[(201, "Object")]),
+        delete("/v1/namespaces/{name}", namespaces::remove, "Remove a temporary namespace")
+            .who(Access::Key("admin of namespace default")),
         get("/v1/metrics", health::metrics, "Count intents by status").query(READ),
         get("/health", health::health, "Health check with the build's version").who(Access::Open),
         get("/livez", health::live, "Liveness check").who(Access::Open),

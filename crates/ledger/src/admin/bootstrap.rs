@@ -1,21 +1,16 @@
-//! Bootstrap of the cluster, its namespaces and its feature level.
+//! Bootstrap of the cluster, and its feature level.
 
 use alloc::boxed::Box;
 
-use types::codec::decode;
-use types::limits::NAMESPACES_MAX;
 use types::{NamespaceId, Stamp};
 
-use crate::admin::agents::{admin, first_agent, first_is_taken, first_key};
+use crate::admin::agents::{admin, first_agent, first_key};
 use crate::command::codec::{FEATURE_LEVEL, FIRST_FEATURE_LEVEL};
-use crate::command::{Bootstrap, CreateNamespace, Envelope};
+use crate::command::{Bootstrap, Envelope};
 use crate::event::Event;
 use crate::query::state;
 use crate::read::Read;
 use crate::reply::{Effect, Refusal, Reply};
-use crate::rows::NamespaceRow;
-use crate::table;
-use crate::table::Meta;
 use crate::transition::{Stop, Transition};
 
 /// Gives the cluster its id and its first admin. Once.
@@ -38,44 +33,6 @@ pub(crate) fn bootstrap(
             key: first_key(&command.admin, NamespaceId::DEFAULT, stamp.time),
             node: command.node,
             level: command.level.unwrap_or(FIRST_FEATURE_LEVEL),
-        }],
-        effects: alloc::vec![Effect::PrincipalsChanged],
-    })
-}
-
-/// Creates a namespace with its first admin. Only for admins of `default`, who run the cluster.
-///
-/// # Errors
-/// Refused for others, for a name that is in use, and at the limit of namespaces.
-pub(crate) fn create_namespace(
-    ledger: &impl Read,
-    stamp: Stamp,
-    envelope: &Envelope,
-    command: &CreateNamespace,
-) -> Result<Transition, Stop> {
-    let by = cluster_admin(ledger, stamp, envelope)?;
-    if state::namespace_by_name(ledger, &command.name)?.is_some() {
-        return Err(Refusal::NamespaceExists.into());
-    }
-    let count: u32 = match ledger.get(&table::meta(Meta::NamespaceCount))? {
-        Some(bytes) => decode(&bytes, "namespace count")?,
-        None => 0,
-    };
-    if count >= NAMESPACES_MAX {
-        return Err(Refusal::NamespacesFull.into());
-    }
-    let id = NamespaceId(count.saturating_add(1));
-    if first_is_taken(ledger, id, &command.admin)? {
-        return Ok(Transition::reply(Reply::IdTaken));
-    }
-    let row = NamespaceRow { id, name: command.name.clone(), created_at: stamp.time };
-    Ok(Transition {
-        reply: Reply::Namespace(id),
-        events: alloc::vec![Event::NamespaceCreated {
-            row,
-            admin: Box::new(first_agent(&command.admin, stamp.time)),
-            key: first_key(&command.admin, id, stamp.time),
-            by,
         }],
         effects: alloc::vec![Effect::PrincipalsChanged],
     })
@@ -107,7 +64,8 @@ pub(crate) fn raise_feature_level(
     })
 }
 
-fn cluster_admin(
+/// The admin of `default` who sent a command.
+pub(crate) fn cluster_admin(
     ledger: &impl Read,
     stamp: Stamp,
     envelope: &Envelope,

@@ -4,6 +4,7 @@ pub(crate) mod agents;
 pub(crate) mod bootstrap;
 pub(crate) mod cluster;
 pub(crate) mod freeze;
+pub(crate) mod namespaces;
 pub(crate) mod policies;
 pub(crate) mod restore;
 pub(crate) mod settings;

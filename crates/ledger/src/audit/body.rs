@@ -193,16 +193,12 @@ pub enum LeafBody {
         #[n(1)]
         role: Role,
     },
-    /// See [`crate::Event::NamespaceCreated`].
+    /// See [`crate::NamespaceEvent::Created`]: its name and its first admin.
     #[n(11)]
-    NamespaceCreated {
-        /// Its name.
-        #[n(0)]
-        name: String,
-        /// Its first admin.
-        #[n(1)]
-        admin: AgentId,
-    },
+    NamespaceCreated(#[n(0)] String, #[n(1)] AgentId),
+    /// See [`crate::LeafTemporary`]; from feature level 6 on.
+    #[n(63)]
+    Temporary(#[n(0)] Box<crate::audit::namespace::LeafTemporary>),
     /// See [`crate::Event::PoliciesApplied`].
     #[n(12)]
     PoliciesApplied {

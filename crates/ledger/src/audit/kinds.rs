@@ -11,7 +11,7 @@ use crate::rows::outward::DeliveryStatus;
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 63] = [
+    pub const KINDS: [&str; 65] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -23,10 +23,11 @@ impl LeafBody {
         "freeze_settled", "frozen", "intent_joined", "intent_redacted", "intent_revised",
         "intent_submitted", "join_token_issued",
         "key_rotated", "left_to_people", "legal_hold_lifted", "legal_hold_placed", "lineage",
-        "namespace_created", "node_admitted", "node_removed",
+        "namespace_created", "namespace_removed", "node_admitted", "node_removed",
         "policies_applied", "policy_changed", "preview_failed", "preview_read",
         "preview_requested", "rejected", "role_changed", "rollback_requested", "sinks_applied",
-        "submission_continued", "unfreeze_vote_recorded", "unfrozen", "webhook_attempt_failed",
+        "submission_continued", "temporary_namespace_created",
+        "unfreeze_vote_recorded", "unfrozen", "webhook_attempt_failed",
         "webhook_delivered", "webhook_failed", "webhook_registered",
     ];
 
@@ -52,6 +53,8 @@ impl LeafBody {
             Self::KeyRotated { .. } => "key_rotated",
             Self::RoleChanged { .. } => "role_changed",
             Self::NamespaceCreated { .. } => "namespace_created",
+            Self::Temporary(leaf) if leaf.expires_at.is_some() => "temporary_namespace_created",
+            Self::Temporary(_) => "namespace_removed",
             Self::PoliciesApplied { .. } => "policies_applied",
             Self::FeatureLevelRaised { .. } => "feature_level_raised",
             Self::OrderIssued { .. } => "execution_requested",

@@ -4,6 +4,7 @@ pub(crate) mod body;
 pub(crate) mod checkpoint;
 pub(crate) mod kinds;
 pub(crate) mod leaf;
+pub(crate) mod namespace;
 pub(crate) mod restore;
 pub(crate) mod scrub;
 pub(crate) mod sinks;

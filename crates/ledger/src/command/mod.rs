@@ -8,6 +8,7 @@ pub(crate) mod freeze;
 pub(crate) mod guard;
 pub(crate) mod link;
 pub(crate) mod names;
+pub(crate) mod namespace;
 pub(crate) mod outward;
 pub(crate) mod pack;
 pub(crate) mod preview;
@@ -34,6 +35,8 @@ use crate::command::cluster::{ChangeCluster, NewNode};
 use crate::command::freeze::{Freeze, SettleFreezes, Unfreeze};
 use crate::command::guard::ReplayGuard;
 use crate::command::link::{DecideByLink, IssueLink};
+use crate::command::namespace::CreateTemporaryNamespace;
+pub use crate::command::namespace::{CreateNamespace, FirstKey};
 use crate::command::outward::{
     ApplyChannels, ApplyDestinations, Claim, RegisterWebhook, ReportAttempt, ReportDelivery,
     TakeOver,
@@ -220,6 +223,12 @@ pub enum Command {
     /// Replaces the payload of a held intent; from feature level 5 on.
     #[n(52)]
     Revise(#[n(0)] Box<Revise>),
+    /// Creates a namespace that expires and can be removed; from feature level 6 on.
+    #[n(56)]
+    CreateTemporaryNamespace(#[n(0)] Box<CreateTemporaryNamespace>),
+    /// Removes the temporary namespace of this name; from feature level 6 on.
+    #[n(57)]
+    RemoveNamespace(#[n(0)] String),
 }
 
 /// See [`Command::ReportOrder`].
@@ -280,23 +289,6 @@ pub struct Bootstrap {
     /// The feature level to begin with; the first one without it.
     #[n(3)]
     pub level: Option<u32>,
-}
-
-/// A principal that comes with a namespace.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct FirstKey {
-    /// Its id.
-    #[n(0)]
-    pub agent: AgentId,
-    /// Its name.
-    #[n(1)]
-    pub name: String,
-    /// Id of its key.
-    #[n(2)]
-    pub key: KeyId,
-    /// SHA-256 of its key.
-    #[n(3)]
-    pub key_hash: Digest,
 }
 
 /// See [`Command::Submit`].
@@ -456,17 +448,6 @@ pub struct SetRole {
     /// The new role.
     #[n(1)]
     pub role: Role,
-}
-
-/// See [`Command::CreateNamespace`].
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct CreateNamespace {
-    /// Its name.
-    #[n(0)]
-    pub name: String,
-    /// Its first admin.
-    #[n(1)]
-    pub admin: FirstKey,
 }
 
 /// See [`Command::ApplyPolicies`].

@@ -29,6 +29,8 @@ fn are_short(command: &Command) -> bool {
         Command::Bootstrap(new) => is_short(&new.cluster_id),
         Command::RestoreCluster(new) => is_short(&new.cluster_id),
         Command::CreateNamespace(new) => is_short(&new.name),
+        Command::CreateTemporaryNamespace(new) => is_short(&new.name),
+        Command::RemoveNamespace(name) => is_short(name),
         Command::IssueOrder(issue) => is_short(&issue.mode),
         Command::ClaimOrder(claim) => is_short(&claim.issue.mode),
         Command::ApplyPolicies(apply) => are_short_in(&apply.compiled),

@@ -82,6 +82,8 @@ commands! {
     RotateKey          "rotate_key"           Client  Continues  Always
     SetRole            "set_role"             Client  Continues  Always
     CreateNamespace    "create_namespace"     Client  Waits      Always
+    CreateTemporaryNamespace "create_temporary_namespace" Client Waits Always
+    RemoveNamespace    "remove_namespace"     Client  Continues  Always
     ApplyPolicies      "apply_policies"       Client  Waits      Always
     RaiseFeatureLevel  "raise_feature_level"  Client  Waits      Always
     IssueOrder         "issue_order"          Client  Continues  Always

@@ -2,6 +2,7 @@
 
 pub(crate) mod audit;
 pub(crate) mod intent;
+pub(crate) mod namespace;
 pub(crate) mod parts;
 pub(crate) mod retention;
 
@@ -28,8 +29,7 @@ use crate::rows::order::OrderRow;
 use crate::rows::outward::{DeliveryRow, ExecutorRow, SetHead, WebhookRow};
 use crate::rows::preview::{PreviewRow, RowsWanted};
 use crate::rows::{
-    AgentRow, ApprovalState, Content, Decided, Decision, Head, KeyRow, NamespaceRow, PolicyHead,
-    SourceFile,
+    AgentRow, ApprovalState, Content, Decided, Decision, Head, KeyRow, PolicyHead, SourceFile,
 };
 
 /// Everything that can happen. Each is one audit leaf, unless it says otherwise.
@@ -326,17 +326,8 @@ pub enum Event {
         /// By whom.
         by: AgentId,
     },
-    /// A namespace was created.
-    NamespaceCreated {
-        /// It.
-        row: NamespaceRow,
-        /// Its first admin.
-        admin: Box<AgentRow>,
-        /// The admin's key.
-        key: KeyRow,
-        /// By whom.
-        by: AgentId,
-    },
+    /// See [`crate::NamespaceEvent`].
+    Namespace(namespace::NamespaceEvent),
     /// A set of policies is in force.
     PoliciesApplied {
         /// Version, digest, by whom.

@@ -56,7 +56,6 @@ pub struct Judgement {
 pub(crate) fn namespace_of(event: &Event, command: NamespaceId) -> NamespaceId {
     match event {
         Event::Bootstrapped { .. } => NamespaceId::DEFAULT,
-        Event::NamespaceCreated { row, .. } => row.id,
         Event::Elsewhere { namespace, .. } => *namespace,
         _ => command,
     }

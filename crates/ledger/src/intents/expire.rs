@@ -12,7 +12,7 @@ use types::{
     DeliveryId, Digest, ExecutionId, FreezeId, IntentId, LogTime, NamespaceId, Notice, Phase, Stamp,
 };
 
-use crate::admin::freeze;
+use crate::admin::{freeze, namespaces};
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
 use crate::event::parts::elsewhere;
@@ -85,6 +85,10 @@ fn work_off(
         table::parse_due(&due).ok_or_else(|| Fault("a due row without a known form".into()))?;
     let (mut left, mut rows) = (subjects, Vec::new());
     *work = work.saturating_add(1);
+    if state::is_removed(ledger, namespace)? {
+        // Its removal deletes all of its rows.
+        left = &[];
+    }
     while !left.is_empty() && *work < TICK_WORK_MAX {
         let (subject, rest) = left.split_at(kind.subject_bytes().min(left.len()));
         let (row, windows) = end_of(ledger, (at, now), namespace, (kind, subject), done)?;
@@ -120,6 +124,9 @@ fn end_of(
         }
         DueKind::Pruning => {
             return Ok((None, prune::look(ledger, namespace, number(), now, done)?));
+        }
+        DueKind::NamespaceEnd | DueKind::NamespaceRows => {
+            return Ok((None, namespaces::due(kind, number(), done)?));
         }
         DueKind::Expiring => {
             remind(ledger, namespace, IntentId(number()), now, done)?;

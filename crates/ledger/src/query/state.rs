@@ -88,7 +88,9 @@ pub fn namespace_by_name(
 /// See [`cluster`].
 pub fn namespaces(ledger: &(impl Read + ?Sized)) -> Result<Vec<NamespaceRow>, Fault> {
     let prefix = table::prefix(NamespaceId::CLUSTER, Table::Namespaces);
-    collect(ledger, &prefix, |bytes| decode(bytes, "namespace"))
+    let mut rows: Vec<NamespaceRow> = collect(ledger, &prefix, |bytes| decode(bytes, "namespace"))?;
+    rows.retain(|row| row.removal.is_none());
+    Ok(rows)
 }
 
 /// A namespace by its number.
@@ -99,7 +101,27 @@ pub fn namespace(
     ledger: &(impl Read + ?Sized),
     id: NamespaceId,
 ) -> Result<Option<NamespaceRow>, Fault> {
+    Ok(stored_namespace(ledger, id)?.filter(|row| row.removal.is_none()))
+}
+
+/// The same, also while its rows are being deleted.
+pub(crate) fn stored_namespace(
+    ledger: &(impl Read + ?Sized),
+    id: NamespaceId,
+) -> Result<Option<NamespaceRow>, Fault> {
     row(ledger, &table::namespace(id), |bytes| decode(bytes, "namespace"))
+}
+
+/// The highest number that a namespace ever had.
+pub(crate) fn last_namespace(ledger: &(impl Read + ?Sized)) -> Result<u32, Fault> {
+    let key = table::meta(Meta::NamespaceCount);
+    Ok(row(ledger, &key, |bytes| decode(bytes, "namespace count"))?.unwrap_or(0))
+}
+
+/// Whether a namespace existed, and was removed. Any of its rows may be gone then.
+pub(crate) fn is_removed(ledger: &(impl Read + ?Sized), id: NamespaceId) -> Result<bool, Fault> {
+    let is_permanent = id == NamespaceId::CLUSTER || id == NamespaceId::DEFAULT;
+    Ok(!is_permanent && namespace(ledger, id)?.is_none() && id.0 <= last_namespace(ledger)?)
 }
 
 /// A key by the SHA-256 of its text.
@@ -293,6 +315,9 @@ pub fn find_order(
     let found: Option<NamespaceId> =
         row(ledger, &table::order_namespace(id), |bytes| decode(bytes, "order namespace"))?;
     let Some(namespace) = found else { return Ok(None) };
+    if is_removed(ledger, namespace)? {
+        return Ok(None);
+    }
     let order = order(ledger, namespace, id)?.ok_or_else(|| missing("an order"))?;
     Ok(Some((namespace, order)))
 }

@@ -8,6 +8,7 @@ pub(crate) mod intent;
 pub(crate) mod kept_replies;
 pub(crate) mod legal_hold;
 pub(crate) mod link;
+pub(crate) mod namespace;
 pub(crate) mod open;
 pub(crate) mod order;
 pub(crate) mod outward;
@@ -134,6 +135,7 @@ impl<R: Read> Recorder<R> {
             | Event::RowsRead { .. }
             | Event::Drifted { .. } => self.record_preview(stamp, namespace, event),
             Event::Open(event) => self.record_open(stamp, namespace, event),
+            Event::Namespace(event) => self.record_namespace(stamp, event),
             Event::Tree(event) => self.record_tree(stamp, namespace, event),
             Event::ClusterRestored(_) | Event::OutcomeUnknown { .. } => {
                 self.record_restore(stamp, namespace, event)
@@ -179,13 +181,6 @@ impl<R: Read> Recorder<R> {
                 self.leaf(stamp, namespace, Some(*by), None, body, &LeafDetail::default())?;
             }
             Event::KeyRotated { .. } => self.key_rotated(stamp, namespace, event)?,
-            Event::NamespaceCreated { row, admin, key, by } => {
-                self.put_namespace(row);
-                self.put_agent(row.id, admin)?;
-                self.put_key(key);
-                let body = LeafBody::NamespaceCreated { name: row.name.clone(), admin: admin.id };
-                self.leaf(stamp, row.id, Some(*by), None, body, &LeafDetail::default())?;
-            }
             Event::PoliciesApplied { head, files, compiled } => {
                 let source = PolicySourceRow { head: head.clone(), files: files.clone() };
                 let version = head.version;
@@ -221,6 +216,8 @@ impl<R: Read> Recorder<R> {
             id: NamespaceId::DEFAULT,
             name: String::from("default"),
             created_at: stamp.time,
+            expires_at: None,
+            removal: None,
         });
         self.put_agent(NamespaceId::DEFAULT, admin)?;
         self.put_key(key);
@@ -262,12 +259,6 @@ impl<R: Read> Recorder<R> {
         self.agent_changed(namespace, key.agent, |row| row.keys.clone_from(&live))?;
         let body = LeafBody::KeyRotated { agent: key.agent, key: key.id, ends_at: *ends_at };
         self.leaf(stamp, namespace, Some(*by), None, body, &LeafDetail::default())
-    }
-
-    fn put_namespace(&mut self, row: &NamespaceRow) {
-        self.ledger.put(table::namespace(row.id), encode(row));
-        self.ledger.put(table::namespace_name(&row.name), encode(&row.id));
-        self.ledger.put(table::meta(Meta::NamespaceCount), encode(&row.id.0));
     }
 
     /// Writes a principal, and updates the number of active admins.

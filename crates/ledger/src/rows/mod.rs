@@ -5,6 +5,7 @@ pub(crate) mod breaker;
 pub(crate) mod cluster;
 pub(crate) mod freeze;
 pub(crate) mod link;
+pub(crate) mod namespace;
 pub(crate) mod order;
 pub(crate) mod outward;
 pub(crate) mod preview;
@@ -25,6 +26,7 @@ use types::{
 
 use crate::identities::{Vote, is_zero};
 use crate::rows::link::LinkMark;
+pub use crate::rows::namespace::NamespaceRow;
 pub(crate) use crate::rows::requests::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, StoredAnswer};
 use crate::rows::retention::Redaction;
 
@@ -41,20 +43,6 @@ pub struct ClusterRow {
     /// copy.
     #[n(2)]
     pub unknown_until: Option<LogTime>,
-}
-
-/// A namespace.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct NamespaceRow {
-    /// Its number.
-    #[n(0)]
-    pub id: NamespaceId,
-    /// Its name.
-    #[n(1)]
-    pub name: String,
-    /// When it was created.
-    #[n(2)]
-    pub created_at: LogTime,
 }
 
 /// An API key. The key itself is never stored.

@@ -45,6 +45,10 @@ pub enum DueKind {
     FirstAnswer = 43,
     /// A held intent expires soon; subject: intent id.
     Expiring = 44,
+    /// A temporary namespace expires; subject: its number.
+    NamespaceEnd = 48,
+    /// A removed namespace has more rows; subject: its number.
+    NamespaceRows = 49,
 }
 
 impl DueKind {
@@ -66,6 +70,8 @@ impl DueKind {
             Self::LinkEnd,
             Self::FirstAnswer,
             Self::Expiring,
+            Self::NamespaceEnd,
+            Self::NamespaceRows,
         ]
         .into_iter()
         .find(|kind| *kind as u8 == byte)
@@ -81,6 +87,8 @@ impl DueKind {
             | Self::FreezeEnd
             | Self::Pruning
             | Self::FirstAnswer
+            | Self::NamespaceEnd
+            | Self::NamespaceRows
             | Self::Expiring => 8,
             Self::Reply | Self::Words => 16,
             Self::WindowEnd

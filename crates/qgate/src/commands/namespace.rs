@@ -12,6 +12,7 @@ const COLUMNS: &[Column] = &[
     ("id", &["id"]),
     ("name", &["name"]),
     ("created", &["created_at"]),
+    ("expires", &["expires_at"]),
     ("admin", &["/admin/agent_id"]),
     ("admin key", &["/admin/apiKey"]),
 ];
@@ -23,6 +24,12 @@ pub(crate) enum NamespaceCommand {
     /// List every namespace of the cluster.
     #[command(after_help = "Example: qgate namespace list")]
     List,
+    /// Remove a temporary namespace with everything in it.
+    #[command(after_help = "Example: qgate namespace remove trial")]
+    Remove {
+        /// Its name, e.g. trial
+        name: String,
+    },
 }
 
 /// Create a namespace; the key of its first admin is shown once.
@@ -31,6 +38,10 @@ pub(crate) enum NamespaceCommand {
 pub(crate) struct CreateArgs {
     /// Its name, e.g. sales
     name: String,
+    /// Make it temporary: it is removed after this time, a day at most, and reaches no other
+    /// system, e.g. 2h
+    #[arg(long, value_name = "TIME")]
+    expires_in: Option<String>,
 }
 
 /// Runs `qgate namespace …`.
@@ -38,7 +49,10 @@ pub(crate) async fn run(global: &Global, command: NamespaceCommand) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     match command {
         NamespaceCommand::Create(args) => {
-            let body = json!({"name": args.name});
+            let mut body = json!({"name": args.name});
+            if let Some(lifetime) = args.expires_in {
+                body["expires_in"] = lifetime.into();
+            }
             let request = Request::post(&["v1", "namespaces"], &body);
             let request = request.expecting(&[("id", Shape::Number), ("admin", Shape::Any)]);
             let answer = client.send(request).await?;
@@ -52,11 +66,16 @@ pub(crate) async fn run(global: &Global, command: NamespaceCommand) -> Outcome {
                 ),
             }
         }
+        NamespaceCommand::Remove { name } => {
+            let request = Request::delete(&["v1", "namespaces", &name]);
+            let answer = client.send(request.expecting(&[("removed", Shape::Truth)])).await?;
+            output.fields(&answer.body, &[("removed", &["name"])]);
+        }
         NamespaceCommand::List => {
             let answer = client
                 .send(Request::get(&["v1", "namespaces"]).expecting(&[("namespaces", Shape::List)]))
                 .await?;
-            output.rows(&answer.body, "namespaces", &COLUMNS[..3]);
+            output.rows(&answer.body, "namespaces", &COLUMNS[..4]);
         }
     }
     Ok(Exit::Done)

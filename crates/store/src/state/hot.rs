@@ -10,8 +10,9 @@ use ledger::table::Table;
 use parking_lot::Mutex;
 
 /// Tables with few rows that are read all the time.
-const TABLES: [Table; 9] = [
+const TABLES: [Table; 10] = [
     Table::Meta,
+    Table::Namespaces,
     Table::Keys,
     Table::Agents,
     Table::SubmitCounters,

@@ -87,7 +87,7 @@ async fn every_route_is_in_the_document_and_every_reference_resolves() {
         "put /v1/destinations", "put /v1/destinations/{name}", "put /v1/policies",
         "put /v1/policies/{id}",
         "get /v1/sinks", "get /v1/sinks/{name}", "put /v1/sinks", "put /v1/sinks/{name}",
-        "delete /v1/sinks/{name}", "get /v1/audit/stream",
+        "delete /v1/sinks/{name}", "get /v1/audit/stream", "delete /v1/namespaces/{name}",
     ];
     assert_eq!(listed, expected.map(str::to_owned).into());
     // A header is documented where it has an effect.

@@ -1,6 +1,7 @@
 //! Principals, settings, freezes and the cluster.
 
 pub(crate) mod freezes;
+pub(crate) mod namespaces;
 pub(crate) mod nodes;
 pub(crate) mod principals;
 pub(crate) mod restore;

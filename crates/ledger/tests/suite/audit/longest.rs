@@ -177,7 +177,9 @@ fn of_settings() -> Vec<LeafBody> {
         changed(AgentStatus::Revoked),
         LeafBody::KeyRotated { agent: AGENT, key: KEY, ends_at: TIME },
         LeafBody::RoleChanged { agent: AGENT, role: Role::Worker },
-        LeafBody::NamespaceCreated { name: name(), admin: AGENT },
+        LeafBody::NamespaceCreated(name(), AGENT),
+        temporary(Some(TIME)),
+        temporary(None),
         LeafBody::PoliciesApplied { version, digest },
         LeafBody::DestinationsApplied { version, digest },
         LeafBody::ChannelsApplied { version, digest },
@@ -243,6 +245,11 @@ fn of_the_cluster() -> Vec<LeafBody> {
         LeafBody::Restored(Box::new(LeafRestore::Lineage(lineage))),
         LeafBody::Restored(Box::new(LeafRestore::OutcomeUnknown(DIGEST))),
     ]
+}
+
+fn temporary(expires_at: Option<LogTime>) -> LeafBody {
+    let id = NamespaceId(u32::MAX);
+    LeafBody::Temporary(Box::new(LeafTemporary { id, name: name(), expires_at }))
 }
 
 #[test]

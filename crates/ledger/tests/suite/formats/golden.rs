@@ -422,6 +422,7 @@ fn durable_forms_stay_as_they_are() {
     let others = [("outward.", outward()), ("asked.", asked()), ("nodes.", nodes())];
     let more = [("frozen.", frozen()), ("claimed.", claimed(GATES))];
     let others = others.into_iter().chain(more).chain(levels::all(GATES));
+    let others = others.chain([("temporary.", crate::admin::namespaces::golden_log())]);
     for (history, node) in [("", node)].into_iter().chain(others) {
         for (number, entry) in node.entries.iter().enumerate() {
             golden.0.push((format!("{history}entry.{number}"), entry.clone()));
@@ -463,7 +464,8 @@ fn durable_forms_stay_as_they_are() {
 #[test]
 fn an_older_log_gives_the_same_state() {
     let kept = std::fs::read_to_string(FILE).unwrap();
-    let others = ["outward.", "asked.", "nodes.", "frozen.", "claimed.", "interrupted."];
+    let others =
+        ["outward.", "asked.", "nodes.", "frozen.", "claimed.", "interrupted.", "temporary."];
     let of_none = |line: &&str| others.iter().all(|other| !line.starts_with(other));
     assert_same_state(kept.lines().filter(of_none));
     for other in others {
