@@ -118,7 +118,9 @@ faults: tools ## inject faults into real nodes (as root, with FUSE), and add the
 planted-faults: tools ## give real nodes each planted bug, and inject faults until it is detected: some 40 minutes
 	@$(STAGE) build-bugs cargo build $(BUILD) --features failpoints/enabled --bin qgate
 	@cp $(TARGET)/release/qgate $(TARGET)/qgate-bugs
-	@$(STAGE) build cargo test $(BUILD) --test faults --no-run
+	@$(STAGE) build cargo test $(BUILD) --test faults --test interface --no-run
+	@$(STAGE) planted-verify scripts/planted-bugs-verify $(abspath $(TARGET))/qgate-bugs \
+		cargo test $(BUILD) --test interface --
 	@$(STAGE) planted-faults scripts/planted-bugs-cluster $(abspath $(TARGET))/qgate-bugs \
 		cargo test $(BUILD) --test faults --
 

@@ -366,6 +366,9 @@ fn no_verb_takes_any_200_for_success() {
         &["channel", "deliveries", "ops"],
         &["namespace", "list"],
         &["cluster", "status"],
+        &["verify"],
+        &["namespace", "remove", "trial"],
+        &["intent", "resolve", "--all", "--dry-run"],
         &["bench", "--intent", call.to_str().unwrap(), "--vary", "/payload/rep", "--closed"],
     ];
     for words in verbs {

@@ -15,4 +15,5 @@ mod retries;
 mod support;
 mod tls;
 mod ui;
+mod verify;
 mod worker;

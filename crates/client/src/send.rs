@@ -203,6 +203,22 @@ impl Client {
         }
     }
 
+    /// The certificate that the first endpoint shows, in DER; `None` without TLS.
+    ///
+    /// # Errors
+    /// [`Error::Unreachable`] if it did not answer, or the certificate is not trusted.
+    pub async fn certificate(&self) -> Result<Option<Vec<u8>>, Error> {
+        let Some(endpoint) = self.endpoints.first().filter(|first| first.is_https()) else {
+            return Ok(None);
+        };
+        let request = self.build(endpoint, &Request::get(&["livez"]).anonymous(), &fresh_key());
+        let response = request.timeout(self.deadline).send().await.map_err(|error| {
+            Error::Unreachable(vec![FailedAttempt::at(endpoint, innermost(&error))])
+        })?;
+        let shown = response.extensions().get::<reqwest::tls::TlsInfo>();
+        Ok(shown.and_then(|shown| shown.peer_certificate()).map(<[u8]>::to_vec))
+    }
+
     /// Sends a request and returns the response with any status but 503.
     ///
     /// # Errors
@@ -354,6 +370,7 @@ fn transport(settings: &Settings) -> Result<reqwest::Client, Error> {
         .tls
         .transport(settings.endpoints.iter().any(Endpoint::is_https))?
         .connect_timeout(CONNECT)
+        .tls_info(true)
         .user_agent(concat!("qgate/", env!("CARGO_PKG_VERSION")))
         .build()
         .map_err(|error| Error::Setup(innermost(&error)))

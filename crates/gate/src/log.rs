@@ -180,6 +180,8 @@ pub struct Status {
     pub own: Option<PeerStatus>,
     /// The configured profile for the distance between nodes.
     pub profile: &'static str,
+    /// When its certificate for other nodes, and the last CA that it trusts, expire.
+    pub certificates: Vec<(&'static str, LogTime)>,
     /// The last time that this node transferred leadership because of its disk.
     pub given_away: Option<HandOver>,
     /// Warnings for operators, as far as this node knows.

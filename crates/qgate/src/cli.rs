@@ -7,7 +7,7 @@ use clap::{Parser, Subcommand};
 
 use crate::commands::{
     agent, audit, bench, channel, cluster, demo, destination, dev, execution, freeze, health, hook,
-    inspect, intent, legal_hold, mcp, namespace, policy, serve, sink, witness,
+    inspect, intent, legal_hold, mcp, namespace, policy, serve, sink, verify, witness,
 };
 use crate::terminal::global::Global;
 
@@ -89,6 +89,7 @@ pub(crate) enum Command {
     /// Protect payloads that may be evidence from erasure.
     #[command(subcommand, after_help = "Example: qgate legal-hold list")]
     LegalHold(legal_hold::LegalHoldCommand),
+    Verify(verify::VerifyArgs),
     Bench(bench::BenchArgs),
     Inspect(inspect::InspectArgs),
     Witness(witness::WitnessArgs),

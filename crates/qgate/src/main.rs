@@ -49,7 +49,12 @@ fn run(cli: Cli) -> Outcome {
     let Cli { global, command } = cli;
     let makes_many_changes = matches!(
         command,
-        Command::Dev(_) | Command::Demo(_) | Command::Mcp(_) | Command::Hook(_) | Command::Bench(_)
+        Command::Dev(_)
+            | Command::Demo(_)
+            | Command::Mcp(_)
+            | Command::Hook(_)
+            | Command::Bench(_)
+            | Command::Verify(_)
     );
     if makes_many_changes && global.idempotency_key.is_some() {
         let what = "--idempotency-key names one change, and this command makes many";
@@ -82,6 +87,7 @@ fn run(cli: Cli) -> Outcome {
             Command::Freeze(args) => commands::freeze::freeze(&global, args).await,
             Command::Unfreeze(args) => commands::freeze::unfreeze(&global, args).await,
             Command::LegalHold(command) => commands::legal_hold::run(&global, command).await,
+            Command::Verify(args) => commands::verify::run(&global, &args).await,
             Command::Bench(args) => commands::bench::run(&global, args).await,
             Command::Inspect(args) => commands::inspect::run(global.output(), &args),
             Command::Witness(args) => commands::witness::run(global.output(), &args).await,

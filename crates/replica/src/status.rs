@@ -47,6 +47,7 @@ pub(crate) fn of(core: &Core) -> Status {
         has_room: core.disk.has_room(),
         own: None,
         profile: core.config.profile.name(),
+        certificates: certificates(core),
         given_away: core.strain.last(),
         warnings: Vec::new(),
     };
@@ -54,6 +55,12 @@ pub(crate) fn of(core: &Core) -> Status {
     let own = own_of(core, status.applied);
     let (healthy, warnings) = (core.is_healthy(), strain::warnings(core));
     Status { healthy, own: Some(own), warnings, ..status }
+}
+
+fn certificates(core: &Core) -> Vec<(&'static str, types::LogTime)> {
+    let Some(identity) = &core.config.identity else { return Vec::new() };
+    let ends = [("node", identity.expires_at()), ("authority", identity.authorities_expire_at())];
+    ends.map(|(name, at_s)| (name, types::LogTime(at_s.saturating_mul(1_000)))).into()
 }
 
 /// What this node would answer to another node's probe.

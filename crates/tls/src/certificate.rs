@@ -12,6 +12,12 @@ use x509_parser::time::ASN1Time;
 
 use crate::name::{NodeName, is_in_domain};
 
+/// When a certificate in DER expires, in seconds since 1970; `None` if it is malformed.
+#[must_use]
+pub fn expiry_of(certificate: &[u8]) -> Option<u64> {
+    Contents::read(&certificate.into()).ok().map(|contents| contents.ends_at)
+}
+
 /// The parts of a certificate that we use.
 pub(crate) struct Contents {
     /// DNS names in the domain of nodes, as they are spelled.

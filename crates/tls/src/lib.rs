@@ -18,6 +18,7 @@ mod name;
 mod session;
 mod watch;
 
+pub use certificate::expiry_of;
 pub use credentials::Files;
 pub use entrance::{Connection, Entrance};
 pub use error::TlsError;

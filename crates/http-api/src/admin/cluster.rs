@@ -46,6 +46,7 @@ pub(crate) async fn show(call: Authed) -> Result<Success, Problem> {
         "applied_index": status.applied.0,
         "changing": status.changing,
         "profile": status.profile,
+        "certificates": status.certificates.iter().map(certificate).collect::<Value>(),
         "nodes": nodes,
         "lead_given_away": status.given_away.as_ref().map(given_away),
         "warnings": warnings,
@@ -103,6 +104,10 @@ fn newest(status: &Status) -> u64 {
     let seen = status.members.iter().filter_map(|member| member.seen.as_ref());
     let applied = seen.map(|seen| seen.applied.0).max().unwrap_or(0);
     applied.max(status.committed.0).max(status.applied.0)
+}
+
+fn certificate((name, expires_at): &(&str, types::LogTime)) -> Value {
+    json!({ "name": name, "expires_at": crate::response::times::iso(*expires_at) })
 }
 
 fn given_away(over: &HandOver) -> Value {

@@ -219,7 +219,7 @@ const OBJECTS: &[(&str, Members)] = &[
     ("Cluster", &[("cluster_id", "string"), ("node_id", "integer"), ("leader_id", "integer?"),
         ("term", "integer"), ("committed_index", "integer"), ("applied_index", "integer"),
         ("changing", "boolean"), ("profile", "string"), ("nodes", "objects"),
-        ("feature_level", "integer?"),
+        ("feature_level", "integer?"), ("certificates", "objects"),
         ("lead_given_away", "object?"), ("warnings", "objects")]),
     ("NodeRef", &[("node", "integer")]),
     ("TransferLeader", &[("node", "integer?")]),

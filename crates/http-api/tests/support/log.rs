@@ -259,6 +259,7 @@ impl Log for MemoryLog {
             has_room: !self.no_room.load(Ordering::SeqCst),
             own: Some(own(applied)),
             profile: "lan",
+            certificates: Vec::new(),
             given_away: Some(HandOver {
                 why: "slow_disk",
                 to: Some(NodeId(2)),

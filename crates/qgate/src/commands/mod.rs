@@ -59,6 +59,8 @@ pub(crate) mod simulate;
 
 pub(crate) mod sink;
 
+pub(crate) mod verify;
+
 pub(crate) mod witness;
 
 /// Hits of a reason that people are shown.

@@ -73,6 +73,14 @@ impl Global {
         Ok(Client::new(self.settings(endpoints))?)
     }
 
+    /// A client of something that is no gate, and must not see the key.
+    ///
+    /// # Errors
+    /// Unusable TLS files.
+    pub(crate) fn client_without_key(&self, endpoint: Endpoint) -> Result<Client, Failure> {
+        Ok(Client::new(Settings { key: None, ..self.settings(vec![endpoint]) })?)
+    }
+
     /// A client that authenticates with this in place of the API key.
     ///
     /// # Errors

@@ -97,12 +97,16 @@ pub(crate) async fn keys(client: &Client, output: Output, args: &KeysArgs) -> Re
         output.rows(&answer.body, "keys", KEYS);
         return Ok(());
     };
-    let rows = answer.body["keys"].as_array().map_or(&[][..], Vec::as_slice);
-    let keys = rows.iter().map(log_key).collect::<Option<Vec<_>>>().and_then(LogKeys::new);
-    let keys = keys.ok_or_else(|| Failure::refused("the gate sent invalid keys"))?;
+    let keys =
+        log_keys(&answer.body).ok_or_else(|| Failure::refused("the gate sent invalid keys"))?;
     write(out, &keys.to_string())?;
     note(&format!("keys written to {}; keep this file where no node can write", out.display()));
     Ok(())
+}
+
+/// The keys in an answer of the gate, if they are valid.
+pub(crate) fn log_keys(body: &Value) -> Option<LogKeys> {
+    LogKeys::new(body["keys"].as_array()?.iter().map(log_key).collect::<Option<_>>()?)
 }
 
 /// A key as the gate shows it.

@@ -1,0 +1,95 @@
+//! `qgate verify`: tries the guarantees on a running cluster, through each of its nodes.
+//!
+//! Promise: it writes only in a temporary namespace of its own, which it removes and which expires
+//! if it is killed. It calls no target, notifies nobody and changes nothing about the nodes.
+
+mod alerts;
+mod audit;
+mod guarantees;
+mod machines;
+mod report;
+mod survey;
+mod trial;
+
+use std::path::PathBuf;
+
+use clap::Args;
+use client::Endpoint;
+
+use crate::commands::verify::report::{NotPassed, Report};
+use crate::commands::verify::survey::Survey;
+use crate::commands::verify::trial::{Namespace, Trial};
+use crate::node::signals::StopSignals;
+use crate::terminal::failure::{Failure, Outcome};
+use crate::terminal::global::Global;
+
+/// The checks that need the namespace.
+const GUARANTEES: [&str; 6] = ["durable", "keys", "approvals", "fences", "freeze", "audit"];
+
+/// Try the guarantees on a running cluster, in a temporary namespace; harmless in production.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: qgate verify --endpoint https://a:4000,https://b:4000,\
+    https://c:4000 \\\n    --prometheus http://monitoring:9090\n\n\
+    Name every node with --endpoint, and use an admin's key of namespace default. Each check is\n\
+    pass, fail or not testable, with the reason.\n\n\
+    Exit codes: 0 no check failed, 1 one failed or the namespace was refused, 3 unreachable,\n\
+    4 no quorum.")]
+pub(crate) struct VerifyArgs {
+    /// The Prometheus that has the alert rules, e.g. http://monitoring:9090
+    #[arg(long, value_name = "URL")]
+    prometheus: Option<Endpoint>,
+    /// Your own copy of `qgate audit keys --out`, in place of what the nodes say, e.g. keys.txt
+    #[arg(long, value_name = "FILE")]
+    audit_keys: Option<PathBuf>,
+    /// Exit with 1 also if a check is not testable
+    #[arg(long)]
+    strict: bool,
+}
+
+/// Runs `qgate verify`.
+pub(crate) async fn run(global: &Global, args: &VerifyArgs) -> Outcome {
+    let prometheus = args.prometheus.clone().map(|url| global.client_without_key(url));
+    let prometheus = prometheus.transpose()?;
+    let survey = Survey::take(global).await?;
+    let mut report = Report::new(global.output());
+    report.add("nodes", machines::nodes(&survey));
+    report.add("clocks", machines::clocks(&survey));
+    report.add("certificates", machines::certificates(&survey).await);
+    report.add("alerts", alerts::check(prometheus.as_ref(), survey.members().len()).await);
+    let tried = try_guarantees(&survey, args, &mut report).await;
+    if let Err(failure) = &tried {
+        for name in GUARANTEES.into_iter().chain(["cleanup"]) {
+            report.add_if_missing(name, Err(NotPassed::NotTestable(failure.what.clone())));
+        }
+    }
+    // Now: an idle node has no recent sync to time.
+    report.add("disks", machines::disks(&Survey::take(global).await.unwrap_or(survey)));
+    let exit = report.finish(args.strict);
+    tried.map(|()| exit)
+}
+
+/// Whatever happens after the namespace was created, its removal is tried.
+async fn try_guarantees(
+    survey: &Survey,
+    args: &VerifyArgs,
+    report: &mut Report,
+) -> Result<(), Failure> {
+    let mut stop = StopSignals::new()?;
+    let namespace = Namespace::create(survey).await?;
+    let checks = async {
+        let trial = Trial::set_up(survey, &namespace).await?;
+        report.add("durable", guarantees::durable(&trial, survey).await);
+        report.add("keys", guarantees::keys(&trial).await);
+        report.add("approvals", guarantees::approvals(&trial).await);
+        report.add("fences", guarantees::fences(&trial).await);
+        report.add("freeze", guarantees::freeze(&trial).await);
+        report.add("audit", audit::check(&trial, args.audit_keys.as_deref()).await);
+        Ok(())
+    };
+    let tried = tokio::select! {
+        tried = checks => tried,
+        signal = stop.wait() => Err(Failure::refused(format!("stopped by {signal}"))),
+    };
+    report.add("cleanup", namespace.remove(survey).await);
+    tried
+}
