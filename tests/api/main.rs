@@ -6,6 +6,7 @@ mod bench;
 mod demo;
 mod deploy;
 mod dev;
+mod first_steps;
 mod grpc;
 mod held_back;
 mod python_client;

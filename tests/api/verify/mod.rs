@@ -1,4 +1,4 @@
-//! `qgate verify` passes on a sound cluster, leaves nothing behind, and each of its checks can fail.
+//! `qgate verify` passes on a sound cluster and leaves nothing behind; each check can fail.
 
 mod liar;
 
@@ -183,7 +183,7 @@ async fn every_check_fails_if_a_node_breaks_its_promise() {
     let through = [&*liar.endpoint, second, third];
     for lies in LIES {
         liar.tell(lies.iter().map(|(.., lie)| *lie).collect());
-        // Alone it gives every answer, and is sure to have lost the races.
+        // As the only endpoint it also has the answers that lost a race.
         let run = verify(&through[..1], cluster.text("/admin_key"), &[]).await;
         assert_eq!(run.code, Some(1));
         lies.iter().for_each(|(check, words, _)| run.is(check, "fail", words));

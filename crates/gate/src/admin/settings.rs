@@ -210,7 +210,8 @@ fn faults<T: Setting>(document: &T, checks: &DocumentChecks, namespace: &str) ->
             }
             let message = format!(
                 "the secret `{secret}` is not declared for the namespace `{namespace}`; declare it \
-                 in the configuration of every node"
+                 in the configuration of every node, or start `qgate dev` with `--secret \
+                 {secret}=env:VARIABLE`"
             );
             let reference = format!("${{secret:{secret}}}");
             let place = (document.name(), document.source(), reference.as_str());

@@ -114,11 +114,11 @@ pub(crate) async fn run(args: DevArgs) -> Outcome {
             return Ok(Exit::Done);
         }
     };
-    if let Err(failure) = started.and_then(|file| {
-        dir.publish(&file)?;
-        line(&banner(&file, &dir.env_file()));
-        Ok(())
-    }) {
+    let announced = match started {
+        Ok(file) => announce(&dir, &set, &file).await,
+        Err(failure) => Err(failure),
+    };
+    if let Err(failure) = announced {
         nodes.stop().await?;
         return Err(failure);
     }
@@ -126,6 +126,17 @@ pub(crate) async fn run(args: DevArgs) -> Outcome {
     dir.withdraw()?;
     nodes.stop().await?;
     Ok(Exit::Done)
+}
+
+/// Tells programs and people that the gate answers.
+async fn announce(dir: &DevDir, set: &DevSet, file: &DevFile) -> Result<(), Failure> {
+    let first = file.nodes.first().map_or("", |node| node.http.as_str());
+    let first = set.settings(&first.parse().map_err(Error::from)?);
+    let admin = Client::new(first.with_key(&file.keys.admin_key))?;
+    let policies = dir.policies_in_force(&admin).await?;
+    dir.publish(file)?;
+    line(&banner(file, &dir.env_file(), &policies));
+    Ok(())
 }
 
 /// The secrets of the command line; every host of it may get each of them.
@@ -334,7 +345,7 @@ async fn watch(nodes: &mut Nodes, stop: &mut StopSignals) {
 }
 
 /// What a person needs to start.
-fn banner(file: &DevFile, env: &Path) -> String {
+fn banner(file: &DevFile, env: &Path, policies: &str) -> String {
     let DevKeys { admin_key, reviewer_keys, agent_key, auditor_key } = &file.keys;
     let [one, two, three] = reviewer_keys;
     let http = file.nodes.first().map_or("", |node| node.http.as_str());
@@ -353,6 +364,7 @@ fn banner(file: &DevFile, env: &Path) -> String {
 The gate answers at {all} - Ctrl-C stops it
 People decide on the review page, {http}/ - sign in with a reviewer's key
 Node 1 logs to {log}
+{policies}
 
 Development keys, for this machine only:
   admin      {admin_key}

@@ -3,5 +3,6 @@
 pub(crate) mod child;
 pub(crate) mod cluster;
 pub(crate) mod keys;
+mod policies;
 pub(crate) mod ports;
 pub(crate) mod state;

@@ -1,4 +1,4 @@
-//! What `qgate dev` keeps in its directory: keys, the policies last applied, and `dev.json`.
+//! What `qgate dev` keeps in its directory: keys, `env` and `dev.json`.
 //!
 //! Promise: each file is replaced atomically; a reader of `dev.json` sees a cluster that answers.
 //! Invariant: files that hold keys are readable only by their owner.
@@ -10,7 +10,6 @@ use std::{fs, io};
 
 use client::{Endpoint, Settings, TlsFiles};
 use serde::{Deserialize, Serialize};
-use types::Digest;
 use types::limits::DRAIN_MS_MAX;
 
 use crate::config::egress::Outbound;
@@ -70,13 +69,6 @@ pub(crate) struct DevFile {
     pub(crate) keys: DevKeys,
 }
 
-/// The policies that `dev` applied last.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Applied {
-    directory: PathBuf,
-    digest: String,
-}
-
 /// The directory of one development cluster.
 #[derive(Debug)]
 pub(crate) struct DevDir {
@@ -123,10 +115,6 @@ impl DevDir {
         self.path.join("keys.json")
     }
 
-    fn applied_file(&self) -> PathBuf {
-        self.path.join("applied-policies.json")
-    }
-
     /// The keys of an earlier start.
     ///
     /// # Errors
@@ -141,23 +129,6 @@ impl DevDir {
     /// I/O errors.
     pub(crate) fn keep_keys(&self, keys: &DevKeys) -> Result<(), Failure> {
         write_json(&self.keys_file(), keys, Readable::Owner)
-    }
-
-    /// These policies are not the ones applied last.
-    ///
-    /// # Errors
-    /// A file that cannot be read.
-    pub(crate) fn must_apply(&self, directory: &Path, digest: &Digest) -> Result<bool, Failure> {
-        let last: Option<Applied> = read_json(&self.applied_file())?;
-        Ok(last != Some(Applied::new(directory, digest)))
-    }
-
-    /// Records the policies that were applied.
-    ///
-    /// # Errors
-    /// I/O errors.
-    pub(crate) fn keep_applied(&self, directory: &Path, digest: &Digest) -> Result<(), Failure> {
-        write_json(&self.applied_file(), &Applied::new(directory, digest), Readable::All)
     }
 
     /// A file for shells to source: the endpoints, and a key of each role.
@@ -196,13 +167,6 @@ impl DevDir {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(broken(&error)),
             _ => Ok(()),
         }
-    }
-}
-
-impl Applied {
-    fn new(directory: &Path, digest: &Digest) -> Self {
-        let directory = fs::canonicalize(directory).unwrap_or_else(|_| directory.to_path_buf());
-        Self { directory, digest: digest.to_string() }
     }
 }
 
@@ -316,7 +280,7 @@ pub(crate) fn write_config(path: &Path, config: &Config) -> Result<(), Failure> 
     files::replace(path, text.as_bytes(), Readable::All).map_err(|error| broken(&error))
 }
 
-fn read_json<T: serde::de::DeserializeOwned>(path: &Path) -> Result<Option<T>, Failure> {
+pub(super) fn read_json<T: serde::de::DeserializeOwned>(path: &Path) -> Result<Option<T>, Failure> {
     let bytes = match files::read(path, STATE_BYTES_MAX) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
@@ -328,7 +292,11 @@ fn read_json<T: serde::de::DeserializeOwned>(path: &Path) -> Result<Option<T>, F
     })
 }
 
-fn write_json(path: &Path, value: &impl Serialize, readable: Readable) -> Result<(), Failure> {
+pub(super) fn write_json(
+    path: &Path,
+    value: &impl Serialize,
+    readable: Readable,
+) -> Result<(), Failure> {
     let mut bytes = serde_json::to_vec_pretty(value)
         .map_err(|error| Failure::refused(format!("{}: {error}", path.display())))?;
     bytes.push(b'\n');
@@ -420,20 +388,6 @@ mod tests {
         assert!(failure.what.contains("another `qgate dev`"), "{failure}");
         drop(dev);
         assert!(DevDir::take(dir.path()).is_ok());
-    }
-
-    #[test]
-    fn policies_are_applied_when_they_differ_from_the_last_ones() {
-        let dir = tempfile::tempdir().unwrap();
-        let dev = DevDir::take(dir.path()).unwrap();
-        let (one, two) = (Digest::of(b"1"), Digest::of(b"2"));
-        let (here, there) = (Path::new("/here"), Path::new("/there"));
-        assert!(dev.must_apply(here, &one).unwrap());
-        dev.keep_applied(here, &one).unwrap();
-        let cases = [(here, &one, false), (here, &two, true), (there, &one, true)];
-        for (directory, digest, expected) in cases {
-            assert_eq!(dev.must_apply(directory, digest).unwrap(), expected, "{directory:?}");
-        }
     }
 
     #[test]

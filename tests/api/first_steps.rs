@@ -1,0 +1,87 @@
+//! The first hour with `qgate dev`: the commands of the manual in the order of the README, and
+//! what a second start says.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use client::{Method, Request};
+use rustix::process::Signal;
+use serde_json::json;
+use tempfile::TempDir;
+
+use crate::support::cluster::Cluster;
+use crate::support::node::refusal;
+use crate::support::ports::base_port;
+use crate::support::{Dev, fixture, turns};
+
+/// The first shell block of a page that has this text.
+fn block(page: &str, text: &str) -> String {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let page = fs::read_to_string(root.join(page)).unwrap();
+    let mut blocks = page.split("```sh\n").skip(1).filter_map(|rest| rest.split("```").next());
+    blocks.find(|block| block.contains(text)).expect(text).to_owned()
+}
+
+#[tokio::test]
+async fn the_examples_run_in_order_also_without_the_first_node() {
+    let _turn = turns::together();
+    let home = TempDir::new().unwrap();
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let (gate, port) = (Path::new(env!("CARGO_BIN_EXE_qgate")), base_port());
+    let mut cluster = Cluster::start(gate, home.path(), &root.join("examples/policies"), 3, port);
+    let shell = |script: &str| {
+        let env = home.path().join("dev/env");
+        let script = script.replace(".qgate/dev/env", env.to_str().unwrap());
+        let path = format!("{}:/usr/bin:/bin", gate.parent().unwrap().display());
+        let mut command = Command::new("bash");
+        let done = command.args(["-ec", &script]).env("PATH", path).current_dir(&root).output();
+        let done = done.unwrap();
+        assert!(done.status.success(), "{script}\n{done:?}");
+        String::from_utf8(done.stdout).unwrap()
+    };
+    let submit = format!(". .qgate/dev/env\n{}", block("docs/http.md", "ID=$(curl"));
+    let approve = block("docs/http.md", "/approve");
+    assert!(shell(&(submit + &approve)).contains("\"approved\""));
+
+    cluster.signal(1, Signal::KILL);
+    cluster.gone(1);
+    assert!(shell(&block("docs/workers.md", "agent register")).contains("\"execution_token\""));
+    let phone = json!({ "destinations": { "leads.outbound_call": "kind: worker" } });
+    cluster.client("/admin_key", 1).put(&["v1", "destinations"], &phone).await.unwrap();
+    let bench = block("docs/benchmarks.md", "qgate bench --intent")
+        .replace("--rate 500 --seconds 10", "--closed --seconds 1 --warm-up 0")
+        .replace(":4003", &format!(":{}", port + 13));
+    assert!(shell(&bench).contains("throughput"));
+}
+
+#[tokio::test]
+async fn dev_names_the_policies_in_force_and_how_to_declare_a_secret() {
+    let _turn = turns::together();
+    let (home, port) = (TempDir::new().unwrap(), base_port());
+    let banner = || {
+        crate::support::until("the banner is printed", || {
+            let text = fs::read_to_string(home.path().join("dev.out")).unwrap();
+            text.contains("Approve it").then_some(text)
+        })
+    };
+    let mut dev = Dev::start(home.path(), &fixture(""), port);
+    let first = banner();
+    assert!(
+        first.contains("Policies in force: version 1 (") && !first.contains("differ"),
+        "{first}"
+    );
+    let admin = dev.client("/admin_key");
+    let yaml =
+        "kind: http\nrequest: {url: 'http://127.0.0.1/', headers: {X-Key: '${secret:phone}'}}";
+    let put = Request::new(Method::Put, &["v1", "destinations", "phone"]).yaml(yaml.into());
+    let refused = refusal(admin.send(put).await);
+    assert!(refused.message.contains("--secret phone=env:"), "{refused}");
+
+    let other = "gates: [{name: all, resource: crm.*, policies: [{require_approval: always}]}]";
+    admin.put(&["v1", "policies"], &json!({ "policies": { "strict": other } })).await.unwrap();
+    assert!(dev.process.stop(Signal::TERM).success());
+    let _dev = Dev::start(home.path(), &fixture(""), port);
+    let second = banner();
+    assert!(second.contains("version 2 (strict)\nThey differ from "), "{second}");
+}
