@@ -47,7 +47,7 @@ lint: tools ## check the repository's structure, formatting and clippy
 	@$(STAGE) format cargo fmt --all --check
 	@$(STAGE) clippy cargo clippy $(BUILD) --all-targets -- -D warnings
 
-.PHONY: dist bench bench-cluster bench-growth bench-audit bench-failover fuzz
+.PHONY: dist bench bench-cluster bench-growth bench-audit bench-failover bench-regions fuzz
 dist: tools ## build the release binary: slower to build, 10 % faster to run
 	@$(STAGE) dist cargo build --profile dist --workspace --bin qgate --bin qgate-verify $(CARGO_FLAGS)
 	@echo 'built $(TARGET)/dist/qgate and qgate-verify'
@@ -83,6 +83,10 @@ bench-audit: dist ## search 1,000,000 entries of the audit log; BENCH='--before 
 
 bench-failover: dist ## kill the leader of three 200 times under load; BENCH='--kills 20' changes a run
 	@$(STAGE) bench-failover cargo bench --workspace $(CARGO_FLAGS) --bench failover -- \
+		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+
+bench-regions: dist ## three regions with 40 ms between them (as root): failover and submits; BENCH='--cuts 5' changes a run
+	@QGATE_FAULTS=needed $(STAGE) bench-regions cargo bench --workspace $(CARGO_FLAGS) --bench regions -- \
 		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
 
 .PHONY: simulate simulator

@@ -55,8 +55,8 @@ metrics:
   plaintext: true
 
 cluster:
-  # How long nodes wait for each other: lan (one site), regional (one continent), global.
-  # The same on all nodes.
+  # How long nodes wait for each other: lan (one site), continental (round trips up to 60 ms),
+  # regional (up to 200 ms), global. The same on all nodes.
   profile: regional
   # Node 1 creates the cluster, once. Remove the line when the others have joined.
   initialise: true

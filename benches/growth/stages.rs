@@ -14,6 +14,9 @@ use crate::measure::Meter;
 use crate::numbers::{quotient_down, quotient_up};
 use crate::submits::{BATCH, FILLERS, WARM_UP_SECONDS, fill, measure};
 
+/// Without load for this long, a node has flushed its state.
+const REST: Duration = Duration::from_secs(5);
+
 /// Fills up, measures at each number, and compares the last stage with the first.
 pub(crate) async fn run(options: &Options, home: &Path, machine: &Machine) -> Result<()> {
     ensure!(options.intents.is_sorted(), "--intents grow");
@@ -22,6 +25,7 @@ pub(crate) async fn run(options: &Options, home: &Path, machine: &Machine) -> Re
     let meter = Meter::new(machine, Numbers::default(), window);
     gates.prove(&meter.numbers, 1).await.context("the gate cannot be measured")?;
     let term = gates.term().await?;
+    stop(&mut gates, 1, "empty").await;
     let (mut stored, mut stages) = (1, Vec::new());
     for intents in &options.intents {
         println!("\n{intents} intents");
@@ -32,6 +36,9 @@ pub(crate) async fn run(options: &Options, home: &Path, machine: &Machine) -> Re
         stages.push((intents, cost));
         print_snapshots(&gates).await?;
         print_disk(home, &gates, stored)?;
+        stop(&mut gates, 1, "straight after the load").await;
+        tokio::time::sleep(REST).await;
+        stop(&mut gates, 2, "at rest").await;
     }
     let elections = gates.term().await?.saturating_sub(term);
     println!("\nleader changes so far (0 is expected): {elections}");
@@ -51,6 +58,16 @@ pub(crate) async fn run(options: &Options, home: &Path, machine: &Machine) -> Re
         );
     }
     Ok(())
+}
+
+/// Stops the first or the second follower in order, and starts it again.
+async fn stop(gates: &mut Gates, step: u64, when: &str) {
+    let leader = gates.leader().await;
+    let (node, began) = ((leader + step - 1) % 3 + 1, Instant::now());
+    gates.kill(&[node], Signal::TERM);
+    println!("  stop of a follower, {when}: {} ms", began.elapsed().as_millis());
+    gates.start_again(node);
+    gates.ready(node).await;
 }
 
 async fn print_snapshots(gates: &Gates) -> Result<()> {

@@ -18,4 +18,5 @@ mod services;
 #[path = "../support/mod.rs"]
 mod support;
 mod synced;
+mod troubled;
 mod witnessed;

@@ -7,6 +7,8 @@
 pub mod cluster;
 pub mod crm;
 pub mod crms;
+pub mod delay;
+pub mod ground;
 pub mod history;
 pub mod http;
 pub mod load;
@@ -14,6 +16,7 @@ pub mod node;
 pub mod operator;
 pub mod ports;
 pub mod postgres;
+pub mod regions;
 pub mod target;
 pub mod turns;
 

@@ -160,7 +160,7 @@ pub struct Status {
     pub node: NodeId,
     /// Generated at initialisation, 32 hex digits.
     pub cluster_id: String,
-    /// The leader, if one is known.
+    /// The leader, if it was heard within an election time-out; this node, if a majority was.
     pub leader: Option<NodeId>,
     /// Current term.
     pub term: u64,
@@ -258,8 +258,10 @@ pub struct PeerStatus {
     pub sync_us: Option<u64>,
     /// Its fsyncs are much slower than those of another node.
     pub slow_disk: bool,
-    /// Its profile: `lan`, `regional` or `global`.
+    /// Its profile: `lan`, `continental`, `regional` or `global`.
     pub profile: Option<&'static str>,
+    /// The version of its build; `None` for builds that do not report it.
+    pub version: Option<String>,
     /// It can become leader.
     pub may_lead: bool,
 }

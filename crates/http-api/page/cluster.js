@@ -63,6 +63,7 @@ const COLUMNS = {
         : [bytes(row.disk_free_bytes), " ", row.disk_full && el("span", { class: "mark bad" }, "full"),
             row.disk_slow && el("span", { class: "mark warn" }, "slow")],
     Sync: (row) => millis(row.sync_us),
+    Version: (row) => row.version,
     Region: (row) => row.region,
     Address: (row) => el("code", null, row.http),
 };

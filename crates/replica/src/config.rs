@@ -19,6 +19,9 @@ use crate::clock::{MachineTime, TimeSource};
 use crate::health::disk::DiskLimits;
 use crate::raft::types::NodeAddress;
 
+/// The version of this build.
+pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
+
 /// Fewer entries than this are not worth a purge.
 const PURGE_ENTRIES_MIN: u64 = 1_000;
 
@@ -38,6 +41,8 @@ pub enum Profile {
     #[default]
     Lan,
     /// Regions of one continent.
+    Continental,
+    /// Distant regions, or links that are unsteady.
     Regional,
     /// Continents.
     Global,
@@ -45,7 +50,7 @@ pub enum Profile {
 
 impl Profile {
     /// All of them, the shortest time-outs first.
-    pub(crate) const ALL: [Self; 3] = [Self::Lan, Self::Regional, Self::Global];
+    pub(crate) const ALL: [Self; 4] = [Self::Lan, Self::Continental, Self::Regional, Self::Global];
 
     /// The profile of that name.
     pub(crate) fn named(name: &str) -> Option<Self> {
@@ -57,6 +62,7 @@ impl Profile {
     pub fn name(self) -> &'static str {
         match self {
             Self::Lan => "lan",
+            Self::Continental => "continental",
             Self::Regional => "regional",
             Self::Global => "global",
         }
@@ -66,6 +72,8 @@ impl Profile {
     pub(crate) fn times_ms(self) -> (u64, u64, u64) {
         match self {
             Self::Lan => (50, 150, 300),
+            // A heartbeat must be answered within its interval, also through a relay.
+            Self::Continental => (200, 600, 1_000),
             Self::Regional => (300, 2_000, 4_000),
             Self::Global => (750, 5_000, 10_000),
         }
@@ -107,8 +115,9 @@ pub struct Config {
     pub leader_wait: Duration,
     /// Bandwidth limit of snapshots sent to other nodes, in bytes per second.
     pub snapshot_bytes_per_second: u64,
-    /// The most batches proposed and not yet answered. One gives the largest batches.
-    pub in_flight_max: usize,
+    /// The round trip to a majority that a leader assumes at least. It decides how many entries
+    /// are on their way at a time.
+    pub round_trip_min: Duration,
     /// How long a batch waits for its reply before its outcome is unknown.
     pub propose_wait: Duration,
     /// How long a read waits to become linearizable.
@@ -146,7 +155,7 @@ impl Config {
             profile: Profile::default(),
             leader_wait: Duration::from_millis(LEADER_WAIT_MS_MAX),
             snapshot_bytes_per_second: SNAPSHOT_BYTES_PER_SECOND,
-            in_flight_max: 1,
+            round_trip_min: Duration::ZERO,
             propose_wait: Duration::from_millis(PROPOSE_WAIT_MS_MAX),
             read_wait: Duration::from_millis(READ_WAIT_MS_MAX),
             snapshot_entries: SNAPSHOT_ENTRIES,

@@ -7,9 +7,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use failpoints::Bug;
+use futures::future::join_all;
 use gate::log::ProposeError;
 use openraft::Raft;
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -25,6 +26,7 @@ use crate::config::{Begin, Config};
 use crate::health::degradation::Degradation;
 use crate::health::disk;
 use crate::health::disk::DiskWatch;
+use crate::health::report;
 use crate::health::scrub;
 use crate::health::service;
 use crate::health::strain;
@@ -35,6 +37,7 @@ use crate::membership::restore::is_unfinished;
 use crate::meters;
 use crate::meters::ReplicaMeters;
 use crate::peers::connections::{LocalNode, Peers};
+use crate::peers::detours;
 use crate::peers::held::HeldBytes;
 use crate::peers::look::PeerView;
 use crate::peers::peer_meters;
@@ -110,12 +113,14 @@ impl Replica {
         let pace = Pace::new(config.snapshot_bytes_per_second);
         let held = HeldBytes::default();
         let damage = state.damage().clone();
-        let network = Network { peers: peers.clone(), pace, held: held.clone(), damage };
+        let raft_log = RaftLog::new(log.clone(), state.clone(), ahead);
+        let ends = raft_log.ends.clone();
+        let network = Network { peers: peers.clone(), pace, held: held.clone(), damage, ends };
         let raft = Raft::new(
             config.node.0,
             Arc::new(config.raft(&cluster_id).map_err(StartError::raft)?),
             network,
-            RaftLog::new(log.clone(), state.clone(), ahead),
+            raft_log,
             machine.map_err(StartError::raft)?,
         )
         .await
@@ -143,6 +148,7 @@ impl Replica {
         let core = Arc::new(Core {
             config,
             cluster_id,
+            started: Instant::now(),
             metrics: raft.metrics(),
             route: Routes::new(raft.metrics()),
             raft,
@@ -179,6 +185,8 @@ impl Replica {
             tokio::spawn(scrub::run(core.clone())),
             tokio::spawn(members::run(core.clone())),
             tokio::spawn(probe::run(core.clone())),
+            tokio::spawn(detours::run(core.clone())),
+            tokio::spawn(report::run(core.clone())),
             tokio::spawn(strain::run(core.clone())),
             tokio::spawn(watch_raft(core.clone())),
             tokio::spawn(meters::count_leaders(core.clone())),
@@ -230,6 +238,7 @@ impl Replica {
         if self.core.raft.shutdown().await.is_err() {
             tracing::warn!("raft had already stopped");
         }
+        self.core.state.abandon_snapshots();
         // Its streams have ended with Raft, and so do its connections.
         let peer_server = self.peer_server.lock().take();
         if let Some(peer_server) = peer_server {
@@ -248,17 +257,25 @@ impl Replica {
         until_released(&self.core.log, &self.core.state).await;
     }
 
-    /// Transfers leadership to another voter, if this node leads and there is one: new requests go
-    /// there. A cluster without another voter keeps its leader.
+    /// The first step of a stop: this node does not become the leader any more, and if it is, it
+    /// transfers leadership. A cluster without another voter keeps its leader.
     pub async fn hand_over(&self) {
-        let leads = self.core.route.now().is_some_and(Route::is_here);
-        if leads && self.core.voters().len() > 1 {
-            let handed = members::make_room(&self.core);
-            match tokio::time::timeout(HAND_OVER_WAIT, handed).await {
+        let core = &self.core;
+        if core.voters().len() <= 1 {
+            return;
+        }
+        core.bar(|bars| bars.is_stopping = true);
+        if !core.route.now().is_some_and(Route::is_here) {
+            return;
+        }
+        let handed = tokio::time::timeout(HAND_OVER_WAIT, members::make_room(core));
+        tokio::select! {
+            handed = handed => match handed {
                 Ok(Ok(())) => tracing::info!("leadership transferred"),
                 Ok(Err(error)) => tracing::warn!(%error, "stopping as the leader"),
                 Err(_) => tracing::warn!("leadership transfer timed out; stopping as the leader"),
-            }
+            },
+            () = until_majority_lost(core) => tracing::info!("no majority is left to take over"),
         }
     }
 
@@ -302,6 +319,21 @@ impl Replica {
     #[must_use]
     pub fn state(&self) -> &StateStore {
         &self.core.state
+    }
+}
+
+/// Waits until nobody can be elected, as when all nodes are stopped at once.
+async fn until_majority_lost(core: &Core) {
+    // A probe that failed a moment ago may be answered now.
+    join_all(
+        core.other_members()
+            .into_keys()
+            .filter(|node| core.look.is_lost(*node))
+            .map(|node| core.probe(node)),
+    )
+    .await;
+    while !core.has_lost_majority() {
+        tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
 

@@ -8,16 +8,15 @@
 
 use std::collections::VecDeque;
 use std::pin::pin;
-use std::sync::{Arc, Weak};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use gate::log::{Committed, ProposeError};
 use ledger::{BatchHeader, encode_batch, level_needed};
-use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::ClientWriteError;
 use openraft::raft::ClientWriteResult;
-use openraft::{Instant as _, ServerState};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::MissedTickBehavior;
@@ -25,6 +24,7 @@ use types::LogIndex;
 use types::limits::FORWARDS_MAX;
 
 use crate::peers::forward::Forwarder;
+use crate::pipeline::{self, Pipeline};
 use crate::queue::Item;
 use crate::raft::responder::Call;
 use crate::raft::types::{BatchBytes, TypeConfig};
@@ -44,20 +44,35 @@ const AWAKE_MAX: Duration = Duration::from_micros(600);
 
 /// Runs until the queue is closed.
 pub(crate) async fn run(core: Arc<Core>) {
-    let places = core.config.in_flight_max.max(1);
-    let in_flight = Arc::new(Semaphore::new(places));
+    let mut pipeline = Pipeline::new();
     let forwards = Arc::new(Semaphore::new(FORWARDS_MAX));
     // With more threads the others sleep anyway.
     let is_alone = tokio::runtime::Handle::current().metrics().num_workers() == 1;
     let mut overdue = Overdue::new(core.clone());
     let mut forwarder = Forwarder::new(core.clone());
-    loop {
-        let Some(route) = overdue.look_during(core.route.known()).await else { break };
-        let room = if route.is_here() { &in_flight } else { &forwards };
-        let permit = overdue.look_during(room.clone().acquire_owned()).await;
-        let Ok(permit) = permit else { break };
+    let mut last_route = None;
+    let mut last: Weak<Proposed> = Weak::new();
+    // Whether entries may follow the last one before it is answered.
+    let mut is_pipelined = false;
+    while let Some(route) = overdue.look_during(core.next_open_route()).await {
+        if last_route.replace(route) != Some(route) {
+            // What went to the former leader comes before what has waited.
+            overdue.give_up();
+            (last, is_pipelined) = (Weak::new(), false);
+        }
+        let permit = if route.is_here() {
+            let round_trip = if is_pipelined { pipelined_over(&core) } else { Duration::ZERO };
+            overdue.look_during(pipeline.place(round_trip)).await
+        } else {
+            // A new leader may refuse one batch and accept the next, out of order.
+            let all = u32::try_from(FORWARDS_MAX).unwrap_or(u32::MAX);
+            let free = if forwarder.is_accepted(route) { 1 } else { all };
+            let free = overdue.look_during(forwards.clone().acquire_many_owned(free)).await;
+            free.ok().and_then(|mut free| free.split(1))
+        };
+        let Some(permit) = permit else { break };
         let Some(items) = overdue.look_during(core.queue.take()).await else { break };
-        if core.route.now() != Some(route) {
+        if core.open_route() != Some(route) {
             core.queue.put_back(items, false);
             continue;
         }
@@ -68,40 +83,29 @@ pub(crate) async fn run(core: Arc<Core>) {
         let is_one = items.len() == 1;
         let proposed = Proposed::new(&core, route, items, permit);
         overdue.watch(&proposed);
+        if let Some(before) = std::mem::replace(&mut last, Arc::downgrade(&proposed)).upgrade() {
+            _ = before.next.set(last.clone());
+        }
         if !route.is_here() {
             forwarder.send(route, proposed).await;
             continue;
         }
+        is_pipelined = !pipelined_over(&core).is_zero();
+        pipeline.left();
         propose(&core, &proposed).await;
-        if is_one && is_alone && in_flight.available_permits() == 0 {
+        if is_one && is_alone && !is_pipelined {
             stay_awake(&core, &proposed).await;
         }
     }
     // Batches in flight keep their time-out.
-    let all = u32::try_from(places).unwrap_or(u32::MAX);
-    _ = overdue.look_during(in_flight.acquire_many(all)).await;
+    _ = overdue.look_during(pipeline.place(Duration::ZERO)).await;
 }
 
-impl Core {
-    /// Whether a majority answered this leader recently.
-    pub(crate) fn hears_majority(&self) -> bool {
-        self.heard_majority_within(2 * self.config.lease())
-    }
-
-    /// Whether this node leads, and a majority of the voters has promised to vote for no other yet.
-    pub(crate) fn holds_lease(&self) -> bool {
-        let leads = self.metrics.borrow_watched().state == ServerState::Leader;
-        // The clocks of two nodes run at slightly different rates.
-        let lease = self.config.lease() * 7 / 8;
-        leads && self.lease_counts() && self.heard_majority_within(lease)
-    }
-
-    fn heard_majority_within(&self, within: Duration) -> bool {
-        let metrics = self.metrics.borrow_watched();
-        let is_alone = metrics.membership_config.membership().voter_ids().count() == 1;
-        let answered = metrics.last_quorum_acked.as_ref().map(|at| at.elapsed());
-        is_alone || answered.is_some_and(|ago| ago < within)
-    }
+/// The round trip over which entries are spread; zero for one at a time. That is so without the
+/// lease too: Raft may refuse an entry then and accept the next, which would change their order.
+fn pipelined_over(core: &Core) -> Duration {
+    let round_trip = core.look.majority_round_trip().max(core.config.round_trip_min);
+    if pipeline::depth(round_trip) > 1 && core.holds_lease() { round_trip } else { Duration::ZERO }
 }
 
 async fn propose(core: &Core, proposed: &Arc<Proposed>) {
@@ -130,6 +134,10 @@ pub(crate) struct Proposed {
     core: Weak<Core>,
     pub(crate) route: Route,
     open: Mutex<Option<(Vec<Item>, OwnedSemaphorePermit)>>,
+    /// Raft has refused it, so it is certainly not in the log.
+    is_refused: AtomicBool,
+    /// The batch that left while this one was on its way.
+    next: OnceLock<Weak<Self>>,
 }
 
 impl Proposed {
@@ -140,13 +148,25 @@ impl Proposed {
         permit: OwnedSemaphorePermit,
     ) -> Arc<Self> {
         let core = Arc::downgrade(core);
-        Arc::new(Self { core, route, open: Mutex::new(Some((items, permit))) })
+        let open = Mutex::new(Some((items, permit)));
+        Arc::new(Self {
+            core,
+            route,
+            open,
+            is_refused: AtomicBool::new(false),
+            next: OnceLock::new(),
+        })
     }
 
     /// Takes the batch out and makes room for the next, which is in flight while the answers to
     /// this one are written. `None` if it was already taken.
-    pub(crate) fn take(&self) -> Option<Vec<Item>> {
-        self.open.lock().take().map(|(items, _permit)| items)
+    fn take(&self) -> Option<Vec<Item>> {
+        self.take_with_place().map(|(items, _place)| items)
+    }
+
+    /// Takes the batch out; the next one waits until its place is dropped.
+    pub(crate) fn take_with_place(&self) -> Option<(Vec<Item>, OwnedSemaphorePermit)> {
+        self.open.lock().take()
     }
 
     /// Its commands, shared, while it is open.
@@ -158,7 +178,22 @@ impl Proposed {
 
     /// The attempt failed, or its outcome is unknown.
     pub(crate) fn give_back(&self, was_sent: bool) {
-        let Some(items) = self.take() else { return };
+        let Some((items, _place)) = self.take_with_place() else { return };
+        self.put_back(items, was_sent && !self.is_refused.load(Ordering::Relaxed));
+    }
+
+    /// Puts commands of this batch back into the queue. The batches behind it go back with them, so
+    /// that commands keep their order; there is room for the next only after that.
+    pub(crate) fn put_back(&self, mut items: Vec<Item>, mut was_sent: bool) {
+        let mut permits = Vec::new();
+        let after = |proposed: &Self| proposed.next.get()?.upgrade();
+        for later in std::iter::successors(after(self), |later| after(later)) {
+            if let Some((more, permit)) = later.take_with_place() {
+                was_sent |= !later.is_refused.load(Ordering::Relaxed);
+                items.extend(more);
+                permits.push(permit);
+            }
+        }
         match self.core.upgrade() {
             Some(core) => core.queue.put_back(items, was_sent),
             None => items.into_iter().for_each(|item| item.end(Err(ProposeError::Unknown))),
@@ -172,6 +207,7 @@ impl Proposed {
             Err(ClientWriteError::ForwardToLeader(_)) => {
                 // It may not write now, though the metrics may still name it as the leader: retry
                 // later.
+                self.is_refused.store(true, Ordering::Relaxed);
                 let refused = self.clone();
                 tokio::spawn(async move {
                     tokio::time::sleep(REST).await;
@@ -207,8 +243,9 @@ impl Drop for Proposed {
     }
 }
 
-/// Puts back batches that are not answered in time, or went to a former leader. One timer serves
-/// them all: one for each would be set and cancelled with every batch.
+/// Puts back batches that are not answered in time, or went to a former leader, and ends all
+/// waiting on a node that is cut off. One timer serves them all: one for each would be set and
+/// cancelled with every batch.
 struct Overdue {
     core: Arc<Core>,
     watched: VecDeque<(Instant, Weak<Proposed>)>,
@@ -244,17 +281,21 @@ impl Overdue {
     fn give_up(&mut self) {
         let route = self.core.route.now();
         let wait = self.core.config.propose_wait;
+        let is_cut_off = self.core.is_cut_off();
         // Later batches first, so that earlier ones end up before them in the queue.
         for (began, proposed) in self.watched.iter().rev() {
-            if let Some(proposed) = proposed.upgrade()
-                && (route.is_some_and(|route| route != proposed.route) || began.elapsed() >= wait)
-            {
+            let Some(proposed) = proposed.upgrade() else { continue };
+            let has_moved = route.is_some_and(|route| route != proposed.route);
+            if has_moved || is_cut_off || began.elapsed() >= wait {
                 proposed.give_back(true);
             }
         }
         self.watched.retain(|(_, proposed)| {
             proposed.upgrade().is_some_and(|proposed| !proposed.is_ended())
         });
+        if is_cut_off {
+            return self.core.queue.refuse_all(ProposeError::NoLeader);
+        }
         let leads = route.is_some_and(Route::is_here);
         let is_slow = leads && self.core.hears_majority();
         let why = if is_slow { ProposeError::Slow } else { ProposeError::NoLeader };

@@ -234,13 +234,18 @@ impl Queue {
 
     /// Refuses new and waiting commands.
     pub(crate) fn close(&self) {
+        self.waiting.lock().is_closed = true;
+        self.refuse_all(ProposeError::Stopping);
+        self.filled.notify_one();
+    }
+
+    /// Answers all waiting commands with `why`.
+    pub(crate) fn refuse_all(&self, why: ProposeError) {
         let mut waiting = self.waiting.lock();
-        waiting.is_closed = true;
         waiting.bytes = 0;
         let items = std::mem::take(&mut waiting.items);
         drop(waiting);
-        items.into_iter().for_each(|item| item.fail_with(ProposeError::Stopping));
-        self.filled.notify_one();
+        items.into_iter().for_each(|item| item.fail_with(why));
     }
 }
 

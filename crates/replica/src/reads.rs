@@ -58,7 +58,9 @@ pub(crate) async fn run(core: Arc<Core>, mut asks: mpsc::Receiver<Ask>) {
             }
             match read_index(&core, ReadPolicy::ReadIndex).await {
                 // An election takes less time than callers wait.
-                Err(ProposeError::NoLeader) if began.elapsed() < core.config.leader_wait => {
+                Err(ProposeError::NoLeader)
+                    if began.elapsed() < core.config.leader_wait && !core.is_cut_off() =>
+                {
                     tokio::time::sleep(REST).await;
                     gather(&mut waiting, &mut asks);
                     if waiting.is_empty() {
@@ -84,6 +86,7 @@ async fn read_index(core: &Core, policy: ReadPolicy) -> Result<u64, ProposeError
     match core.route.now() {
         None => Err(ProposeError::NoLeader),
         Some(route) if route.is_here() => own_index(core, policy).await,
+        Some(_) if core.is_cut_off() => Err(ProposeError::NoLeader),
         Some(route) => leaders_index(core, route, policy).await,
     }
 }

@@ -1,8 +1,12 @@
 //! The current leader, as far as this node knows: where commands and reads go.
 
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
 use openraft::RaftMetrics;
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::watch::WatchReceiver as _;
+use parking_lot::Mutex;
 
 use crate::raft::types::TypeConfig;
 
@@ -11,7 +15,7 @@ use crate::raft::types::TypeConfig;
 pub(crate) struct Route {
     own: u64,
     pub(crate) leader: u64,
-    term: u64,
+    pub(crate) term: u64,
 }
 
 impl Route {
@@ -28,17 +32,41 @@ impl Route {
     }
 }
 
-/// Tracks the route.
-pub(crate) struct Routes(WatchReceiverOf<TypeConfig, RaftMetrics<TypeConfig>>);
+/// Tracks the route that Raft names. It names a dead leader until there is another one.
+#[derive(Clone)]
+pub(crate) struct Routes {
+    metrics: WatchReceiverOf<TypeConfig, RaftMetrics<TypeConfig>>,
+    /// When the leader of a route was last heard.
+    heard: Arc<Mutex<Option<(Route, Instant)>>>,
+}
 
 impl Routes {
     pub(crate) fn new(metrics: WatchReceiverOf<TypeConfig, RaftMetrics<TypeConfig>>) -> Self {
-        Self(metrics)
+        Self { metrics, heard: Arc::default() }
     }
 
     /// The route now, if a leader is known.
     pub(crate) fn now(&self) -> Option<Route> {
-        Route::of(&self.0.borrow_watched())
+        Route::of(&self.metrics.borrow_watched())
+    }
+
+    /// A heartbeat or entries have come from a node.
+    pub(crate) fn heard_from(&self, node: u64) {
+        if let Some(route) = self.now().filter(|route| route.leader == node) {
+            *self.heard.lock() = Some((route, Instant::now()));
+        }
+    }
+
+    /// How long the leader of a route has been silent. A new route counts as a sign of life.
+    pub(crate) fn silence(&self, route: Route) -> Duration {
+        let mut heard = self.heard.lock();
+        match *heard {
+            Some((known, at)) if known == route => at.elapsed(),
+            _ => {
+                *heard = Some((route, Instant::now()));
+                Duration::ZERO
+            }
+        }
     }
 
     /// Waits until a leader is known; `None` once Raft has ended. Metrics change with every entry,
@@ -47,7 +75,7 @@ impl Routes {
         if let Some(route) = self.now() {
             return Some(route);
         }
-        let mut watch = self.0.clone();
+        let mut watch = self.metrics.clone();
         loop {
             // Read after the watch began, so that no change is missed.
             if let Some(route) = self.now() {

@@ -1,5 +1,6 @@
 //! What the replica and its tasks share.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Instant;
@@ -38,6 +39,7 @@ pub(crate) struct Leading {
 pub(crate) struct Core {
     pub(crate) config: Config,
     pub(crate) cluster_id: String,
+    pub(crate) started: Instant,
     pub(crate) raft: Raft<TypeConfig, StateMachine>,
     pub(crate) metrics: WatchReceiverOf<TypeConfig, RaftMetrics<TypeConfig>>,
     pub(crate) log: Arc<LogStore>,
@@ -111,6 +113,13 @@ impl Core {
     pub(crate) fn address_of(&self, node: u64) -> Option<NodeAddress> {
         let metrics = self.metrics.borrow_watched();
         metrics.membership_config.membership().get_node(&node).cloned()
+    }
+
+    /// The other members, with their addresses.
+    pub(crate) fn other_members(&self) -> BTreeMap<u64, NodeAddress> {
+        let metrics = self.metrics.borrow_watched();
+        let all = metrics.membership_config.membership().nodes();
+        all.filter(|(node, _)| **node != metrics.id).map(|(node, at)| (*node, at.clone())).collect()
     }
 
     /// Whether votes may be answered yet.

@@ -6,10 +6,12 @@ use gate::log::{Member, PeerStatus, Status};
 use openraft::async_runtime::watch::WatchReceiver as _;
 use types::{LogIndex, NodeId};
 
+use crate::config::VERSION;
 use crate::health::strain;
 use crate::shared::Core;
 
 pub(crate) fn of(core: &Core) -> Status {
+    let leader = core.leader();
     let metrics = core.metrics.borrow_watched();
     let own = metrics.id;
     let membership = metrics.membership_config.membership();
@@ -37,7 +39,8 @@ pub(crate) fn of(core: &Core) -> Status {
     let status = Status {
         node: NodeId(own),
         cluster_id: core.cluster_id.clone(),
-        leader: metrics.current_leader.map(NodeId),
+        // Raft may have moved on since.
+        leader: leader.and(metrics.current_leader).map(NodeId),
         term: metrics.current_term,
         committed: index(&metrics.local_committed),
         applied: index(&metrics.last_applied),
@@ -79,5 +82,6 @@ fn own_of(core: &Core, applied: LogIndex) -> PeerStatus {
         sync_us: core.strain.usual_us(),
         slow_disk: core.strain.is_slow(),
         profile: Some(core.config.profile.name()),
+        version: Some(VERSION.to_owned()),
     }
 }

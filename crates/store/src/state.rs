@@ -18,6 +18,7 @@ mod versions;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use failpoints::{Bug, crash_point};
 use ledger::table::Table;
@@ -68,6 +69,8 @@ pub struct StateStore {
     written: Mutex<Written>,
     /// Held while a snapshot is published or installed: one at a time.
     publishing: Mutex<()>,
+    /// No more snapshots are built.
+    is_closing: AtomicBool,
     damage: Damage,
     meters: StateMeters,
 }
@@ -92,6 +95,7 @@ impl StateStore {
             live: RwLock::new(Arc::new(generation)),
             written: Mutex::new(written),
             publishing: Mutex::new(()),
+            is_closing: AtomicBool::new(false),
             damage,
             meters: StateMeters::default(),
         })
@@ -157,6 +161,12 @@ impl StateStore {
         let applied = written.applied.as_ref().map_or(0, |applied| applied.index + 1);
         let flushed = written.flushed.map_or(0, |flushed| flushed + 1);
         written.unflushed_bytes >= FLUSH_BYTES || applied.saturating_sub(flushed) >= FLUSH_ENTRIES
+    }
+
+    /// Bytes that the next flush has to write.
+    #[must_use]
+    pub fn unflushed_bytes(&self) -> u64 {
+        self.written.lock().unflushed_bytes
     }
 
     /// Makes everything written before the call durable.

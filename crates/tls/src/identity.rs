@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use platform::net::TcpStream;
 use rustls::CommonState;
 use rustls::pki_types::ServerName;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::timeout;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
@@ -23,7 +24,7 @@ use crate::name::NodeName;
 use crate::session;
 
 /// A connection on which both sides are authenticated.
-pub type TlsStream = tokio_rustls::TlsStream<TcpStream>;
+pub type TlsStream<S = TcpStream> = tokio_rustls::TlsStream<S>;
 
 /// This node's name, and the credentials that prove it.
 pub struct Identity {
@@ -136,14 +137,29 @@ impl Identity {
         to: &NodeName,
         within: Duration,
     ) -> Result<TlsStream, TlsError> {
+        let address = address_of(&tcp);
+        self.connect_over(tcp, &address, to, within).await
+    }
+
+    /// The same over any stream; `address` is for error messages.
+    ///
+    /// # Errors
+    /// As for [`Identity::connect`].
+    pub async fn connect_over<S: AsyncRead + AsyncWrite + Unpin>(
+        &self,
+        stream: S,
+        address: &str,
+        to: &NodeName,
+        within: Duration,
+    ) -> Result<TlsStream<S>, TlsError> {
         if to.cluster_id() != self.name.cluster_id() {
             return Err(TlsError::OtherCluster { to: to.clone(), own: self.name.clone() });
         }
-        let peer = format!("{to} at {}", address_of(&tcp));
+        let peer = format!("{to} at {address}");
         let server = ServerName::try_from(to.to_string())
             .map_err(|error| TlsError::Unusable(error.to_string()))?;
         let connector = self.in_force.load().connector.clone();
-        let stream = in_time(&peer, within, connector.connect(server, tcp)).await?;
+        let stream = in_time(&peer, within, connector.connect(server, stream)).await?;
         match agreed(stream.get_ref().1) {
             Ok(name) if name == *to => Ok(stream.into()),
             Ok(name) => {

@@ -171,6 +171,10 @@ pub const PEER_MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub const PEER_CONNECTIONS_MAX: usize = 64;
 /// Concurrent calls on one connection from another node.
 pub const PEER_STREAMS_MAX: u32 = 256;
+/// Connections that a node relays between other nodes.
+pub const PEER_RELAYS_MAX: usize = 128;
+/// Log entries that a leader has on their way to distant voters.
+pub const ENTRIES_IN_FLIGHT_MAX: u32 = 16;
 /// Bytes of a snapshot that are sent in one piece.
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
 /// Default bandwidth for snapshots that are sent to other nodes, in bytes per second.

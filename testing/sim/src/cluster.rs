@@ -310,6 +310,10 @@ impl Cluster {
             let most = if numbers.random_bool(0.1) { 40_000 } else { 3_000 };
             Duration::from_micros(numbers.random_range(50..most))
         })));
+        // One node leads as if its voters were distant, with several entries on their way.
+        if id == 2 {
+            config.round_trip_min = Duration::from_millis(16);
+        }
         // Few, so that a node that was down needs a snapshot.
         config.snapshot_entries = 200;
         config.log_kept_entries = 50;

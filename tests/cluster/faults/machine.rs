@@ -12,7 +12,7 @@ use std::time::Duration;
 use faulty_disk::{Disk, Mounted};
 use rustix::process::{Signal, kill_process};
 
-use crate::ground::Host;
+use crate::support::ground::Host;
 use crate::support::{Process, log_file, pid};
 
 /// More than a run needs.

@@ -9,7 +9,6 @@
 
 mod changes;
 mod freezing;
-mod ground;
 mod jobs;
 mod judge;
 mod line;
@@ -36,7 +35,7 @@ use tokio::net::TcpListener;
 use self::line::Line;
 use self::strike::Nemesis;
 use self::support::node::eventually;
-use self::support::{digits, shown};
+use self::support::{digits, ground, shown};
 use self::tally::Fault;
 use self::work::Crowd;
 use self::world::World;

@@ -7,7 +7,7 @@ use faulty_disk::{Operation, Point, When};
 use rand::RngExt as _;
 use rustix::process::Signal;
 
-use crate::ground::Lost;
+use crate::support::ground::Lost;
 use crate::support::node::eventually;
 use crate::support::until;
 use crate::tally::{Fault, Tally};

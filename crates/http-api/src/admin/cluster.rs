@@ -37,6 +37,8 @@ pub(crate) async fn show(call: Authed) -> Result<Success, Problem> {
         let (code, is_only_advice) = ("feature_level_behind", true);
         warnings.push(warning(&Warning { code, is_only_advice, node: None, message }));
     }
+    let all: Vec<_> = status.members.iter().map(|one| (one.node, seen(&status, one))).collect();
+    warnings.extend(upgrade_waits(&all, feature_level).iter().map(warning));
     Ok(Success::ok(&json!({
         "cluster_id": status.cluster_id,
         "node_id": status.node.0,
@@ -55,11 +57,15 @@ pub(crate) async fn show(call: Authed) -> Result<Success, Problem> {
     .at(ReadPoint { index: status.applied, term: status.term }))
 }
 
+fn seen<'s>(status: &'s Status, member: &'s Member) -> Option<&'s PeerStatus> {
+    if member.node == status.node { status.own.as_ref() } else { member.seen.as_ref() }
+}
+
 fn node(status: &Status, member: &Member) -> Value {
     let is_own = member.node == status.node;
     let far = member.seen.as_ref();
     // The values of a node that does not answer are null.
-    let seen = if is_own { status.own.as_ref() } else { far };
+    let seen = seen(status, member);
     let healthy = if is_own { Some(status.healthy) } else { far.map(|seen| seen.healthy) };
     let micros = |seen: &PeerStatus| u64::try_from(seen.round_trip.as_micros()).ok();
     json!({
@@ -83,7 +89,42 @@ fn node(status: &Status, member: &Member) -> Value {
         "sync_us": seen.and_then(|seen| seen.sync_us),
         "profile": seen.and_then(|seen| seen.profile),
         "feature_level": seen.map(|seen| seen.feature_level),
+        "version": seen.and_then(|seen| seen.version.as_deref()),
     })
+}
+
+/// While an upgrade is under way, the nodes that it waits for: those with an older build than
+/// another one has, and those that do not answer.
+fn upgrade_waits(all: &[(NodeId, Option<&PeerStatus>)], active_level: Option<u32>) -> Vec<Warning> {
+    let all = all.iter().copied();
+    let answering = all.clone().filter_map(|(_, seen)| seen);
+    let Some(newest) = answering.clone().max_by_key(|seen| build(seen)) else { return Vec::new() };
+    let is_mixed = answering.clone().any(|seen| build(seen) < build(newest));
+    if !is_mixed && active_level.is_none_or(|active| active >= newest.feature_level) {
+        return Vec::new();
+    }
+    let named = |seen: &PeerStatus| match &seen.version {
+        Some(version) => format!("version {version} (feature level {})", seen.feature_level),
+        None => format!("an earlier build (feature level {})", seen.feature_level),
+    };
+    let waits = all.filter_map(|(node, seen)| {
+        let message = match seen {
+            None => "it does not answer: start it, or remove it".to_owned(),
+            Some(seen) if build(seen) < build(newest) => {
+                format!("it runs {}: restart it with {}", named(seen), named(newest))
+            }
+            Some(_) => return None,
+        };
+        let message = format!("the upgrade waits for this node; {message}");
+        Some(Warning { code: "upgrade_waits", is_only_advice: true, node: Some(node), message })
+    });
+    waits.collect()
+}
+
+/// Orders builds: by feature level, then by the numbers of their versions.
+fn build(seen: &PeerStatus) -> (u32, Vec<u64>) {
+    let numbers = seen.version.iter().flat_map(|version| version.split(['.', '-', '+']).take(3));
+    (seen.feature_level, numbers.filter_map(|number| number.parse().ok()).collect())
 }
 
 /// The highest feature level that every node's build supports.
@@ -122,4 +163,47 @@ fn warning(warning: &Warning) -> Value {
         "node": warning.node.map(|NodeId(node)| node),
         "message": warning.message,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn built(feature_level: u32, version: Option<&str>) -> PeerStatus {
+        PeerStatus {
+            round_trip: std::time::Duration::ZERO,
+            clock_offset_us: 0,
+            applied: LogIndex(0),
+            disk_free_bytes: 0,
+            disk_size_bytes: 0,
+            feature_level,
+            healthy: true,
+            has_room: true,
+            sync_us: None,
+            slow_disk: false,
+            profile: None,
+            version: version.map(str::to_owned),
+            may_lead: true,
+        }
+    }
+
+    #[test]
+    fn an_upgrade_waits_for_older_builds_and_for_nodes_that_do_not_answer() {
+        let (first, old) = (built(1, None), built(6, Some("0.9.0")));
+        let new = built(6, Some("0.10.0"));
+        let (first, old, new) = (Some(&first), Some(&old), Some(&new));
+        for (builds, active, expected) in [
+            ([new, new, new], 6, vec![]),
+            ([new, new, new], 1, vec![]),
+            ([new, new, None], 6, vec![]),
+            ([new, new, None], 1, vec![3]),
+            ([new, first, first], 1, vec![2, 3]),
+            ([old, new, None], 6, vec![1, 3]),
+        ] {
+            let all: Vec<_> = (1..).map(NodeId).zip(builds).collect();
+            let waits = upgrade_waits(&all, Some(active));
+            let nodes: Vec<u64> = waits.iter().filter_map(|one| Some(one.node?.0)).collect();
+            assert_eq!(nodes, expected, "{waits:?}");
+        }
+    }
 }

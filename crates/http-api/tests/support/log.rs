@@ -295,6 +295,7 @@ fn own(applied: LogIndex) -> PeerStatus {
         sync_us: Some(1_500),
         slow_disk: false,
         profile: Some("lan"),
+        version: Some("0.1.0".into()),
         may_lead: true,
     }
 }

@@ -226,26 +226,24 @@ impl Node {
             found = self.replica.wait_for_leader(LEAD_WITHIN) => found,
             reason = self.replica.failed() => return Err(self.failed(&reason)),
         };
-        if !config.cluster.initialise {
+        // Nobody joins a cluster before it has its admin.
+        let is_created = self.replica.status().members.len() > 1;
+        if !config.cluster.initialise || is_created {
             // The others may be down: the node reports that itself, and continues when they return.
             if let Err(error) = found {
                 tracing::warn!(node = self.id, %error, "no leader yet; serving anyway");
             }
-            return Ok(());
-        }
-        if let Err(error) = found {
-            if self.replica.status().members.len() > 1 {
-                tracing::warn!(node = self.id, %error, "no leader yet; serving anyway");
-                return Ok(());
-            }
+        } else if let Err(error) = found {
             return Err(cannot(format!("found no leader: {error}")));
         }
-        let read = self
-            .gate
-            .read(Freshness::default(), |state, _| Ok(query::cluster(state)?.is_some()))
-            .await;
-        let (has_admin, _) =
-            read.map_err(|error| cannot(format!("cannot read its state: {error}")))?;
+        if !config.cluster.initialise {
+            return Ok(());
+        }
+        let has_admin = is_created || {
+            let read = self.gate.read(Freshness::default(), |state, _| Ok(query::cluster(state)?));
+            let read = read.await;
+            read.map_err(|error| cannot(format!("cannot read its state: {error}")))?.0.is_some()
+        };
         let file = FirstKeyFile::of(config);
         let shown = file.path().display();
         if has_admin {
@@ -432,6 +430,7 @@ pub(crate) fn replica_config(
     }
     replica.profile = match config.cluster.profile {
         Profile::Lan => replica::Profile::Lan,
+        Profile::Continental => replica::Profile::Continental,
         Profile::Regional => replica::Profile::Regional,
         Profile::Global => replica::Profile::Global,
     };

@@ -179,6 +179,8 @@ pub(crate) enum Profile {
     #[default]
     Lan,
     /// Regions of one continent.
+    Continental,
+    /// Distant regions, or links that are unsteady.
     Regional,
     /// Continents.
     Global,
@@ -188,6 +190,7 @@ impl Profile {
     fn word(self) -> &'static str {
         match self {
             Self::Lan => "lan",
+            Self::Continental => "continental",
             Self::Regional => "regional",
             Self::Global => "global",
         }

@@ -7,6 +7,7 @@ use std::io;
 use std::io::IsTerminal;
 
 use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::{LevelFilter, ParseError};
 
 use crate::config::{Log, LogFormat};
 use crate::terminal::failure::Failure;
@@ -16,7 +17,7 @@ use crate::terminal::failure::Failure;
 /// # Errors
 /// An invalid filter.
 pub(crate) fn start(log: &Log) -> Result<(), Failure> {
-    let filter = EnvFilter::try_new(&log.filter).map_err(|error| {
+    let filter = filter(&log.filter).map_err(|error| {
         Failure::usage(format!("log.filter `{}` is invalid: {error}", log.filter))
             .next("write it like `info` or `info,replica=debug`")
     })?;
@@ -29,4 +30,41 @@ pub(crate) fn start(log: &Log) -> Result<(), Failure> {
         LogFormat::Json => builder.json().try_init(),
     };
     started.map_err(|error| Failure::refused(format!("logging cannot start: {error}")))
+}
+
+/// The lines of the Raft library are for debugging, whatever their level: it warns of each message
+/// that is lost. They are shown only if the filter asks for `debug` or `trace` of anything.
+fn filter(text: &str) -> Result<EnvFilter, ParseError> {
+    let filter = EnvFilter::try_new(text)?;
+    if filter.max_level_hint().is_none_or(|level| level >= LevelFilter::DEBUG) {
+        return Ok(filter);
+    }
+    let others = text.split(',').filter(|directive| !directive.starts_with("openraft"));
+    EnvFilter::try_new(others.chain(["openraft=off"]).collect::<Vec<_>>().join(","))
+}
+
+#[cfg(test)]
+mod tests {
+    use tracing::{Level, enabled};
+    use tracing_subscriber::layer::SubscriberExt as _;
+
+    use super::*;
+
+    #[test]
+    fn the_raft_library_is_heard_only_when_debugging() {
+        for (text, expected) in [
+            ("info,openraft=warn", false),
+            ("info", false),
+            ("openraft::core=info,warn", false),
+            ("debug,openraft=warn", true),
+            ("info,openraft=debug", true),
+        ] {
+            let subscriber = tracing_subscriber::registry().with(filter(text).unwrap());
+            let shown = tracing::subscriber::with_default(subscriber, || {
+                let raft = enabled!(target: "openraft::core", Level::ERROR);
+                (raft, enabled!(target: "replica", Level::WARN))
+            });
+            assert_eq!(shown, (expected, true), "{text}");
+        }
+    }
 }

@@ -19,6 +19,7 @@ use crate::health::syncs;
 use crate::health::syncs::is_better;
 use crate::membership::hand_over::ask_to_lead;
 use crate::membership::members;
+use crate::peers::detours;
 use crate::peers::distance;
 use crate::route::Route;
 use crate::shared::Core;
@@ -293,6 +294,7 @@ pub(crate) fn warnings(core: &Core) -> Vec<Warning> {
             warn("profile_differs", node, message);
         }
     }
+    all.extend(detours::warnings(core));
     let misfit = strain.distances.lock().misfit().clone();
     warn_of_ways(core.config.profile, &misfit, &mut all);
     all
@@ -342,6 +344,7 @@ mod tests {
             sync_us,
             slow_disk,
             profile: Some("lan"),
+            version: None,
             may_lead: true,
         })
     }

@@ -24,7 +24,7 @@ const BETTER_PARTS: u64 = 4;
 /// Syncs that take longer than this are slow on any node.
 pub(crate) fn slow_from(profile: Profile) -> Duration {
     Duration::from_millis(match profile {
-        Profile::Lan => 100,
+        Profile::Lan | Profile::Continental => 100,
         Profile::Regional => 250,
         Profile::Global => 500,
     })
@@ -33,7 +33,7 @@ pub(crate) fn slow_from(profile: Profile) -> Duration {
 /// A sync that takes this long hangs: no vote and no entry of this node is worth waiting for.
 pub(crate) fn stuck_from(profile: Profile) -> Duration {
     Duration::from_secs(match profile {
-        Profile::Lan => 5,
+        Profile::Lan | Profile::Continental => 5,
         Profile::Regional => 8,
         Profile::Global => 15,
     })

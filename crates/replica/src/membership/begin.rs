@@ -137,7 +137,9 @@ pub(crate) fn check_state(log: &LogStore, state: &StateStore) -> Result<(), Star
     }
 }
 
-/// Identifies the owner of the data; new data becomes this node's.
+/// Identifies the owner of the data; new data becomes this node's. So does the directory of a node
+/// that never got in, such as a lost one that was started under its old id: it has no entry and no
+/// vote, so nothing was promised in its name.
 pub(crate) fn identify(
     log: &LogStore,
     config: &Config,
@@ -145,10 +147,17 @@ pub(crate) fn identify(
 ) -> Result<Identity, StartError> {
     let certified = certified(config)?;
     let stored = log.meta(MetaKind::Node)?;
+    let stored = stored.map(|bytes| codec::decode_identity(&bytes));
+    let mut stored = stored.transpose().map_err(StartError::raft)?;
+    let has_log = log.last().is_some() || log.purged().is_some();
+    if let Begin::Join(plan) = &config.begin
+        && !(has_state || has_log || log.meta(MetaKind::Vote)?.is_some())
+    {
+        stored = stored.filter(|own| own.node == config.node && own.cluster_id == plan.cluster_id);
+    }
     let is_new = stored.is_none();
     let identity = match stored {
-        Some(bytes) => {
-            let identity = codec::decode_identity(&bytes).map_err(StartError::raft)?;
+        Some(identity) => {
             if identity.node != config.node {
                 let found = identity.node;
                 return Err(StartError::OtherNode { found, configured: config.node });

@@ -1,8 +1,9 @@
 //! Leadership transfer: to a given voter, or to the best one.
 //!
 //! Promise: whatever the outcome of a transfer, this node leads and writes, or another one can.
-//! Invariant: Raft is asked for a transfer only to a node that is up to date and ready to lead:
-//! from then on it writes nothing more, sends no heartbeats, and never reverts that by itself.
+//! Invariant: Raft is asked for a transfer only to a node that is up to date and has just said
+//! that it is ready to lead: from then on Raft writes nothing more, sends no heartbeats, and never
+//! reverts that by itself.
 
 use std::time::{Duration, Instant};
 
@@ -36,7 +37,16 @@ pub(crate) async fn transfer(core: &Core, to: Option<u64>) -> Result<LogIndex, C
     };
     candidates.retain(|node| *node != own);
     // Voters that are not ready come last, since they have to be waited for.
-    candidates.sort_by_key(|node| !core.is_ready_to_lead(*node));
+    let rank = |node: &u64| (!core.is_ready_to_lead(*node), core.look.is_new(*node));
+    candidates.sort_by_cached_key(rank);
+    if candidates.len() > 1 {
+        for node in &candidates {
+            if core.confirms_ready_to_lead(*node).await {
+                break;
+            }
+        }
+        candidates.sort_by_cached_key(rank);
+    }
     if candidates.is_empty() {
         return Err(refused("there is no other voter"));
     }
@@ -133,11 +143,11 @@ async fn give_up_place(core: &Core, to: u64) {
 async fn wait_ready_to_lead(core: &Core, node: u64) -> Result<(), ChangeError> {
     wait_caught_up(core, node).await?;
     let ends = Instant::now() + READY_WITHIN;
-    while !core.is_ready_to_lead(node) {
+    while !core.confirms_ready_to_lead(node).await {
         if Instant::now() > ends {
             return Err(refused(format!(
-                "node {node} must not lead now: its clock is off or it has just started; see \
-                 its log"
+                "node {node} must not lead now: it is stopping or has just started, or its clock \
+                 is off; see its log"
             )));
         }
         tokio::time::sleep(Duration::from_millis(20)).await;
@@ -148,6 +158,14 @@ async fn wait_ready_to_lead(core: &Core, node: u64) -> Result<(), ChangeError> {
 impl Core {
     /// Whether it has caught up and may lead.
     pub(crate) fn is_ready_to_lead(&self, node: u64) -> bool {
-        self.look.of(node).is_some_and(|seen| seen.may_lead) && self.has_caught_up(node)
+        self.look.current(node).is_some_and(|seen| seen.may_lead) && self.has_caught_up(node)
+    }
+
+    /// The same by its own word now: since the last probe it may have begun to stop, or died.
+    pub(crate) async fn confirms_ready_to_lead(&self, node: u64) -> bool {
+        if self.is_ready_to_lead(node) {
+            self.probe(node).await;
+        }
+        self.is_ready_to_lead(node)
     }
 }

@@ -122,7 +122,7 @@ async fn tell(core: &Core) -> bool {
     if core.route.now().is_some_and(Route::is_here) {
         return take_in(core, core.config.node.0, request(core, "")).await.is_ok();
     }
-    for (node, peer) in core.others() {
+    for (node, NodeAddress { peer, .. }) in core.other_members() {
         if matches!(ask(core, node, &peer, "").await, Ok(Reply::Joined(Joined {}))) {
             return true;
         }
@@ -211,14 +211,6 @@ impl Core {
     pub(crate) fn voters(&self) -> Vec<u64> {
         let metrics = self.metrics.borrow_watched();
         metrics.membership_config.membership().voter_ids().collect()
-    }
-
-    /// The other members with their addresses for peers.
-    fn others(&self) -> Vec<(u64, String)> {
-        let metrics = self.metrics.borrow_watched();
-        let all = metrics.membership_config.membership().nodes();
-        let others = all.filter(|(node, _)| **node != self.config.node.0);
-        others.map(|(node, address)| (*node, address.peer.clone())).collect()
     }
 }
 

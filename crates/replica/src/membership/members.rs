@@ -17,7 +17,7 @@ use tonic::{Code, Status};
 use types::{LogIndex, NodeId};
 
 use crate::membership::hand_over::{end_handing_over, hand_over, transfer};
-use crate::peers::connections::{At, Purpose};
+use crate::peers::connections::{At, Purpose, was_not_sent};
 use crate::raft::types::NodeAddress;
 use crate::route::Route;
 use crate::shared::Core;
@@ -128,18 +128,6 @@ async fn at(core: &Core, route: Route, change: Change) -> Result<LogIndex, Chang
         Ok(Err(status)) => Err(ChangeError::Unknown(status.message().to_owned()).into()),
         Err(_) => Err(ChangeError::Unknown("the leader did not answer in time".into()).into()),
     }
-}
-
-/// Whether the call was never sent, for lack of a connection.
-fn was_not_sent(status: &Status) -> bool {
-    let mut cause = std::error::Error::source(status);
-    while let Some(error) = cause {
-        if error.is::<tonic::ConnectError>() {
-            return true;
-        }
-        cause = error.source();
-    }
-    false
 }
 
 /// A change that another node forwarded to this one, the leader.
@@ -282,7 +270,7 @@ impl Core {
 
     pub(crate) fn has_caught_up(&self, node: u64) -> bool {
         // What a node has replicated does not show that it is still up.
-        let is_there = self.look.of(node).is_some_and(|seen| seen.healthy);
+        let is_there = self.look.current(node).is_some_and(|seen| seen.healthy);
         let matched = self.matched(node).filter(|_| is_there);
         matched.is_some_and(|index| self.last_log().0.saturating_sub(index) <= BEHIND_MAX)
     }
@@ -303,7 +291,7 @@ pub(crate) async fn run(core: Arc<Core>) {
             () = tokio::time::sleep(LOOK_EVERY) => {}
         }
         end_handing_over(&core).await;
-        if !core.route.now().is_some_and(Route::is_here) {
+        if !core.leader().is_some_and(Route::is_here) {
             place.steady = 0;
             continue;
         }
@@ -357,7 +345,8 @@ impl LeaderPlacement {
         // Leadership does not return to a node that transferred it because of its disk.
         let is_better = |node: &u64| priority(*node) > own && core.has_good_disk(*node);
         let better = best(core).into_iter().find(is_better);
-        let Some(node) = better.filter(|node| core.is_ready_to_lead(*node)) else {
+        let is_steady = |node: &u64| core.is_ready_to_lead(*node) && !core.look.is_new(*node);
+        let Some(node) = better.filter(is_steady) else {
             self.steady = 0;
             return;
         };
@@ -367,6 +356,9 @@ impl LeaderPlacement {
             return;
         }
         self.steady = 0;
+        if !core.confirms_ready_to_lead(node).await {
+            return;
+        }
         let last = self.rest.map_or(PLACE_REST_MIN / 2, |(_, rest)| rest);
         self.rest = Some((Instant::now(), (last * 2).min(PLACE_REST_MAX)));
         tracing::info!(node, "transferring leadership by priority");

@@ -4,7 +4,7 @@
 //! Promise: a call names its cluster, its sender and its target node, and has a deadline.
 //! Invariant: entries, heartbeats, snapshots and forwarded commands never share a connection.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,8 +12,10 @@ use std::time::Duration;
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use platform::net::TcpStream;
+use proto::peer::ProbeRequest;
 use proto::peer::peer_client::PeerClient;
 use tls::{Identity, NodeName};
+use tokio::sync::watch;
 use tonic::codegen::InterceptedService;
 use tonic::metadata::MetadataValue;
 use tonic::service::Interceptor;
@@ -23,6 +25,7 @@ use tower::service_fn;
 use types::limits::PEER_MESSAGE_BYTES_MAX;
 use types::{NodeId, hex};
 
+use crate::peers::relay;
 use crate::peers::tallies::Tallies;
 use crate::peers::transport::Stream;
 use crate::raft::types::NodeAddress;
@@ -49,7 +52,7 @@ pub(crate) const ALIVE_EVERY: Duration = Duration::from_secs(1);
 const WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 
 /// What a connection is for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Purpose {
     /// Entries.
     Append,
@@ -69,7 +72,9 @@ pub(crate) struct Peers {
     own: LocalNode,
     identity: Option<Arc<Identity>>,
     connect_wait: Duration,
-    kept: Mutex<HashMap<(u64, Purpose), CachedConnection>>,
+    kept: Mutex<BTreeMap<(u64, Purpose), CachedConnection>>,
+    /// Locked after `kept`.
+    ways: Mutex<BTreeMap<u64, Way>>,
     pub(crate) tallies: Tallies,
 }
 
@@ -79,6 +84,21 @@ pub(crate) struct LocalNode {
     pub(crate) node: NodeId,
     /// Its incarnation.
     pub(crate) data: [u8; 16],
+}
+
+/// How a node is reached.
+#[derive(Default)]
+struct Way {
+    via: Option<Via>,
+    /// Changes when another way is taken.
+    in_use: watch::Sender<()>,
+}
+
+/// A member that relays connections to another one.
+#[derive(Clone)]
+pub(crate) struct Via {
+    pub(crate) node: u64,
+    pub(crate) at: NodeAddress,
 }
 
 struct CachedConnection {
@@ -110,8 +130,8 @@ impl Peers {
         identity: Option<Arc<Identity>>,
         connect_wait: Duration,
     ) -> Self {
-        let (kept, tallies) = (Mutex::default(), Tallies::default());
-        Self { cluster_id, own, identity, connect_wait, kept, tallies }
+        let (kept, ways, tallies) = (Mutex::default(), Mutex::default(), Tallies::default());
+        Self { cluster_id, own, identity, connect_wait, kept, ways, tallies }
     }
 
     /// A client for one purpose of a node. It connects on first use, and reconnects after a lost
@@ -125,13 +145,45 @@ impl Peers {
         {
             return Ok(found.client.clone());
         }
-        let client = self.make(at)?;
+        let client = self.make(at, self.ways.lock().entry(node).or_default())?;
         let known = CachedConnection { address: address.to_owned(), data, client: client.clone() };
         kept.insert((node, purpose), known);
         Ok(client)
     }
 
-    fn make(&self, At { node, address, data }: At<'_>) -> Result<Client, Status> {
+    /// The node through which another one is reached, if it is not reached directly.
+    pub(crate) fn via(&self, node: u64) -> Option<u64> {
+        Some(self.ways.lock().get(&node)?.via.as_ref()?.node)
+    }
+
+    /// Changes the way to a node. Calls through a former relay fail, and their callers retry.
+    pub(crate) fn set_via(&self, node: u64, via: Option<Via>) {
+        let mut kept = self.kept.lock();
+        if let Some(former) = self.ways.lock().insert(node, Way { via, ..Way::default() }) {
+            former.in_use.send_replace(());
+        }
+        kept.retain(|(to, _), _| *to != node);
+    }
+
+    /// Closes what is kept for nodes that are not members any more.
+    pub(crate) fn keep_ways(&self, is_member: impl Fn(u64) -> bool) {
+        let gone: Vec<u64> = {
+            let ways = self.ways.lock();
+            let is_gone = |(node, way): &(&u64, &Way)| way.via.is_some() && !is_member(**node);
+            ways.iter().filter(is_gone).map(|(node, _)| *node).collect()
+        };
+        gone.into_iter().for_each(|node| self.set_via(node, None));
+    }
+
+    /// Whether a node answers on a new connection by this way.
+    pub(crate) async fn answers(&self, at: At<'_>, via: Option<Via>, within: Duration) -> bool {
+        let way = Way { via, ..Way::default() };
+        let Ok(mut client) = self.make(at, &way) else { return false };
+        let asked = tokio::time::timeout(within, client.probe(ProbeRequest::default()));
+        matches!(asked.await, Ok(Ok(_)))
+    }
+
+    fn make(&self, At { node, address, data }: At<'_>, way: &Way) -> Result<Client, Status> {
         let bad = |what: &str| Status::failed_precondition(format!("node {node}: {what}"));
         if address.is_empty() {
             return Err(bad("it has no address for peers"));
@@ -148,18 +200,19 @@ impl Peers {
             .initial_connection_window_size(2 * WINDOW_BYTES);
         let name =
             NodeName::new(&self.cluster_id, node).map_err(|error| bad(&error.to_string()))?;
-        let security = self.identity.clone().map(|identity| (identity, name));
-        let (address, wait) = (address.to_owned(), self.connect_wait);
-        let channel = endpoint.connect_with_connector_lazy(service_fn(move |_: Uri| {
-            let (address, security) = (address.clone(), security.clone());
-            async move {
-                let connecting = connect(&address, security, wait);
-                match tokio::time::timeout(wait, connecting).await {
-                    Ok(stream) => stream.map(TokioIo::new),
-                    Err(_) => Err(io::ErrorKind::TimedOut.into()),
-                }
-            }
-        }));
+        // A connection of its own to the relay, so that purposes do not wait for each other there.
+        let direct = Way { via: None, in_use: way.in_use.clone() };
+        let relay = way.via.as_ref().map(|via| self.make(At::member(via.node, &via.at), &direct));
+        let dial = Dial {
+            node,
+            address: address.to_owned(),
+            security: self.identity.clone().map(|identity| (identity, name)),
+            relay: relay.transpose()?,
+            wait: self.connect_wait,
+            in_use: way.in_use.subscribe(),
+        };
+        let connector = service_fn(move |_: Uri| dial.clone().connect());
+        let channel = endpoint.connect_with_connector_lazy(connector);
         let named = PeerHeaders::new(&self.cluster_id, self.own, node, data)?;
         Ok(PeerClient::with_interceptor(channel, named)
             .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
@@ -167,20 +220,63 @@ impl Peers {
     }
 }
 
-async fn connect(
-    address: &str,
+/// What it takes to connect to a node by one way.
+#[derive(Clone)]
+struct Dial {
+    node: u64,
+    address: String,
     security: Option<(Arc<Identity>, NodeName)>,
+    relay: Option<Client>,
     wait: Duration,
-) -> io::Result<Stream> {
-    let stream = TcpStream::connect(address).await?;
-    stream.set_nodelay(true)?;
-    match security {
-        None => Ok(Stream::Plain(stream)),
-        Some((identity, name)) => {
-            let stream = identity.connect(stream, &name, wait).await.map_err(io::Error::other)?;
-            Ok(Stream::Tls(Box::new(stream), name))
+    in_use: watch::Receiver<()>,
+}
+
+impl Dial {
+    async fn connect(self) -> io::Result<TokioIo<Stream>> {
+        let (wait, mut in_use) = (self.wait, self.in_use.clone());
+        tokio::select! {
+            biased;
+            Ok(()) = in_use.changed() => Err(io::Error::other("the way to the node has changed")),
+            stream = tokio::time::timeout(wait, self.open()) => Ok(TokioIo::new(stream??)),
         }
     }
+
+    async fn open(self) -> io::Result<Stream> {
+        let Self { node, address, security, relay, wait, in_use } = self;
+        if let Some(mut relay) = relay {
+            let (stream, parts, end) = relay::near_end(node);
+            let replies = relay.relay(parts).await.map_err(io::Error::other)?;
+            end.receive(replies.into_inner(), in_use);
+            let Some((identity, name)) = security else {
+                return Ok(Stream::Relayed(Box::new(stream)));
+            };
+            let stream = identity.connect_over(stream, &address, &name, wait).await;
+            return Ok(Stream::Relayed(Box::new(stream.map_err(io::Error::other)?)));
+        }
+        let stream = TcpStream::connect(address.as_str()).await?;
+        stream.set_nodelay(true)?;
+        let Some((identity, name)) = security else { return Ok(Stream::Plain(stream)) };
+        let stream = identity.connect(stream, &name, wait).await.map_err(io::Error::other)?;
+        Ok(Stream::Tls(Box::new(stream), name))
+    }
+}
+
+/// Whether the call was never sent, for lack of a connection.
+pub(crate) fn was_not_sent(status: &Status) -> bool {
+    let mut cause = std::error::Error::source(status);
+    while let Some(error) = cause {
+        if error.is::<tonic::ConnectError>() {
+            return true;
+        }
+        cause = error.source();
+    }
+    false
+}
+
+/// Why a call failed, for people: the innermost reason.
+pub(crate) fn cause(status: &Status) -> String {
+    let causes = std::iter::successors(std::error::Error::source(status), |error| error.source());
+    causes.last().map_or_else(|| status.message().to_owned(), ToString::to_string)
 }
 
 /// Adds the sender and the target to each call.

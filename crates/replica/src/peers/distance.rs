@@ -18,14 +18,19 @@ const LOOKS_MIN: usize = 8;
 /// An election time-out must be at least this many round trips long.
 const ROUND_TRIPS: u32 = 10;
 
-/// A profile with shorter time-outs is suggested only where round trips take at most one part in
-/// this many of its longest.
-const ROOM_PARTS: u32 = 7;
-
 /// The longest round trip that a profile allows.
 pub(crate) fn longest(profile: Profile) -> Duration {
     let (_, election_min_ms, _) = profile.times_ms();
     Duration::from_millis(election_min_ms) / ROUND_TRIPS
+}
+
+/// The longest round trip for which a profile is suggested in place of a more patient one. The
+/// shortest time-outs need the most room, since a busy machine alone delays an answer that much.
+fn suggested_up_to(profile: Profile) -> Duration {
+    match profile {
+        Profile::Lan => longest(profile) / 7,
+        Profile::Continental | Profile::Regional | Profile::Global => longest(profile) * 3 / 4,
+    }
 }
 
 /// How the profile does not fit.
@@ -86,9 +91,8 @@ impl Distances {
         let all_are_known = !voters.is_empty() && usual.len() == voters.len();
         let farthest = usual.values().max().filter(|_| all_are_known);
         let less = Profile::ALL.into_iter().filter(|less| *less < profile);
-        let could_be = farthest.and_then(|farthest| {
-            less.into_iter().find(|less| *farthest <= longest(*less) / ROOM_PARTS)
-        });
+        let could_be = farthest
+            .and_then(|farthest| less.into_iter().find(|less| *farthest <= suggested_up_to(*less)));
         self.misfit = ProfileMismatch { too_far, could_be };
         &self.misfit
     }
@@ -124,19 +128,22 @@ mod tests {
     #[test]
     #[rustfmt::skip]
     fn a_profile_fits_between_too_far_and_much_nearer() {
-        use Profile::{Global, Lan, Regional};
+        use Profile::{Continental, Global, Lan, Regional};
         type Voters<'c> = &'c [(u64, Option<u64>)];
         type Case<'c> = (Profile, Voters<'c>, &'c [u64], Option<Profile>, Option<Profile>);
-        let cases: [Case<'_>; 10] = [
+        let cases: [Case<'_>; 13] = [
             // profile, round trips in µs; too far, a longer one, a shorter one
             (Lan,      &[(2, Some(300))],                      &[],     None,           None),
             (Lan,      &[(2, Some(15_000)), (3, Some(1))],     &[],     None,           None),
-            (Lan,      &[(2, Some(15_001)), (3, Some(1))],     &[2],    Some(Regional), None),
+            (Lan,      &[(2, Some(15_001)), (3, Some(1))],     &[2],    Some(Continental), None),
+            (Continental, &[(2, Some(60_000))],                &[],     None,           None),
+            (Continental, &[(2, Some(60_001))],                &[2],    Some(Regional), None),
             (Lan,      &[(2, Some(90_000)), (3, Some(201_000))], &[2, 3], Some(Global), None),
-            (Regional, &[(2, Some(20_000)), (3, Some(30_000))], &[],    None,           None),
+            (Regional, &[(2, Some(20_000)), (3, Some(46_000))], &[],    None,           None),
+            (Regional, &[(2, Some(39_000))],                   &[],     None,   Some(Continental)),
             (Regional, &[(2, Some(2_000)), (3, Some(1_000))],  &[],     None,           Some(Lan)),
             (Global,   &[(2, Some(2_000)), (3, Some(1_000))],  &[],     None,           Some(Lan)),
-            (Global,   &[(2, Some(2_000)), (3, Some(20_000))], &[],     None,      Some(Regional)),
+            (Global,   &[(2, Some(2_000)), (3, Some(90_000))], &[],     None,      Some(Regional)),
             (Global,   &[(2, Some(2_000)), (3, None)],         &[],     None,           None),
             (Global,   &[],                                    &[],     None,           None),
         ];

@@ -7,6 +7,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use failpoints::Bug;
@@ -23,7 +24,7 @@ use types::LogIndex;
 use types::codec::decode;
 use types::limits::FORWARDS_MAX;
 
-use crate::peers::connections::{At, Purpose};
+use crate::peers::connections::{At, Purpose, was_not_sent};
 use crate::propose::Proposed;
 use crate::queue::Item;
 use crate::route::Route;
@@ -46,11 +47,19 @@ struct Stream {
     requests: mpsc::Sender<ForwardRequest>,
     open: Open,
     next: u64,
+    /// The leader took all of the last batch that it answered.
+    is_accepted: Arc<AtomicBool>,
 }
 
 impl Forwarder {
     pub(crate) fn new(core: Arc<Core>) -> Self {
         Self { core, stream: None }
+    }
+
+    /// Whether the leader of a route is known to accept batches.
+    pub(crate) fn is_accepted(&self, route: Route) -> bool {
+        let stream = self.stream.as_ref().filter(|stream| stream.route == route);
+        stream.is_some_and(|stream| stream.is_accepted.load(Ordering::Relaxed))
     }
 
     /// Sends a batch on its route. If that fails, it goes back into the queue.
@@ -82,11 +91,21 @@ impl Forwarder {
         let mut client = client.ok()?;
         let (requests, receiver) = mpsc::channel(FORWARDS_MAX);
         let open: Open = Arc::new(Mutex::new(Some(HashMap::new())));
-        let (core, waiting) = (self.core.clone(), open.clone());
+        let is_accepted = Arc::new(AtomicBool::new(false));
+        let (core, waiting, accepted) = (self.core.clone(), open.clone(), is_accepted.clone());
         tokio::spawn(async move {
+            let mut was_sent = true;
             let ended = async {
-                let mut replies = client.forward(ReceiverStream::new(receiver)).await?.into_inner();
+                let opened = client.forward(ReceiverStream::new(receiver)).await;
+                was_sent = !opened.as_ref().is_err_and(was_not_sent);
+                let mut replies = opened?.into_inner();
                 while let Some(reply) = replies.message().await? {
+                    let is_refused = reply.replies.iter().any(is_not_leader);
+                    accepted.store(!is_refused, Ordering::Relaxed);
+                    if is_refused {
+                        // It has just lost leadership, and the next leader is not known yet.
+                        tokio::time::sleep(REST).await;
+                    }
                     answer(&core, &waiting, reply).await?;
                 }
                 Err::<(), _>(Status::unavailable("the leader ended the stream"))
@@ -96,6 +115,7 @@ impl Forwarder {
                 ended = ended => ended,
                 _ = stopping.wait_for(|stopping| *stopping) => Ok(()),
             };
+            accepted.store(false, Ordering::Relaxed);
             let left = waiting.lock().take().unwrap_or_default();
             let mut left: Vec<_> = left.into_iter().collect();
             // Later ones first, so that earlier ones end up before them in the queue.
@@ -107,17 +127,22 @@ impl Forwarder {
                     tokio::time::sleep(REST).await;
                 }
             }
-            left.into_iter().for_each(|(_, proposed)| proposed.give_back(true));
+            left.into_iter().for_each(|(_, proposed)| proposed.give_back(was_sent));
         });
-        Some(Stream { route, requests, open, next: 0 })
+        Some(Stream { route, requests, open, next: 0, is_accepted })
     }
+}
+
+fn is_not_leader(reply: &CommandReply) -> bool {
+    reply.result == Some(Outcome::Error(ForwardError::NotLeader as i32))
 }
 
 /// Answers the commands of one batch.
 async fn answer(core: &Core, open: &Open, reply: ForwardReply) -> Result<(), Status> {
     let number = reply.number;
     let proposed = open.lock().as_mut().and_then(|open| open.remove(&number));
-    let Some(items) = proposed.and_then(|proposed| proposed.take()) else {
+    let taken = proposed.and_then(|proposed| Some((proposed.take_with_place()?, proposed)));
+    let Some(((items, place), proposed)) = taken else {
         // It timed out meanwhile.
         return Ok(());
     };
@@ -149,11 +174,10 @@ async fn answer(core: &Core, open: &Open, reply: ForwardReply) -> Result<(), Sta
         }
     }
     if !not_begun.is_empty() {
-        // It has just lost leadership, and the next leader is not known yet.
-        tokio::time::sleep(REST).await;
+        proposed.put_back(not_begun, false);
     }
-    core.queue.put_back(not_begun, false);
     core.queue.put_back(unknown, true);
+    drop(place);
     finish(core, newest, done).await;
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! What this node knows about the others, and whether it may lead and vote.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use failpoints::Bug;
@@ -20,6 +20,8 @@ pub(crate) struct PeerView {
     pub(crate) offset_us: AtomicI64,
     pub(crate) agreed: Mutex<ClockAnchor>,
     pub(crate) bars: Mutex<ElectionBlocks>,
+    /// The round trip within which a majority of the voters answers at best, in microseconds.
+    majority_us: AtomicU64,
 }
 
 /// When a node last answered, and its answer.
@@ -29,12 +31,21 @@ pub(crate) struct Contact {
     pub(crate) seen: Option<PeerStatus>,
     /// What its clock showed, and this node's monotonic one at that moment.
     pub(crate) clock: ClockAnchor,
+    /// Why the last probe got no answer, if it got none.
+    pub(crate) failure: Option<String>,
+    /// The shortest round trip since the last failure: the network's own, without any load.
+    pub(crate) shortest: Option<Duration>,
+    /// How long it had been running; `None` for builds that do not report it.
+    pub(crate) uptime: Option<Duration>,
+    /// It has no leader, and cannot elect one.
+    pub(crate) is_cut_off: bool,
 }
 
 /// Why this node does not campaign.
 #[derive(Debug, Default)]
 pub(crate) struct ElectionBlocks {
     pub(crate) has_just_started: bool,
+    pub(crate) is_stopping: bool,
     /// Its clock is off, or was not compared yet.
     pub(crate) clocks: Clocks,
     /// Its state cannot be trusted.
@@ -51,6 +62,8 @@ impl ElectionBlocks {
     pub(crate) fn why(&self) -> Option<&'static str> {
         if let Some(unfit) = self.unfit {
             Some(unfit.means())
+        } else if self.is_stopping {
+            Some("it is stopping")
         } else if self.disk_is_stuck {
             Some("a sync of its log hangs")
         } else if self.has_just_started {
@@ -88,6 +101,58 @@ impl PeerView {
         contact.seen.clone().filter(|_| contact.at.elapsed() < SEEN_FOR)
     }
 
+    /// The answer of a node to the last probe, if it gave one.
+    pub(crate) fn current(&self, node: u64) -> Option<PeerStatus> {
+        self.of(node).filter(|_| !self.is_lost(node))
+    }
+
+    /// Records an answer.
+    pub(crate) fn answered(&self, node: u64, mut contact: Contact) {
+        let mut contacts = self.contacts.lock();
+        let before = contacts.get(&node).and_then(|before| before.shortest);
+        contact.shortest = contact.shortest.into_iter().chain(before).min();
+        contacts.insert(node, contact);
+    }
+
+    /// Records that a probe got no answer.
+    pub(crate) fn failed(&self, node: u64, why: String) {
+        if let Some(contact) = self.contacts.lock().get_mut(&node) {
+            (contact.failure, contact.shortest, contact.is_cut_off) = (Some(why), None, false);
+        }
+    }
+
+    /// Whether the last probe of a node got no answer.
+    pub(crate) fn is_lost(&self, node: u64) -> bool {
+        self.contacts.lock().get(&node).is_some_and(|contact| contact.failure.is_some())
+    }
+
+    /// Whether a node says that it has no leader, and cannot elect one.
+    pub(crate) fn is_cut_off(&self, node: u64) -> bool {
+        self.contacts.lock().get(&node).is_some_and(|contact| contact.is_cut_off)
+    }
+
+    /// Whether a node says that it was started a moment ago.
+    pub(crate) fn is_new(&self, node: u64) -> bool {
+        let uptime = self.contacts.lock().get(&node).and_then(|contact| contact.uptime);
+        uptime.is_some_and(|uptime| uptime < NEW_FOR)
+    }
+
+    /// Works out the round trip to the nearest majority of these voters, this node among them.
+    pub(crate) fn measure_majority(&self, voters: &[u64]) {
+        let contacts = self.contacts.lock();
+        let mut all: Vec<Duration> =
+            voters.iter().filter_map(|node| contacts.get(node)?.shortest).collect();
+        all.push(Duration::ZERO);
+        all.sort_unstable();
+        let micros = all.get(voters.len() / 2).map_or(0, Duration::as_micros);
+        self.majority_us.store(u64::try_from(micros).unwrap_or(u64::MAX), Ordering::Relaxed);
+    }
+
+    /// That round trip; zero if it is not known.
+    pub(crate) fn majority_round_trip(&self) -> Duration {
+        Duration::from_micros(self.majority_us.load(Ordering::Relaxed))
+    }
+
     /// How far the clock of a node is ahead of this node's now, in microseconds. This node's may
     /// have jumped since that node answered.
     pub(crate) fn clock_offset_of(&self, node: u64, now: Reading) -> Option<i64> {
@@ -111,6 +176,10 @@ impl PeerView {
                 at: Instant::now(),
                 seen: None,
                 clock: ClockAnchor::default(),
+                failure: None,
+                shortest: None,
+                uptime: None,
+                is_cut_off: false,
             });
         }
     }
@@ -131,6 +200,9 @@ impl PeerView {
         self.bars.lock().unfit.is_some()
     }
 }
+
+/// A node that has run for less may be one that keeps crashing, and its caches are cold.
+const NEW_FOR: Duration = Duration::from_secs(5);
 
 /// Older answers say nothing about the present.
 pub(crate) const SEEN_FOR: Duration = Duration::from_secs(5);

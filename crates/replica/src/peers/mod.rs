@@ -1,6 +1,7 @@
 //! Other nodes: connections, health probes, and what is sent between them.
 
 pub(crate) mod connections;
+pub(crate) mod detours;
 pub(crate) mod distance;
 pub(crate) mod forward;
 pub(crate) mod held;
@@ -8,6 +9,7 @@ pub(crate) mod look;
 pub(crate) mod outstanding;
 pub(crate) mod peer_meters;
 pub(crate) mod probe;
+pub(crate) mod relay;
 pub(crate) mod server;
 pub(crate) mod tallies;
 pub(crate) mod transport;

@@ -13,14 +13,15 @@ use gate::log::PeerStatus;
 use ledger::WriteHash;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use proto::peer::{ProbeReply, ProbeRequest};
+use tonic::Status;
 use types::LogIndex;
 
 use crate::clock::{ClockAnchor, Reading};
-use crate::config::Profile;
+use crate::config::{Profile, VERSION};
 use crate::health::service;
 use crate::health::unfit::StateFault;
 use crate::membership::members;
-use crate::peers::connections::{At, Purpose};
+use crate::peers::connections::{At, Purpose, cause};
 use crate::peers::look::{Contact, ElectionBlocks};
 use crate::peers::verdict;
 use crate::peers::verdict::{Clocks, Verdict};
@@ -34,7 +35,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// Time-out for a probe.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
-/// The interval until the clocks were compared: until then this node does not lead.
+/// The interval without a leader, and until the clocks were compared: until then this node does not
+/// lead.
 const LOOK_SOON: Duration = Duration::from_millis(100);
 
 /// This long after its start a node stands for election even if it could not compare its clock: the
@@ -93,6 +95,16 @@ impl Core {
             slow_disk: self.strain.is_slow(),
             profile: self.config.profile.name().to_owned(),
             may_lead: self.is_healthy() && self.look.barred().is_none(),
+            version: VERSION.to_owned(),
+            uptime_ms: u64::try_from(self.started.elapsed().as_millis()).ok(),
+            cut_off: self.is_cut_off(),
+        }
+    }
+
+    /// Probes a member now, outside the usual rounds.
+    pub(crate) async fn probe(&self, node: u64) {
+        if let Some(address) = self.address_of(node) {
+            look(self, node, &address, &[]).await;
         }
     }
 }
@@ -103,9 +115,10 @@ pub(crate) async fn run(core: Arc<Core>) {
     loop {
         core.learn_feature_level();
         let is_unknown = core.look.bars.lock().clocks.is_unknown;
+        let is_urgent = is_unknown || core.leader().is_none();
         tokio::select! {
             _ = stopping.wait_for(|stopping| *stopping) => return,
-            () = tokio::time::sleep(if is_unknown { LOOK_SOON } else { LOOK_EVERY }) => {}
+            () = tokio::time::sleep(if is_urgent { LOOK_SOON } else { LOOK_EVERY }) => {}
         }
         let (others, voters) = {
             let metrics = core.metrics.borrow_watched();
@@ -121,6 +134,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         let indexes = newest(&core);
         let looks = others.iter().map(|(node, address)| look(&core, *node, address, &indexes));
         let replies: Vec<(u64, ProbeReply)> = join_all(looks).await.into_iter().flatten().collect();
+        core.look.measure_majority(&voters);
         let is_voter = |node: &u64| voters.contains(node);
         if is_voter(&core.config.node.0) {
             let replies: Vec<_> = replies.iter().filter(|(node, _)| is_voter(node)).collect();
@@ -145,10 +159,14 @@ async fn look(
     address: &NodeAddress,
     indexes: &[u64],
 ) -> Option<(u64, ProbeReply)> {
-    let mut client = core.peers.client(At::member(node, address), Purpose::Urgent).ok()?;
     let (began, before) = (Instant::now(), core.config.time.read());
-    let asked = client.probe(ProbeRequest { indexes: indexes.to_vec() });
-    let reply = tokio::time::timeout(ANSWER_WITHIN, asked).await.ok()?.ok()?.into_inner();
+    let asked = async {
+        let mut client = core.peers.client(At::member(node, address), Purpose::Urgent)?;
+        client.probe(ProbeRequest { indexes: indexes.to_vec() }).await
+    };
+    let late = |_| Err(Status::deadline_exceeded("no answer in time"));
+    let reply = tokio::time::timeout(ANSWER_WITHIN, asked).await.unwrap_or_else(late);
+    let reply = reply.map_err(|status| core.look.failed(node, cause(&status))).ok()?.into_inner();
     let round_trip = began.elapsed();
     // The other clock was read about half-way through.
     let half = u64::try_from(round_trip.as_micros() / 2).unwrap_or_default();
@@ -166,12 +184,21 @@ async fn look(
         sync_us: Some(reply.sync_us).filter(|us| *us > 0),
         slow_disk: reply.slow_disk,
         profile: Profile::named(&reply.profile).map(Profile::name),
+        version: Some(reply.version.clone()).filter(|version| !version.is_empty()),
         may_lead: reply.may_lead,
     };
     let mono_us = before.mono_us.saturating_add(half);
     let clock = ClockAnchor::on(Reading { wall_us: reply.wall_us, mono_us });
-    let contact = Contact { at: Instant::now(), seen: Some(seen), clock };
-    core.look.contacts.lock().insert(node, contact);
+    let contact = Contact {
+        at: Instant::now(),
+        seen: Some(seen),
+        clock,
+        failure: None,
+        shortest: Some(round_trip),
+        uptime: reply.uptime_ms.map(Duration::from_millis),
+        is_cut_off: reply.cut_off,
+    };
+    core.look.answered(node, contact);
     Some((node, reply))
 }
 

@@ -13,7 +13,7 @@ use platform::net::TcpListener;
 use proto::peer::peer_server::{Peer, PeerServer};
 use proto::peer::{
     AppendReply, AppendRequest, ChangeReply, ChangeRequest, ForwardReply, ForwardRequest,
-    JoinReply, JoinRequest, ProbeReply, ProbeRequest, ReadIndexReply, ReadIndexRequest,
+    JoinReply, JoinRequest, ProbeReply, ProbeRequest, ReadIndexReply, ReadIndexRequest, RelayPart,
     SnapshotPart, SnapshotReply, TransferReply, TransferRequest, VoteReply, VoteRequest,
 };
 use tokio::sync::{Semaphore, mpsc};
@@ -21,13 +21,14 @@ use tokio::task::JoinHandle;
 use tokio_stream::wrappers::{ReceiverStream, UnboundedReceiverStream};
 use tonic::transport::Server;
 use tonic::{Request, Response, Status, Streaming};
-use types::limits::{FORWARDS_MAX, PEER_MESSAGE_BYTES_MAX, PEER_STREAMS_MAX};
+use types::limits::{FORWARDS_MAX, PEER_MESSAGE_BYTES_MAX, PEER_RELAYS_MAX, PEER_STREAMS_MAX};
 use types::{LogIndex, hex};
 
 use crate::gather;
 use crate::membership::join;
 use crate::membership::members;
 use crate::peers::connections::{ALIVE_EVERY, CLUSTER, DATA, FROM, FROM_DATA, SILENCE_MAX, TO};
+use crate::peers::relay;
 use crate::peers::transport::{Certified, arrivals};
 use crate::raft::convert;
 use crate::raft::convert::StreamResult;
@@ -47,7 +48,8 @@ pub(crate) fn open(core: Arc<Core>, listener: TcpListener) -> JoinHandle<()> {
         let mut stopping = core.stopping.subscribe();
         let arriving = arrivals(listener, core.config.identity.clone());
         // Connections outlive the server, and must not keep the disk open.
-        let service = PeerServer::new(PeerService { core: Arc::downgrade(&core) })
+        let relays = Arc::new(Semaphore::new(PEER_RELAYS_MAX));
+        let service = PeerServer::new(PeerService { core: Arc::downgrade(&core), relays })
             .max_decoding_message_size(PEER_MESSAGE_BYTES_MAX)
             .max_encoding_message_size(PEER_MESSAGE_BYTES_MAX);
         let mut told = stopping.clone();
@@ -78,6 +80,8 @@ pub(crate) fn open(core: Arc<Core>, listener: TcpListener) -> JoinHandle<()> {
 
 struct PeerService {
     core: Weak<Core>,
+    /// Room for relayed connections.
+    relays: Arc<Semaphore>,
 }
 
 type Replies<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
@@ -153,14 +157,19 @@ impl Peer for PeerService {
     type AppendStream = Replies<AppendReply>;
     type SnapshotStream = Replies<SnapshotReply>;
     type ForwardStream = Replies<ForwardReply>;
+    type RelayStream = Replies<RelayPart>;
 
     async fn append(
         &self,
         request: Request<Streaming<AppendRequest>>,
     ) -> Result<Response<Self::AppendStream>, Status> {
-        let (core, _) = self.check(&request)?;
+        let (core, from) = self.check(&request)?;
+        let (route, mut stopping) = (core.route.clone(), core.stopping.subscribe());
         // An invalid request ends the stream, and the leader opens another.
-        let requests = request.into_inner().scan((), |(), request| {
+        let requests = request.into_inner().scan((), move |(), request| {
+            if request.is_ok() {
+                route.heard_from(from);
+            }
             let request = request.and_then(convert::append_request_of);
             let known = request.inspect_err(|error| {
                 tracing::debug!(why = error.message(), "a leader's stream ended");
@@ -172,14 +181,17 @@ impl Peer for PeerService {
             Ok(result) => Ok(convert::append_reply(&result)),
             Err(fatal) => Err(stopped(fatal)),
         });
-        Ok(Response::new(Box::pin(replies)))
+        // An idle stream would keep its connection open, and a stop waiting.
+        let stops = async move { _ = stopping.wait_for(|stopping| *stopping).await };
+        Ok(Response::new(Box::pin(replies.take_until(stops))))
     }
 
     async fn heartbeat(
         &self,
         request: Request<AppendRequest>,
     ) -> Result<Response<AppendReply>, Status> {
-        let (core, _) = self.check(&request)?;
+        let (core, from) = self.check(&request)?;
+        core.route.heard_from(from);
         let request = convert::append_request_of(request.into_inner())?;
         if !request.entries.is_empty() {
             return Err(Status::invalid_argument("a heartbeat has no entries"));
@@ -259,6 +271,24 @@ impl Peer for PeerService {
         let (replies, receiver) = mpsc::unbounded_channel();
         tokio::spawn(bring(core, request.into_inner(), replies));
         Ok(Response::new(Box::pin(UnboundedReceiverStream::new(receiver))))
+    }
+
+    async fn relay(
+        &self,
+        request: Request<Streaming<RelayPart>>,
+    ) -> Result<Response<Self::RelayStream>, Status> {
+        let (core, from) = self.check(&request)?;
+        let room = self.relays.clone().try_acquire_owned();
+        let room = room.map_err(|_| Status::resource_exhausted("this node relays too much"))?;
+        let (mut parts, within) = (request.into_inner(), core.config.connect_wait());
+        let first = tokio::time::timeout(within, parts.message()).await;
+        let first = first.map_err(|_| Status::deadline_exceeded("no node was named in time"))??;
+        let to = core.address_of(from).and(first).and_then(|first| core.address_of(first.to));
+        let to = to.ok_or_else(|| Status::permission_denied("only members are connected"))?;
+        let stopping = core.stopping.subscribe();
+        drop(core);
+        let replies = relay::serve(parts, &to.peer, within, room, stopping).await?;
+        Ok(Response::new(Box::pin(replies)))
     }
 
     async fn probe(&self, request: Request<ProbeRequest>) -> Result<Response<ProbeReply>, Status> {

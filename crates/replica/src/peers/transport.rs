@@ -30,7 +30,14 @@ pub(crate) enum Stream {
     Plain(TcpStream),
     /// With the name of the node at the other end.
     Tls(Box<TlsStream>, NodeName),
+    /// Made by this node through a third one; for the other end it is an ordinary connection.
+    Relayed(Box<dyn Duplex>),
 }
+
+/// Bytes in both directions.
+pub(crate) trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Duplex for S {}
 
 impl AsyncRead for Stream {
     fn poll_read(
@@ -41,6 +48,7 @@ impl AsyncRead for Stream {
         match self.get_mut() {
             Self::Plain(stream) => Pin::new(stream).poll_read(context, buffer),
             Self::Tls(stream, _) => Pin::new(stream).poll_read(context, buffer),
+            Self::Relayed(stream) => Pin::new(stream).poll_read(context, buffer),
         }
     }
 }
@@ -54,6 +62,7 @@ impl AsyncWrite for Stream {
         match self.get_mut() {
             Self::Plain(stream) => Pin::new(stream).poll_write(context, bytes),
             Self::Tls(stream, _) => Pin::new(stream).poll_write(context, bytes),
+            Self::Relayed(stream) => Pin::new(stream).poll_write(context, bytes),
         }
     }
 
@@ -65,6 +74,7 @@ impl AsyncWrite for Stream {
         match self.get_mut() {
             Self::Plain(stream) => Pin::new(stream).poll_write_vectored(context, slices),
             Self::Tls(stream, _) => Pin::new(stream).poll_write_vectored(context, slices),
+            Self::Relayed(stream) => Pin::new(stream).poll_write_vectored(context, slices),
         }
     }
 
@@ -72,6 +82,7 @@ impl AsyncWrite for Stream {
         match self {
             Self::Plain(stream) => stream.is_write_vectored(),
             Self::Tls(stream, _) => stream.is_write_vectored(),
+            Self::Relayed(stream) => stream.is_write_vectored(),
         }
     }
 
@@ -79,6 +90,7 @@ impl AsyncWrite for Stream {
         match self.get_mut() {
             Self::Plain(stream) => Pin::new(stream).poll_flush(context),
             Self::Tls(stream, _) => Pin::new(stream).poll_flush(context),
+            Self::Relayed(stream) => Pin::new(stream).poll_flush(context),
         }
     }
 
@@ -86,6 +98,7 @@ impl AsyncWrite for Stream {
         match self.get_mut() {
             Self::Plain(stream) => Pin::new(stream).poll_shutdown(context),
             Self::Tls(stream, _) => Pin::new(stream).poll_shutdown(context),
+            Self::Relayed(stream) => Pin::new(stream).poll_shutdown(context),
         }
     }
 }
@@ -99,7 +112,7 @@ impl Connected for Stream {
 
     fn connect_info(&self) -> Certified {
         Certified(match self {
-            Self::Plain(_) => None,
+            Self::Plain(_) | Self::Relayed(_) => None,
             Self::Tls(_, name) => Some(name.clone()),
         })
     }

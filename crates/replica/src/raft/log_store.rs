@@ -19,6 +19,7 @@ use types::limits::REPLICATION_BYTES_MAX;
 
 use crate::raft::ahead::Ahead;
 use crate::raft::codec;
+use crate::raft::turns::LogEnds;
 use crate::raft::types::{Entry, LogId, TypeConfig};
 
 /// The log in the form that Raft needs. Clones share it.
@@ -27,13 +28,14 @@ pub struct RaftLog {
     log: Arc<LogStore>,
     state: Arc<StateStore>,
     ahead: Ahead,
+    pub(crate) ends: LogEnds,
 }
 
 impl RaftLog {
     /// A log, and the state that is applied from it by a state machine that shares `ahead`.
     #[must_use]
     pub fn new(log: Arc<LogStore>, state: Arc<StateStore>, ahead: Ahead) -> Self {
-        Self { log, state, ahead }
+        Self { log, state, ahead, ends: LogEnds::default() }
     }
 
     fn meta<T>(
@@ -145,6 +147,7 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
         &mut self,
         committed: Option<LogIdOf<TypeConfig>>,
     ) -> Result<(), io::Error> {
+        self.ends.committed(committed.map(|id| id.index));
         let bytes = committed.as_ref().map(codec::encode_log_id).unwrap_or_default();
         Ok(self.log.save_meta_lazy(MetaKind::Committed, &bytes)?)
     }
@@ -173,6 +176,9 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
         self.log.append(encoded, done)?;
         // While the disk is busy, this thread can work ahead.
         self.ahead.work(&self.state, &entries);
+        if let Some(last) = entries.last() {
+            self.ends.appended(last.log_id.index);
+        }
         Ok(())
     }
 

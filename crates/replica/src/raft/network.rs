@@ -29,7 +29,7 @@ use crate::peers::held::{Held, HeldBytes};
 use crate::peers::outstanding::Outstanding;
 use crate::raft::convert;
 use crate::raft::state_machine::SnapshotDir;
-use crate::raft::turns::{Turns, end_of};
+use crate::raft::turns::{LogEnds, Turns, end_of};
 use crate::raft::types::{NodeAddress, TypeConfig};
 use crate::snapshots::send;
 
@@ -48,6 +48,7 @@ pub(crate) struct Network {
     pub(crate) pace: send::Pace,
     pub(crate) held: HeldBytes,
     pub(crate) damage: Damage,
+    pub(crate) ends: LogEnds,
 }
 
 impl Network {
@@ -60,6 +61,7 @@ impl Network {
             pace: self.pace.clone(),
             held: self.held.clone(),
             damage: self.damage.clone(),
+            ends: self.ends.clone(),
             rest: REST_MIN,
         }
     }
@@ -91,6 +93,7 @@ pub(crate) struct PeerLink {
     held: HeldBytes,
     /// Damage of the state whose snapshots it sends.
     damage: Damage,
+    ends: LogEnds,
     /// Back-off before the next stream, after one that failed.
     rest: Duration,
 }
@@ -136,7 +139,7 @@ impl PeerLink {
         let way = Arc::new((held, Mutex::new(waiting)));
         let sent = way.clone();
         let turns = Turns::default();
-        let requests = turns.requests(input).then(move |request| {
+        let requests = turns.requests(input, self.ends.clone()).then(move |request| {
             let sent = sent.clone();
             async move {
                 let (held, waiting) = sent.as_ref();
@@ -268,6 +271,7 @@ impl RaftNetworkV2<TypeConfig> for PeerLink {
             sent = sending => match sent {
                 Ok(vote) => {
                     on_its_way.installed();
+                    tracing::info!("node {} has installed a snapshot", self.target);
                     Ok(SnapshotResponse::new(vote))
                 }
                 Err(status) => Err(unreachable(&status).into()),

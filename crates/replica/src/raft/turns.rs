@@ -10,6 +10,9 @@
 //!
 //! Invariant: when Raft reads a reply, no later request ends at the same entry, and none is made
 //! until it has read it. A reply that must not count is left out: the next one says as much.
+//!
+//! That next reply comes up to a round trip later. So while entries on their way are not committed
+//! yet, the commit of earlier ones gets no request of its own: it travels with the next entries.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -22,9 +25,48 @@ use parking_lot::Mutex;
 
 use crate::raft::types::TypeConfig;
 
-/// The turns of one stream. Cheap to clone.
-#[derive(Clone, Default)]
+/// The turns of one stream, owned by the reader of its replies. Its requests end with it: they hold
+/// the log open, and might wait for a turn that never comes.
+#[derive(Default)]
 pub(crate) struct Turns(Arc<Mutex<State>>);
+
+/// Where this node's log ends and how far it is committed, for the streams. Cheap to clone.
+#[derive(Clone, Default)]
+pub(crate) struct LogEnds(Arc<Mutex<Ends>>);
+
+#[derive(Default)]
+struct Ends {
+    last: Option<u64>,
+    committed: Option<u64>,
+    /// Streams that wait for either to change.
+    waiting: Vec<Waker>,
+}
+
+impl LogEnds {
+    pub(crate) fn appended(&self, last: u64) {
+        self.change(|ends| ends.last = Some(last));
+    }
+
+    pub(crate) fn committed(&self, index: Option<u64>) {
+        self.change(|ends| ends.committed = index);
+    }
+
+    fn change(&self, change: impl FnOnce(&mut Ends)) {
+        let mut ends = self.0.lock();
+        change(&mut ends);
+        ends.waiting.drain(..).for_each(Waker::wake);
+    }
+
+    /// Whether this is the last entry, and not committed; the next change wakes the caller then.
+    fn is_open_end(&self, index: Option<u64>, waker: &Waker) -> bool {
+        let mut ends = self.0.lock();
+        let is_open = ends.last == index && ends.committed < index;
+        if is_open && !ends.waiting.iter().any(|other| other.will_wake(waker)) {
+            ends.waiting.push(waker.clone());
+        }
+        is_open
+    }
+}
 
 #[derive(Default)]
 struct State {
@@ -32,6 +74,7 @@ struct State {
     unanswered: VecDeque<Option<u64>>,
     /// Raft has a reply that it may not have read yet.
     is_reading: bool,
+    has_ended: bool,
     /// Wakes the stream of requests when it has.
     waiting: Option<Waker>,
 }
@@ -47,15 +90,21 @@ impl Turns {
     pub(crate) fn requests<S>(
         &self,
         mut input: S,
-    ) -> impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + 'static
+        ends: LogEnds,
+    ) -> impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + use<S>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
-        let turns = self.clone();
+        let shared = self.0.clone();
         stream::poll_fn(move |context| {
             // Locked while the request is made: no reply is read at the same time.
-            let mut state = turns.0.lock();
-            if state.is_reading {
+            let mut state = shared.lock();
+            if state.has_ended {
+                return Poll::Ready(None);
+            }
+            let newest = state.unanswered.back();
+            if state.is_reading || newest.is_some_and(|end| ends.is_open_end(*end, context.waker()))
+            {
                 state.waiting = Some(context.waker().clone());
                 return Poll::Pending;
             }
@@ -88,6 +137,13 @@ impl Turns {
             .is_some_and(|upto| state.unanswered.front().is_some_and(|end| *end <= upto));
         state.is_reading = !would_count_for_later;
         state.is_reading
+    }
+}
+
+impl Drop for Turns {
+    fn drop(&mut self) {
+        self.0.lock().has_ended = true;
+        self.has_read();
     }
 }
 
@@ -128,7 +184,7 @@ mod tests {
     fn a_reply_is_left_out_while_a_later_request_ends_where_it_does() {
         let (raft, made) = mpsc::unbounded();
         let turns = Turns::default();
-        let mut requests = Box::pin(turns.requests(made));
+        let mut requests = Box::pin(turns.requests(made, LogEnds::default()));
         let mut make = |index| {
             raft.unbounded_send(ends_at(index)).expect("it is open");
             assert!(requests.next().now_or_never().is_some(), "it is its turn");
@@ -145,10 +201,49 @@ mod tests {
     }
 
     #[test]
+    fn a_commit_waits_for_new_entries_or_for_the_end_of_those_on_their_way() {
+        type Release = fn(&LogEnds, &Turns);
+        let releases: [Release; 3] = [
+            |ends, _| ends.appended(9),
+            |ends, _| ends.committed(Some(8)),
+            |_, turns| {
+                assert!(turns.may_read(Some(Some(8))), "nothing hides this reply");
+                turns.has_read();
+            },
+        ];
+        for release in releases {
+            let (raft, made) = mpsc::unbounded();
+            let (turns, ends) = (Turns::default(), LogEnds::default());
+            let mut requests = Box::pin(turns.requests(made, ends.clone()));
+            ends.appended(8);
+            ends.committed(Some(7));
+            (0..2).for_each(|_| raft.unbounded_send(ends_at(8)).expect("it is open"));
+            assert!(requests.next().now_or_never().is_some());
+            let woken = Arc::new(Woken::default());
+            let waker = Waker::from(woken.clone());
+            let mut context = Context::from_waker(&waker);
+            assert!(requests.poll_next_unpin(&mut context).is_pending());
+            release(&ends, &turns);
+            assert!(woken.0.load(Ordering::SeqCst));
+            assert!(requests.poll_next_unpin(&mut context).is_ready());
+        }
+    }
+
+    #[test]
+    fn requests_end_when_nobody_reads_their_replies() {
+        let (_raft, made) = mpsc::unbounded();
+        let turns = Turns::default();
+        let mut requests = Box::pin(turns.requests(made, LogEnds::default()));
+        assert!(requests.next().now_or_never().is_none());
+        drop(turns);
+        assert!(matches!(requests.next().now_or_never(), Some(None)));
+    }
+
+    #[test]
     fn what_acknowledges_nothing_is_read() {
         let (raft, made) = mpsc::unbounded();
         let turns = Turns::default();
-        let mut requests = Box::pin(turns.requests(made));
+        let mut requests = Box::pin(turns.requests(made, LogEnds::default()));
         for _ in 0..2 {
             raft.unbounded_send(ends_at(7)).expect("it is open");
             assert!(requests.next().now_or_never().is_some());
@@ -160,7 +255,7 @@ mod tests {
     fn no_request_is_made_while_raft_reads() {
         let (raft, made) = mpsc::unbounded();
         let turns = Turns::default();
-        let mut requests = Box::pin(turns.requests(made));
+        let mut requests = Box::pin(turns.requests(made, LogEnds::default()));
         raft.unbounded_send(ends_at(7)).expect("it is open");
         assert!(requests.next().now_or_never().is_some());
         assert!(turns.may_read(Some(Some(7))));

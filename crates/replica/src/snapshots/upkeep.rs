@@ -17,11 +17,22 @@ use crate::shared::Core;
 /// The polling interval.
 const INTERVAL: Duration = Duration::from_millis(500);
 
+/// A state that has been quiet for this many intervals is flushed, so that a stop finds little
+/// left to write.
+const QUIET_LOOKS: u32 = 4;
+
+/// A state is quiet if fewer bytes are written to it in an interval.
+const QUIET_BYTES: u64 = 64 * 1024;
+
+/// Fewer bytes are flushed in no time, and are not worth their files before that.
+const QUIET_FLUSH_BYTES_MIN: u64 = 4 * 1024 * 1024;
+
 /// Runs until the node stops, or the disk fails or is full, which stops the node.
 pub(crate) async fn run(core: Arc<Core>) {
     let mut stopping = core.stopping.subscribe();
     let (_, snapshot) = core.applied_and_snapshot();
     let mut marks = Marks::new(snapshot);
+    let mut quiet = Quiet::default();
     loop {
         tokio::select! {
             _ = stopping.wait_for(|stopping| *stopping) => return,
@@ -34,7 +45,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         if core.disk.is_at_end() {
             return strain::stop_without_room(&core).await;
         }
-        if core.state.needs_flush()
+        if (quiet.is_time_to_flush(core.state.unflushed_bytes()) || core.state.needs_flush())
             && let Err(error) = flush(&core).await
         {
             tracing::error!(%error, "cannot flush the state, stopping");
@@ -66,6 +77,22 @@ pub(crate) async fn run(core: Arc<Core>) {
         {
             return;
         }
+    }
+}
+
+/// For how many intervals little was written to the state.
+#[derive(Default)]
+struct Quiet {
+    unflushed_bytes: u64,
+    looks: u32,
+}
+
+impl Quiet {
+    fn is_time_to_flush(&mut self, unflushed_bytes: u64) -> bool {
+        let is_quiet = unflushed_bytes.abs_diff(self.unflushed_bytes) < QUIET_BYTES;
+        self.looks = if is_quiet { self.looks.saturating_add(1) } else { 0 };
+        self.unflushed_bytes = unflushed_bytes;
+        self.looks >= QUIET_LOOKS && unflushed_bytes >= QUIET_FLUSH_BYTES_MIN
     }
 }
 
@@ -120,6 +147,17 @@ async fn flush(core: &Arc<Core>) -> Result<(), StoreError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn much_is_flushed_once_it_is_quiet_and_little_is_not() {
+        let flushes = |mib: &[u64]| {
+            let mut quiet = Quiet::default();
+            mib.iter().position(|mib| quiet.is_time_to_flush(mib << 20))
+        };
+        assert_eq!(flushes(&[10, 20, 30, 40, 50, 60]), None);
+        assert_eq!(flushes(&[10, 20, 20, 20, 20, 20]), Some(5));
+        assert_eq!(flushes(&[3; 20]), None);
+    }
 
     #[test]
     fn what_is_old_ends_at_the_last_mark_with_enough_behind_it() {

@@ -145,8 +145,11 @@ impl Cluster {
     }
 
     pub fn leader(&self) -> u64 {
-        let mut known = self.running.values().filter_map(|replica| replica.status().leader);
-        known.next().expect("a leader").0
+        let known = self.running.values().filter_map(|replica| replica.status().leader);
+        // On a busy machine nobody may have heard it for a moment.
+        let leading = self.running.iter().filter(|(_, replica)| replica.leading_term().is_some());
+        let mut all = known.map(|leader| leader.0).chain(leading.map(|(node, _)| *node));
+        all.next().expect("a leader")
     }
 
     pub fn others(&self, than: u64) -> Vec<u64> {

@@ -11,7 +11,7 @@ use proto::peer::peer_server::{Peer, PeerServer};
 use proto::peer::{
     AppendReply, AppendRequest, ChangeReply, ChangeRequest, ForwardReply, ForwardRequest,
     JoinReply, JoinRequest, Joined, ProbeReply, ProbeRequest, ReadIndexReply, ReadIndexRequest,
-    SnapshotPart, SnapshotReply, TransferReply, TransferRequest, VoteReply, VoteRequest,
+    RelayPart, SnapshotPart, SnapshotReply, TransferReply, TransferRequest, VoteReply, VoteRequest,
 };
 use tokio::net::TcpListener;
 use tonic::codegen::InterceptedService;
@@ -78,6 +78,7 @@ impl Peer for Forgetful {
     type AppendStream = Replies<AppendReply>;
     type SnapshotStream = Replies<SnapshotReply>;
     type ForwardStream = Replies<ForwardReply>;
+    type RelayStream = Replies<RelayPart>;
 
     async fn join(&self, _: Request<JoinRequest>) -> Result<Response<JoinReply>, Status> {
         self.0.fetch_add(1, Ordering::SeqCst);
@@ -121,6 +122,13 @@ impl Peer for Forgetful {
         &self,
         _: Request<Streaming<ForwardRequest>>,
     ) -> Result<Response<Self::ForwardStream>, Status> {
+        nothing()
+    }
+
+    async fn relay(
+        &self,
+        _: Request<Streaming<RelayPart>>,
+    ) -> Result<Response<Self::RelayStream>, Status> {
         nothing()
     }
 

@@ -1,19 +1,21 @@
 //! Leadership: what a node knows before it leads, and what a transfer leaves behind.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use gate::log::{Change, ChangeError, Log as _};
+use gate::log::{Change, ChangeError, Log as _, Reach, Status};
 use proto::peer::change_request::Change as Wire;
 use proto::peer::{ChangeRequest, TransferRequest, Vote};
-use replica::Replica;
 use replica::clock::{MachineTime, Reading, TimeSource};
+use replica::{Config, Profile, Replica};
+use store::log::BeforeSync;
 use tonic::Code;
 use types::NodeId;
 
 use crate::common::cluster::{Cluster, LONG, is_voter};
-use crate::common::create_namespace;
 use crate::common::peer::{Known, caller};
+use crate::common::{bootstrap, create_namespace, namespace_of};
 
 /// A clock that is an hour ahead.
 #[derive(Default)]
@@ -26,6 +28,35 @@ impl TimeSource for Ahead {
     }
 }
 
+/// Makes the syncs of nodes hang while it is set.
+#[derive(Default)]
+struct Hang(Arc<AtomicBool>);
+
+impl Hang {
+    fn fit(&self, config: &mut Config) {
+        let hangs = self.0.clone();
+        config.log.before_sync = Some(BeforeSync(Arc::new(move || {
+            while hangs.load(Ordering::SeqCst) {
+                std::thread::sleep(Duration::from_millis(5));
+            }
+        })));
+    }
+
+    fn set(&self, hangs: bool) {
+        self.0.store(hangs, Ordering::SeqCst);
+    }
+}
+
+impl Drop for Hang {
+    fn drop(&mut self) {
+        self.set(false);
+    }
+}
+
+fn may_lead(status: &Status, node: u64) -> Option<bool> {
+    Some(status.members.iter().find(|member| member.node.0 == node)?.seen.as_ref()?.may_lead)
+}
+
 fn member_of(replica: &Replica, node: u64) -> Known {
     let members = replica.status().members;
     let member = members.into_iter().find(|member| member.node.0 == node).expect("a member");
@@ -34,32 +65,99 @@ fn member_of(replica: &Replica, node: u64) -> Known {
 
 /// Raft stops writing when a transfer begins; the third node, whose clock is off, cannot lead.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_transfer_to_a_node_that_dies_ends_in_an_election() {
-    let mut cluster = Cluster::of(2).await;
+async fn a_transfer_to_a_node_that_hangs_ends_in_an_election() {
+    let mut cluster = Cluster::empty();
+    let disks = [Hang::default(), Hang::default()];
+    cluster.add_with(1, |config| disks[0].fit(config)).await;
+    cluster.propose(1, bootstrap()).await;
+    cluster.add_with(2, |config| disks[1].fit(config)).await;
+    cluster.until(1, |status| is_voter(status, 2) && !status.changing).await;
     cluster.add_with(3, |config| config.time = Arc::new(Ahead::default())).await;
     cluster.until(1, |status| is_voter(status, 3) && !status.changing).await;
     let leader = cluster.leader();
     assert_ne!(leader, 3);
     let other = 3 - leader;
-    cluster
-        .until(leader, |status| {
-            let seen = |node| status.members.iter().find(|m| m.node.0 == node)?.seen.clone();
-            seen(3).is_some_and(|seen| !seen.may_lead) && seen(other).is_some_and(|s| s.may_lead)
-        })
-        .await;
+    let is_known = |status: &Status| [3, other].map(|node| may_lead(status, node));
+    cluster.until(leader, |status| is_known(status) == [Some(false), Some(true)]).await;
     let refused = cluster.running[&leader].change(Change::TransferLeader(Some(NodeId(3)))).await;
     let Err(ChangeError::Refused(why)) = refused else { panic!("{refused:?}") };
     assert!(why.contains("must not lead now"), "{why}");
     cluster.propose(leader, create_namespace(2)).await;
 
-    // It was up a moment ago, and does not take over.
-    let dying = cluster.running.remove(&other).expect("it runs");
-    let change = cluster.running[&leader].change(Change::TransferLeader(Some(NodeId(other))));
-    let ((), unknown) = tokio::join!(dying.shutdown(), change);
+    // It says that it is ready, and cannot store its vote.
+    disks[usize::from(other == 2)].set(true);
+    let unknown =
+        cluster.running[&leader].change(Change::TransferLeader(Some(NodeId(other)))).await;
     let Err(ChangeError::Unknown(why)) = unknown else { panic!("{unknown:?}") };
     assert!(why.contains("did not take over"), "{why}");
     cluster.propose(leader, create_namespace(3)).await;
-    assert_eq!(cluster.leader(), leader);
+    assert!(cluster.running[&leader].leading_term().is_some());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn leadership_passes_over_a_node_that_has_begun_to_stop_since_its_last_probe() {
+    let mut cluster = Cluster::of(3).await;
+    let leader = cluster.leader();
+    let [first, second] = cluster.others(leader)[..] else { panic!("three nodes") };
+    let both = |status: &Status| [first, second].map(|node| may_lead(status, node));
+    cluster.until(leader, |status| both(status) == [Some(true); 2]).await;
+    cluster.running[&first].hand_over().await;
+    let moved = cluster.running[&leader].change(Change::TransferLeader(None)).await;
+    moved.expect("the other one takes over");
+    cluster.stop(first).await;
+    cluster.propose(second, create_namespace(2)).await;
+}
+
+/// A leader of distant voters.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn entries_leave_before_earlier_ones_are_committed_and_keep_their_order_in_a_transfer() {
+    let mut cluster = Cluster::empty();
+    let followers = Hang::default();
+    for node in 1..=3 {
+        let distant = |config: &mut Config| {
+            config.profile = Profile::Regional;
+            config.round_trip_min = Duration::from_millis(32);
+            if node > 1 {
+                followers.fit(config);
+            }
+        };
+        cluster.add_with(node, distant).await;
+        if node == 1 {
+            cluster.propose(1, bootstrap()).await;
+        }
+        cluster.until(1, |status| is_voter(status, node) && !status.changing).await;
+    }
+    let leader = &cluster.running[&1];
+    let mut numbers = 2..;
+    let mut propose = || {
+        let number = numbers.next().expect("endless");
+        leader.propose(create_namespace(number), Reach::Cluster).expect("queued")
+    };
+    let open = |status: &Status| status.members[0].matched.map(|last| last.0 - status.committed.0);
+    cluster.until(1, |status| open(status) == Some(0)).await;
+    followers.set(true);
+    let mut waiting = Vec::new();
+    for entries in 1..=8 {
+        waiting.push(propose());
+        cluster.until(1, |status| open(status) == Some(entries)).await;
+    }
+    followers.set(false);
+
+    let mut pace = tokio::time::interval(Duration::from_millis(1));
+    let stream = async {
+        for _ in 0..200 {
+            pace.tick().await;
+            waiting.push(propose());
+        }
+    };
+    let (moved, ()) = tokio::join!(leader.change(Change::TransferLeader(None)), stream);
+    moved.expect("another one takes over");
+    let mut created = Vec::new();
+    for answer in waiting {
+        created.push(namespace_of(&answer.await.expect("answered").expect("committed")));
+    }
+    assert!(created.windows(2).all(|pair| pair[0] + 1 == pair[1]), "{created:?}");
+    cluster.assert_equal().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -10,7 +10,7 @@ use std::fs::{self, File};
 use std::io;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use failpoints::crash_point;
 use minicbor::{Decode, Encode};
@@ -200,7 +200,7 @@ impl Snapshot {
     /// # Errors
     /// [`StoreError::Damaged`] names the first difference.
     pub fn verify_files(&self) -> Result<(), StoreError> {
-        let listed = list(&self.dir, &mut BTreeMap::new())?;
+        let listed = list(&self.dir, &mut BTreeMap::new(), &AtomicBool::new(false))?;
         let damaged = |what: String| StoreError::damaged(format!("snapshot: {what}"));
         for pair in self.manifest.files.iter().zip(&listed) {
             if pair.0 != pair.1 {
@@ -241,7 +241,7 @@ impl StateStore {
             index: applied.index,
             applied: applied.applied,
             membership: applied.membership,
-            files: list(&staging, &mut generation.digests.lock())?,
+            files: list(&staging, &mut generation.digests.lock(), &self.is_closing)?,
         };
         for file in &manifest.files {
             files::sync(&staging.join(&file.name))?;
@@ -252,6 +252,12 @@ impl StateStore {
         crash_point("checkpoint.published");
         building.done();
         Ok(snapshot)
+    }
+
+    /// Lets a snapshot that is being built fail, and all later ones: its digests take time in
+    /// proportion to the state, and a node that stops should not wait for them.
+    pub fn abandon_snapshots(&self) {
+        self.is_closing.store(true, Ordering::Relaxed);
     }
 
     /// The newest published snapshot.
@@ -341,6 +347,7 @@ fn tidy(dir: &Path) -> Result<(), StoreError> {
 fn list(
     dir: &Path,
     known: &mut BTreeMap<String, SnapshotFile>,
+    is_abandoned: &AtomicBool,
 ) -> Result<Vec<SnapshotFile>, StoreError> {
     let mut listed = Vec::new();
     for name in files::names(dir)? {
@@ -350,6 +357,9 @@ fn list(
         if let Some(file) = known.get(&name) {
             listed.push(file.clone());
             continue;
+        }
+        if is_abandoned.load(Ordering::Relaxed) {
+            return Err(StoreError::file("read", dir, io::ErrorKind::Interrupted.into()));
         }
         listed.push(described(dir, name)?);
     }

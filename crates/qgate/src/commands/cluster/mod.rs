@@ -46,6 +46,7 @@ const NODES: &[Column] = &[
     ("disk free", &["disk_free_bytes"]),
     ("disk full", &["disk_full"]),
     ("sync us", &["sync_us"]),
+    ("version", &["version"]),
     ("level", &["feature_level"]),
 ];
 

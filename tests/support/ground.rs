@@ -4,11 +4,12 @@
 //! Invariant: nothing of it reaches the machine's own network.
 
 use std::env;
+use std::ffi::OsStr;
 use std::fs;
 use std::net::Ipv4Addr;
-use std::process::Command;
+use std::process::{Command, ExitCode};
 
-use crate::support::{Process, shown, until};
+use super::{Process, shown, until};
 
 /// Tells the test's own program that it runs in the namespaces.
 const INSIDE: &str = "QGATE_FAULTS_INSIDE";
@@ -17,29 +18,36 @@ const NEEDS: &str = "iptables -w -L && ip link && setpriv --version && test -c /
                      test -e /usr/lib/*/faketime/libfaketimeMT.so.1";
 const BRIDGE: &str = "gates";
 /// Where the clients and the targets are.
-pub(crate) const HUB: Ipv4Addr = Ipv4Addr::new(10, 90, 0, 1);
+pub const HUB: Ipv4Addr = Ipv4Addr::new(10, 90, 0, 1);
 
 /// Whether this process is in its namespaces. If not, the test of this name is run again in new
 /// ones, and must succeed there.
-pub(crate) fn entered(test: &str) -> bool {
+pub fn entered(test: &str) -> bool {
+    let outside = enter(&["--exact", test, "--include-ignored", "--nocapture"]);
+    assert_ne!(outside, Some(ExitCode::FAILURE), "it failed inside");
+    outside.is_none()
+}
+
+/// The same for any program: `None` in its namespaces; else it is run again there with these
+/// arguments, and this is how that ended.
+pub fn enter(arguments: &[impl AsRef<OsStr>]) -> Option<ExitCode> {
     if env::var_os(INSIDE).is_some() {
         lay();
-        return true;
+        return None;
     }
     let spaces = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
     let may = Command::new("unshare").args(spaces).args(["sh", "-c", NEEDS]).output();
     if !may.as_ref().is_ok_and(|output| output.status.success()) {
         assert!(env::var_os("QGATE_FAULTS").is_none(), "something is missing: {may:?}");
         shown(&format!("skipped: namespaces, FUSE, iptables or libfaketime are missing: {may:?}"));
-        return false;
+        return Some(ExitCode::SUCCESS);
     }
     let mut inside = Command::new("setpriv");
     inside.args(["--pdeathsig", "KILL", "unshare"]).args(spaces);
     inside.arg(env::current_exe().expect("its own path"));
-    inside.args(["--exact", test, "--include-ignored", "--nocapture"]).env(INSIDE, "yes");
+    inside.args(arguments).env(INSIDE, "yes");
     let status = inside.status().expect("it starts");
-    assert!(status.success(), "inside: {status}");
-    false
+    Some(if status.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 /// Runs a command that must succeed.
@@ -58,8 +66,8 @@ fn lay() {
 }
 
 /// One machine's network.
-pub(crate) struct Host {
-    pub(crate) address: Ipv4Addr,
+pub struct Host {
+    pub address: Ipv4Addr,
     network: String,
     /// Keeps the namespace while no node runs in it.
     _keeper: Process,
@@ -67,7 +75,7 @@ pub(crate) struct Host {
 
 /// The direction in which messages between two hosts are lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Lost {
+pub enum Lost {
     Both,
     /// Those that the dropping host receives.
     In,
@@ -76,7 +84,7 @@ pub(crate) enum Lost {
 }
 
 impl Host {
-    pub(crate) fn new(number: u64) -> Self {
+    pub fn new(number: u64) -> Self {
         let own = fs::read_link("/proc/self/ns/net").expect("a network");
         let keeper = Process::start(Command::new("unshare").args(["--net", "sleep", "infinity"]));
         let id = keeper.0.id();
@@ -99,7 +107,7 @@ impl Host {
     }
 
     /// The command that runs what follows it in this network.
-    pub(crate) fn enter(&self) -> Vec<String> {
+    pub fn enter(&self) -> Vec<String> {
         vec!["nsenter".to_owned(), format!("--net={}", self.network), "--".to_owned()]
     }
 
@@ -108,7 +116,7 @@ impl Host {
     }
 
     /// Drops messages from and to another host.
-    pub(crate) fn lose(&self, other: &Self, lost: Lost) {
+    pub fn lose(&self, other: &Self, lost: Lost) {
         let Self { address, .. } = other;
         if lost != Lost::Out {
             self.must(&format!("iptables -w -A INPUT -s {address} -j DROP"));
@@ -118,8 +126,14 @@ impl Host {
         }
     }
 
+    /// Drops everything that it sends and receives.
+    pub fn isolate(&self) {
+        self.must("iptables -w -A INPUT -i eth0 -j DROP");
+        self.must("iptables -w -A OUTPUT -o eth0 -j DROP");
+    }
+
     /// How many messages were dropped since.
-    pub(crate) fn lost(&self) -> u64 {
+    pub fn lost(&self) -> u64 {
         let lists =
             ["INPUT", "OUTPUT"].map(|chain| self.must(&format!("iptables -w -nvxL {chain}")));
         let rules = lists.iter().flat_map(|list| list.lines()).filter(|line| line.contains("DROP"));
@@ -128,7 +142,7 @@ impl Host {
     }
 
     /// Drops nothing any more.
-    pub(crate) fn heal(&self) {
+    pub fn heal(&self) {
         self.must("iptables -w -F");
     }
 }
