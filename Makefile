@@ -73,6 +73,11 @@ bench-cluster: dist ## compare three nodes with three members of etcd; BENCH='--
 	@$(STAGE) bench-cluster cargo bench --workspace $(CARGO_FLAGS) --bench three_nodes -- \
 		--gate $(abspath $(TARGET))/dist/qgate --etcd $(abspath $(TARGET))/etcd/etcd $(BENCH)
 
+.PHONY: bench-fleet
+bench-fleet: dist ## compare 1,000 quiet agents alone and next to loud ones; BENCH='--rounds 1' changes a run
+	@$(STAGE) bench-fleet cargo bench --workspace $(CARGO_FLAGS) --bench fleet -- \
+		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+
 bench-growth: dist ## compare the cost of 1,000,000 stored intents with 10,000; BENCH='--intents …' changes a run
 	@$(STAGE) bench-growth cargo bench --workspace $(CARGO_FLAGS) --bench growth -- \
 		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)

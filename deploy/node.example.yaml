@@ -29,13 +29,14 @@ data_key_file: /etc/quorum-gate/data.key
 # on node 1.
 admin_key_file: /var/lib/quorum-gate/admin.key
 
-# For agents, people and scripts. Plain text, so on loopback, behind a TLS proxy on this machine. On
-# other addresses it needs `plaintext: true`, also behind a TLS proxy.
+# For agents, people and scripts. On other addresses than loopback it needs `tls`, or
+# `plaintext: true` behind a TLS proxy.
 http:
   listen: "127.0.0.1:4000"
   advertise: "gate-1.example:443"
+  # tls: {certificate: /etc/quorum-gate/http.pem, key: /etc/quorum-gate/http.key}
 
-# The same over gRPC (docs/grpc.md), plain text too; without this section there is no gRPC.
+# The same over gRPC (docs/grpc.md); without this section there is no gRPC.
 grpc:
   listen: "127.0.0.1:4001"
 

@@ -50,7 +50,7 @@ impl Gates {
         status["term"].as_u64().context("a status without a term")
     }
 
-    fn address(&self, node: u64) -> Result<SocketAddr> {
+    pub(crate) fn address(&self, node: u64) -> Result<SocketAddr> {
         Ok(self.address_of(node, "http")?.parse()?)
     }
 

@@ -200,7 +200,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Callers of cluster {{ $labels.cluster }} exceed their rate limits"
-          description: "{{ $value | humanize }} requests per second are answered with 429."
+          description: >-
+            {{ $value | humanize }} requests per second are answered with 429;
+            `qgate agent top --by refused` says whose.
       - alert: GateSlow
         expr: |
           histogram_quantile(0.99,

@@ -7,6 +7,7 @@ mod demo;
 mod deploy;
 mod dev;
 mod first_steps;
+mod fleet;
 mod grpc;
 mod held_back;
 mod python_client;

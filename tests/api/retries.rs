@@ -77,7 +77,7 @@ fn a_node_waits_for_a_port_that_is_released_in_a_moment() {
     let logs = |words| {
         fs::read_to_string(home.path().join("node.log")).unwrap().contains(words).then_some(())
     };
-    until("it finds the port in use", || logs("the port is in use"));
+    until("it finds the port in use", || logs("port in use"));
     drop(held);
     until("it serves", || logs("serving"));
 }

@@ -54,6 +54,7 @@ fn metadata(body: &LeafBody) -> Value {
         LeafBody::Approved { digest, votes, required, .. } => json!({
             "approval_digest": digest.to_string(), "votes": votes, "required": required,
         }),
+        LeafBody::QuotaSet(row) => quota(&row.subject, row.quota),
         LeafBody::Joined(credential) => json!({ "key_id": credential.to_string() }),
         LeafBody::Revised(revised) => of_a_revision(revised),
         LeafBody::Ended { phase, .. } => json!({ "phase": phase.name() }),
@@ -123,6 +124,21 @@ fn metadata(body: &LeafBody) -> Value {
         LeafBody::RowsRead(_) | LeafBody::Drifted(..) => of_a_preview(body),
         LeafBody::Retention(kept) => of_retention(kept),
     }
+}
+
+/// A quota with its subject: the same in leaves and in answers.
+#[must_use]
+pub fn quota(subject: &types::QuotaSubject, quota: types::Quota) -> Value {
+    let mut fields = json!({ "scope": subject.kind() });
+    match subject {
+        types::QuotaSubject::Namespace => {}
+        types::QuotaSubject::Owner(owner) => fields["owner"] = owner.as_str().into(),
+        types::QuotaSubject::Agent(id) => fields["agent"] = id.to_string().into(),
+    }
+    for (name, limit) in types::Quota::NAMES.into_iter().zip(quota.limits()) {
+        fields[name] = limit.into();
+    }
+    fields
 }
 
 /// The fields of a leaf about retention: the same in the log of a namespace and in an intent's

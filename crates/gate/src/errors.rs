@@ -76,6 +76,9 @@ pub enum GateError {
         /// The level in force.
         level: u32,
     },
+    /// A quota is exhausted.
+    #[error(transparent)]
+    Quota(Box<ledger::Exhausted>),
     /// It does not exist.
     #[error("{0}")]
     NotFound(&'static str),
@@ -156,6 +159,8 @@ pub const CODES: &[&str] = &[
     "preview_pending",
     "profile_mismatch",
     "profile_required",
+    "quota_exceeded",
+    "quotas_full",
     "redacted",
     "replay_rejected",
     "revoked",

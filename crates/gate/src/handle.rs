@@ -12,6 +12,9 @@ use types::{Digest, NamespaceId, NodeId, Phase};
 use crate::admin::checks::DocumentChecks;
 use crate::errors::GateError;
 use crate::execution::claim_queues::ClaimQueues;
+use crate::fleet::quotas::Rates;
+use crate::fleet::traffic::Traffic;
+use crate::fleet::turns::Turns;
 use crate::ids::{IdSource, random};
 use crate::intents::engines::Engines;
 use crate::intents::waiters::Waiters;
@@ -47,6 +50,9 @@ pub struct Gate {
     pub(crate) waiters: Waiters,
     pub(crate) queues: ClaimQueues,
     pool: LargeTaskPool,
+    pub(crate) rates: Rates,
+    turns: Turns,
+    traffic: Traffic,
     node: NodeId,
     settings: Settings,
     meters: GateMeters,
@@ -64,6 +70,9 @@ impl Gate {
             waiters: Waiters::default(),
             queues: ClaimQueues::default(),
             pool: LargeTaskPool::default(),
+            rates: Rates::default(),
+            turns: Turns::default(),
+            traffic: Traffic::default(),
             node,
             settings,
             meters: GateMeters::default(),
@@ -85,6 +94,18 @@ impl Gate {
     #[must_use]
     pub fn pool(&self) -> &LargeTaskPool {
         &self.pool
+    }
+
+    /// Turns between agents, for their submits.
+    #[must_use]
+    pub fn turns(&self) -> &Turns {
+        &self.turns
+    }
+
+    /// What principals have sent to this node lately.
+    #[must_use]
+    pub fn traffic(&self) -> &Traffic {
+        &self.traffic
     }
 
     /// The log, for its status.

@@ -31,7 +31,7 @@ pub(crate) struct HealthService {
 }
 
 /// Publishes every check while there is a watch, until it is dropped.
-pub(crate) async fn keep_checking(http: Http, status: watch::Sender<ServingStatus>) {
+pub(crate) async fn keep_checking(http: Http, status: &watch::Sender<ServingStatus>) {
     loop {
         tokio::time::sleep(CHECK_EVERY).await;
         // One receiver is the service's own.

@@ -26,6 +26,8 @@ use crate::intents::IntentsService;
 const ALIVE_EVERY: Duration = Duration::from_secs(30);
 /// Time-out of a ping.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
+/// Watches get `NOT_SERVING` before GOAWAY, at which some clients stop reading.
+const TELL_WATCHES: Duration = Duration::from_millis(250);
 
 /// Serves until `shutdown` resolves, then drains calls within the deadline.
 ///
@@ -39,11 +41,16 @@ pub async fn serve(
 ) -> io::Result<()> {
     let (stop, stopped) = oneshot::channel();
     let (checks, status) = watch::channel(ServingStatus::Unknown);
-    let checking = keep_checking(http.clone(), checks);
+    let checking = http.clone();
     let told = async move {
         tokio::select! {
             () = shutdown => {}
-            () = checking => {}
+            () = keep_checking(checking, &checks) => {}
+        }
+        let is_watched = checks.receiver_count() > 1;
+        drop(checks);
+        if is_watched {
+            tokio::time::sleep(TELL_WATCHES).await;
         }
         // The receiver is gone if the server has ended already.
         let _ = stop.send(());

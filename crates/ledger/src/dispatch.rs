@@ -27,6 +27,7 @@ use crate::intents::link;
 use crate::intents::preview;
 use crate::intents::revise;
 use crate::intents::submit;
+use crate::quota;
 use crate::read::{Fault, Read};
 use crate::reply::Reply;
 use crate::retention::legal_hold;
@@ -117,6 +118,7 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::DoubtAll => restore::doubt_all(ledger, stamp),
         Command::ApplySinks(command) => settings::apply_sinks(ledger, stamp, envelope, command),
         Command::ReportSink(command) => sinks::report(ledger, stamp, envelope, command),
+        Command::SetQuota(command) => quota::set::set(ledger, stamp, envelope, command),
         Command::RaiseFeatureLevel(level) => {
             bootstrap::raise_feature_level(ledger, stamp, envelope, *level)
         }

@@ -18,6 +18,7 @@ mod execution;
 mod identities;
 mod intents;
 pub mod query;
+mod quota;
 mod read;
 mod record;
 mod refusal;
@@ -48,7 +49,7 @@ pub use command::breaker::SwitchBreaker;
 pub use command::cluster::{ChangeCluster, ClusterChange, NewNode};
 pub use command::codec::{
     BatchHeader, BatchWork, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, batch_work, decode_batch,
-    encode_batch, level_needed,
+    encode_batch, level_needed, sender_of,
 };
 pub use command::freeze::Settled;
 pub use command::freeze::{Freeze, SettleFreezes, Unfreeze};
@@ -85,6 +86,7 @@ pub use identities::Identities;
 pub use identities::Vote;
 pub use policy::PolicySet;
 pub use query::tree::TreeFault;
+pub use quota::forms::{DailyUse, Exhausted, QuotaEvent, QuotaRow, SetQuota};
 pub use read::{Direction, Fault, MapState, Overlay, Read, Visit};
 pub use reply::{Duplicate, Effect, OpenIntent, Refusal, Reply};
 pub use rows::SourceFile;

@@ -451,6 +451,17 @@ pub enum Refusal {
         #[n(1)]
         why: RevisionFault,
     },
+    /// A daily quota is exhausted.
+    #[n(61)]
+    #[error("{0}")]
+    Quota(#[n(0)] alloc::boxed::Box<crate::quota::forms::Exhausted>),
+    /// Operators have set as many quotas as there may be.
+    #[n(62)]
+    #[error(
+        "this namespace has {} quotas; remove some, or set one for all in its policy",
+        types::limits::QUOTAS_MAX
+    )]
+    QuotasFull,
     /// Redactions and legal holds.
     #[n(60)]
     #[error("{0}")]

@@ -27,6 +27,14 @@ pub trait LedgerView {
     /// Whatever the ledger's store reports.
     fn nth_last_submit(&self, n: u64) -> Result<Option<LogTime>, Self::Error>;
 
+    /// The same among those that were counted in a scope ([`Judgement::counted_in`]).
+    ///
+    /// # Errors
+    /// Whatever the ledger's store reports.
+    fn nth_last_in(&self, _scope: &Digest, _n: u64) -> Result<Option<LogTime>, Self::Error> {
+        Ok(None)
+    }
+
     /// The open dedup window of this fingerprint, if any, already known to be unexpired.
     ///
     /// # Errors
@@ -68,6 +76,10 @@ pub struct Judgement {
     pub expires_after_ms: Option<u64>,
     /// Set exactly if the outcome is [`Outcome::Duplicate`].
     pub duplicate: Option<DuplicateOf>,
+    /// Scopes whose rate limits count the intent, if it is stored and not blocked.
+    pub counted_in: Vec<Digest>,
+    /// When the rate limits that block it end, if the agent submits nothing more.
+    pub rate_limit_ends_at: Option<LogTime>,
 }
 
 /// One dedup window that the intent opens.
@@ -154,6 +166,8 @@ pub(crate) struct Evaluation<'a, W> {
     duplicates: Vec<(u32, u32, DuplicateOf)>,
     approvals: u32,
     expires_after_ms: Option<u64>,
+    counted_in: Vec<Digest>,
+    pub(crate) rate_limit_ends_at: Option<LogTime>,
 }
 
 /// The place of a rule while it is evaluated.
@@ -183,6 +197,8 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             duplicates: Vec::new(),
             approvals: 1,
             expires_after_ms: None,
+            counted_in: Vec::new(),
+            rate_limit_ends_at: None,
         }
     }
 
@@ -320,6 +336,15 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         }
     }
 
+    /// Counts the intent in the scope of a rule, and returns what identifies that.
+    pub(crate) fn count_in(&mut self, rule_place: RulePlace<'_>) -> Digest {
+        let scope = self.set.scope_digest(rule_place.scope);
+        if !self.counted_in.contains(&scope) {
+            self.counted_in.push(scope);
+        }
+        scope
+    }
+
     pub(crate) fn open(&mut self, window: WindowToOpen) {
         self.windows.push(window);
     }
@@ -395,6 +420,8 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             windows: self.windows,
             approvals: ApprovalRule { count: self.approvals, all_of: Vec::new() },
             expires_after_ms: self.expires_after_ms,
+            counted_in: self.counted_in,
+            rate_limit_ends_at: self.rate_limit_ends_at,
             duplicate: first
                 .map(|(_, _, duplicate)| duplicate)
                 .filter(|_| outcome == Outcome::Duplicate),

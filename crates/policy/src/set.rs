@@ -8,7 +8,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::{Digest, RuleSource, SourceLocation};
+use types::{Digest, Quota, RuleSource, SourceLocation};
 
 use crate::facts::ScopeRef;
 use crate::rules::RuleKind;
@@ -40,6 +40,29 @@ pub struct PolicySet {
     /// How many days after its end an intent keeps its payload, where a document says so.
     #[n(7)]
     pub retain_payload_days: Option<u32>,
+    /// What agents may send, where a document says so; from feature level 6 on.
+    #[n(8)]
+    pub quotas: Option<Quotas>,
+}
+
+/// The quotas of a namespace's policy.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Quotas {
+    /// Index into [`PolicySet::documents`].
+    #[n(0)]
+    pub document: u32,
+    /// Line, from 1.
+    #[n(1)]
+    pub line: u32,
+    /// Of each agent.
+    #[n(2)]
+    pub per_agent: Quota,
+    /// Of each owner.
+    #[n(3)]
+    pub per_owner: Quota,
+    /// Of the namespace.
+    #[n(4)]
+    pub per_namespace: Quota,
 }
 
 /// One source file.
@@ -182,6 +205,7 @@ impl PolicySet {
             named: Vec::new(),
             unfreeze_persons: None,
             retain_payload_days: None,
+            quotas: None,
         }
     }
 
@@ -223,6 +247,18 @@ impl PolicySet {
             ScopeRef::Default => Some("default_policy"),
             ScopeRef::Named(index) => Some(&self.named.get(index as usize)?.id),
         }
+    }
+
+    /// Identifies a scope in every version of the set that has it.
+    #[must_use]
+    pub fn scope_digest(&self, scope: ScopeRef) -> Digest {
+        let kind: &[u8] = match scope {
+            ScopeRef::Gate(_) => b"gate",
+            ScopeRef::Resource(_) => b"resource",
+            ScopeRef::Default => b"default",
+            ScopeRef::Named(_) => b"policy",
+        };
+        Digest::of_parts(&[kind, self.name(scope).unwrap_or_default().as_bytes()])
     }
 
     /// A scope as reasons name it.

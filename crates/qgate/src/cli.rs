@@ -7,7 +7,7 @@ use clap::{Parser, Subcommand};
 
 use crate::commands::{
     agent, audit, bench, channel, cluster, demo, destination, dev, execution, freeze, health, hook,
-    inspect, intent, legal_hold, mcp, namespace, policy, serve, sink, verify, witness,
+    inspect, intent, legal_hold, mcp, namespace, policy, quota, serve, sink, verify, witness,
 };
 use crate::terminal::global::Global;
 
@@ -90,6 +90,9 @@ pub(crate) enum Command {
     #[command(subcommand, after_help = "Example: qgate legal-hold list")]
     LegalHold(legal_hold::LegalHoldCommand),
     Verify(verify::VerifyArgs),
+    /// Limit what agents may send, and see what they use.
+    #[command(subcommand, after_help = "Example: qgate quota list")]
+    Quota(quota::QuotaCommand),
     Bench(bench::BenchArgs),
     Inspect(inspect::InspectArgs),
     Witness(witness::WitnessArgs),

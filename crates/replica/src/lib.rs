@@ -22,6 +22,7 @@ pub mod raft;
 mod reads;
 mod replay;
 mod route;
+mod senders;
 mod shared;
 mod snapshots;
 mod status;

@@ -1,8 +1,8 @@
 //! Commands queued for the log, and who waits for their answers.
 //!
 //! Promise: every queued command is answered, if only with an error; a full queue refuses at once.
-//! Invariant: commands leave in the order in which they came; a command that is retried keeps its
-//! place.
+//! Invariant: the commands of one API key leave in the order in which they came, and keys take
+//! turns by bytes; a command that is retried goes first.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
@@ -17,6 +17,7 @@ use types::limits::{
 };
 
 use crate::gather::ReplySlot;
+use crate::senders::Senders;
 
 /// Waits for the answer.
 pub(crate) type Receiver = oneshot::Receiver<Result<Committed, ProposeError>>;
@@ -37,6 +38,8 @@ pub(crate) struct Item {
     queued_at: Instant,
     /// It may be in the log already.
     was_sent: bool,
+    /// Its virtual start time.
+    start: u64,
 }
 
 impl Item {
@@ -105,6 +108,7 @@ impl Item {
 #[derive(Default)]
 struct Waiting {
     items: VecDeque<Item>,
+    senders: Senders,
     bytes: usize,
     is_closed: bool,
 }
@@ -150,17 +154,26 @@ impl Queue {
         if command.len() > LOG_COMMAND_BYTES_MAX {
             return Err((ProposeError::TooLarge, answer));
         }
+        let sender = ledger::sender_of(&command);
         let mut waiting = self.waiting.lock();
         if waiting.is_closed {
             return Err((ProposeError::Stopping, answer));
         }
         let bytes = waiting.bytes + command.len();
-        if waiting.items.len() >= QUEUE_COMMANDS_MAX || bytes > QUEUE_BYTES_MAX {
+        // The last eighth is for senders with nothing in the queue.
+        let eighths = if sender.is_some() && waiting.senders.has_backlog(sender) { 7 } else { 8 };
+        if waiting.items.len() >= QUEUE_COMMANDS_MAX / 8 * eighths
+            || bytes > QUEUE_BYTES_MAX / 8 * eighths
+        {
             return Err((ProposeError::QueueFull, answer));
         }
         waiting.bytes = bytes;
         let queued_at = Instant::now();
-        waiting.items.push_back(Item { command, reach, answer, queued_at, was_sent: false });
+        let start = waiting.senders.start(sender, ledger::unpacked_bytes(&command));
+        let at = waiting.items.partition_point(|item| item.start <= start);
+        waiting
+            .items
+            .insert(at, Item { command, reach, answer, queued_at, was_sent: false, start });
         drop(waiting);
         self.filled.notify_one();
         Ok(())
@@ -193,7 +206,7 @@ impl Queue {
             item.was_sent |= was_sent;
             if !waiting.is_closed && item.stays(self.patience) {
                 waiting.bytes += item.command.len();
-                waiting.items.push_front(item);
+                waiting.items.push_front(Item { start: 0, ..item });
             } else {
                 failed.push(item);
             }
@@ -206,17 +219,15 @@ impl Queue {
     /// Answers everything that has waited too long with `why`, and, on a node that does not lead,
     /// what is for a leader alone.
     pub(crate) fn expire(&self, leads: bool, why: ProposeError) {
-        let mut expired = Vec::new();
+        let mut expired = VecDeque::new();
         let mut waiting = self.waiting.lock();
         let is_due = |item: &Item| {
             let is_late = item.queued_at.elapsed() >= self.patience || item.is_given_up();
             is_late || (!leads && !item.stays(self.patience))
         };
-        while waiting.items.front().is_some_and(is_due) {
-            if let Some(item) = waiting.items.pop_front() {
-                waiting.bytes -= item.command.len();
-                expired.push(item);
-            }
+        if waiting.items.iter().any(is_due) {
+            (expired, waiting.items) = waiting.items.drain(..).partition(is_due);
+            waiting.bytes -= expired.iter().map(|item| item.command.len()).sum::<usize>();
         }
         drop(waiting);
         expired.into_iter().for_each(|item| item.fail_with(why));
@@ -253,17 +264,22 @@ impl Waiting {
     fn take(&mut self) -> Vec<Item> {
         let mut batch = Vec::new();
         let mut bytes = 0;
+        let ends = self.senders.round_ends(self.items.front().map_or(0, |first| first.start));
         while let Some(next) = self.items.front() {
             // Packed commands are unpacked where they are applied.
             bytes += ledger::unpacked_bytes(&next.command);
             let is_full = batch.len() >= BATCH_COMMANDS_MAX || bytes > BATCH_BYTES_MAX;
-            if is_full && !batch.is_empty() {
+            if (is_full || next.start >= ends) && !batch.is_empty() {
                 break;
             }
             if let Some(item) = self.items.pop_front() {
                 self.bytes -= item.command.len();
+                self.senders.started(item.start);
                 batch.push(item);
             }
+        }
+        if self.items.is_empty() {
+            self.senders.drained();
         }
         batch
     }
@@ -303,6 +319,22 @@ mod tests {
         assert_eq!(taken(&queue).await, [BATCH_BYTES_MAX + 1], "a large one travels alone");
         assert_eq!(taken(&queue).await, [3]);
         assert_eq!(queue.bytes(), 0);
+    }
+
+    #[tokio::test]
+    async fn keys_take_turns_and_none_fills_the_queue() {
+        let queue = queue();
+        let of = |key: u8, bytes: usize| {
+            let mut command = [&[0x85, 0x40, key][..], &vec![0; bytes]].concat();
+            command.truncate(bytes);
+            queue.push(command, Reach::Cluster)
+        };
+        let loud: Vec<_> = (0..).map_while(|at| of(1, 100_000 + at).ok()).collect();
+        let _quiet = [of(2, 10).expect("room"), of(3, 20).expect("room"), of(2, 30).expect("room")];
+        assert!(loud.len() > 100);
+        assert_eq!(taken(&queue).await, [100_000, 10, 20, 30, 100_001]);
+        let _later = of(2, 40).expect("room");
+        assert_eq!(taken(&queue).await, [40, 100_002]);
     }
 
     #[tokio::test]

@@ -72,6 +72,12 @@ impl ListenerTls {
         watch(Arc::clone(self), every)
     }
 
+    /// When the active certificate expires, in seconds since 1970.
+    #[must_use]
+    pub fn expires_at(&self) -> u64 {
+        self.active.load().expires_at
+    }
+
     /// The server side of a handshake.
     pub(crate) async fn accept(
         &self,

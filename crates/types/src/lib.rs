@@ -20,6 +20,7 @@ pub mod intent;
 pub mod limits;
 pub mod name;
 pub mod postgres;
+pub mod quota;
 pub mod rest;
 pub mod sink;
 pub mod smtp;
@@ -41,6 +42,7 @@ pub use ids::{
 pub use intent::{Effect, PayloadKind, Phase, Proposal, Risk, RiskLevel};
 pub use name::{NameFault, name_fault};
 pub use postgres::{PostgresTarget, TableName};
+pub use quota::{Quota, QuotaSubject};
 pub use rest::{RestRead, RestResults, RestTarget};
 pub use sink::{Sink, SinkTarget};
 pub use smtp::{SmtpLogin, SmtpTarget, SmtpTls};

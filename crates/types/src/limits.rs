@@ -13,6 +13,10 @@ pub const INTENT_PIECE_LINES_MAX: usize = 64;
 /// Bytes of a body above which it is parsed, judged and serialised off the threads that serve
 /// requests, so that it does not block small ones.
 pub const INLINE_BYTES_MAX: usize = 64 * 1024;
+/// The largest limit of a quota: what JSON numbers hold exactly.
+pub const QUOTA_MAX: u64 = (1 << 53) - 1;
+/// Quotas that operators set in one namespace.
+pub const QUOTAS_MAX: usize = 10_000;
 /// Bytes of small bodies, up to `INLINE_BYTES_MAX` each, that one node holds at a time; more get
 /// 503.
 pub const SMALL_BODIES_BYTES_MAX: usize = 32 * 1024 * 1024;

@@ -92,10 +92,11 @@ impl Gate {
                 if out.is_closed() {
                     return;
                 }
+                let turn = self.turns().piece(caller.who(), piece.items, piece.bytes).await;
                 let cost = if one_piece { piece.bytes } else { usize::MAX };
                 let ready = self.make_ready(caller, piece, read.clone(), cost).await;
                 // The channel has room for all pieces, so this fails only if the receiver is gone.
-                if queue.send(self.queue_all(ready)).await.is_err() {
+                if queue.send((self.queue_all(caller, ready), turn)).await.is_err() {
                     return;
                 }
             }
@@ -103,7 +104,7 @@ impl Gate {
         let cost = if one_piece { 0 } else { usize::MAX };
         let answering = async move {
             let mut order = InOrder { out, parked: Vec::new() };
-            while let Some(waiting) = queued.recv().await {
+            while let Some((waiting, _turn)) = queued.recv().await {
                 for item in waiting {
                     order.take(self.turn_of(item).await).await?;
                 }
@@ -148,10 +149,12 @@ impl Gate {
         }
     }
 
-    fn queue_all<E>(&self, ready: Vec<Ready<E>>) -> VecDeque<Waiting<E>> {
+    fn queue_all<E>(&self, caller: &Caller, ready: Vec<Ready<E>>) -> VecDeque<Waiting<E>> {
         let queue = |item: Ready<E>| {
             let (candidate, bytes) = item?;
             self.check_level(&candidate).map_err(NotJudged::Failed)?;
+            let request_key = candidate.envelope().request_key.as_ref();
+            self.check_daily_quotas(caller, request_key).map_err(NotJudged::Failed)?;
             let queued = self.queue(candidate.envelope(), || bytes);
             Ok((candidate, queued))
         };
@@ -201,7 +204,7 @@ impl Gate {
                 },
                 Err(error) => all_failed(items, &error),
             };
-            let mut waiting = self.queue_all(ready);
+            let mut waiting = self.queue_all(caller, ready);
             for place in parked {
                 let turn = match place {
                     Some(judged) => Turn::Done(judged),

@@ -63,6 +63,7 @@ impl Gate {
         if Bug::RequestKeyDropped.is_planted() {
             request.request_key = None;
         }
+        self.check_daily_quotas(caller, request.request_key.as_ref())?;
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
         let (id, from, bytes) = (IntentId(self.ids.next()), caller.clone(), request.body_bytes);
         let make = move || encoded(Candidate::new(id, &from, request, &in_force).into());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ledger::{AgentRow, Reply};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
-use types::{KeyId, LogIndex, NamespaceId, Role};
+use types::{AgentId, KeyId, LogIndex, NamespaceId, Quota, QuotaSubject, Role};
 
 use crate::errors::GateError;
 use crate::log::{Committed, ProposeError};
@@ -20,9 +20,17 @@ pub struct Caller {
     pub agent: Arc<AgentRow>,
     /// The key's id.
     pub key: KeyId,
+    /// The quotas that limit it.
+    pub quotas: Arc<[(QuotaSubject, Quota)]>,
 }
 
 impl Caller {
+    /// Identifies its principal among all namespaces.
+    #[must_use]
+    pub fn who(&self) -> (NamespaceId, AgentId) {
+        (self.namespace, self.agent.id)
+    }
+
     /// Refuses callers whose role is not allowed; `needed` names the allowed roles.
     ///
     /// # Errors

@@ -61,8 +61,10 @@ impl Callers {
                 if agent.status != AgentStatus::Active {
                     return Err(GateError::Inactive(agent.status.name()));
                 }
-                let caller =
-                    Caller { namespace: row.namespace, agent: Arc::new(agent), key: row.id };
+                let (namespace, key) = (row.namespace, row.id);
+                let policy = query::policy_set(state, namespace)?;
+                let quotas = query::quotas_of(state, namespace, &policy, &agent)?.into();
+                let caller = Caller { namespace, agent: Arc::new(agent), key, quotas };
                 let known = CachedCaller { caller, expires_at: row.expires_at };
                 known.clone().at(progress.time)?;
                 Ok(known)

@@ -8,6 +8,7 @@ pub(crate) mod freezes;
 pub(crate) mod namespaces;
 pub(crate) mod policies;
 pub(crate) mod policy_changes;
+pub(crate) mod quotas;
 pub(crate) mod setting_changes;
 pub(crate) mod setting_view;
 pub(crate) mod settings;

@@ -16,7 +16,7 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures::stream;
-use gate::{Gate, NotJudged, Piece, SubmitRequest};
+use gate::{Charge, Gate, NotJudged, Piece, SubmitRequest};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tracing::{Instrument, Span};
@@ -25,6 +25,7 @@ use types::{KeyId, NamespaceId, Role};
 
 use crate::intents::submit::{NEEDS, Spelling, read_named, told};
 use crate::intents::submitted::Embedding;
+use crate::request::admission::charge;
 use crate::request::body::{JsonBody, LinesBody, NDJSON, malformed, plain};
 use crate::request::call::Authed;
 use crate::response::problem::Problem;
@@ -53,9 +54,11 @@ pub(crate) async fn batch(
     }
     let LinesBody { bytes, room, request_id } = body;
     let length = bytes.len();
-    let pieces = app.gate.pool().run(length, move || cut(&bytes)).await??;
-    let lines = pieces.iter().map(|piece| piece.items).sum();
+    let together = app.gate.turns().piece_lines(call.caller.who());
+    let pieces = app.gate.pool().run(length, move || cut(&bytes, together)).await??;
+    let lines: usize = pieces.iter().map(|piece| piece.items).sum();
     call.counts_as(lines)?;
+    charge(&app, &call.caller, Charge::Lines(lines as u64 - 1)).await?;
     // Buffers answers for slow readers, so that they hold no other resources.
     let (out, judged) = mpsc::channel(lines);
     let (key, namespace, gate) = (call.caller.key, call.namespace(), app.gate.clone());
@@ -77,11 +80,11 @@ pub(crate) async fn batch(
     Ok(response)
 }
 
-/// Splits a body into pieces of several lines. White space at its end is not a line.
+/// Splits a body into pieces of up to so many lines. White space at its end is not a line.
 ///
 /// # Errors
 /// 400 without a line, or with too many.
-fn cut(body: &Bytes) -> Result<Vec<Piece<Lines>>, Problem> {
+fn cut(body: &Bytes, together: usize) -> Result<Vec<Piece<Lines>>, Problem> {
     let marked = body.len() - plain(body)?.len();
     let body = &body.slice(marked..);
     let text = body.trim_ascii_end();
@@ -104,7 +107,7 @@ fn cut(body: &Bytes) -> Result<Vec<Piece<Lines>>, Problem> {
             return Err(problem.with("limit_lines", INTENT_BATCH_LINES_MAX));
         }
         let after = end + line.len() + 1;
-        if items == INTENT_PIECE_LINES_MAX || (items > 0 && after - start > INLINE_BYTES_MAX) {
+        if items == together || (items > 0 && after - start > INLINE_BYTES_MAX) {
             pieces.push(piece(body.slice(start..end), items, lines - items));
             (start, items) = (end, 0);
         }
@@ -214,6 +217,10 @@ impl Answers {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn cut(body: &Bytes) -> Result<Vec<Piece<Lines>>, Problem> {
+        super::cut(body, INTENT_PIECE_LINES_MAX)
+    }
 
     /// Every line is in exactly one piece, with its number, whatever its line ending.
     #[test]

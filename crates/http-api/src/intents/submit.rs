@@ -16,7 +16,8 @@ use crate::compat::approval_asks::refuse_unmet;
 use crate::compat::spellings::{refuse_misspelled, respell};
 use crate::intents::equals::notes_at;
 use crate::intents::submitted::{Embedding, accepted, duplicate, joined};
-use crate::request::body::JsonBody;
+use crate::request::admission::delayed;
+use crate::request::body::{JsonBody, Unparsed};
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, check_name};
 use crate::request::money::micros;
@@ -53,7 +54,7 @@ impl Spelling {
 pub(crate) async fn intents(
     State(app): State<App>,
     call: Authed,
-    body: JsonBody,
+    body: Unparsed,
 ) -> Result<Success, Problem> {
     submit(app, call, body, Spelling::Intents).await
 }
@@ -62,7 +63,7 @@ pub(crate) async fn intents(
 pub(crate) async fn propose(
     State(app): State<App>,
     call: Authed,
-    body: JsonBody,
+    body: Unparsed,
 ) -> Result<Success, Problem> {
     submit(app, call, body, Spelling::Propose).await
 }
@@ -70,10 +71,12 @@ pub(crate) async fn propose(
 async fn submit(
     app: App,
     mut call: Authed,
-    body: JsonBody,
+    body: Unparsed,
     spelling: Spelling,
 ) -> Result<Success, Problem> {
-    let bytes = body.bytes;
+    let bytes = body.bytes.len();
+    let turn = app.gate.turns().single(call.caller.who(), bytes).await;
+    let body = body.parse(&app).await?;
     let wants_proof = match call.query("proof")? {
         None | Some("" | "0") => false,
         Some("1") => true,
@@ -87,7 +90,14 @@ async fn submit(
     let header = header.map(|header| header.as_bytes().to_vec());
     let reading = move || read_named(key, header.as_deref(), body, spelling);
     let request = app.gate.pool().run(bytes, reading).await??;
-    let answer = app.gate.submit(&call.caller, request).await?;
+    let answer = match app.gate.submit(&call.caller, request).await {
+        Ok(answer) => answer,
+        Err(error) => {
+            drop(turn);
+            return Err(delayed(error).await);
+        }
+    };
+    turn.answered();
     let said = told(&app.gate, call.namespace(), &answer, Embedding::Body)?;
     let (Reply::Submitted(head, content), replayed) = answer.unwrapped() else { return Ok(said) };
     let notes = match replayed {

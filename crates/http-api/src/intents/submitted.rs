@@ -92,6 +92,8 @@ struct NativeFields<'a> {
     block_reason: Option<&'a str>,
     risk_score: f64,
     risk_level: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rate_limit_ends_at: Option<String>,
     created_at: String,
     expires_at: &'a str,
 }
@@ -140,6 +142,7 @@ pub(crate) fn accepted(head: &Head, content: &Content, place: Embedding) -> Succ
             reasons: decision.reasons.iter().map(ReasonView::of).collect(),
             reason_code: reason_code(decision),
             reason_detail: explained,
+            rate_limit_ends_at: decision.rate_limit_ends_at.map(iso),
             block_reason: objection,
             risk_score: score(&content.risk),
             risk_level: content.risk.level.name(),

@@ -11,11 +11,13 @@ use axum::http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use bytes::{Bytes, BytesMut};
 use futures::StreamExt;
+use gate::Charge;
 use serde_json::Value;
 use types::Digest;
 use types::limits::{BODY_BYTES_MAX, BODY_WAIT_MS_MAX, INTENT_BATCH_BYTES_MAX};
 use types::text;
 
+use crate::request::admission::charge;
 use crate::response::problem::Problem;
 use crate::server::bodies::BodyReservation;
 use crate::server::finish::RequestId;
@@ -81,11 +83,34 @@ impl FromRequest<App> for JsonBody {
     type Rejection = Problem;
 
     async fn from_request(request: Request, app: &App) -> Result<Self, Problem> {
+        Unparsed::from_request(request, app).await?.parse(app).await
+    }
+}
+
+/// A body that is to be JSON.
+pub(crate) struct Unparsed {
+    pub(crate) bytes: Bytes,
+    declared: Option<HeaderValue>,
+    once: bool,
+}
+
+impl FromRequest<App> for Unparsed {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, app: &App) -> Result<Self, Problem> {
         let declared = request.headers().get(CONTENT_TYPE).cloned();
         let once = request.headers().contains_key(IDEMPOTENCY_KEY);
-        let bytes = read(request, app, BODY_BYTES_MAX).await?;
+        Ok(Self { bytes: read(request, app, BODY_BYTES_MAX).await?, declared, once })
+    }
+}
+
+impl Unparsed {
+    /// # Errors
+    /// 400 and 415.
+    pub(crate) async fn parse(self, app: &App) -> Result<JsonBody, Problem> {
+        let Self { bytes, declared, once } = self;
         if bytes.is_empty() {
-            return Ok(Self::of(Value::Object(serde_json::Map::new()), 0));
+            return Ok(JsonBody::of(Value::Object(serde_json::Map::new()), 0));
         }
         if declared.is_some_and(|declared| !is_type(&declared, "application/json")) {
             let message = "send JSON, with `Content-Type: application/json` or none";
@@ -94,7 +119,7 @@ impl FromRequest<App> for JsonBody {
         let length = bytes.len();
         let work = move || parse(&bytes, once);
         let (value, digest) = app.gate.pool().run(length, work).await??;
-        Ok(Self { value, bytes: length, digest })
+        Ok(JsonBody { value, bytes: length, digest })
     }
 }
 
@@ -168,18 +193,22 @@ async fn read(request: Request, app: &App, bytes_max: usize) -> Result<Bytes, Pr
     if declared.is_some_and(|length| length > bytes_max) {
         return Err(too_large(bytes_max));
     }
-    app.bodies.expect(declared.unwrap_or(0))?;
     let room = request.extensions().get::<BodyReservation>().cloned().unwrap_or_default();
+    app.bodies.expect(&room, declared.unwrap_or(0))?;
     let limit = Duration::from_millis(BODY_WAIT_MS_MAX);
     let collecting = collect(request.into_body(), app, &room, bytes_max);
     let collected = tokio::time::timeout(limit, collecting).await;
-    collected.unwrap_or_else(|_| {
+    let bytes = collected.unwrap_or_else(|_| {
         Err(Problem::new(
             StatusCode::REQUEST_TIMEOUT,
             "invalid_request",
             "the body did not arrive in time",
         ))
-    })
+    })?;
+    if let Some(caller) = room.uncharged() {
+        charge(app, &caller, Charge::Bytes(bytes.len() as u64)).await?;
+    }
+    Ok(bytes)
 }
 
 /// Reads the complete body, reserving buffer space as it arrives.

@@ -18,7 +18,9 @@ use tls::ClientName;
 use types::limits::{PAGE_ROWS_MAX, READ_WAIT_MS_MAX};
 use types::{AgentStatus, Digest, KeyId, LogIndex, NamespaceId, ParseIdError, Role};
 
+use crate::request::admission::admit;
 use crate::response::problem::Problem;
+use crate::server::bodies::BodyReservation;
 use crate::server::state::{App, InFlight};
 
 /// Length of an API key: the prefix and 48 hex digits.
@@ -36,6 +38,7 @@ pub(crate) struct Call {
     certified: Option<ClientName>,
     pub(crate) idempotency_key: Option<HeaderValue>,
     pub(crate) if_match: Option<HeaderValue>,
+    room: BodyReservation,
     path: Vec<(String, String)>,
     query: Vec<(String, String)>,
 }
@@ -62,6 +65,7 @@ impl FromRequestParts<App> for Call {
             certified: certified(parts),
             idempotency_key: only_one(&parts.headers, &IDEMPOTENCY_KEY)?,
             if_match: parts.headers.get(IF_MATCH).cloned(),
+            room: parts.extensions.get().cloned().unwrap_or_default(),
             path: path.collect(),
             query,
         })
@@ -204,6 +208,7 @@ impl Call {
             }
             Err(error) => return Err(error.into()),
         };
+        self.room.belongs_to(&self.app, &caller);
         let place = self.app.enter(caller.key).ok_or_else(too_many_in_flight)?;
         Ok(Authed { call: self, key_hash, caller, place })
     }
@@ -296,7 +301,9 @@ impl FromRequestParts<App> for Authed {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Problem> {
-        Call::from_request_parts(parts, app).await?.authenticate().await
+        let call = Call::from_request_parts(parts, app).await?.authenticate().await?;
+        admit(app, &call.caller, parts).await?;
+        Ok(call)
     }
 }
 

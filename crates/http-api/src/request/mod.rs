@@ -1,5 +1,6 @@
 //! Parsing requests: authentication, query, body and its fields.
 
+pub(crate) mod admission;
 pub(crate) mod body;
 pub(crate) mod call;
 pub(crate) mod fields;

@@ -136,6 +136,20 @@ impl Problem {
         problem
     }
 
+    /// 429 until a quota lets the request pass.
+    pub(crate) fn quota_exceeded(exhausted: &ledger::Exhausted) -> Self {
+        Self::new(StatusCode::TOO_MANY_REQUESTS, "quota_exceeded", exhausted.to_string())
+            .retry_after(u32::try_from(exhausted.wait_seconds()).unwrap_or(u32::MAX))
+            .with("scope", exhausted.subject.kind())
+            .with("quota", exhausted.name.as_str())
+            .with("limit", exhausted.limit)
+            .with("outcome", "none")
+    }
+
+    pub(crate) fn code(&self) -> &'static str {
+        self.0.code
+    }
+
     /// 429: the ledger has reached its limit of stored `Idempotency-Key`s.
     pub(crate) fn too_many_keys(message: impl Into<String>) -> Self {
         let status = StatusCode::TOO_MANY_REQUESTS;
@@ -317,6 +331,7 @@ impl From<GateError> for Problem {
             GateError::Change(ChangeError::Unknown(_)) => {
                 Self::unavailable("outcome_unknown", error.to_string(), "unknown")
             }
+            GateError::Quota(exhausted) => Self::quota_exceeded(&exhausted),
             GateError::NoFreeId => Self::internal().because(&error),
             GateError::PolicyMoving => {
                 Self::unavailable("policy_moving", error.to_string(), "none")

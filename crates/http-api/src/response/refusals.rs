@@ -38,6 +38,8 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
             Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "idempotency_key_reused", message)
         }
         Refusal::RequestKeysFull => Problem::too_many_keys(message),
+        Refusal::Quota(exhausted) => Problem::quota_exceeded(exhausted),
+        Refusal::QuotasFull => conflict("quotas_full"),
         Refusal::AlreadyInitialised => conflict("already_initialised"),
         Refusal::VersionMismatch { current } => {
             Problem::new(StatusCode::PRECONDITION_FAILED, "policy_version_mismatch", message)

@@ -13,7 +13,7 @@ use gate::Gate;
 use crate::HttpConfig;
 use crate::admin::{
     agents, cluster, cluster_changes, deliveries, freezes, namespaces, policies, policy_changes,
-    setting_changes, settings, sinks,
+    quotas, setting_changes, settings, sinks,
 };
 use crate::approvals::{decide, links, nonces, revise};
 use crate::audit::{exports, legal_holds, log, proofs, redactions, stream, tiles};
@@ -69,6 +69,7 @@ pub(crate) fn routes() -> Vec<Route> {
     all.extend(sink_routes());
     all.extend(freeze_routes());
     all.extend(legal_hold_routes());
+    all.extend(quota_routes());
     all.extend(cluster_routes());
     all.extend(audit_routes());
     all.extend(other_routes());
@@ -335,6 +336,20 @@ fn freeze_routes() -> Vec<Route> {
             .who(people)
             .body("Unfreeze")
             .answers(&[(200, "Freeze"), (202, "Freeze")]),
+    ]
+}
+
+fn quota_routes() -> Vec<Route> {
+    vec![
+        get("/v1/quotas", quotas::list, "List quotas, with what is used")
+            .who(Access::Key("an agent for itself, or reviewer, auditor, operator or admin"))
+            .query(&["agent", "namespace", "consistency", "min_index"])
+            .answers(&[(200, "QuotaList")]),
+        put("/v1/quotas", quotas::put, "Set or remove a quota").who(ADMIN).body("NewQuota"),
+        get("/v1/agents/top", quotas::top, "Who sent most to this node in the last minute")
+            .who(Access::Key("reviewer, auditor, operator or admin"))
+            .query(&["by", "limit"])
+            .answers(&[(200, "TopAgents")]),
     ]
 }
 

@@ -1,22 +1,31 @@
 //! Limits the total size of request bodies that this node buffers until they are answered.
 //!
 //! A body needs several times its size in memory while it is parsed and judged. Small bodies have a
-//! separate limit, so that large ones cannot block them.
+//! separate limit, so that large ones cannot block them. The last quarter of each is for keys that
+//! have no other body here.
 //! Invariant: reserved space is released when its request ends, however it ends.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
+use gate::Caller;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use types::KeyId;
 use types::limits::{INLINE_BYTES_MAX, LARGE_BODIES_BYTES_MAX, SMALL_BODIES_BYTES_MAX};
 
 use crate::response::problem::Problem;
+use crate::server::state::App;
 
 /// The space for bodies.
 pub(crate) struct Bodies {
     small: Arc<Semaphore>,
     large: Arc<Semaphore>,
+    held: Held,
 }
+
+/// How many bodies each key has here.
+type Held = Arc<Mutex<HashMap<KeyId, usize>>>;
 
 /// The space that one request has reserved. The outermost layer holds it until the response is
 /// complete.
@@ -27,6 +36,44 @@ pub(crate) struct BodyReservation(Arc<Mutex<ReservedBytes>>);
 struct ReservedBytes {
     bytes: usize,
     permit: Option<OwnedSemaphorePermit>,
+    /// Known once the request is authenticated.
+    caller: Option<(App, Caller)>,
+    /// Its length was not announced, so it is charged once it is read.
+    is_uncharged: bool,
+    counted: Option<(Held, KeyId)>,
+    /// Its key has another body here.
+    is_further: bool,
+}
+
+impl BodyReservation {
+    pub(crate) fn belongs_to(&self, app: &App, caller: &Caller) {
+        self.0.lock().caller = Some((app.clone(), caller.clone()));
+    }
+
+    pub(crate) fn caller(&self) -> Option<(App, Caller)> {
+        self.0.lock().caller.clone()
+    }
+
+    pub(crate) fn charge_unannounced(&self, is_unannounced: bool) {
+        self.0.lock().is_uncharged = is_unannounced;
+    }
+
+    /// The caller, if its body is still to be charged.
+    pub(crate) fn uncharged(&self) -> Option<Caller> {
+        let taken = self.0.lock();
+        taken.caller.as_ref().filter(|_| taken.is_uncharged).map(|(_, caller)| caller.clone())
+    }
+}
+
+impl Drop for ReservedBytes {
+    fn drop(&mut self) {
+        let Some((held, key)) = &self.counted else { return };
+        let mut held = held.lock();
+        match held.get_mut(key) {
+            Some(count) if *count > 1 => *count -= 1,
+            _ => _ = held.remove(key),
+        }
+    }
 }
 
 impl Default for Bodies {
@@ -34,6 +81,7 @@ impl Default for Bodies {
         Self {
             small: Arc::new(Semaphore::new(SMALL_BODIES_BYTES_MAX)),
             large: Arc::new(Semaphore::new(LARGE_BODIES_BYTES_MAX)),
+            held: Held::default(),
         }
     }
 }
@@ -43,8 +91,33 @@ impl Bodies {
     ///
     /// # Errors
     /// 503.
-    pub(crate) fn expect(&self, bytes: usize) -> Result<(), Problem> {
-        if self.budget(bytes).available_permits() < bytes { Err(full()) } else { Ok(()) }
+    pub(crate) fn expect(&self, room: &BodyReservation, bytes: usize) -> Result<(), Problem> {
+        let key = room.0.lock().caller.as_ref().map(|(_, caller)| caller.key);
+        self.expect_of(key, room, bytes)
+    }
+
+    fn expect_of(
+        &self,
+        key: Option<KeyId>,
+        room: &BodyReservation,
+        bytes: usize,
+    ) -> Result<(), Problem> {
+        let mut taken = room.0.lock();
+        if let Some(key) = key {
+            let mut held = self.held.lock();
+            let count = held.entry(key).or_default();
+            (taken.is_further, taken.counted) = (*count > 0, Some((self.held.clone(), key)));
+            *count += 1;
+        }
+        if self.free(&taken, bytes) < bytes { Err(full()) } else { Ok(()) }
+    }
+
+    /// The space that a body of this size may use.
+    fn free(&self, taken: &ReservedBytes, bytes: usize) -> usize {
+        let is_large = bytes > INLINE_BYTES_MAX;
+        let all = if is_large { LARGE_BODIES_BYTES_MAX } else { SMALL_BODIES_BYTES_MAX };
+        let kept = if taken.is_further { all / 4 } else { 0 };
+        self.budget(bytes).available_permits().saturating_sub(kept)
     }
 
     /// Extends the reservation of a request to this many bytes.
@@ -55,6 +128,9 @@ impl Bodies {
         let mut taken = room.0.lock();
         let stays = taken.bytes > INLINE_BYTES_MAX || bytes <= INLINE_BYTES_MAX;
         let more = if stays { bytes.saturating_sub(taken.bytes) } else { bytes };
+        if self.free(&taken, bytes) < more {
+            return Err(full());
+        }
         let more = u32::try_from(more).map_err(|_| full())?;
         let found = self.budget(bytes).clone().try_acquire_many_owned(more).map_err(|_| full())?;
         match &mut taken.permit {
@@ -93,7 +169,9 @@ mod tests {
         assert_eq!(free(&bodies), (empty.0, empty.1 - 6 * MIB));
 
         let other = BodyReservation::default();
-        assert!(bodies.expect(58 * MIB).is_ok() && bodies.expect(59 * MIB).is_err());
+        assert!(
+            bodies.expect(&other, 58 * MIB).is_ok() && bodies.expect(&other, 59 * MIB).is_err()
+        );
         assert!(bodies.take(&other, 58 * MIB).is_ok());
         assert!(bodies.take(&other, 58 * MIB + 1).is_err(), "the large limit is reached");
         assert!(
@@ -104,5 +182,20 @@ mod tests {
         assert!(bodies.take(&room, 64 * MIB).is_ok());
         drop(room);
         assert_eq!(free(&bodies), empty);
+    }
+
+    #[test]
+    fn one_key_leaves_room_for_the_largest_body_of_another() {
+        let bodies = Bodies::default();
+        let body = |key, bytes| {
+            let room = BodyReservation::default();
+            bodies.expect_of(Some(KeyId(key)), &room, 0).ok()?;
+            bodies.take(&room, bytes).ok().map(|()| room)
+        };
+        let loud: Vec<_> = (0..100).map_while(|_| body(1, MIB)).collect();
+        assert_eq!(loud.len(), 48);
+        assert!(body(2, 16 * MIB).is_some());
+        drop(loud);
+        assert!(bodies.held.lock().is_empty());
     }
 }

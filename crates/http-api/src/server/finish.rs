@@ -17,6 +17,7 @@ use tracing::Instrument;
 use tracing::field::Empty;
 use types::limits::REQUEST_ID_CHARS_MAX;
 
+use crate::request::admission::note_refusal;
 use crate::response::problem::Problem;
 use crate::server::bodies::BodyReservation;
 use crate::server::meters::Meters;
@@ -43,7 +44,6 @@ pub(crate) async fn finish(
     );
     let running = AssertUnwindSafe(next.run(request)).catch_unwind();
     let answered = running.instrument(span.clone()).await;
-    drop(room);
     let _in_span = span.enter();
     let mut response = answered.unwrap_or_else(|_| {
         tracing::error!("a request panicked");
@@ -51,10 +51,14 @@ pub(crate) async fn finish(
     });
     if let Some(problem) = response.extensions_mut().remove::<Arc<Problem>>() {
         response = problem.render(id.text());
+        if let Some((app, caller)) = room.caller() {
+            note_refusal(&app, &caller, response.status(), problem.code());
+        }
         if let Some(cause) = problem.cause() {
             tracing::error!(cause, "a request failed");
         }
     }
+    drop(room);
     tracing::debug!(status = response.status().as_u16(), "answered");
     if response.extensions_mut().remove::<Streaming>().is_some() {
         response = response.map(|body| watched.until_end(body));

@@ -4,12 +4,14 @@
 //! within the limits for its size and for all buffered bodies.
 
 use axum::Router;
+use axum::extract::{FromRequest, Request};
 use axum::middleware::from_fn_with_state;
 use axum::routing::post;
 use bytes::Bytes;
 
 use crate::request::body::RawBody;
-use crate::request::call::Authed;
+use crate::request::call::Call;
+use crate::response::problem::Problem;
 use crate::server::finish::finish;
 use crate::server::meters::Meters;
 use crate::server::state::App;
@@ -22,6 +24,8 @@ pub(crate) fn router(app: App) -> Router {
         .with_state(app)
 }
 
-async fn take_in(_caller: Authed, RawBody(bytes): RawBody) -> Bytes {
-    bytes
+/// Quotas are charged for the resulting request.
+async fn take_in(call: Call, request: Request) -> Result<Bytes, Problem> {
+    let call = call.authenticate().await?;
+    Ok(RawBody::from_request(request, &call.app).await?.0)
 }

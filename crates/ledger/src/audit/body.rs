@@ -491,4 +491,7 @@ pub enum LeafBody {
     /// See [`crate::OpenEvent::Revised`].
     #[n(59)]
     Revised(#[n(0)] Box<crate::audit::leaf::LeafRevision>),
+    /// See [`crate::QuotaEvent::Set`].
+    #[n(60)]
+    QuotaSet(#[n(0)] Box<crate::quota::forms::QuotaRow>),
 }

@@ -11,7 +11,7 @@ use crate::rows::outward::DeliveryStatus;
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 65] = [
+    pub const KINDS: [&str; 66] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -25,8 +25,8 @@ impl LeafBody {
         "key_rotated", "left_to_people", "legal_hold_lifted", "legal_hold_placed", "lineage",
         "namespace_created", "namespace_removed", "node_admitted", "node_removed",
         "policies_applied", "policy_changed", "preview_failed", "preview_read",
-        "preview_requested", "rejected", "role_changed", "rollback_requested", "sinks_applied",
-        "submission_continued", "temporary_namespace_created",
+        "preview_requested", "quota_set", "rejected", "role_changed", "rollback_requested",
+        "sinks_applied", "submission_continued", "temporary_namespace_created",
         "unfreeze_vote_recorded", "unfrozen", "webhook_attempt_failed",
         "webhook_delivered", "webhook_failed", "webhook_registered",
     ];
@@ -65,6 +65,7 @@ impl LeafBody {
             Self::Resolved { .. } => "execution_resolved",
             Self::DestinationsApplied { .. } => "destinations_applied",
             Self::ChannelsApplied { .. } => "channels_applied",
+            Self::QuotaSet(_) => "quota_set",
             Self::SinksApplied(..) => "sinks_applied",
             Self::ExecutorTookOver { .. } => "executor_took_over",
             Self::GivenBack { .. } => "execution_given_back",

@@ -9,10 +9,10 @@ use alloc::vec::Vec;
 use minicbor::bytes::ByteSlice;
 use minicbor::{Decode, Decoder, Encode};
 use types::codec::{decode, encode};
-use types::{LogTime, NodeId};
+use types::{KeyId, LogTime, NodeId};
 
 use crate::command::Envelope;
-use crate::command::pack::{unpack, unpacked_bytes};
+use crate::command::pack::{beginning, unpack, unpacked_bytes};
 use crate::read::Fault;
 
 /// The newest feature level that this build knows.
@@ -117,6 +117,18 @@ pub fn level_needed(command: &[u8], in_force: u32) -> u32 {
         decoder.u32().ok()
     };
     raised().map_or(in_force, |level| level.max(in_force))
+}
+
+/// The API key that sent an encoded command, if one did.
+#[must_use]
+pub fn sender_of(command: &[u8]) -> Option<KeyId> {
+    let read = |envelope: &[u8]| -> Result<Option<KeyId>, minicbor::decode::Error> {
+        let mut decoder = Decoder::new(envelope);
+        decoder.array()?;
+        decoder.skip()?;
+        decoder.decode()
+    };
+    read(beginning(command)).ok().or_else(|| read(&unpack(command).ok()?).ok())?
 }
 
 /// The number of an envelope's command.

@@ -47,6 +47,7 @@ use crate::command::retention::{LiftLegalHold, PlaceLegalHold, Redact};
 use crate::command::revise::Revise;
 use crate::command::worker::{ClaimOrder, Heartbeat, IssueOrder};
 use crate::identities::Identities;
+use crate::quota::forms::SetQuota;
 use crate::rows::SourceFile;
 use crate::rows::audit::CosignedRow;
 
@@ -229,6 +230,9 @@ pub enum Command {
     /// Removes the temporary namespace of this name; from feature level 6 on.
     #[n(57)]
     RemoveNamespace(#[n(0)] String),
+    /// Sets or removes a quota; from feature level 6 on.
+    #[n(53)]
+    SetQuota(#[n(0)] Box<SetQuota>),
 }
 
 /// See [`Command::ReportOrder`].

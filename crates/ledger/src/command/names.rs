@@ -7,7 +7,7 @@
 
 use policy::PolicySet;
 use types::limits::STRING_BYTES_MAX;
-use types::{FreezeScope, Proposal};
+use types::{FreezeScope, Proposal, QuotaSubject};
 
 use crate::command::Command;
 use crate::reply::Refusal;
@@ -45,6 +45,10 @@ fn are_short(command: &Command) -> bool {
             | FreezeScope::Environment(name) => is_short(name),
         },
         Command::PlaceLegalHold(hold) => hold.scope.resource.as_deref().is_none_or(is_short),
+        Command::SetQuota(set) => match &set.row.subject {
+            QuotaSubject::Owner(owner) => is_short(owner),
+            QuotaSubject::Namespace | QuotaSubject::Agent(_) => true,
+        },
         Command::Tick
         | Command::Approve(_)
         | Command::Reject(_)

@@ -46,6 +46,21 @@ pub fn unpacked_bytes(command: &[u8]) -> usize {
     }
 }
 
+/// As many of a command's first bytes as can be read without unpacking it: an LZ4 block begins
+/// with the length of a run of literal bytes, and that run.
+pub(crate) fn beginning(command: &[u8]) -> &[u8] {
+    let [PACKED, _, _, _, _, token, rest @ ..] = command else { return command };
+    let (length, rest) = match (token >> 4, rest) {
+        (15, [more @ 0..=254, rest @ ..]) => (usize::from(*more).saturating_add(15), rest),
+        (15, rest) => {
+            let end = rest.iter().position(|byte| *byte < 255).unwrap_or(rest.len());
+            (255, rest.get(end.saturating_add(1)..).unwrap_or_default())
+        }
+        (length, rest) => (usize::from(length), rest),
+    };
+    rest.get(..length).unwrap_or_default()
+}
+
 /// Packs what is large, if that saves enough.
 fn pack(raw: Vec<u8>) -> Vec<u8> {
     let is_large = (PACK_BYTES_MIN..=COMMAND_BYTES_MAX).contains(&raw.len());
@@ -107,6 +122,7 @@ mod tests {
 
     fn comes_back(raw: &[u8]) -> bool {
         let packed = pack(raw.to_vec());
+        assert!(raw.starts_with(beginning(&packed)) && !beginning(&packed).is_empty());
         let is_packed = packed.first() == Some(&PACKED);
         assert_eq!(unpacked_bytes(&packed), raw.len());
         assert!(!is_packed || packed.len() <= raw.len() - raw.len() / SAVED_PARTS);

@@ -119,6 +119,7 @@ commands! {
     ApplySinks         "apply_sinks"          Client  Waits      Always
     ReportSink         "report_sink"          Leader  Continues  Never
     Revise             "revise"               Client  Waits      Always
+    SetQuota           "set_quota"            Client  Continues  Always
 }
 
 impl Command {

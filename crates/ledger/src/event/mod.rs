@@ -466,6 +466,8 @@ pub enum Event {
     Retention(RetentionEvent),
     /// See [`crate::SinkEvent`].
     Sink(SinkEvent),
+    /// See [`crate::QuotaEvent`].
+    Quota(Box<crate::quota::forms::QuotaEvent>),
     /// A nonce was used; the decision that it came with has a leaf. No leaf of its own.
     NonceUsed {
         /// SHA-256 of its text.

@@ -254,6 +254,7 @@ pub(crate) fn judged_by_changed_policy(
         at: stamp.time,
         destination,
         rows: standing.rows,
+        rate_limit_ends_at: None,
     };
     let mut changed = head.clone();
     changed.approval = ApprovalState {

@@ -11,6 +11,7 @@ use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::intents::windows;
 use crate::query::intents;
+use crate::quota::rates::Counted;
 use crate::read::{Fault, Read};
 use crate::rows::{AgentRow, Content, Decided, Decision, Head, PolicyHead, WindowRow};
 use crate::table;
@@ -36,11 +37,14 @@ pub(crate) struct Judged {
     pub(crate) policy_digest: Option<Digest>,
     /// Intents for the same destination with the same key are carried out serially.
     pub(crate) order_key: Option<Digest>,
+    /// Scopes whose rate limits count it.
+    pub(crate) counted_in: Vec<Digest>,
+    pub(crate) rate_limit_ends_at: Option<LogTime>,
 }
 
 /// The head row of the policies of a namespace.
 pub(crate) fn policy_head(
-    ledger: &impl Read,
+    ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
 ) -> Result<Option<PolicyHead>, Fault> {
     match ledger.get(&table::policy_head(namespace))? {
@@ -51,7 +55,7 @@ pub(crate) fn policy_head(
 
 /// The policies in force, an empty set under version 0 if there are none.
 pub(crate) fn policy_in_force(
-    ledger: &impl Read,
+    ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
 ) -> Result<PolicyInForce, Fault> {
     match policy_head(ledger, namespace)? {
@@ -62,6 +66,17 @@ pub(crate) fn policy_in_force(
         }),
         None => Ok(PolicyInForce { version: 0, digest: None, set: Arc::new(PolicySet::empty()) }),
     }
+}
+
+/// The set in force; an empty one if there is none.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn policy_set(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+) -> Result<Arc<PolicySet>, Fault> {
+    Ok(policy_in_force(ledger, namespace)?.set)
 }
 
 /// Judges a new submit, with the present windows and rates.
@@ -117,6 +132,8 @@ fn run<W: LedgerView<Error = Fault>>(
         approvals: judgement.approvals,
         expires_after_ms: judgement.expires_after_ms,
         duplicate: judgement.duplicate,
+        counted_in: judgement.counted_in,
+        rate_limit_ends_at: judgement.rate_limit_ends_at,
         policy_version: policy.version,
         policy_digest: policy.digest,
     })
@@ -137,6 +154,10 @@ impl<R: Read> LedgerView for LedgerWorld<'_, R> {
         let Some(number) = submits.checked_sub(n) else { return Ok(None) };
         let row = intents::agent_submit(self.ledger, self.namespace, self.agent, number)?;
         Ok(row.map(|row| row.at))
+    }
+
+    fn nth_last_in(&self, scope: &Digest, n: u64) -> Result<Option<LogTime>, Fault> {
+        Counted::of(self.namespace, scope, self.agent).nth_last(self.ledger, n)
     }
 
     fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Fault> {

@@ -255,6 +255,7 @@ pub(crate) fn end(
                 at: stamp.time,
                 destination: serving.map(|found| found.digest),
                 rows: Some(rows.digest),
+                rate_limit_ends_at: None,
             };
             Judged { decision, rule: judged.approvals }
         }

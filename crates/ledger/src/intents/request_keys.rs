@@ -47,3 +47,15 @@ pub(crate) fn needed_until(
     let earliest_end = if head.phase.is_terminal() { head.changed_at } else { now };
     Ok(earliest_end.plus_ms(REQUEST_KEY_KEPT_MS))
 }
+
+/// Whether an answer is kept under this key.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn is_known(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    key: &crate::command::RequestKey,
+) -> Result<bool, Fault> {
+    Ok(ledger.get(&crate::table::request_key(namespace, &key.digest))?.is_some())
+}

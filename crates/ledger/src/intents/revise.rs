@@ -80,6 +80,7 @@ pub(crate) fn revise(
             at: stamp.time,
             destination: serving.map(|destination| destination.digest),
             rows: None,
+            rate_limit_ends_at: None,
         },
         risk: facts.risk.clone(),
         record_count: facts.record_count,

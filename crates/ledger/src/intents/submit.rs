@@ -22,11 +22,13 @@ use crate::event::Event;
 use crate::event::parts::RefusedBy;
 use crate::intents::join::join;
 use crate::intents::judge::{
-    Judged, approval_digest, by_policy, judge, judge_again, policy_in_force,
+    Judged, PolicyInForce, approval_digest, by_policy, judge, judge_again, policy_in_force,
 };
 use crate::intents::preview;
 use crate::intents::rollback;
 use crate::query::state;
+use crate::quota;
+use crate::quota::forms::QuotaEvent;
 use crate::read::Read;
 use crate::reply::{Duplicate, Effect, Refusal, Reply};
 use crate::rows::preview::RowsWanted;
@@ -48,7 +50,7 @@ pub(crate) fn submit(
     if let Some(reply) = resent(ledger, namespace, command)? {
         return Ok(Transition::reply(reply));
     }
-    let (proposal, undoes) = (&command.proposal, command.proposal.undoes);
+    let undoes = command.proposal.undoes;
     let (allows, needed): (fn(Role) -> bool, _) = match undoes {
         None => (Role::may_submit, "agent or admin"),
         Some(_) => (rollback::may_ask, "agent, reviewer or admin"),
@@ -57,12 +59,31 @@ pub(crate) fn submit(
     if let Some(first) = undoes {
         rollback::check(ledger, namespace, first, &agent)?;
     }
+    let policy = policy_in_force(ledger, namespace)?;
+    let quotas = quota::quotas_of(ledger, namespace, &policy.set, &agent)?;
+    if let Some(exhausted) = quota::exhausted(ledger, namespace, &quotas, stamp.time)? {
+        return Err(Refusal::Quota(Box::new(exhausted)).into());
+    }
+    let mut done = admitted(ledger, stamp, (envelope, command), (agent, key), &policy)?;
+    quota::set::charge(&mut done, quotas, command);
+    Ok(done)
+}
+
+/// The submit of a principal that may send it.
+fn admitted(
+    ledger: &impl Read,
+    stamp: Stamp,
+    (envelope, command): (&Envelope, &Submit),
+    (agent, key): (AgentRow, KeyRow),
+    policy: &PolicyInForce,
+) -> Result<Transition, Stop> {
+    let (namespace, proposal) = (envelope.namespace, &command.proposal);
+    let undoes = proposal.undoes;
     if command.joins == Some(true)
         && let Some(done) = join(ledger, stamp.time, (namespace, key.id), agent.id, proposal)?
     {
         return Ok(done);
     }
-    let policy = policy_in_force(ledger, namespace)?;
     let destinations = settings::destinations_version(ledger, namespace)?;
     let made_for_now = command.facts.policy_version == policy.version
         && command.facts.destinations_version == destinations;
@@ -83,14 +104,14 @@ pub(crate) fn submit(
     }
     let facts = &command.facts;
     let mut judged = match undoes {
-        None => judge(ledger, namespace, &agent, stamp.time, &policy, facts)?,
+        None => judge(ledger, namespace, &agent, stamp.time, policy, facts)?,
         // It opens no window and matches none.
         Some(first) => {
-            let judged = judge_again(agent.id, stamp.time, &policy, facts)?;
+            let judged = judge_again(agent.id, stamp.time, policy, facts)?;
             // Its payload has only records, and it runs in the order of the intent that it rolls
             // back.
             let order_key = state::expect_head(ledger, namespace, first)?.order_key;
-            Judged { windows: Vec::new(), order_key, ..judged }
+            Judged { windows: Vec::new(), counted_in: Vec::new(), order_key, ..judged }
         }
     };
     if !judged.windows.is_empty() {
@@ -106,8 +127,16 @@ pub(crate) fn submit(
         return Ok(done);
     }
     let serving = settings::serving(ledger, namespace, &command.proposal.destination)?;
+    if judged.rate_limit_ends_at.is_some() && state::feature_level(ledger)? < 6 {
+        judged.rate_limit_ends_at = None;
+    }
+    let scopes = core::mem::take(&mut judged.counted_in);
+    let is_counted = !scopes.is_empty() && judged.outcome != Outcome::Block;
     let by = (&agent, &key);
     let mut done = accepted(stamp, namespace, command, by, judged, bound_key, serving.as_deref());
+    if is_counted {
+        done.events.push(Event::Quota(Box::new(QuotaEvent::Counted(agent.id, scopes))));
+    }
     if let Some(first) = undoes {
         let (by, name) = (agent.id, agent.name);
         let rollback = command.intent;
@@ -264,6 +293,7 @@ fn accepted(
         at: stamp.time,
         destination: serving.map(|destination| destination.digest),
         rows: None,
+        rate_limit_ends_at: judged.rate_limit_ends_at,
     };
     let runs_by = serving
         .filter(|found| phase == Phase::Allowed && found.runs_on_approval())

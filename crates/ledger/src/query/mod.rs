@@ -20,6 +20,8 @@ pub use crate::audit::sinks::{sink_lag, sink_row, sink_rows, sinks, stretch};
 pub use crate::audit::witness::{cosigned, head_with, shown_head};
 pub use crate::execution::breaker::{breaker, paused_destinations};
 pub use crate::intents::approve::void_votes;
+pub use crate::intents::judge::policy_set;
+pub use crate::intents::request_keys::is_known as knows_request_key;
 pub use crate::intents::turn::before_it;
 pub use crate::query::audit::{LeafEntry, TrailPage, leaf, shown_to, trail};
 pub use crate::query::feed::{FeedPage, PhaseChange, feed};
@@ -48,4 +50,5 @@ pub use crate::query::tree::{
     consistency_proof, end_within, proven_leaf, root_at, tree_hashes, tree_leaves,
 };
 pub use crate::query::workers::{ClaimFilter, Offer, knows_request, offer};
+pub use crate::quota::{exhausted, quota_in_force, quotas_of, quotas_set, used_today};
 pub use crate::retention::legal_hold::in_force as legal_holds;

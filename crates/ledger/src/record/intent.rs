@@ -368,7 +368,7 @@ impl<R: Read> Recorder<R> {
         self.count(table::phase_count(namespace, phase_byte(phase)), change)
     }
 
-    fn count(&mut self, key: Vec<u8>, change: i64) -> Result<(), Fault> {
+    pub(crate) fn count(&mut self, key: Vec<u8>, change: i64) -> Result<(), Fault> {
         let count: u64 = match self.ledger.get(&key)? {
             Some(bytes) => decode(&bytes, "count")?,
             None => 0,

@@ -312,6 +312,9 @@ pub struct Decision {
     /// Digest of the target's rows that were in view.
     #[n(7)]
     pub rows: Option<Digest>,
+    /// When the rate limits that blocked it end; from feature level 6 on.
+    #[n(8)]
+    pub rate_limit_ends_at: Option<LogTime>,
 }
 
 /// A stored content, together with small related values: one row is cheaper than three.

@@ -4,6 +4,7 @@
 //! Invariant: a table's byte and its parts never change; a new shape is a new table.
 
 pub(crate) mod due;
+mod kinds;
 pub(crate) mod outward;
 pub(crate) mod retention;
 
@@ -12,6 +13,7 @@ use alloc::vec::Vec;
 use types::{AgentId, Digest, ExecutionId, IntentId, KeyId, NamespaceId};
 
 pub use crate::table::due::{DueKind, due, due_range, parse_due};
+pub use crate::table::kinds::{Meta, Table};
 pub use crate::table::outward::{
     audit_key, breaker, channel_deliveries, channel_delivery, cosigned, delivery, freeze,
     freeze_mark, joinable, leaf_term, leaf_terms, node, parse_sink_cursor, pending_delivery,
@@ -19,163 +21,6 @@ pub use crate::table::outward::{
     turn_taken, webhook,
 };
 pub use crate::table::retention::{legal_hold, pruning, replies_about, reply_about};
-
-/// One kind of row.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(u8)]
-pub enum Table {
-    /// Cluster: id, feature level, log time, tree edge. Key: [`Meta`].
-    Meta = 1,
-    /// Cluster: namespaces by number.
-    Namespaces = 2,
-    /// Cluster: namespaces by name.
-    NamespaceNames = 3,
-    /// Cluster: API keys by id.
-    Keys = 4,
-    /// Cluster: API key ids by SHA-256 of the key.
-    KeyHashes = 5,
-    /// Cluster: what is due, by log time.
-    Due = 6,
-    /// Cluster: replies by request id, kept ten minutes.
-    Replies = 7,
-    /// Cluster: audit leaves by sequence.
-    Leaves = 8,
-    /// Cluster: completed nodes of the audit tree at every eighth level above the leaves.
-    TreeNodes = 9,
-    /// Principals.
-    Agents = 20,
-    /// Counter of an agent's submits.
-    SubmitCounters = 21,
-    /// The policy version in force.
-    PolicyHead = 23,
-    /// Compiled policies by version.
-    PolicyCompiled = 24,
-    /// Policy source bytes by version.
-    PolicySource = 25,
-    /// The versions of destinations, channels and sinks in force.
-    SettingsHead = 26,
-    /// Sets of destinations by version.
-    Destinations = 27,
-    /// Sets of channels by version.
-    Channels = 28,
-    /// How many active admins the namespace has.
-    AdminCount = 29,
-    /// Intents: the part that changes.
-    Intents = 30,
-    /// Intents: proposal and decision, by revision.
-    Contents = 31,
-    /// Payload bytes by intent and revision, where they are too many for the content's row.
-    Payloads = 32,
-    /// Windows that an intent holds open, where they are too many for the content's row.
-    IntentWindows = 33,
-    /// Dedup windows by fingerprint.
-    Windows = 34,
-    /// `Idempotency-Key` headers by digest.
-    RequestKeys = 35,
-    /// The body's `idempotency_key`s by digest.
-    IdempotencyKeys = 36,
-    /// Head and content as they were when an intent was submitted, kept once a change of policy
-    /// rewrites them.
-    FirstAnswers = 37,
-    /// Cluster: used nonces, by digest, until they expire.
-    UsedNonces = 38,
-    /// Open intents that equal submits may join, by their join key.
-    Joinable = 39,
-    /// Intents by agent, each with its number among the agent's and its time.
-    IntentsByAgent = 40,
-    /// Intents by phase.
-    IntentsByPhase = 41,
-    /// Audit leaves by intent.
-    IntentLeaves = 42,
-    /// Readable text of an audit leaf (reasons), erasable without breaking the tree.
-    LeafDetails = 43,
-    /// The number of intents in each phase.
-    PhaseCounts = 44,
-    /// The number of submits that were refused as duplicates.
-    DuplicateCount = 47,
-    /// The number of approvals of held intents, and their total waiting time.
-    ApprovalWaits = 48,
-    /// Cluster: approval links by SHA-256 of the token.
-    Links = 45,
-    /// The newest approval link by intent and reviewer.
-    IntentLinks = 46,
-    /// Execution orders.
-    Orders = 50,
-    /// Cluster: namespaces of execution orders, for reporters that have only a token.
-    OrderNamespaces = 51,
-    /// Cluster: intents that the executor is to claim.
-    Runnable = 52,
-    /// Cluster: orders that the executor has begun, without an outcome.
-    ExecutorClaims = 53,
-    /// Webhooks by intent.
-    Webhooks = 54,
-    /// Notifications.
-    Deliveries = 55,
-    /// Cluster: notifications with another attempt due, by log time.
-    PendingDeliveries = 56,
-    /// Notifications by channel.
-    ChannelDeliveries = 57,
-    /// Cluster: requested orders that the executor has not begun, with namespace and intent.
-    WaitingOrders = 58,
-    /// Cluster: nodes that ever belonged to it, by id.
-    Nodes = 59,
-    /// Freezes by id: of a namespace, or the cluster's for those that cover all of them.
-    Freezes = 60,
-    /// Cluster: every freeze with the namespace that holds it, and whether it is settled.
-    FreezeMarks = 61,
-    /// The state of the reading of a target's rows for an intent.
-    Previews = 62,
-    /// These rows, by intent, reading and chunk.
-    PreviewChunks = 63,
-    /// Cluster: intents whose targets are to be read.
-    RowsWanted = 64,
-    /// Intents that wait for their turn, by their destination's key; and which one has it.
-    Turns = 65,
-    /// Open circuit breakers of destinations, by name.
-    Breakers = 66,
-    /// Cluster: signing keys of nodes, by the leaf that introduced them.
-    AuditKeys = 67,
-    /// Audit leaves by search term.
-    LeafTerms = 68,
-    /// Cluster: kept replies with texts about an intent, by intent.
-    RepliesAbout = 69,
-    /// Progress of pruning: one row in each namespace.
-    Prunings = 70,
-    /// Legal holds, by id.
-    LegalHolds = 71,
-    /// Cluster: the cursor of each sink, by namespace and name.
-    SinkCursors = 76,
-    /// Sets of sinks by version.
-    Sinks = 77,
-    /// Cluster: the newest head of the audit tree that witnesses have cosigned.
-    Cosigned = 80,
-}
-
-/// Rows of [`Table::Meta`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(u8)]
-pub enum Meta {
-    /// Cluster id and time of creation.
-    Cluster = 1,
-    /// Feature level in force.
-    FeatureLevel = 2,
-    /// Log time of the last applied entry.
-    LogTime = 3,
-    /// Right edge of the audit tree.
-    TreeEdge = 4,
-    /// Number of namespaces ever created.
-    NamespaceCount = 5,
-    /// Number of live rows of [`Table::RequestKeys`].
-    RequestKeyCount = 6,
-    /// Log time up to which the schedule was processed.
-    SweptTo = 7,
-    /// The present executor.
-    Executor = 8,
-    /// Running hash of the row writes of every entry.
-    WriteHash = 10,
-    /// The newest signed head of the audit tree.
-    Checkpoint = 11,
-}
 
 /// Starts a key; the caller appends the parts.
 #[must_use]

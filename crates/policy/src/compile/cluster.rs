@@ -29,10 +29,17 @@ pub fn beyond_people(set: &PolicySet, people: u32) -> Vec<Problem> {
 /// A problem for each rule that needs a higher feature level than this one.
 #[must_use]
 pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
-    told_of(set, |rule| {
+    let mut problems = told_of(set, |rule| {
         let needed = Some(rule.feature_level()).filter(|needed| *needed > level)?;
-        Some(needs_level(rule.key(), needed, level))
-    })
+        let word = if matches!(rule, RuleKind::RateLimits(_)) { "of: gate" } else { rule.key() };
+        Some(needs_level(word, needed, level))
+    });
+    if let Some(quotas) = set.quotas.filter(|_| level < 6) {
+        let (file, line) = (set.place(quotas.document, quotas.line).file, quotas.line);
+        let message = needs_level("quotas", 6, level);
+        problems.push(Problem { file, line, column: 1, message, nearest: None });
+    }
+    problems
 }
 
 /// The message for a key of a document that needs a higher feature level.
@@ -101,5 +108,8 @@ mod tests {
             "{told:?}"
         );
         assert!(beyond_level(&set, 3).is_empty());
+        let quotas = ("g.yaml", "gate: {quotas: {per_agent: {intents_per_day: 1}}}");
+        let set = compiled(&[quotas, ("p.yaml", "rate_limits: {per_agent_per_day: 1, of: gate}")]);
+        assert_eq!((beyond_level(&set.set, 5).len(), beyond_level(&set.set, 6).len()), (2, 0));
     }
 }

@@ -1,11 +1,12 @@
 //! Documents: the two shapes, distinguished by a top-level `gates` or `gate`.
 
-use types::limits::{APPROVALS_MAX, RETAIN_PAYLOAD_DAYS_MAX};
+use types::Quota;
+use types::limits::{APPROVALS_MAX, QUOTA_MAX, RETAIN_PAYLOAD_DAYS_MAX};
 
 use super::node::Node;
 use super::report::{Report, Site};
 use super::rules::read_list;
-use crate::set::{DocumentKind, GateRules, NamedPolicy, ResourceEntry, RuleList};
+use crate::set::{DocumentKind, GateRules, NamedPolicy, Quotas, ResourceEntry, RuleList};
 
 /// The contents of one document, with the positions of its names.
 #[derive(Default)]
@@ -18,7 +19,21 @@ pub(super) struct Contents {
     pub(super) unfreeze_persons: Option<(u32, u32, Node)>,
     /// The same.
     pub(super) retain_payload_days: Option<(u32, u32, Node)>,
+    pub(super) quotas: Option<(Quotas, Node)>,
 }
+
+/// The keys below `gate`.
+pub(super) const CONFIGURATION: &[&str] = &[
+    "endpoint",
+    "api_key",
+    "default_policy",
+    "freeze",
+    "retain_payload_days",
+    "quotas",
+    "resources",
+];
+/// The keys below `quotas`.
+pub(super) const QUOTAS: [&str; 3] = ["per_agent", "per_owner", "per_namespace"];
 
 impl Contents {
     pub(super) fn kind(&self) -> DocumentKind {
@@ -133,9 +148,7 @@ fn read_configuration(
     contents: &mut Contents,
     report: &mut Report<'_>,
 ) {
-    let known =
-        ["endpoint", "api_key", "default_policy", "freeze", "retain_payload_days", "resources"];
-    let Some(fields) = report.fields(node, &known) else {
+    let Some(fields) = report.fields(node, CONFIGURATION) else {
         return;
     };
     for client_side in ["endpoint", "api_key"] {
@@ -154,6 +167,9 @@ fn read_configuration(
     if let Some(value) = fields.get("retain_payload_days") {
         contents.retain_payload_days = from_one(value, RETAIN_PAYLOAD_DAYS_MAX, report)
             .map(|days| (days, document, value.clone()));
+    }
+    if let Some(value) = fields.get("quotas") {
+        contents.quotas = read_quotas(value, document, report).map(|all| (all, value.clone()));
     }
     let Some(resources) = fields.get("resources") else {
         return;
@@ -179,6 +195,25 @@ fn read_freeze(node: &Node, report: &mut Report<'_>) -> Option<u32> {
     let fields = report.fields(node, &["persons_to_unfreeze"])?;
     let value = report.required(node, &fields, "persons_to_unfreeze")?;
     from_one(value, APPROVALS_MAX, report)
+}
+
+fn read_quotas(node: &Node, document: u32, report: &mut Report<'_>) -> Option<Quotas> {
+    let fields = report.fields(node, &QUOTAS)?;
+    let [per_agent, per_owner, per_namespace] = QUOTAS
+        .map(|key| fields.get(key).and_then(|value| read_quota(value, report)).unwrap_or_default());
+    Some(Quotas { document, line: node.line, per_agent, per_owner, per_namespace })
+}
+
+fn read_quota(node: &Node, report: &mut Report<'_>) -> Option<Quota> {
+    let fields = report.fields(node, &Quota::NAMES)?;
+    Some(Quota::of(Quota::NAMES.map(|key| {
+        let value = fields.get(key)?;
+        let limit = report.whole_number(value, QUOTA_MAX)?;
+        if limit == 0 {
+            report.error(value, "a quota is at least 1; leave it out for no limit");
+        }
+        Some(limit)
+    })))
 }
 
 /// A whole number from 1 on.

@@ -245,6 +245,7 @@ impl Building {
                 set.unfreeze_persons.or(contents.unfreeze_persons.map(|(persons, ..)| persons));
             set.retain_payload_days =
                 set.retain_payload_days.or(contents.retain_payload_days.map(|(days, ..)| days));
+            set.quotas = set.quotas.or(contents.quotas.map(|(quotas, _)| quotas));
             set.named.extend(contents.named);
         }
         set.named.sort_by(|one, other| one.id.cmp(&other.id));
@@ -272,8 +273,10 @@ impl Building {
             let retention = contents.retain_payload_days.iter();
             let retention = retention
                 .map(|(_, document, node)| ("setting", "retain_payload_days", *document, node));
+            let quotas = contents.quotas.iter();
+            let quotas = quotas.map(|(all, node)| ("setting", "quotas", all.document, node));
             let names = gates.chain(entries).chain(default).chain(freeze).chain(retention);
-            for (what, name, document, node) in names {
+            for (what, name, document, node) in names.chain(quotas) {
                 let file = &self.documents[document as usize].file;
                 let place = format!("{file}:{}:{}", node.line, node.column);
                 if let Some(earlier) = seen.get(&(what, name)) {

@@ -41,10 +41,6 @@ impl<'n> Fields<'n> {
     pub(crate) fn get(&self, key: &str) -> Option<&'n Node> {
         self.members.iter().find(|(name, _)| *name == key).map(|(_, value)| *value)
     }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.members.is_empty()
-    }
 }
 
 impl<'a> Report<'a> {

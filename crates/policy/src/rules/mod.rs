@@ -134,7 +134,11 @@ impl RuleKind {
     /// The feature level from which on every node knows it.
     #[must_use]
     pub fn feature_level(&self) -> u32 {
-        if matches!(self, Self::ExpiresAfter(_)) { 3 } else { 1 }
+        match self {
+            Self::ExpiresAfter(_) => 3,
+            Self::RateLimits(rule) if rule.is_of_gate.is_some() => 6,
+            _ => 1,
+        }
     }
 
     /// It depends on the target's current values.
@@ -195,9 +199,7 @@ impl RuleKind {
                 Ok(rule.judge(evaluation.facts, rule_place.is_named(), finding))
             }
             (Self::RequireApproval(rule), Finding::Silent) => Ok(Some(rule.judge())),
-            (Self::RateLimits(rule), Finding::Silent) => {
-                rule.judge(evaluation, rule_place.is_named())
-            }
+            (Self::RateLimits(rule), Finding::Silent) => rule.judge(evaluation, rule_place),
             (Self::IdempotencyKey(rule), Finding::Keys(keys, missing)) => {
                 rule.judge(evaluation, rule_place, keys, missing.as_deref())
             }

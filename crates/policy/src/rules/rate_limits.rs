@@ -1,6 +1,7 @@
 //! `rate_limits: {per_agent_per_hour, per_agent_per_day}`: how many intents an agent may submit.
 //!
-//! A sliding window over the agent's stored intents, whatever became of them, on all nodes.
+//! A sliding window over the agent's stored intents, whatever became of them, on all nodes; with
+//! `of: gate`, over those that the rule's gate covered and that were not blocked.
 //! In a gate 0 lets nothing pass; in a named policy 0 means no limit.
 
 use alloc::format;
@@ -9,7 +10,7 @@ use minicbor::{Decode, Encode};
 use types::Outcome;
 
 use super::result::RuleResult;
-use crate::judge::{Evaluation, LedgerView};
+use crate::judge::{Evaluation, LedgerView, RulePlace};
 
 const HOUR_MS: u64 = 60 * 60 * 1_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
@@ -23,6 +24,9 @@ pub struct RateLimits {
     /// Intents in any 24 hours.
     #[n(1)]
     pub per_agent_per_day: Option<u64>,
+    /// Present for `of: gate`; from feature level 6 on.
+    #[n(2)]
+    pub is_of_gate: Option<bool>,
 }
 
 impl RateLimits {
@@ -30,32 +34,42 @@ impl RateLimits {
 
     pub(super) fn judge<W: LedgerView>(
         &self,
-        evaluation: &Evaluation<'_, W>,
-        named: bool,
+        evaluation: &mut Evaluation<'_, W>,
+        rule_place: RulePlace<'_>,
     ) -> Result<Option<RuleResult>, W::Error> {
+        let scope = self.is_of_gate.map(|_| evaluation.count_in(rule_place));
+        let (now, world) = (evaluation.context.now, evaluation.world);
+        // If the n-th last intent lies inside the span, n of them do, until it leaves.
+        let full_until = |n, span_ms: u64| {
+            let time = match (n, &scope) {
+                (0, _) => Some(now),
+                (n, Some(scope)) => world.nth_last_in(scope, n)?,
+                (n, None) => world.nth_last_submit(n)?,
+            };
+            Ok(time.map(|time| time.plus_ms(span_ms.saturating_add(1))).filter(|end| now < *end))
+        };
         let limits =
             [(self.per_agent_per_hour, HOUR_MS, "hour"), (self.per_agent_per_day, DAY_MS, "day")];
-        for (limit, span_ms, span) in limits {
-            let Some(limit) = limit.filter(|limit| *limit > 0 || !named) else {
-                continue;
-            };
-            if limit == 0 || Self::is_reached(evaluation, limit, span_ms)? {
-                let agent = evaluation.context.agent;
-                let message = format!("Rate limit exceeded: {limit}/{span} for agent {agent}");
-                return Ok(Some(RuleResult::new(Outcome::Block, message)));
+        let limits = limits.into_iter().filter_map(|(limit, span_ms, span)| {
+            Some((limit.filter(|limit| *limit > 0 || !rule_place.is_named())?, span_ms, span))
+        });
+        let mut reached = None;
+        for (limit, span_ms, span) in limits.clone() {
+            if reached.is_none() && full_until(limit, span_ms)?.is_some() {
+                reached = Some((limit, span));
             }
         }
-        Ok(None)
-    }
-
-    /// The n-th last intent lies inside the span, so n of them do.
-    fn is_reached<W: LedgerView>(
-        evaluation: &Evaluation<'_, W>,
-        limit: u64,
-        span_ms: u64,
-    ) -> Result<bool, W::Error> {
-        let time = evaluation.world.nth_last_submit(limit)?;
-        Ok(time.is_some_and(|time| evaluation.context.now.since_ms(time) <= span_ms))
+        let Some((limit, span)) = reached else { return Ok(None) };
+        if limits.clone().all(|(limit, ..)| limit > 0) {
+            for (limit, span_ms, _) in limits {
+                // Where everything counts, so does the intent that is blocked now.
+                let end = full_until(limit.saturating_sub(scope.is_none().into()), span_ms)?;
+                evaluation.rate_limit_ends_at = evaluation.rate_limit_ends_at.max(end);
+            }
+        }
+        let agent = evaluation.context.agent;
+        let message = format!("Rate limit exceeded: {limit}/{span} for agent {agent}");
+        Ok(Some(RuleResult::new(Outcome::Block, message)))
     }
 }
 
@@ -69,8 +83,8 @@ mod parse {
 
     impl RateLimits {
         pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
-            let fields = report.fields(node, &["per_agent_per_hour", "per_agent_per_day"])?;
-            if fields.is_empty() {
+            let fields = report.fields(node, &["per_agent_per_hour", "per_agent_per_day", "of"])?;
+            if fields.get("per_agent_per_hour").or(fields.get("per_agent_per_day")).is_none() {
                 report
                     .error(node, "`rate_limits` needs `per_agent_per_hour` or `per_agent_per_day`");
                 return None;
@@ -82,7 +96,11 @@ mod parse {
                 }
             }
             let [per_agent_per_hour, per_agent_per_day] = limits;
-            Some(Self { per_agent_per_hour, per_agent_per_day })
+            let of = fields
+                .get("of")
+                .map_or(Some("all"), |of| report.word(of, "of", &["all", "gate"]))?;
+            let is_of_gate = (of == "gate").then_some(true);
+            Some(Self { per_agent_per_hour, per_agent_per_day, is_of_gate })
         }
     }
 }
@@ -109,8 +127,11 @@ mod tests {
             ("rate_limits: {per_agent_per_hour: 1000001}\n",
              "1:35: expected a whole number from 0 up to 1000000, found 1000001"),
             ("rate_limits: 5\n",
-             "1:14: expected a mapping with `per_agent_per_hour`, `per_agent_per_day`, found a \
-              number"),
+             "1:14: expected a mapping with `per_agent_per_hour`, `per_agent_per_day`, `of`, found \
+              a number"),
+            ("rate_limits: {of: gate}\n",
+             "1:14: `rate_limits` needs `per_agent_per_hour` or `per_agent_per_day`"),
+            ("rate_limits: {per_agent_per_day: 1, of: resource}\n", "1:41: `of` is all or gate"),
         ]);
     }
 

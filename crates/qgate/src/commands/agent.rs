@@ -43,6 +43,7 @@ const ONE: &[Column] = &[
 pub(crate) enum AgentCommand {
     Register(RegisterArgs),
     List(ListArgs),
+    Top(super::quota::TopArgs),
     /// Show one principal.
     #[command(after_help = "Example: qgate agent show agt_45c0f6b0910eccd2")]
     Show(AgentRef),
@@ -125,6 +126,7 @@ pub(crate) struct RotateArgs {
 pub(crate) async fn run(global: &Global, command: AgentCommand) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     let answer = match command {
+        AgentCommand::Top(args) => return super::quota::top(global, args).await,
         AgentCommand::List(args) => return list(global, args).await,
         AgentCommand::Register(args) => return register(global, args).await,
         AgentCommand::Show(agent) => {

@@ -51,6 +51,7 @@ pub(crate) mod policy;
 
 mod policy_lint;
 
+pub(crate) mod quota;
 pub(crate) mod serve;
 
 pub(crate) mod setting;

@@ -4,6 +4,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use grpc_api::Http;
@@ -47,6 +48,7 @@ impl Listener {
         let entrance = match config.certificate(name)? {
             Some(tls) => {
                 reloading.spawn(tls.watch(RELOAD_EVERY));
+                reloading.spawn(report_expiry(name, tls.clone()));
                 Entrance::tls(name, tls)
             }
             None if name == "grpc" || config.listen.ip().is_loopback() => Entrance::plain(name),
@@ -54,6 +56,16 @@ impl Listener {
             None => Entrance::http1(name),
         };
         Ok(Self { socket: bind(name, config.listen).await?, entrance, reloading })
+    }
+}
+
+/// Keeps the time that a certificate has left in the metrics.
+async fn report_expiry(name: &'static str, tls: Arc<tls::ListenerTls>) {
+    loop {
+        let (ends, now) = (Duration::from_secs(tls.expires_at()), gate::ids::unix_ms());
+        let left = ends.as_secs_f64() - Duration::from_millis(now).as_secs_f64();
+        telemetry::CERTIFICATE_EXPIRY_SECONDS.passing_gauge(&[name.to_owned()]).set(left);
+        sleep(RELOAD_EVERY).await;
     }
 }
 

@@ -21,6 +21,7 @@ const TABLES: [Table; 10] = [
     Table::PhaseCounts,
     Table::DuplicateCount,
     Table::ApprovalWaits,
+    Table::QuotaUse,
 ];
 /// The most rows in the cache.
 const ROWS_MAX: usize = 4_096;

@@ -4,5 +4,6 @@ pub(crate) mod agents;
 pub(crate) mod cluster;
 pub(crate) mod freezes;
 pub(crate) mod policies;
+pub(crate) mod quotas;
 pub(crate) mod settings;
 pub(crate) mod sinks;

@@ -65,15 +65,20 @@ async fn large_bodies_have_so_much_room_and_small_ones_their_own() {
     let length = LARGE_BODIES_BYTES_MAX / 4;
     // It has no destination, so it is refused after parsing.
     let text = format!("{{\"payload\":\"{}\"}}", "x".repeat(length - 20));
-    let send = |declared: bool| {
-        let request = bearer(Request::post("/v1/intents"), &api.agent);
+    let send_as = |key: &str, declared: bool| {
+        let request = bearer(Request::post("/v1/intents"), key);
         let request = if declared { request.header("Content-Length", text.len()) } else { request };
         api.send(request.body(Body::from(text.clone())))
     };
-    let mut waiting: Vec<_> = (0..4).map(|_| Box::pin(send(false))).collect();
+    let send = |declared| send_as(&api.agent, declared);
+    let mut waiting: Vec<_> = (0..3).map(|_| Box::pin(send_as(&api.agent, false))).collect();
     for large in &mut waiting {
         assert!(futures::poll!(large).is_pending());
     }
+    // The last quarter is for other keys.
+    waiting.push(Box::pin(send_as(&api.admin, false)));
+    send(false).await.is(503);
+    assert!(futures::poll!(&mut waiting[3]).is_pending());
     for declared in [true, false] {
         let got = send(declared).await.is(503);
         assert_eq!((got.text("error"), got.text("outcome")), ("overloaded", "none"));

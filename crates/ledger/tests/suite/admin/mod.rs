@@ -4,5 +4,6 @@ pub(crate) mod freezes;
 pub(crate) mod namespaces;
 pub(crate) mod nodes;
 pub(crate) mod principals;
+pub(crate) mod quotas;
 pub(crate) mod restore;
 pub(crate) mod settings;

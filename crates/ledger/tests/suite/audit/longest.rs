@@ -183,6 +183,10 @@ fn of_settings() -> Vec<LeafBody> {
         LeafBody::PoliciesApplied { version, digest },
         LeafBody::DestinationsApplied { version, digest },
         LeafBody::ChannelsApplied { version, digest },
+        LeafBody::QuotaSet(Box::new(ledger::QuotaRow {
+            subject: types::QuotaSubject::Owner("o".repeat(types::limits::STRING_BYTES_MAX)),
+            quota: types::Quota::of([Some(u64::MAX); 4]),
+        })),
         LeafBody::SinksApplied(version, digest),
         LeafBody::FeatureLevelRaised { level: u32::MAX },
     ]

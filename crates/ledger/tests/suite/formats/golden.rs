@@ -422,7 +422,6 @@ fn durable_forms_stay_as_they_are() {
     let others = [("outward.", outward()), ("asked.", asked()), ("nodes.", nodes())];
     let more = [("frozen.", frozen()), ("claimed.", claimed(GATES))];
     let others = others.into_iter().chain(more).chain(levels::all(GATES));
-    let others = others.chain([("temporary.", crate::admin::namespaces::golden_log())]);
     for (history, node) in [("", node)].into_iter().chain(others) {
         for (number, entry) in node.entries.iter().enumerate() {
             golden.0.push((format!("{history}entry.{number}"), entry.clone()));

@@ -8,8 +8,14 @@ use crate::support::phone::{Scene, issue};
 use crate::support::{ADMIN, Node, accepted, channel, http_destination};
 
 /// One log for each level, with its name among the golden bytes.
-pub(crate) fn all(gates: &str) -> [(&'static str, Node); 3] {
-    [("reminded.", reminded(gates)), ("interrupted.", interrupted()), ("revised.", revised(gates))]
+pub(crate) fn all(gates: &str) -> [(&'static str, Node); 5] {
+    [
+        ("reminded.", reminded(gates)),
+        ("interrupted.", interrupted()),
+        ("revised.", revised(gates)),
+        ("temporary.", crate::admin::namespaces::golden_log()),
+        ("limited.", crate::admin::quotas::limited()),
+    ]
 }
 
 /// The additions of feature level 3: a time that policy gives people, and a reminder before it

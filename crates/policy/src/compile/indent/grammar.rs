@@ -5,16 +5,17 @@
 
 use std::collections::BTreeSet;
 
+use types::Quota;
+
 use super::line::{Content, Line, Value};
+use crate::compile::document::{CONFIGURATION, QUOTAS};
 use crate::compile::rules::{THRESHOLDS, stands_among_rules};
 use crate::rules::{RULE_KEYS, environments, options_of};
 
 const GATE: &[&str] = &["name", "trigger", "resource", "policies"];
 const CHECK: &[&str] = &["path", "required", "min", "max", "max_length", "pattern"];
-const CONFIGURATION: &[&str] =
-    &["endpoint", "api_key", "default_policy", "freeze", "retain_payload_days", "resources"];
 const FREEZE: &[&str] = &["persons_to_unfreeze"];
-const RATES: &[&str] = &["per_agent_per_hour", "per_agent_per_day"];
+const RATES: &[&str] = &["per_agent_per_hour", "per_agent_per_day", "of"];
 /// Rules that are a list of words.
 const WORDS: [&str; 3] = ["block_if_terms", "destinations", "allowed_types"];
 /// Every word that is no rule's: names of resources and environments are none of these.
@@ -174,6 +175,8 @@ impl<'s> Open<'s> {
             (Kind::Keys(_) | Kind::Entry, "policies") => return Some(Kind::Rules),
             (Kind::Keys(_), "default_policy") | (Kind::Resources, _) => return Some(Kind::Entry),
             (Kind::Keys(_), "freeze") => return Some(Kind::Keys(FREEZE)),
+            (Kind::Keys(_), "quotas") => return Some(Kind::Keys(&QUOTAS)),
+            (Kind::Keys(_), _) if QUOTAS.contains(&key) => return Some(Kind::Keys(&Quota::NAMES)),
             (Kind::Keys(_), "resources") => return Some(Kind::Resources),
             (Kind::Environments, _) => return Some(Kind::Rules),
             (Kind::Options(_), _) => return Some(Kind::Words),
@@ -195,6 +198,10 @@ impl<'s> Open<'s> {
 /// A word of the documents' own, so no name of a resource or an environment.
 fn is_vocabulary(key: &str) -> bool {
     let is_option = |rule: &&str| options_of(rule).contains(&key);
+    // Resources and environments of released documents may have these names.
+    if matches!(key, "quotas" | "of") {
+        return false;
+    }
     stands_among_rules(key)
         || matches!(key, "count" | "records" | "over" | "under")
         || OWN.iter().any(|keys| keys.contains(&key))

@@ -1,0 +1,198 @@
+//! Quotas with what is used of them, and who sends most.
+
+use axum::extract::State;
+use gate::{Sent, ids::unix_ms};
+use ledger::{QuotaRow, Read, Reply, query};
+use serde_json::{Value, json};
+use types::limits::{PAGE_ROWS_DEFAULT, QUOTA_MAX};
+use types::{AgentId, LogTime, NamespaceId, Quota, QuotaSubject, Role};
+
+use crate::request::body::JsonBody;
+use crate::request::call::Authed;
+use crate::request::fields::{Fields, path};
+use crate::response::answer::Success;
+use crate::response::problem::Problem;
+use crate::response::refusals::{refused, unexpected};
+use crate::response::times::iso;
+use crate::server::state::App;
+
+const READERS: &str = "this needs a key of role reviewer, auditor, operator or admin";
+
+/// `PUT /v1/quotas`.
+pub(crate) async fn put(
+    State(app): State<App>,
+    mut call: Authed,
+    body: JsonBody,
+) -> Result<Success, Problem> {
+    call.need(Role::may_administer, "setting quotas needs a key of role admin").await?;
+    let mut fields = Fields::of(body.value);
+    let named = (fields.words("agent")?, fields.words("owner")?, fields.words("namespace")?);
+    let mut limits = [None; 4];
+    for (limit, name) in limits.iter_mut().zip(Quota::NAMES) {
+        *limit = fields.whole(name, QUOTA_MAX)?;
+        if *limit == Some(0) {
+            return Err(Problem::field(path(name), "at least 1; leave it out for no limit"));
+        }
+    }
+    fields.nothing_else(&[])?;
+    let (namespace, subject) = match named {
+        (Some(id), None, None) => {
+            let id = id.parse::<AgentId>();
+            let id = id.map_err(|error| Problem::field(path("agent"), error.to_string()))?;
+            (call.namespace(), QuotaSubject::Agent(id))
+        }
+        (None, Some(owner), None) => (call.namespace(), QuotaSubject::Owner(owner)),
+        (None, None, Some(name)) => {
+            let read = call.read(|state, _, _| namespace_named(&call, state, &name));
+            (read.await?.0, QuotaSubject::Namespace)
+        }
+        _ => return Err(Problem::field("$", "name one of `agent`, `owner` and `namespace`")),
+    };
+    let quota = Quota::of(limits);
+    let shown = audit_json::quota(&subject, quota);
+    let answer = app.gate.set_quota(&call.caller, namespace, QuotaRow { subject, quota }).await?;
+    match &answer.reply {
+        Reply::Done => Ok(Success::ok(&shown).committed(&answer)),
+        Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
+        other => Err(unexpected(other)),
+    }
+}
+
+fn namespace_named(call: &Authed, state: &dyn Read, name: &str) -> Result<NamespaceId, Problem> {
+    let is_of_cluster = call.caller.agent.role.may_administer();
+    if !is_of_cluster || call.namespace() != NamespaceId::DEFAULT {
+        return Err(Problem::forbidden("naming a namespace needs an admin of namespace default"));
+    }
+    query::namespace_by_name(state, name)?.ok_or_else(|| {
+        Problem::not_found(
+            "Namespace not found",
+            "no such namespace; `qgate namespace list` has all",
+        )
+    })
+}
+
+/// `GET /v1/quotas`: those of one agent, by default of the caller if it is one; else the
+/// namespace's and all that operators have set.
+pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
+    let (named, elsewhere) = (call.query_id::<AgentId>("agent")?, call.query("namespace")?);
+    let (body, point) = call
+        .read(|state, reader, progress| {
+            let namespace = match elsewhere {
+                Some(name) => namespace_named(&call, state, name)?,
+                None => call.namespace(),
+            };
+            let named = named.or((reader.role == Role::Agent).then_some(reader.id));
+            if named != Some(reader.id) && !may_look(reader.role) {
+                return Err(Problem::forbidden(READERS));
+            }
+            let quotas = in_force(state, namespace, named)?;
+            let (now, mut rows) = (progress.time.max(LogTime(unix_ms())), Vec::new());
+            for (subject, quota) in quotas {
+                let mut row = audit_json::quota(&subject, quota);
+                if quota.is_daily() {
+                    let used = query::used_today(state, namespace, &subject, now)?;
+                    row["intents_today"] = used.intents.into();
+                    row["stored_bytes_today"] = used.stored_bytes.into();
+                    row["resets_at"] = iso(used.ends_at).into();
+                }
+                rows.push((subject, row));
+            }
+            add_rates(&call, state, namespace, &mut rows)?;
+            let rows: Vec<Value> = rows.into_iter().map(|(_, row)| row).collect();
+            let written = query::policy_set(state, namespace)?.quotas.unwrap_or_default();
+            let defaults = [("agent", written.per_agent), ("owner", written.per_owner)];
+            let defaults = defaults.into_iter().filter(|(_, quota)| !quota.is_empty());
+            let defaults = defaults.map(|(scope, quota)| {
+                let mut row = audit_json::quota(&QuotaSubject::Namespace, quota);
+                row["scope"] = scope.into();
+                row
+            });
+            Ok(json!({ "quotas": rows, "defaults": defaults.collect::<Vec<_>>() }))
+        })
+        .await?;
+    Ok(Success::ok(&body).at(point))
+}
+
+fn may_look(role: Role) -> bool {
+    role.may_read_all() || role == Role::Operator
+}
+
+fn in_force(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    agent: Option<AgentId>,
+) -> Result<Vec<(QuotaSubject, Quota)>, Problem> {
+    let policy = query::policy_set(state, namespace)?;
+    if let Some(id) = agent {
+        let agent = query::agent(state, namespace, id)?;
+        let agent = agent.ok_or_else(|| refused(&ledger::Refusal::UnknownAgent { id }))?;
+        return Ok(query::quotas_of(state, namespace, &policy, &agent)?);
+    }
+    let set = query::quotas_set(state, namespace)?.into_iter().map(|row| row.subject);
+    let others = set.filter(|subject| *subject != QuotaSubject::Namespace);
+    let mut all = Vec::new();
+    for subject in [QuotaSubject::Namespace].into_iter().chain(others) {
+        let quota = query::quota_in_force(state, namespace, &policy, &subject)?;
+        all.extend((!quota.is_empty()).then_some((subject, quota)));
+    }
+    Ok(all)
+}
+
+/// Adds what each subject has sent to this node in the last minute.
+fn add_rates(
+    call: &Authed,
+    state: &dyn Read,
+    namespace: NamespaceId,
+    rows: &mut [(QuotaSubject, Value)],
+) -> Result<(), Problem> {
+    let mut sums = std::collections::BTreeMap::<QuotaSubject, (u64, u64)>::new();
+    for (_, id, sent) in call.app.gate.traffic().last_minute(Some(namespace)) {
+        let agent = query::agent(state, namespace, id)?.filter(|agent| agent.role == Role::Agent);
+        let Some(agent) = agent else { continue };
+        let own = [QuotaSubject::Namespace, QuotaSubject::Agent(id)];
+        for subject in own.into_iter().chain(agent.owner.map(QuotaSubject::Owner)) {
+            let (requests, bytes) = sums.entry(subject).or_default();
+            (*requests, *bytes) = (*requests + sent.requests, bytes.saturating_add(sent.bytes));
+        }
+    }
+    for (subject, row) in rows {
+        let (requests, bytes) = sums.get(subject).copied().unwrap_or_default();
+        (row["requests_last_minute"], row["bytes_last_minute"]) = (requests.into(), bytes.into());
+    }
+    Ok(())
+}
+
+/// `GET /v1/agents/top`: of all namespaces for an admin of `default`. Needs no quorum, since it is
+/// wanted when the cluster is overloaded.
+pub(crate) async fn top(State(app): State<App>, mut call: Authed) -> Result<Success, Problem> {
+    call.need(may_look, READERS).await?;
+    let weight: fn(&Sent) -> u64 = match call.query("by")? {
+        None | Some("requests") => |sent| sent.requests,
+        Some("bytes") => |sent| sent.bytes,
+        Some("refused") => |sent| sent.refused,
+        Some(_) => return Err(Problem::field("by", "expected requests, bytes or refused")),
+    };
+    let sees_all =
+        call.namespace() == NamespaceId::DEFAULT && call.caller.agent.role.may_administer();
+    let mut all = app.gate.traffic().last_minute((!sees_all).then(|| call.namespace()));
+    all.sort_by_key(|(.., sent)| std::cmp::Reverse(weight(sent)));
+    all.truncate(call.limit(PAGE_ROWS_DEFAULT)?);
+    let stale = gate::Freshness {
+        consistency: gate::log::Consistency::Stale,
+        min_index: types::LogIndex(0),
+    };
+    let named = call.read_at(stale, |state, _, _| {
+        let mut rows = Vec::new();
+        for (namespace, id, Sent { requests, bytes, refused }) in all {
+            let Some(agent) = query::agent(state, namespace, id)? else { continue };
+            rows.push(json!({
+                "id": id.to_string(), "name": agent.name, "owner": agent.owner,
+                "namespace": query::namespace(state, namespace)?.map(|row| row.name),
+                "requests": requests, "bytes": bytes, "refused": refused,
+            }));
+        }
+        Ok(rows)
+    });
+    let (agents, _) = named.await?;
+    Ok(Success::ok(&json!({ "node_id": app.gate.log().status().node.0, "agents": agents })))
+}
