@@ -10,7 +10,7 @@ use ledger::table::Table;
 use parking_lot::Mutex;
 
 /// Tables with few rows that are read all the time.
-const TABLES: [Table; 10] = [
+const TABLES: [Table; 11] = [
     Table::Meta,
     Table::Namespaces,
     Table::Keys,
