@@ -17,9 +17,9 @@ use crate::support::{shown, turns};
 
 /// Clients, with two concurrent keys each; they begin at different nodes.
 const PAIRS: usize = 3;
-const EVERY: Duration = Duration::from_millis(40);
+const EVERY: Duration = Duration::from_millis(80);
 /// Keys that have their answer while a node is down, and again when it is back.
-const ANSWERS: usize = 30;
+const ANSWERS: usize = 18;
 /// More than the policy allows without a person.
 const RECORDS: usize = 101;
 

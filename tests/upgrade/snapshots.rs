@@ -43,9 +43,10 @@ async fn return_late(cluster: &mut Cluster, node: u64, build: Build) {
     let status =
         eventually("the leader answers", || async { cluster.status(cluster.leader().await).await })
             .await;
-    let beyond = status["committed_index"].as_f64().unwrap() + f64::from(2 * ENTRIES);
+    // Its log may end with entries that were not committed yet.
+    let beyond = status["committed_index"].as_f64().unwrap() + f64::from(ENTRIES / 2);
     eventually("the log is purged", || async {
-        let is_beyond = |other: &u64| cluster.metric(*other, "gate_snapshot_index") > beyond;
+        let is_beyond = |other: &u64| cluster.metric(*other, "gate_purged_index") > beyond;
         others.iter().all(is_beyond).then_some(())
     })
     .await;
