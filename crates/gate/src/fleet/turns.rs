@@ -28,6 +28,8 @@ const WINDOW_MIN: u64 = 4 * SUBMIT_COST;
 const WINDOW_MAX: u64 = 16 * 1024 * 1024;
 /// The delay that is tolerated on top of one and a half times the shortest.
 const DELAY: Duration = Duration::from_millis(1);
+/// The pause after late work, as a multiple of its delay, and the longest one.
+const REST_FACTOR: u32 = 4;
 const REST_MAX: Duration = Duration::from_millis(100);
 /// The shortest time of an answer is that of this period and the one before.
 const PERIOD: Duration = Duration::from_secs(10);
@@ -241,12 +243,9 @@ impl State {
             self.window = (self.window + cost.min(self.window) / 8).min(WINDOW_MAX);
         }
         let is_smallest = self.limit(Instant::now()) == WINDOW_MIN;
-        if is_smallest { (late * *REST).min(REST_MAX) } else { Duration::ZERO }
+        if is_smallest { (late * REST_FACTOR).min(REST_MAX) } else { Duration::ZERO }
     }
 }
-
-static REST: std::sync::LazyLock<u32> =
-    std::sync::LazyLock::new(|| std::env::var("REST").map_or(4, |v| v.parse().unwrap()));
 
 #[cfg(test)]
 mod tests {

@@ -127,7 +127,9 @@ impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         let what = error.to_string();
         let (exit, next) = match &error {
-            Error::Unreachable(tried) if tried.iter().all(|one| one.what.starts_with("TLS ")) => {
+            Error::Unreachable(tried)
+                if !tried.is_empty() && tried.iter().all(|one| one.what.starts_with("TLS ")) =>
+            {
                 (Exit::Unreachable, None)
             }
             Error::Unreachable(_) => (
