@@ -183,9 +183,9 @@ fn of_settings() -> Vec<LeafBody> {
         LeafBody::PoliciesApplied { version, digest },
         LeafBody::DestinationsApplied { version, digest },
         LeafBody::ChannelsApplied { version, digest },
-        LeafBody::QuotaSet(Box::new(ledger::QuotaRow {
-            subject: types::QuotaSubject::Owner("o".repeat(types::limits::STRING_BYTES_MAX)),
-            quota: types::Quota::of([Some(u64::MAX); 4]),
+        LeafBody::QuotaSet(Box::new(QuotaRow {
+            subject: QuotaSubject::Owner("o".repeat(STRING_BYTES_MAX)),
+            quota: Quota::of([Some(u64::MAX); 4]),
         })),
         LeafBody::SinksApplied(version, digest),
         LeafBody::FeatureLevelRaised { level: u32::MAX },
