@@ -28,7 +28,7 @@ use failpoints::{Bug, crash_point};
 use parking_lot::RwLock;
 
 use crate::engine::{
-    ColumnFamily, DB, Direction, IteratorMode, ReadOptions, WriteBatch, WriteOptions, family,
+    self, ColumnFamily, DB, Direction, IteratorMode, ReadOptions, WriteBatch, family,
 };
 use crate::error::{Context as _, StoreError};
 use crate::meters::{Caches, LogMeters};
@@ -423,9 +423,7 @@ impl LogStore {
     }
 
     fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
-        let mut options = WriteOptions::default();
-        options.set_sync(false);
-        let result = self.db.write_opt(batch, &options).context("write the log");
+        let result = engine::write(&self.db, batch, true).context("write the log");
         result.inspect_err(|error| self.queue.poison(error))
     }
 }

@@ -27,7 +27,7 @@ use parking_lot::{Mutex, RwLock};
 use sha2::{Digest as _, Sha256};
 use types::Digest;
 
-use crate::engine::{WriteBatch, WriteOptions, family};
+use crate::engine::{self, WriteBatch, family};
 use crate::error::{Context as _, StoreError};
 use crate::files;
 use crate::meters::{Caches, StateMeters, Timer};
@@ -127,11 +127,9 @@ impl StateStore {
         }
         generation::put_applied(&mut batch, db, applied, written.applied.as_ref());
         let bytes = batch.size_in_bytes() as u64;
-        let mut options = WriteOptions::default();
-        options.disable_wal(true);
         crash_point("state.write.before");
         let writing = Timer::begin(&self.meters.write_seconds);
-        db.write_opt(batch, &options).context("write the state")?;
+        engine::write(db, batch, false).context("write the state")?;
         writing.done();
         if !Bug::HotRowsStale.is_planted() {
             generation.hot.written(hot_rows);

@@ -1,14 +1,15 @@
 //! RocksDB, and the options of the two databases.
 
 use std::path::Path;
+use std::time::Duration;
 
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, DBRecoveryMode, LogLevel,
-    Options,
+    Options, WriteOptions,
 };
 pub(crate) use rocksdb::{
     ColumnFamily, DB, DBRawIterator, Direction, Error, ErrorKind, FlushOptions, IteratorMode,
-    ReadOptions, SnapshotWithThreadMode, WriteBatch, WriteOptions, checkpoint, properties,
+    ReadOptions, SnapshotWithThreadMode, WriteBatch, checkpoint, properties,
 };
 
 use super::LOG_FAMILIES;
@@ -20,6 +21,8 @@ const INFO_LOG_BYTES: usize = 4 * 1024 * 1024;
 const INFO_LOG_FILES: usize = 4;
 /// Bytes of a table file after which the system starts to write them back to the disk.
 const WRITEBACK_BYTES: u64 = 512 * 1024;
+/// How often a stalled write looks whether it can go on.
+const STALL_POLL: Duration = Duration::from_millis(1);
 
 /// WAL files that wait to be recycled: one while the previous one is flushed, and one spare.
 pub(crate) const WAL_SPARES: usize = 2;
@@ -85,6 +88,31 @@ pub(crate) fn open_image(
 /// The column families of an existing state database.
 pub(crate) fn families_of(dir: &Path) -> Result<Vec<String>, StoreError> {
     DB::list_cf(&state(), dir).context("list the column families")
+}
+
+/// Writes a batch, without a sync.
+///
+/// A write that RocksDB has stalled for a flush would wait for ever if the disk is too full for
+/// that flush. So the waiting is done here, and ends with the error of the flush.
+pub(crate) fn write(db: &DB, batch: WriteBatch, has_wal: bool) -> Result<(), Error> {
+    let mut options = WriteOptions::default();
+    options.disable_wal(!has_wal);
+    options.set_no_slowdown(true);
+    // The binding consumes a batch also where it is refused.
+    match db.write_opt(WriteBatch::from_data(batch.data()), &options) {
+        Err(error) if error.kind() == ErrorKind::Incomplete => {}
+        written => return written,
+    }
+    let is_set = |name| Ok::<_, Error>(db.property_int_value(name)?.is_some_and(|value| value > 0));
+    while !is_set(properties::BACKGROUND_ERRORS)? {
+        if !is_set(properties::IS_WRITE_STOPPED)? {
+            // A mere slowdown ends by itself.
+            options.set_no_slowdown(false);
+            break;
+        }
+        std::thread::sleep(STALL_POLL);
+    }
+    db.write_opt(batch, &options)
 }
 
 /// Opens a database with its column families; a second process gets [`StoreError::InUse`].

@@ -172,17 +172,7 @@ impl DB {
     }
 
     pub(crate) fn write(&self, batch: WriteBatch) -> Result<(), Error> {
-        self.write_opt(batch, &WriteOptions::default())
-    }
-
-    #[expect(clippy::needless_pass_by_value, reason = "RocksDB's own takes it")]
-    pub(crate) fn write_opt(&self, batch: WriteBatch, options: &WriteOptions) -> Result<(), Error> {
-        let mut writer = self.writer()?.lock();
-        if options.has_wal {
-            writer.wal.append(&batch)?;
-        }
-        batch.apply(&mut self.rows.lock());
-        if options.is_synced { writer.wal.sync() } else { Ok(()) }
+        write(self, batch, true)
     }
 
     pub(crate) fn put_cf(
@@ -306,26 +296,15 @@ pub(crate) struct SnapshotWithThreadMode<'d, D> {
     _of: std::marker::PhantomData<&'d D>,
 }
 
-/// Options of a write.
-pub(crate) struct WriteOptions {
-    has_wal: bool,
-    is_synced: bool,
-}
-
-impl Default for WriteOptions {
-    fn default() -> Self {
-        Self { has_wal: true, is_synced: false }
+/// Writes a batch, without a sync.
+#[expect(clippy::needless_pass_by_value, reason = "RocksDB's own takes it")]
+pub(crate) fn write(db: &DB, batch: WriteBatch, has_wal: bool) -> Result<(), Error> {
+    let mut writer = db.writer()?.lock();
+    if has_wal {
+        writer.wal.append(&batch)?;
     }
-}
-
-impl WriteOptions {
-    pub(crate) fn set_sync(&mut self, is_synced: bool) {
-        self.is_synced = is_synced;
-    }
-
-    pub(crate) fn disable_wal(&mut self, is_disabled: bool) {
-        self.has_wal = !is_disabled;
-    }
+    batch.apply(&mut db.rows.lock());
+    Ok(())
 }
 
 /// Options of a flush.
