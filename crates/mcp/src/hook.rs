@@ -27,6 +27,8 @@ use crate::wire::reply::Reply;
 const GATE_WAIT: Duration = Duration::from_secs(20);
 /// How long an order without a report is kept when there are too many: its token outlasts it.
 const KEPT: Duration = ORDER_LIFE;
+/// The fields of an event that go into the intent: a command does something else elsewhere.
+const ORIGIN_KEYS: [&str; 2] = ["session_id", "cwd"];
 
 /// How a hook treats the tools of Claude Code.
 pub struct HookSettings {
@@ -54,7 +56,8 @@ struct Hook {
 /// Answers the events of Claude Code until `stop` completes.
 pub async fn serve_hook(settings: HookSettings, listener: Listener, stop: impl Future) {
     let HookSettings { client, prefix, reading, expires_in, wait } = settings;
-    let (gate, (orders, reports)) = (Gate { client, prefix, expires_in }, Default::default());
+    let gate = Gate { client, prefix, expires_in, origin_keys: &ORIGIN_KEYS };
+    let (orders, reports) = Default::default();
     let hook = Arc::new(Hook { gate, reading, wait, orders, reports });
     let answer = move |admission: Arc<Admission>, request| {
         let hook = hook.clone();
@@ -100,8 +103,7 @@ impl Hook {
         let input = input.ok_or_else(|| unusable("tool_input is not an object"))?;
         let key = call_key(event, event).ok_or_else(|| unusable("no session_id or tool_use_id"))?;
         self.make_room()?;
-        // The same command does something else in another directory.
-        let place = json!({"session_id": event.text("session_id"), "cwd": event.text("cwd")});
+        let place = ORIGIN_KEYS.into_iter().map(|key| (key, event.text(key))).collect();
         let order = self.claim(&tool, input, (key.clone(), place)).await?;
         if !order.arguments.is_object() {
             let why = "the approved payload is not an object of arguments";

@@ -5,10 +5,6 @@
 use client::Error;
 use serde_json::Value;
 
-/// What follows a call of which nobody knows what it changed.
-pub(crate) const IN_DOUBT: &str =
-    "It may have changed something. Do not repeat it before you have checked what it did.";
-
 /// Reasons of a decision that a model is told.
 const REASONS_SHOWN: usize = 3;
 
@@ -122,11 +118,8 @@ impl Intent {
             Phase::Failed if self.changed_nothing => {
                 format!("The call {id} failed and changed nothing. It may be repeated.")
             }
-            Phase::Failed => format!("The call {id} failed. {IN_DOUBT}"),
-            Phase::InDoubt => format!(
-                "The call {id} is in doubt. It may have changed something, so an equal call is \
-                 not sent until a reviewer has resolved it. Tell the user."
-            ),
+            Phase::Failed => failed(id),
+            Phase::InDoubt => in_doubt(id),
             Phase::Blocked => format!("Blocked by policy as {id}: {rules}. {stop}"),
             Phase::Rejected => format!("A reviewer rejected {id}{remark}. {stop}"),
             Phase::Cancelled => format!("The call {id} was cancelled{remark}. {stop}"),
@@ -139,6 +132,22 @@ impl Intent {
             ),
         }
     }
+}
+
+/// What a model is told about a call that failed with an unknown effect.
+pub(crate) fn failed(id: &str) -> String {
+    format!(
+        "The call {id} failed. It may have changed something. Do not repeat it before you have \
+         checked what it did."
+    )
+}
+
+/// What a model is told about a call whose outcome was lost.
+pub(crate) fn in_doubt(id: &str) -> String {
+    format!(
+        "The call {id} is in doubt. It may have changed something, so an equal call is not sent \
+         until a reviewer has resolved it. Tell the user."
+    )
 }
 
 /// What a model is told when the gate gave no decision or no order.

@@ -12,7 +12,7 @@ use client::{ApiResponse, Client, Error, Request, Shape, Verdict};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-pub(crate) use intent::{IN_DOUBT, Intent, Phase, is_intent_id, not_asked};
+pub(crate) use intent::{Intent, Phase, failed, in_doubt, is_intent_id, not_asked};
 pub(crate) use order::{Effect, Order, Outcome};
 
 use crate::names::{resource_of, tool_of};
@@ -28,6 +28,8 @@ pub(crate) struct Gate {
     /// Of resources, without the dot before the tool.
     pub(crate) prefix: String,
     pub(crate) expires_in: Duration,
+    /// The keys of metadata that its own intents have. No rule reads them.
+    pub(crate) origin_keys: &'static [&'static str],
 }
 
 /// The answer to a request for an order.
@@ -186,9 +188,8 @@ impl Gate {
     /// Only of an intent as [`Gate::submit`] makes it: with another trigger, a named policy or
     /// metadata, other rules may have judged it.
     fn tool_in(&self, intent: &Value) -> Option<String> {
-        // No rule reads what the hook says about a call's origin.
         let mut metadata = intent["metadata"].as_object().into_iter().flat_map(|all| all.keys());
-        let is_origin = metadata.all(|key| matches!(key.as_str(), "session_id" | "cwd"));
+        let is_origin = metadata.all(|key| self.origin_keys.contains(&key.as_str()));
         let is_plain = intent["policy_id"].is_null() && is_origin;
         let resource = intent["resource"].as_str().filter(|_| intent["trigger"] == TRIGGER)?;
         tool_of(&self.prefix, resource).filter(|_| is_plain)

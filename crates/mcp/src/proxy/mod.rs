@@ -62,6 +62,7 @@ impl Proxy {
             client: settings.client.clone(),
             prefix: format!("mcp.{}", settings.name),
             expires_in: settings.expires_in,
+            origin_keys: &[],
         };
         let state = Arc::new(State::new(settings, gate, upstream));
         let calls = Tasks::default();

@@ -16,7 +16,7 @@ use super::call::{INPUT_RESPONSES, REQUEST_STATE};
 use super::caller::Caller;
 use super::state::{Stage, State, Suspended};
 use super::{results, tools};
-use crate::gate::{Effect, IN_DOUBT, Order, Outcome};
+use crate::gate::{Effect, Order, Outcome, failed, in_doubt};
 use crate::limits::{EXIT_WAIT, INPUT_WAIT};
 use crate::upstream::{Peer, Request, SendError, Sender};
 use crate::wire::headers::PARAM;
@@ -321,15 +321,13 @@ impl End {
             let why = self.outcome.result.text("message").unwrap_or_default();
             let text = match self.outcome.effect {
                 Effect::Nothing => format!("Nothing was done: {why}. The call may be repeated."),
-                _ => format!("The call {} is in doubt. {IN_DOUBT} Cause: {why}.", order.intent),
+                _ => format!("{} Cause: {why}.", in_doubt(&order.intent)),
             };
             let result = results::failure(&text).with("resultType", "complete");
             return message::result(&Value::Null, &result);
         };
         let note = match self.outcome.effect {
-            Effect::Unknown | Effect::Failed => {
-                format!("The call {} failed. {IN_DOUBT}", order.intent)
-            }
+            Effect::Unknown | Effect::Failed => failed(&order.intent),
             _ if order.is_revised => results::REVISED.to_owned(),
             _ => return response,
         };
