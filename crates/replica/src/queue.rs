@@ -269,12 +269,17 @@ impl Waiting {
             // Packed commands are unpacked where they are applied.
             bytes += ledger::unpacked_bytes(&next.command);
             let is_full = batch.len() >= BATCH_COMMANDS_MAX || bytes > BATCH_BYTES_MAX;
-            if (is_full || next.start >= ends) && !batch.is_empty() {
+            if is_full && !batch.is_empty() {
+                break;
+            }
+            if next.start >= ends {
+                // Also a round that was not used up is over, or `next` would hardly get nearer.
+                self.senders.reached(ends);
                 break;
             }
             if let Some(item) = self.items.pop_front() {
                 self.bytes -= item.command.len();
-                self.senders.started(item.start);
+                self.senders.reached(item.start);
                 batch.push(item);
             }
         }
@@ -335,6 +340,15 @@ mod tests {
         assert_eq!(taken(&queue).await, [100_000, 10, 20, 30, 100_001]);
         let _later = of(2, 40).expect("room");
         assert_eq!(taken(&queue).await, [40, 100_002]);
+
+        queue.refuse_all(ProposeError::NoLeader);
+        let _large = [of(4, 800_000).expect("room"), of(4, 50).expect("room")];
+        let mut entries = 0;
+        while !taken(&queue).await.contains(&50) {
+            _ = of(2, 10).expect("room");
+            entries += 1;
+        }
+        assert_eq!(entries, 6, "a round for each 128 KiB, however little the others send");
     }
 
     #[tokio::test]

@@ -52,9 +52,9 @@ impl Senders {
         if is_shared { first.max(now) + ROUND } else { u64::MAX }
     }
 
-    /// A command has left the queue.
-    pub(crate) fn started(&mut self, start: u64) {
-        self.virtual_time = self.virtual_time.max(start);
+    /// A command with this start has left the queue, or a round has ended here.
+    pub(crate) fn reached(&mut self, time: u64) {
+        self.virtual_time = self.virtual_time.max(time);
     }
 
     /// Nothing waits, so nobody is ahead.
