@@ -15,7 +15,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, Re
 use tokio::time::{Instant, timeout};
 
 use crate::error::{Fault, TlsError};
-use crate::listener::{ClientName, ListenerTls};
+use crate::listener::{ClientName, ListenerTls, Shown};
 
 /// What every HTTP/2 client sends first.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -59,6 +59,7 @@ pub struct Connection {
     pub is_http2: bool,
     /// From the client's certificate, if it showed one.
     pub client: Option<ClientName>,
+    shown: Option<Shown>,
 }
 
 impl Entrance {
@@ -101,8 +102,8 @@ impl Entrance {
         }
         let connection = match (&self.protocol, first == [TLS_HANDSHAKE]) {
             (Protocol::Tls(tls), true) => {
-                let (stream, client) = tls.accept(tcp).await?;
-                Connection::of(stream, client)
+                let (stream, shown) = tls.accept(tcp).await?;
+                Connection::of(stream, shown)
             }
             (Protocol::Tls(_), false) => {
                 // The client may be gone; the log has the cause either way.
@@ -150,8 +151,9 @@ async fn discard(tcp: &mut TcpStream) -> io::Result<()> {
 }
 
 impl Connection {
-    fn of(stream: impl Stream + 'static, client: Option<ClientName>) -> Self {
-        Self { stream: Box::new(stream), first: Vec::new(), is_http2: false, client }
+    fn of(stream: impl Stream + 'static, shown: Option<Shown>) -> Self {
+        let client = shown.as_ref().and_then(|shown| shown.name.clone());
+        Self { stream: Box::new(stream), first: Vec::new(), is_http2: false, client, shown }
     }
 
     /// Reads until the first bytes are the preface of HTTP/2, or cannot be.
@@ -177,6 +179,10 @@ impl AsyncRead for Connection {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        if self.shown.as_mut().is_some_and(|shown| !shown.is_trusted()) {
+            let why = "the client certificate has expired, or its CA was removed";
+            return Poll::Ready(Err(io::Error::new(io::ErrorKind::PermissionDenied, why)));
+        }
         if self.first.is_empty() {
             return Pin::new(&mut self.stream).poll_read(context, buffer);
         }

@@ -1,6 +1,7 @@
 //! TLS of a listener for callers: its certificate, and the CAs of clients that show one.
 //!
-//! Sessions are never resumed, so a client CA that was removed stops being trusted at once.
+//! Sessions are never resumed, and open connections are checked again: a client certificate that
+//! expires, or whose CA is removed, stops being trusted at once.
 //! Invariant: a handshake uses files that were complete and valid together when they became active.
 
 use std::io;
@@ -12,6 +13,7 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use platform::net::TcpStream;
 use rustls::pki_types::{CertificateDer, UnixTime};
+use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::sign::SingleCertAndKey;
 use rustls::{AlertDescription, CertificateError, Error, RootCertStore, ServerConfig};
@@ -55,6 +57,32 @@ struct Active {
     certificates: [Vec<CertificateDer<'static>>; 2],
     expires_at: u64,
     acceptor: TlsAcceptor,
+    verifier: Arc<dyn ClientCertVerifier>,
+}
+
+/// The certificate that the client of a connection has shown.
+pub(crate) struct Shown {
+    pub(crate) name: Option<ClientName>,
+    listener: Arc<ListenerTls>,
+    chain: Vec<CertificateDer<'static>>,
+    /// When the client's own one expires, in seconds since 1970.
+    ends_at: u64,
+    verified_by: Arc<Active>,
+}
+
+impl Shown {
+    /// Whether it has not expired, and the listener's present CAs accept it.
+    pub(crate) fn is_trusted(&mut self) -> bool {
+        let (active, now) = (self.listener.active.load(), UnixTime::now());
+        if !Arc::ptr_eq(&active, &self.verified_by) {
+            let Some((leaf, rest)) = self.chain.split_first() else { return false };
+            if active.verifier.verify_client_cert(leaf, rest, now).is_err() {
+                return false;
+            }
+            self.verified_by = Arc::clone(&active);
+        }
+        now.as_secs() <= self.ends_at
+    }
 }
 
 impl ListenerTls {
@@ -80,14 +108,18 @@ impl ListenerTls {
 
     /// The server side of a handshake.
     pub(crate) async fn accept(
-        &self,
+        self: &Arc<Self>,
         tcp: TcpStream,
-    ) -> Result<(TlsStream<TcpStream>, Option<ClientName>), Option<Fault>> {
-        let acceptor = self.active.load().acceptor.clone();
-        let stream = acceptor.accept(tcp).await.map_err(|error| of_handshake(&error))?;
-        let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
-        let name = certificate.and_then(|first| Contents::read(first).ok()?.common_name);
-        Ok((stream, name.map(|name| ClientName(name.into()))))
+    ) -> Result<(TlsStream<TcpStream>, Option<Shown>), Option<Fault>> {
+        let active = self.active.load_full();
+        let stream = active.acceptor.accept(tcp).await.map_err(|error| of_handshake(&error))?;
+        let chain = stream.get_ref().1.peer_certificates().unwrap_or_default().to_vec();
+        let Some(leaf) = chain.first() else { return Ok((stream, None)) };
+        let Contents { common_name, ends_at, .. } = Contents::read(leaf).map_err(|problem| {
+            Fault::new(format!("its certificate {problem}"), "issue a new one")
+        })?;
+        let (name, listener) = (common_name.map(|name| ClientName(name.into())), Arc::clone(self));
+        Ok((stream, Some(Shown { name, listener, chain, ends_at, verified_by: active })))
     }
 }
 
@@ -127,25 +159,27 @@ impl Active {
                 (found, Some(roots))
             }
         };
-        let config = server_config(key.into(), roots, files.requires_client);
+        let verifier = verifier(roots, files.requires_client).map_err(TlsError::Unusable)?;
+        let config = server_config(key.into(), verifier.clone());
         let acceptor = TlsAcceptor::from(Arc::new(config.map_err(TlsError::Unusable)?));
-        Ok(Self { certificates: [chain, client_cas], expires_at, acceptor })
+        Ok(Self { certificates: [chain, client_cas], expires_at, acceptor, verifier })
     }
+}
+
+fn verifier(
+    clients: Option<RootCertStore>,
+    requires_client: bool,
+) -> Result<Arc<dyn ClientCertVerifier>, String> {
+    let Some(roots) = clients else { return Ok(WebPkiClientVerifier::no_client_auth()) };
+    let strict = WebPkiClientVerifier::builder_with_provider(roots.into(), provider());
+    let builder = if requires_client { strict } else { strict.allow_unauthenticated() };
+    builder.build().map_err(|error| error.to_string())
 }
 
 fn server_config(
     key: SingleCertAndKey,
-    clients: Option<RootCertStore>,
-    requires_client: bool,
+    verifier: Arc<dyn ClientCertVerifier>,
 ) -> Result<ServerConfig, String> {
-    let verifier = match clients {
-        None => WebPkiClientVerifier::no_client_auth(),
-        Some(roots) => {
-            let strict = WebPkiClientVerifier::builder_with_provider(roots.into(), provider());
-            let builder = if requires_client { strict } else { strict.allow_unauthenticated() };
-            builder.build().map_err(|error| error.to_string())?
-        }
-    };
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?

@@ -42,6 +42,20 @@ pub(crate) struct TrackedService {
     router: TowerToHyperService<Router>,
     is_unread: IsUnread,
     client: Option<ClientName>,
+    was_called: Arc<AtomicBool>,
+}
+
+impl TrackedService {
+    /// Ends once a whole period has passed without a new request.
+    pub(crate) fn idle_for(&self, period: Duration) -> impl Future<Output = ()> + use<> {
+        let was_called = self.was_called.clone();
+        async move {
+            sleep(period).await;
+            while was_called.swap(false, Ordering::Relaxed) {
+                sleep(period).await;
+            }
+        }
+    }
 }
 
 /// The stream and the service of a connection.
@@ -55,6 +69,7 @@ pub(crate) fn lingering<S>(
         router: TowerToHyperService::new(router),
         is_unread: is_unread.clone(),
         client,
+        was_called: Arc::default(),
     };
     (Lingering { stream, is_unread, until: None, dropped: 0 }, noting)
 }
@@ -68,6 +83,7 @@ impl Service<Request<Incoming>> for TrackedService {
         if let Some(client) = &self.client {
             request.extensions_mut().insert(client.clone());
         }
+        self.was_called.store(true, Ordering::Relaxed);
         self.is_unread.0.store(false, Ordering::Relaxed);
         let is_unread = self.is_unread.clone();
         self.router.call(request.map(|body| Body::new(TrackedBody { body, is_unread })))

@@ -2,6 +2,7 @@
 //!
 //! Invariant: every connection is a task that this function joins or, at its deadline, aborts.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,6 +23,8 @@ use crate::server::turns::Turns;
 const ACCEPT_REST: Duration = Duration::from_millis(50);
 /// Interval of HTTP/2 keep-alive pings.
 const PING_EVERY: Duration = Duration::from_secs(30);
+/// An HTTP/2 connection without a new request gets GOAWAY after once to twice this time.
+const IDLE: Duration = Duration::from_secs(120);
 
 impl HttpServer {
     /// Serves until `shutdown` resolves, then drains requests within the deadline.
@@ -115,7 +118,15 @@ impl Served {
                 .timer(TokioTimer::new())
                 .keep_alive_interval(PING_EVERY)
                 .max_concurrent_streams(GRPC_STREAMS_MAX);
-            return watcher.watch(builder.serve_connection(stream, service)).await;
+            let idle = service.idle_for(IDLE);
+            let mut connection = pin!(builder.serve_connection(stream, service));
+            tokio::select! {
+                ended = &mut connection => return ended,
+                () = idle => {}
+                _ = closing.changed() => {}
+            }
+            connection.as_mut().graceful_shutdown();
+            return connection.await;
         }
         let mut builder = http1::Builder::new();
         builder.timer(TokioTimer::new()).header_read_timeout(head_wait);
