@@ -68,6 +68,9 @@ async fn under_a_freeze_no_answer_says_you_may() {
     let unfreeze = ["v1", "freezes", freeze.text("id").unwrap(), "unfreeze"];
     admin.post(&unfreeze, &json!({})).await.unwrap();
     assert_eq!((shown(), submit(&call(1), &keyed)), (Some(0), free));
+    let first = agent.submit(&call(1), Some("first")).await.unwrap().id;
+    agent.post(&["v1", "intents", &first, "cancel"], &json!({})).await.unwrap();
+    assert_eq!(submit(&call(1), &keyed), (13, Some("ended".to_owned())));
     let own = agent.get(&["v1", "agents", "self"]).await.unwrap();
     let suspend = ["v1", "agents", own.text("id").unwrap(), "suspend"];
     admin.post(&suspend, &json!({})).await.unwrap();

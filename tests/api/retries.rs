@@ -42,7 +42,10 @@ fn the_advice_after_a_lost_answer_makes_no_second_change() {
         serde_json::from_slice::<Value>(&page).unwrap()["count"].as_u64().unwrap()
     };
     let submit = ["intent", "submit", "--resource", "crm.contacts", "--payload", "{}"];
-    for words in [&submit[..], &["agent", "register", "bot"]] {
+    let lines = home.path().join("intents.ndjson");
+    fs::write(&lines, r#"{"resource": "crm.contacts", "payload": {}}"#).unwrap();
+    let batch = ["intent", "submit", "--batch", lines.to_str().unwrap()];
+    for words in [&submit[..], &batch, &["agent", "register", "bot"]] {
         let before = count(words[0]);
         let advice = String::from_utf8(run(&lossy, words).stderr).unwrap();
         let key =

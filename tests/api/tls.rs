@@ -153,8 +153,33 @@ fn a_client_certificate_stands_for_its_principal_and_nothing_else_does() {
 
     let list = ["--ca-file", "ca.pem", "--client-certificate", "bot.pem", "intent", "list"];
     assert_eq!(said(&site.qgate("https://localhost", &list)), "none\n");
+    let submit = ["--cert", "bot.pem", "-H", "Idempotency-Key: k", "--json", r#"{"resource":"a"}"#];
+    assert!(!site.curl(0, "/v1/intents", &submit).contains("replayed"));
+    site.as_admin(&["agent", "rotate-key", &id]);
+    let again = site.curl(0, "/v1/intents", &submit);
+    assert!(again.contains("replayed"), "its keys outlast an API key: {again}");
     site.as_admin(&["agent", "suspend", &id]);
     assert!(said(&site.qgate("https://localhost", &list)).contains("suspended"));
+}
+
+#[test]
+fn an_open_connection_ends_when_the_authority_of_its_client_is_removed() {
+    let _turn = turns::together();
+    let site = Site::start(false);
+    fs::copy(site.path("ca.pem"), site.path("kept.pem")).unwrap();
+    let mut curl = Command::new("curl");
+    // All its requests share a connection, as long as that lasts.
+    curl.args(["-sS", "--noproxy", "*", "--cacert", "kept.pem", "--cert", "nobody.pem", "-N"]);
+    curl.args(["--fail-early", "--rate", "10/s"]);
+    curl.arg(format!("https://localhost:{}/livez?[1-10000]", site.port));
+    let home = site.home.path();
+    curl.stdout(log_file(home, "answers")).stderr(log_file(home, "errors"));
+    let _client = Process::start(curl.current_dir(home));
+    let has = |file| fs::read(site.path(file)).unwrap().first().copied();
+    until("an answer", || has("answers"));
+    assert_eq!(has("errors"), None);
+    authority(home, "ca.pem");
+    until("the client is refused", || has("errors"));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::answer::ApiResponse;
 use crate::error::{Error, Refusal};
 use crate::intents::Verdict;
-use crate::request::{Method, Request, fresh_key};
+use crate::request::{Method, Request};
 use crate::send::Client;
 
 /// A batch takes longer than other requests.
@@ -50,17 +50,18 @@ impl BatchLine {
 }
 
 impl Client {
-    /// Submits intents as NDJSON. A line without a `request_key` gets one, which all retries keep;
-    /// a line that is not a JSON object is sent unchanged, and refused.
+    /// Submits intents as NDJSON. A line without a `request_key` gets `key` and its number, so the
+    /// batch can be repeated; a line that is not a JSON object is sent unchanged, and refused.
     ///
     /// # Errors
     /// As [`Client::send`], if the whole batch is refused; refused lines are results.
-    pub async fn submit_batch(&self, lines: &str) -> Result<Vec<BatchLine>, Error> {
-        let text: Vec<String> = lines.trim_end().split('\n').map(keyed).collect();
+    pub async fn submit_batch(&self, lines: &str, key: &str) -> Result<Vec<BatchLine>, Error> {
+        let numbered = lines.trim_end().split('\n').zip(1_u64..);
+        let text: Vec<_> = numbered.map(|(line, at)| keyed(line, &format!("{key}-{at}"))).collect();
         let sent = text.len();
         let request = Request::new(Method::Post, &["v1", "intents", "batch"]);
         let request = request.lines(text.join("\n").into_bytes()).patience(PATIENCE);
-        let answer: ApiResponse = self.send_raw(request).await?;
+        let answer: ApiResponse = self.send_under(&request, Some(key)).await?;
         if !answer.is_success() {
             return Err(Error::Refused(Box::new(Refusal::of(&answer))));
         }
@@ -76,8 +77,8 @@ impl Client {
     }
 }
 
-/// The line with a key of its own, inserted as text so that the rest keeps its exact bytes.
-fn keyed(line: &str) -> String {
+/// The line with this key unless it has one, inserted as text so that the rest keeps its bytes.
+fn keyed(line: &str, key: &str) -> String {
     let Ok(Value::Object(mut members)) = serde_json::from_str(line) else {
         return line.to_owned();
     };
@@ -86,12 +87,12 @@ fn keyed(line: &str) -> String {
     }
     if KEY_SPELLINGS.iter().any(|name| members.remove(*name).is_some()) {
         // It is null: replace it, since duplicate members are invalid.
-        members.insert(KEY.to_owned(), fresh_key().into());
+        members.insert(KEY.to_owned(), key.into());
         return Value::Object(members).to_string();
     }
     let Some((before, rest)) = line.split_once('{') else { return line.to_owned() };
     let comma = if members.is_empty() { "" } else { "," };
-    format!("{before}{{\"{KEY}\":\"{}\"{comma}{rest}", fresh_key())
+    format!("{before}{{\"{KEY}\":{}{comma}{rest}", Value::from(key))
 }
 
 #[cfg(test)]
@@ -107,16 +108,15 @@ mod tests {
             (r#"  {"a":1}"#, r#","a":1}"#),
             ("{ }\r", " }\r"),
         ] {
-            let sent = keyed(line);
+            let sent = keyed(line, "k\"");
             let (before, after) = sent.split_once("{\"request_key\":\"").expect("a key");
-            assert!(before.trim().is_empty() && after[32..] == format!("\"{rest}"), "{sent}");
-            assert_ne!(keyed(line), sent, "each its own");
+            assert!(before.trim().is_empty() && after == format!(r#"k\""{rest}"#), "{sent}");
         }
-        let null = keyed(r#"{"a":1,"request_key":null}"#);
+        let null = keyed(r#"{"a":1,"request_key":null}"#, "k");
         assert!(null.matches("request_key").count() == 1 && !null.contains("null"), "{null}");
         for line in [r#"{"request_key":"k"}"#, r#"{"requestKey":"k","a":1}"#, "[1]", "{,}", "", "x"]
         {
-            assert_eq!(keyed(line), line);
+            assert_eq!(keyed(line, "x"), line);
         }
     }
 

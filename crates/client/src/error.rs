@@ -15,7 +15,7 @@ pub enum Error {
     /// No endpoint answered before the deadline.
     #[error("no endpoint answered: {}", shown(.0))]
     Unreachable(Vec<FailedAttempt>),
-    /// Every endpoint that answered returned 503.
+    /// Every endpoint that answered returned 503, or 429 after an attempt with unknown outcome.
     #[error("the cluster cannot answer now: {0}")]
     NoQuorum(Box<Refusal>),
     /// An endpoint refused the request.

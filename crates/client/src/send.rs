@@ -227,10 +227,19 @@ impl Client {
         if let Some(key) = self.idempotency_key.as_ref().filter(|_| request.has_drawn_key) {
             request.idempotency_key = Some(key.clone());
         }
+        self.send_under(&request, request.idempotency_key.as_deref()).await
+    }
+
+    /// As [`Client::send_raw`]; an error after which the outcome is unknown names this key.
+    pub(crate) async fn send_under(
+        &self,
+        request: &Request,
+        key: Option<&str>,
+    ) -> Result<ApiResponse, Error> {
         let mut may_have_happened = false;
-        let sent = self.send_in_rounds(&request, &mut may_have_happened).await;
-        let Some(key) = request.idempotency_key.filter(|_| may_have_happened) else { return sent };
-        sent.map_err(|error| error.with_open_key(key))
+        let sent = self.send_in_rounds(request, &mut may_have_happened).await;
+        let Some(key) = key.filter(|_| may_have_happened) else { return sent };
+        sent.map_err(|error| error.with_open_key(key.to_owned()))
     }
 
     async fn send_in_rounds(
@@ -256,6 +265,13 @@ impl Client {
                     AttemptResult::Answered(answer) if answer.status == 503 => {
                         asked_to_wait = asked_to_wait.max(retry_after(&answer));
                         *may_have_happened |= answer.text("outcome") != Some("none");
+                        unavailable = Some(Refusal::of(&answer));
+                    }
+                    // A limit refuses before the key is read: the earlier attempt is still open.
+                    AttemptResult::Answered(answer)
+                        if answer.status == 429 && *may_have_happened =>
+                    {
+                        asked_to_wait = asked_to_wait.max(retry_after(&answer));
                         unavailable = Some(Refusal::of(&answer));
                     }
                     AttemptResult::Answered(answer) => return Ok(answer),

@@ -239,7 +239,7 @@ async fn a_batch_is_sent_again_as_it_was() {
         {\"status\":400,\"error\":\"invalid_request\",\"line\":2}\n";
     let server = Scripted::start(vec![Act::BreakOff, Act::Lines(lines)]).await;
     let client = Client::new(Settings::new(vec![server.endpoint.clone()])).unwrap();
-    let found = client.submit_batch("{\"resource\":\"a\"}\n[1]\n\n").await.unwrap();
+    let found = client.submit_batch("{\"resource\":\"a\"}\n[1]\n\n", "k").await.unwrap();
     let told: Vec<_> = found.iter().map(|line| (line.status(), line.verdict)).collect();
     assert_eq!(told, [(200, Some(Verdict::Allowed)), (400, None)]);
     assert!(server.header("idempotency-key").is_empty());
@@ -248,11 +248,26 @@ async fn a_batch_is_sent_again_as_it_was() {
     let bodies: Vec<_> = seen.iter().map(|text| text.split_once("\r\n\r\n").unwrap().1).collect();
     assert_eq!(bodies[0], bodies[1]);
     let (first, rest) = bodies[0].split_once('\n').unwrap();
-    assert!(first.starts_with("{\"request_key\":\"") && rest == "[1]", "{bodies:?}");
+    assert!(first.starts_with("{\"request_key\":\"k-1\"") && rest == "[1]", "{bodies:?}");
 
     let short = lines.lines().next().map(|line| format!("{line}\n").leak() as &str).unwrap();
     let server = Scripted::start(vec![Act::Lines(short)]).await;
     let client = Client::new(Settings::new(vec![server.endpoint.clone()])).unwrap();
-    let error = client.submit_batch("{}\n{}").await.unwrap_err();
+    let error = client.submit_batch("{}\n{}", "k").await.unwrap_err();
     assert!(matches!(error, Error::NotAGate { .. }), "{error}");
+}
+
+/// A limit says nothing about an earlier attempt, so only then it is retried.
+#[tokio::test]
+async fn a_limit_does_not_settle_an_unknown_outcome() {
+    let limit = || Act::Answer(429, r#"{"error":"quota_exceeded","outcome":"none"}"#);
+    for (acts, is_answered) in [
+        (vec![Act::BreakOff, limit(), Act::Answer(200, "{}")], true),
+        (vec![limit(), Act::Answer(200, "{}")], false),
+    ] {
+        let server = Scripted::start(acts).await;
+        let client = Client::new(Settings::new(vec![server.endpoint.clone()])).unwrap();
+        let answer = client.post(&["v1", "intents"], &json!({})).await;
+        assert_eq!(answer.is_ok(), is_answered, "{answer:?}");
+    }
 }

@@ -112,9 +112,9 @@ table! {
 
     /// 1 if this node serves requests: neither stopping nor failed.
     HEALTHY: Gauge in Count, "gate_healthy" [];
-    /// 1 if this node knows a leader.
+    /// 1 if this node hears a leader.
     HAS_LEADER: Gauge in Count, "gate_has_leader" [];
-    /// 1 if this node is the leader.
+    /// 1 if this node leads and hears a majority.
     IS_LEADER: Gauge in Count, "gate_is_leader" [];
     /// Leader changes that this node has seen, its own elections included.
     LEADER_CHANGES: Counter in Count, "gate_leader_changes_total" [];

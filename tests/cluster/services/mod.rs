@@ -130,7 +130,7 @@ async fn submitted(
     let all: Vec<(&str, String)> = BURST.into_iter().flat_map(subject).collect();
     let lines: Vec<String> =
         all.iter().map(|(service, subject)| intent(service, subject).to_string()).collect();
-    let answers = agent.submit_batch(&lines.join("\n")).await.unwrap();
+    let answers = agent.submit_batch(&lines.join("\n"), &client::fresh_key()).await.unwrap();
     let id = |line: &client::BatchLine| {
         assert_eq!(line.answer["answer_status"], "pending_approval", "{}", line.answer);
         line.answer["intentId"].as_str().unwrap().to_owned()

@@ -4,7 +4,7 @@
 //! answered before the submit was sent.
 
 use ledger::query::{self, Holdup};
-use types::{IntentId, NamespaceId};
+use types::{IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -12,6 +12,7 @@ use crate::handle::Gate;
 impl Gate {
     /// What holds back the intent that a submit was answered with. Its agent is active, or the
     /// submit would have been refused: without freezes and destinations no state is read.
+    /// `was_allowed`: the answer replays an earlier permission, which may have ended since.
     ///
     /// # Errors
     /// [`GateError::Fault`].
@@ -19,14 +20,22 @@ impl Gate {
         &self,
         namespace: NamespaceId,
         id: IntentId,
+        was_allowed: bool,
     ) -> Result<Holdup, GateError> {
-        if !self.engines.in_force(self.log.as_ref(), namespace)?.may_hold_back() {
+        if !was_allowed && !self.engines.in_force(self.log.as_ref(), namespace)?.may_hold_back() {
             return Ok(Holdup::default());
         }
         let (holdup, _) = self.look(|state, progress| {
             let Some(head) = query::head(state, namespace, id)? else {
                 return Ok(Holdup::default());
             };
+            let is_void = matches!(
+                head.phase,
+                Phase::Blocked | Phase::Rejected | Phase::Cancelled | Phase::Expired
+            );
+            if was_allowed && is_void {
+                return Ok(Holdup { reason: Some("ended"), frozen_by: None });
+            }
             let resource =
                 query::content(state, namespace, id, head.revision)?.proposal.destination;
             Ok(query::holdup(state, namespace, (&head, &resource), progress.time)?)

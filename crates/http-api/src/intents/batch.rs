@@ -21,13 +21,14 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tracing::{Instrument, Span};
 use types::limits::{INLINE_BYTES_MAX, INTENT_BATCH_LINES_MAX, INTENT_PIECE_LINES_MAX};
-use types::{KeyId, NamespaceId, Role};
+use types::{NamespaceId, Role};
 
 use crate::intents::submit::{NEEDS, Spelling, read_named, told};
 use crate::intents::submitted::Embedding;
 use crate::request::admission::charge;
 use crate::request::body::{JsonBody, LinesBody, NDJSON, malformed, plain};
 use crate::request::call::Authed;
+use crate::request::request_key::KeyScope;
 use crate::response::problem::Problem;
 use crate::server::finish::{RequestId, Streaming};
 use crate::server::state::App;
@@ -61,10 +62,10 @@ pub(crate) async fn batch(
     charge(&app, &call.caller, Charge::Lines(lines as u64 - 1)).await?;
     // Buffers answers for slow readers, so that they hold no other resources.
     let (out, judged) = mpsc::channel(lines);
-    let (key, namespace, gate) = (call.caller.key, call.namespace(), app.gate.clone());
+    let (scope, namespace, gate) = (KeyScope::of(&call), call.namespace(), app.gate.clone());
     let mut task = JoinSet::new();
     let work = async move {
-        app.gate.submit_batch(&call.caller, pieces, move |lines| read(key, &lines), &out).await;
+        app.gate.submit_batch(&call.caller, pieces, move |lines| read(scope, &lines), &out).await;
         // Releases buffer space and in-flight slots once all is judged, however slow the client.
         drop((room, call));
     };
@@ -131,13 +132,13 @@ fn piece(bytes: Bytes, items: usize, first: usize) -> Piece<Lines> {
 }
 
 /// Reads the lines of a piece, each as if it were the body of a request.
-fn read(key: KeyId, lines: &Lines) -> Vec<Result<SubmitRequest, Problem>> {
+fn read(scope: KeyScope, lines: &Lines) -> Vec<Result<SubmitRequest, Problem>> {
     let text = lines.bytes.strip_suffix(b"\n").unwrap_or(&lines.bytes);
     let numbered = text.split(|byte| *byte == b'\n').zip(lines.first..);
-    numbered.map(|(line, number)| read_line(key, line, number)).collect()
+    numbered.map(|(line, number)| read_line(scope, line, number)).collect()
 }
 
-fn read_line(key: KeyId, line: &[u8], number: usize) -> Result<SubmitRequest, Problem> {
+fn read_line(scope: KeyScope, line: &[u8], number: usize) -> Result<SubmitRequest, Problem> {
     if line.trim_ascii().is_empty() {
         return Err(Problem::field("$", "an empty line; only the end of the body may have some"));
     }
@@ -148,7 +149,7 @@ fn read_line(key: KeyId, line: &[u8], number: usize) -> Result<SubmitRequest, Pr
     if !value.is_object() {
         return Err(Problem::field("$", "expected an object"));
     }
-    read_named(key, None, JsonBody::of(value, line.len()), Spelling::Intents)
+    read_named(scope, None, JsonBody::of(value, line.len()), Spelling::Intents)
 }
 
 /// The source of the response's body.

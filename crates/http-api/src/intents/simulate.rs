@@ -16,7 +16,7 @@ use types::{AgentId, Digest, LogTime, NamespaceId, Outcome, Phase, Role};
 use crate::admin::policy_changes::documents;
 use crate::intents::submit::{Spelling, read};
 use crate::intents::submitted::reason_views;
-use crate::request::body::JsonBody;
+use crate::request::body::{JsonBody, Unparsed};
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, misspelled, nearest};
 use crate::response::answer::Success;
@@ -44,8 +44,10 @@ struct Trial {
 pub(crate) async fn simulate(
     State(app): State<App>,
     mut call: Authed,
-    body: JsonBody,
+    body: Unparsed,
 ) -> Result<Success, Problem> {
+    let _turn = app.gate.turns().single(call.caller.who(), body.bytes.len()).await;
+    let body = body.parse(&app).await?;
     let may_simulate = |role: Role| role.may_submit() || role.may_read_all();
     call.need(may_simulate, "simulating needs a key that may submit or read all").await?;
     let (body, candidate) = split(body)?;

@@ -9,7 +9,7 @@ use ledger::query::Holdup;
 use policy::Payload;
 use serde_json::Value;
 use types::limits::{EXPIRES_IN_MS_DEFAULT, METADATA_BYTES_MAX, RECORD_COUNT_CLAIM_MAX};
-use types::{IntentId, KeyId, NamespaceId, PayloadKind, Proposal, Role};
+use types::{IntentId, NamespaceId, PayloadKind, Phase, Proposal, Role};
 
 use crate::audit::proofs::proof_of;
 use crate::compat::approval_asks::refuse_unmet;
@@ -21,7 +21,7 @@ use crate::request::body::{JsonBody, Unparsed};
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, check_name};
 use crate::request::money::micros;
-use crate::request::request_key::{check, submit_key};
+use crate::request::request_key::{KeyScope, check, submit_key};
 use crate::request::spans::expires_in_ms;
 use crate::response::answer::Success;
 use crate::response::problem::{Problem, uncovered};
@@ -83,12 +83,12 @@ async fn submit(
         Some(_) => return Err(Problem::field("proof", "expected 1, or nothing")),
     };
     call.need(Role::may_submit, NEEDS).await?;
-    let (key, header) = (call.caller.key, call.idempotency_key.clone());
+    let (scope, header) = (KeyScope::of(&call), call.idempotency_key.clone());
     if let Some(header) = &header {
         check(header.as_bytes(), "Idempotency-Key")?;
     }
     let header = header.map(|header| header.as_bytes().to_vec());
-    let reading = move || read_named(key, header.as_deref(), body, spelling);
+    let reading = move || read_named(scope, header.as_deref(), body, spelling);
     let request = app.gate.pool().run(bytes, reading).await??;
     let answer = match app.gate.submit(&call.caller, request).await {
         Ok(answer) => answer,
@@ -124,10 +124,11 @@ pub(crate) fn told(
     let (reply, replayed) = answer.unwrapped();
     let said = match reply {
         Reply::Submitted(head, content) => {
-            with_holdup(accepted(head, content, place), gate, namespace, head.id)
+            let was_allowed = replayed && head.phase == Phase::Allowed;
+            with_holdup(accepted(head, content, place), gate, (namespace, head.id), was_allowed)
         }
         Reply::Duplicate(found) => duplicate(found, place),
-        Reply::Joined(open) => with_holdup(joined(open, place), gate, namespace, open.id),
+        Reply::Joined(open) => with_holdup(joined(open, place), gate, (namespace, open.id), false),
         Reply::Refused(refusal) => return Err(refused(refusal).committed(answer)),
         other => return Err(unexpected(other)),
     };
@@ -136,8 +137,13 @@ pub(crate) fn told(
 
 /// Adds `held_back` as it is now, also to a replay. The intent is stored, so a failed read is no
 /// error; but it must not say that nothing holds it back.
-fn with_holdup(said: Success, gate: &Gate, namespace: NamespaceId, id: IntentId) -> Success {
-    let holdup = gate.holdup_of_submit(namespace, id).unwrap_or_else(|error| {
+fn with_holdup(
+    said: Success,
+    gate: &Gate,
+    (namespace, id): (NamespaceId, IntentId),
+    was_allowed: bool,
+) -> Success {
+    let holdup = gate.holdup_of_submit(namespace, id, was_allowed).unwrap_or_else(|error| {
         tracing::warn!(%error, intent = %id, "cannot read whether an intent is held back");
         Holdup { reason: Some("unknown"), frozen_by: None }
     });
@@ -153,12 +159,12 @@ fn with_holdup(said: Success, gate: &Gate, namespace: NamespaceId, id: IntentId)
 /// # Errors
 /// As [`read`], and 400 for an invalid request key.
 pub(crate) fn read_named(
-    key: KeyId,
+    scope: KeyScope,
     header: Option<&[u8]>,
     mut body: JsonBody,
     spelling: Spelling,
 ) -> Result<SubmitRequest, Problem> {
-    let (request_key, body_as_sent) = submit_key(key, spelling.route(), header, &mut body)?;
+    let (request_key, body_as_sent) = submit_key(scope, spelling.route(), header, &mut body)?;
     Ok(SubmitRequest { request_key, body_as_sent, ..read(body, spelling)? })
 }
 

@@ -150,6 +150,11 @@ impl Call {
         (scheme.eq_ignore_ascii_case("bearer") && !value.is_empty()).then_some(value)
     }
 
+    /// Whether a client certificate stands in for a key.
+    pub(crate) fn is_certified(&self) -> bool {
+        self.certified.is_some()
+    }
+
     /// Whether there is an `Authorization` header, or a client certificate in its place.
     pub(crate) fn has_authorization(&self) -> bool {
         self.authorization.is_some() || self.certified.is_some()

@@ -7,7 +7,7 @@
 use ledger::RequestKey;
 use serde_json::Value;
 use types::limits::IDEMPOTENCY_KEY_CHARS_MAX;
-use types::{Digest, KeyId};
+use types::{AgentId, Digest, KeyId};
 
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
@@ -18,6 +18,24 @@ use crate::response::problem::Problem;
 const FIELD: &str = "request_key";
 const OTHER_SPELLING: &str = "requestKey";
 
+/// Within what a key is unique.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum KeyScope {
+    /// An API key.
+    Key(KeyId),
+    /// The client certificates of a principal, whatever happens to its API keys.
+    Certified(AgentId),
+}
+
+impl KeyScope {
+    pub(crate) fn of(call: &Authed) -> Self {
+        match call.is_certified() {
+            true => Self::Certified(call.caller.agent.id),
+            false => Self::Key(call.caller.key),
+        }
+    }
+}
+
 /// The request key for the ledger, if the header was sent.
 ///
 /// # Errors
@@ -25,7 +43,7 @@ const OTHER_SPELLING: &str = "requestKey";
 pub(crate) fn request_key(call: &Authed, body: &JsonBody) -> Result<Option<RequestKey>, Problem> {
     let Some(sent) = &call.idempotency_key else { return Ok(None) };
     check(sent.as_bytes(), "Idempotency-Key")?;
-    let digest = digest(call.caller.key, call.uri.path(), sent.as_bytes());
+    let digest = digest(KeyScope::of(call), call.uri.path(), sent.as_bytes());
     Ok(Some(RequestKey { digest, body: body.digest() }))
 }
 
@@ -35,7 +53,7 @@ pub(crate) fn request_key(call: &Authed, body: &JsonBody) -> Result<Option<Reque
 /// # Errors
 /// 400 for an invalid value, and for conflicting ones.
 pub(crate) fn submit_key(
-    key: KeyId,
+    scope: KeyScope,
     route: &str,
     header: Option<&[u8]>,
     body: &mut JsonBody,
@@ -60,7 +78,7 @@ pub(crate) fn submit_key(
     let Some(sent) = header.or(field.as_ref().map(String::as_bytes)) else {
         return Ok((None, None));
     };
-    let digest = digest(key, route, sent);
+    let digest = digest(scope, route, sent);
     Ok(match policy::json::with_plain_numbers(&body.value) {
         None => (Some(RequestKey { digest, body: body.digest() }), None),
         Some(plain) => {
@@ -84,6 +102,10 @@ pub(crate) fn check(sent: &[u8], place: &str) -> Result<(), Problem> {
 }
 
 /// Digest of the key with its credential and route.
-fn digest(key: KeyId, route: &str, sent: &[u8]) -> Digest {
-    Digest::of_parts(&[b"Idempotency-Key", &key.0.to_be_bytes(), route.as_bytes(), sent])
+fn digest(scope: KeyScope, route: &str, sent: &[u8]) -> Digest {
+    let (domain, id) = match scope {
+        KeyScope::Key(key) => ("Idempotency-Key", key.0),
+        KeyScope::Certified(agent) => ("Idempotency-Key of a certificate", agent.0),
+    };
+    Digest::of_parts(&[domain.as_bytes(), &id.to_be_bytes(), route.as_bytes(), sent])
 }

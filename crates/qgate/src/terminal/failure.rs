@@ -156,10 +156,12 @@ impl From<Error> for Failure {
 
 /// Another run would draw another key, and make the change a second time.
 fn next_if_open(key: &str) -> String {
-    let quoted = key.replace('\'', r"'\''");
-    format!(
-        "the outcome is unknown: run the same command with --idempotency-key '{quoted}' to learn it"
-    )
+    format!("the outcome is unknown: run the same command with {} to learn it", key_flag(key))
+}
+
+/// The flag that repeats a command under its key, quoted for a shell.
+pub(crate) fn key_flag(key: &str) -> String {
+    format!("--idempotency-key '{}'", key.replace('\'', r"'\''"))
 }
 
 fn next_without_quorum(refusal: &Refusal) -> String {

@@ -8,9 +8,9 @@ use types::limits::INTENT_BATCH_BYTES_MAX;
 
 use crate::commands::intent::held_back::exit_of_allowed;
 use crate::commands::read_bytes;
-use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::failure::{Exit, Failure, Outcome, key_flag};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, json_line, line, table_of};
+use crate::terminal::output::{Column, json_line, line, note, table_of};
 
 const LINES: &[Column] = &[
     ("line", &["line"]),
@@ -31,13 +31,18 @@ pub(crate) async fn run(global: &Global, file: &Path, exit_decision: bool) -> Ou
         return Err(Failure::usage(format!("{name}: empty; write one JSON object a line")));
     }
     let client = global.client()?;
-    let answers = client.submit_batch(&text).await?;
+    let key = global.idempotency_key.clone().unwrap_or_else(client::fresh_key);
+    let answers = client.submit_batch(&text, &key).await?;
     if global.output().is_json() {
         answers.iter().for_each(|found| json_line(&found.answer));
     } else {
         line(&table_of(&rows(&answers), LINES));
     }
     let exit = exit_of(&answers, exit_decision);
+    if answers.iter().any(|found| matches!(found.status(), 429 | 503)) {
+        let flag = key_flag(&key);
+        note(&format!(" next: run the same command with {flag}; decided lines are not repeated"));
+    }
     if exit_decision && matches!(exit, Exit::Done | Exit::Duplicate) {
         for found in answers.iter().filter(|found| found.verdict == Some(Verdict::Allowed)) {
             if exit_of_allowed(&client, &found.answer).await? == Exit::HeldBack {

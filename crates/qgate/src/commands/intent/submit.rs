@@ -91,10 +91,6 @@ pub(crate) struct SubmitArgs {
 pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     let exit_decision = args.exit_decision;
     if let Some(file) = &args.batch {
-        if global.idempotency_key.is_some() {
-            let what = "--idempotency-key cannot be used with --batch";
-            return Err(Failure::usage(what).next("give each line its own `request_key`"));
-        }
         return batch::run(global, file, exit_decision).await;
     }
     let intent = intent_of(args)?;
