@@ -154,10 +154,13 @@ fn a_client_certificate_stands_for_its_principal_and_nothing_else_does() {
     let list = ["--ca-file", "ca.pem", "--client-certificate", "bot.pem", "intent", "list"];
     assert_eq!(said(&site.qgate("https://localhost", &list)), "none\n");
     let submit = ["--cert", "bot.pem", "-H", "Idempotency-Key: k", "--json", r#"{"resource":"a"}"#];
-    assert!(!site.curl(0, "/v1/intents", &submit).contains("replayed"));
+    let submitted = || {
+        let answer: Value = serde_json::from_str(&site.curl(0, "/v1/intents", &submit)).unwrap();
+        answer["intentId"].as_str().unwrap().to_owned()
+    };
+    let first = submitted();
     site.as_admin(&["agent", "rotate-key", &id]);
-    let again = site.curl(0, "/v1/intents", &submit);
-    assert!(again.contains("replayed"), "its keys outlast an API key: {again}");
+    assert_eq!(submitted(), first, "its idempotency keys outlast an API key");
     site.as_admin(&["agent", "suspend", &id]);
     assert!(said(&site.qgate("https://localhost", &list)).contains("suspended"));
 }
