@@ -11,8 +11,6 @@ pub enum Bug {
     ReadsWithoutRound,
     /// A node answers linearizable reads before it has applied what they must see.
     ReadsUnapplied,
-    /// A follower retries at a leader that refuses it without a back-off.
-    NoRest,
     /// Entries count as durable before they are synced.
     EarlyCallback,
     /// A vote is answered before it is synced.
@@ -83,11 +81,10 @@ pub enum Bug {
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Self; 37] = [
+    pub const ALL: [Self; 36] = [
         Self::ReadsOwnState,
         Self::ReadsWithoutRound,
         Self::ReadsUnapplied,
-        Self::NoRest,
         Self::EarlyCallback,
         Self::UnsyncedVote,
         Self::SyncErrorIgnored,
@@ -130,7 +127,6 @@ impl Bug {
             Self::ReadsOwnState => "reads-own-state",
             Self::ReadsWithoutRound => "reads-without-round",
             Self::ReadsUnapplied => "reads-unapplied",
-            Self::NoRest => "no-rest",
             Self::EarlyCallback => "early-callback",
             Self::UnsyncedVote => "unsynced-vote",
             Self::SyncErrorIgnored => "sync-error-ignored",

@@ -56,7 +56,7 @@ struct Args {
     /// Do not search for a shorter run after a violation
     #[arg(long)]
     once: bool,
-    /// Plant a bug in every node, e.g. no-rest
+    /// Plant a bug in every node, e.g. leaf-dropped
     #[arg(long, value_name = "NAME", value_parser = bug)]
     bug: Option<Bug>,
     /// List the bugs that can be planted

@@ -10,7 +10,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use failpoints::Bug;
 use gate::log::{Committed, ProposeError};
 use ledger::Reply;
 use parking_lot::Mutex;
@@ -123,9 +122,7 @@ impl Forwarder {
             if let Err(status) = ended {
                 tracing::debug!(leader = route.leader, why = status.message(), "forwarding ended");
                 // A stopped leader refuses at once, and the next one is not known yet.
-                if !Bug::NoRest.is_planted() {
-                    tokio::time::sleep(REST).await;
-                }
+                tokio::time::sleep(REST).await;
             }
             left.into_iter().for_each(|(_, proposed)| proposed.give_back(was_sent));
         });
