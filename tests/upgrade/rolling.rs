@@ -56,7 +56,7 @@ async fn a_cluster_is_upgraded_under_load_and_can_go_back_until_its_level_is_rai
     cluster.use_gate(&Build::Released.binary());
     cluster.start_again(node);
     let (code, log) = cluster.ended(node);
-    assert!(code == Some(1) && log.contains("level"), "{code:?}: {log}");
+    assert!(code == Some(1) && log.contains("not of format 9"), "at its start: {code:?}: {log}");
     start_as(&mut cluster, node, Build::Current).await;
     load.answers(ANSWERS).await;
 
@@ -120,8 +120,7 @@ fn raise_level(cluster: &Cluster, node: u64) -> Output {
     let mut command = Command::new(Build::Current.binary());
     command.env("QGATE_ENDPOINT", cluster.text(&format!("/nodes/{}/http", place(node))));
     command.env("QGATE_API_KEY", cluster.text("/admin_key"));
-    let newest = Build::Current.feature_level().to_string();
-    command.args(["cluster", "raise-level", &newest]).output().unwrap()
+    command.args(["cluster", "raise-level"]).output().unwrap()
 }
 
 /// The level in force.

@@ -55,6 +55,14 @@ pub enum StoreError {
         /// What this build reads and writes.
         known: u64,
     },
+    /// A state whose feature level was raised by a newer build.
+    #[error("the state has feature level {found}, this build knows {known}; run a newer one")]
+    Level {
+        /// The level in force.
+        found: u32,
+        /// The newest that this build knows.
+        known: u32,
+    },
     /// Entries must be consecutive.
     #[error("log entry {found} cannot follow: {expected} is next")]
     Hole {

@@ -112,6 +112,8 @@ impl StateStore {
         let mut batch = WriteBatch::default();
         let mut hot_rows = Vec::new();
         let families = ROW_FAMILIES.map(|name| family(db, name));
+        let level_key = ledger::table::meta(ledger::table::Meta::FeatureLevel);
+        generation::put_applied(&mut batch, db, applied, written.applied.as_ref());
         for (key, value) in writes.sorted() {
             if Bug::LeafDropped.is_planted() && is_dropped(key, &self.data_dir) {
                 continue;
@@ -119,13 +121,15 @@ impl StateStore {
             if hot::is_hot(key) {
                 hot_rows.push((key.to_vec(), value.map(<[u8]>::to_vec)));
             }
+            if let Some(level) = value.filter(|_| key == level_key) {
+                generation::put_format_of(&mut batch, db, level);
+            }
             let rows = families[family_of(key)];
             match value {
                 Some(value) => batch.put_cf(rows, key, value),
                 None => batch.delete_cf(rows, key),
             }
         }
-        generation::put_applied(&mut batch, db, applied, written.applied.as_ref());
         let bytes = batch.size_in_bytes() as u64;
         crash_point("state.write.before");
         let writing = Timer::begin(&self.meters.write_seconds);

@@ -97,7 +97,11 @@ pub(crate) async fn raise_level(
         ))
     })?;
     let level = wanted.and_then(|level| u32::try_from(level).ok()).unwrap_or(known);
-    if level > known {
+    // Success would say that the upgrade is complete.
+    let is_in_vain = wanted.is_none() && known < ledger::FEATURE_LEVEL && {
+        call.read(|state, _, _| Ok(ledger::query::feature_level(state)?)).await?.0 >= known
+    };
+    if level > known || is_in_vain {
         let message =
             format!("a node supports no feature level above {known}: upgrade every node first");
         return Err(not_yet(message));

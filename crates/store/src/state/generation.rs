@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use failpoints::Bug;
-use ledger::PolicySet;
-use ledger::table::{self, Table};
+use ledger::table::{self, Meta, Table};
+use ledger::{FEATURE_LEVEL, PolicySet};
 use minicbor::{Decode, Encode};
 use parking_lot::Mutex;
 use types::codec::{CodecError, decode, encode};
@@ -39,6 +39,10 @@ const META_MEMBERSHIP: &[u8] = b"membership";
 const META_FORMAT: &[u8] = b"format";
 /// The format of the tables and their rows. A database without one has format 1.
 pub(super) const FORMAT: u64 = 9;
+/// The same rows from feature level [`GUARDED_LEVEL`] on. Builds that know only [`FORMAT`] do not
+/// look at the level of a state, and would go on with it by their older rules.
+const GUARDED_FORMAT: u64 = 10;
+const GUARDED_LEVEL: u32 = 6;
 
 /// The column family of a row. Stored replies are few, and every command looks for one that does
 /// not exist: in a small family that is fast. Tables that make up most of the bytes and grow at
@@ -198,14 +202,29 @@ pub(super) fn put_applied(
     }
 }
 
+/// Adds the format that a new feature level needs to a batch, after [`put_applied`].
+pub(super) fn put_format_of(batch: &mut WriteBatch, db: &DB, level: &[u8]) {
+    if decode::<u32>(level, "feature level").is_ok_and(|level| level >= GUARDED_LEVEL) {
+        batch.put_cf(family(db, META), META_FORMAT, encode(&GUARDED_FORMAT));
+    }
+}
+
 pub(super) fn applied(db: &DB, options: &ReadOptions) -> Result<Option<AppliedMeta>, StoreError> {
     let meta = family(db, META);
     let read = |key| db.get_cf_opt(meta, key, options).context("read the applied entry");
     let Some(bytes) = read(META_APPLIED)? else { return Ok(None) };
     let damaged = |error: CodecError| StoreError::damaged(error.to_string());
     let format = read(META_FORMAT)?.map(|bytes| decode(&bytes, "format").map_err(damaged));
-    if format.transpose()? != Some(FORMAT) {
+    if !matches!(format.transpose()?, Some(FORMAT | GUARDED_FORMAT)) {
         return Err(StoreError::Format { known: FORMAT });
+    }
+    let key = table::meta(Meta::FeatureLevel);
+    let level = db.get_cf_opt(family(db, ROW_FAMILIES[family_of(&key)]), &key, options);
+    if let Some(level) = level.context("read the feature level")? {
+        let level = decode(&level, "feature level").map_err(damaged)?;
+        if level > FEATURE_LEVEL {
+            return Err(StoreError::Level { found: level, known: FEATURE_LEVEL });
+        }
     }
     let stored: StoredApplied = decode(&bytes, "applied entry").map_err(damaged)?;
     let membership = read(META_MEMBERSHIP)?.unwrap_or_default();

@@ -123,6 +123,23 @@ fn a_restart_gives_back_rows_and_applied_entry() {
 }
 
 #[test]
+fn a_state_of_a_newer_feature_level_is_not_opened() {
+    for (level, opens) in [(ledger::FEATURE_LEVEL, true), (ledger::FEATURE_LEVEL + 1, false)] {
+        let dir = tempfile::tempdir().expect("dir");
+        let store = StateStore::open(dir.path()).expect("open");
+        let mut writes = Writes::new();
+        let key = ledger::table::meta(ledger::table::Meta::FeatureLevel);
+        writes.insert(&key, Some(&types::codec::encode(&level)));
+        let applied = store::state::AppliedMeta { index: 1, applied: vec![1], membership: vec![] };
+        store.write(&writes, &applied).expect("written");
+        store.flush().expect("flush");
+        drop(store);
+        let again = StateStore::open(dir.path()).map(drop);
+        assert_eq!(again.is_ok(), opens, "{again:?}");
+    }
+}
+
+#[test]
 fn the_rows_of_another_build_are_not_read() {
     let dir = tempfile::tempdir().expect("dir");
     let store = StateStore::open(dir.path()).expect("open");

@@ -11,7 +11,7 @@ use types::limits::CLUSTER_CHANGE_MS_MAX;
 use crate::commands::agent::seconds;
 use crate::commands::cluster::certificates::CertificatesArgs;
 use crate::commands::cluster::restore::{ForceNewArgs, RestoreArgs};
-use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::output::{Column, harmless, line, note};
 
@@ -148,7 +148,10 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand) -> Outcome {
             let body = args.level.map_or_else(|| json!({}), |level| json!({ "level": level }));
             let request = Request::post(&["v1", "cluster", "raise-level"], &body)
                 .expecting(&[("feature_level", Shape::Number)]);
-            global.output().fields(&global.client()?.send(request).await?.body, RAISED);
+            let raised = global.client()?.send(request).await.map_err(|error| {
+                Failure::from(error).next_if_unknown("this node runs an older build: upgrade it")
+            })?;
+            global.output().fields(&raised.body, RAISED);
             Ok(Exit::Done)
         }
         ClusterCommand::TransferLeader(args) => {
@@ -179,6 +182,14 @@ async fn status(global: &Global) -> Outcome {
 /// Warnings of the queried node.
 fn say_more(body: &Value) {
     let text = |value: &Value, name: &str| harmless(value[name].as_str().unwrap_or_default());
+    if body["leader_id"].is_null() {
+        line("\nwarning: the queried node hears no leader, so it decides nothing");
+    }
+    for node in body["nodes"].as_array().into_iter().flatten() {
+        if node["healthy"].is_null() {
+            line(&format!("\nwarning: node {}: it does not answer the queried node", node["id"]));
+        }
+    }
     if let Some(over) = body.get("lead_given_away").filter(|over| !over.is_null()) {
         let (why, ago) = (text(over, "why"), &over["seconds_ago"]);
         line(&format!("\nthe queried node transferred leadership {ago} s ago: {why}"));
