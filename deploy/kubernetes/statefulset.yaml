@@ -77,8 +77,8 @@ spec:
           # Until the Service has stopped sending new connections here.
           lifecycle:
             preStop: {exec: {command: [sleep, "5"]}}
-          # For some 100 intents a second (docs/deployment.md). No CPU limit: a throttled leader
-          # misses its heartbeats.
+          # With the volume below, for 50 million intents (docs/deployment.md#capacity). No CPU
+          # limit: a throttled leader misses its heartbeats.
           resources:
             requests: {cpu: "1", memory: 2Gi}
             limits: {memory: 2Gi}

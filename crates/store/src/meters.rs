@@ -26,6 +26,7 @@ pub(crate) struct Database {
     memtable_bytes: Gauge,
     immutable_memtables: Gauge,
     block_cache_bytes: Gauge,
+    table_readers_bytes: Gauge,
     pending_compaction_bytes: Gauge,
 }
 
@@ -37,6 +38,7 @@ impl Database {
             memtable_bytes: telemetry::ROCKSDB_MEMTABLE_BYTES.gauge(&[name]),
             immutable_memtables: telemetry::ROCKSDB_IMMUTABLE_MEMTABLES.gauge(&[name]),
             block_cache_bytes: telemetry::ROCKSDB_BLOCK_CACHE_BYTES.gauge(&[name]),
+            table_readers_bytes: telemetry::ROCKSDB_TABLE_READERS_BYTES.gauge(&[name]),
             pending_compaction_bytes: telemetry::ROCKSDB_PENDING_COMPACTION_BYTES.gauge(&[name]),
         }
     }
@@ -54,6 +56,7 @@ impl Database {
         set(&self.memtable_bytes, sum(properties::CUR_SIZE_ALL_MEM_TABLES));
         set(&self.immutable_memtables, sum(properties::NUM_IMMUTABLE_MEM_TABLE));
         set(&self.pending_compaction_bytes, sum(properties::ESTIMATE_PENDING_COMPACTION_BYTES));
+        set(&self.table_readers_bytes, sum(properties::ESTIMATE_TABLE_READERS_MEM));
         let cached = values(properties::BLOCK_CACHE_USAGE).and_then(|found| match caches {
             Caches::Own => Some(found.iter().sum()),
             Caches::Shared => found.into_iter().max(),

@@ -268,6 +268,8 @@ table! {
     ROCKSDB_IMMUTABLE_MEMTABLES: Gauge in Count, "gate_rocksdb_immutable_memtables" ["database"];
     /// Bytes in the block cache.
     ROCKSDB_BLOCK_CACHE_BYTES: Gauge in Bytes, "gate_rocksdb_block_cache_bytes" ["database"];
+    /// Memory for the indexes and filters of SST files; it grows with the data.
+    ROCKSDB_TABLE_READERS_BYTES: Gauge in Bytes, "gate_rocksdb_table_readers_bytes" ["database"];
     /// Estimated bytes that compaction has yet to rewrite.
     ROCKSDB_PENDING_COMPACTION_BYTES: Gauge in Bytes,
         "gate_rocksdb_pending_compaction_bytes" ["database"];

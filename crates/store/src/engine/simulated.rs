@@ -328,6 +328,7 @@ pub(crate) mod properties {
     pub(crate) const CUR_SIZE_ALL_MEM_TABLES: &PropName = &PropName;
     pub(crate) const NUM_IMMUTABLE_MEM_TABLE: &PropName = &PropName;
     pub(crate) const ESTIMATE_PENDING_COMPACTION_BYTES: &PropName = &PropName;
+    pub(crate) const ESTIMATE_TABLE_READERS_MEM: &PropName = &PropName;
     pub(crate) const BLOCK_CACHE_USAGE: &PropName = &PropName;
 }
 
