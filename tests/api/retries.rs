@@ -54,6 +54,12 @@ fn the_advice_after_a_lost_answer_makes_no_second_change() {
         assert!(again.status.success(), "{again:?}");
         assert_eq!(count(words[0]), before + 1, "{words:?}");
     }
+    let freeze = ["freeze", "resource", "mail.*", "--reason", "outage"];
+    let advice = String::from_utf8(run(&lossy, &freeze).stderr).unwrap();
+    assert!(advice.contains("unknown: run the same command again"), "{advice}");
+    assert!(run(node, &freeze).status.success());
+    let freezes = run(node, &["freeze", "--list", "--output", "json"]).stdout;
+    assert_eq!(String::from_utf8(freezes).unwrap().matches("outage").count(), 1);
     let closed = format!("http://127.0.0.1:{}", base_port());
     let unsent = String::from_utf8(run(&closed, &submit).stderr).unwrap();
     assert!(unsent.contains("start a node"), "nothing was sent, so nothing is unknown: {unsent}");

@@ -47,6 +47,8 @@ pub struct FailedAttempt {
     pub endpoint: String,
     /// What went wrong.
     pub what: String,
+    /// It was a change, and may have arrived.
+    pub may_have_changed: bool,
     /// See [`Error::open_key`].
     pub open_key: Option<String>,
 }
@@ -77,7 +79,7 @@ impl Error {
 
 impl FailedAttempt {
     pub(crate) fn at(endpoint: &Endpoint, what: String) -> Self {
-        Self { endpoint: endpoint.to_string(), what, open_key: None }
+        Self { endpoint: endpoint.to_string(), what, may_have_changed: false, open_key: None }
     }
 }
 

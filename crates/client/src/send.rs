@@ -287,7 +287,9 @@ impl Client {
             match unavailable {
                 Some(refusal) if over => return Err(Error::NoQuorum(Box::new(refusal))),
                 None if over || backoff.rounds() >= SILENT_ROUNDS_MAX => {
-                    return Err(Error::Unreachable(silent));
+                    let may_have_changed = *may_have_happened && request.method != Method::Get;
+                    let marked = |attempt| FailedAttempt { may_have_changed, ..attempt };
+                    return Err(Error::Unreachable(silent.into_iter().map(marked).collect()));
                 }
                 _ => tokio::time::sleep(pause).await,
             }

@@ -56,6 +56,9 @@ pub(crate) async fn ready(call: Call) -> Result<Success, Problem> {
     ];
     let passed = checks.iter().all(|(_, passed, _)| *passed);
     let mut body = json!({ "status": if passed { "ok" } else { "unavailable" } });
+    if let Some((name, ..)) = checks.iter().find(|(_, passed, _)| !passed) {
+        body["message"] = format!("not ready: the check `{name}` failed").into();
+    }
     let failed = lesser.iter().filter(|(_, passed, _)| !passed).map(|(name, _, _)| *name);
     let failed: Vec<&str> = failed.collect();
     if !failed.is_empty() {

@@ -22,6 +22,7 @@ use crate::dev::keys;
 use crate::dev::ports::Ports;
 use crate::dev::state::{Common, DevDir, DevFile, DevKeys, DevNode, DevSet, write_config};
 use crate::files;
+use crate::node::listeners::BIND_WITHIN;
 use crate::node::signals::StopSignals;
 use crate::policy_files::{Sources, shown};
 use crate::terminal::failure::{Exit, Failure, Outcome};
@@ -94,12 +95,21 @@ pub(crate) async fn run(args: DevArgs) -> Outcome {
     let policies = args.policies.as_deref().map(read_policies).transpose()?;
     let has_data = |id: &u16| args.data.join(format!("node-{id}")).join("data").is_dir();
     let known = (1..).take_while(has_data).last();
+    if let Some(known) = known.filter(|known| args.nodes.is_some_and(|nodes| nodes < *known)) {
+        let what = format!("the cluster of this directory has {known} nodes");
+        return Err(Failure::usage(what).next(format!("use --nodes {known}")));
+    }
     let ports = Ports::row(args.base_port, args.nodes.or(known).unwrap_or(1))?;
     let (open_registration, secrets) = (args.open_registration, secrets(&args)?);
     let mut stop = StopSignals::new()?;
     let dir = DevDir::take(&args.data)?;
-    for ports in &ports {
-        ports.check_free().map_err(|failure| dir.blamed(failure))?;
+    // A node that has just died may hold its ports for a moment.
+    let ends = Instant::now() + BIND_WITHIN;
+    while let Err(failure) = ports.iter().try_for_each(|ports| ports.check_free()) {
+        if Instant::now() >= ends {
+            return Err(dir.blamed(failure));
+        }
+        tokio::time::sleep(ASK_EVERY).await;
     }
     dir.withdraw()?;
     let tls = args.tls.then(|| certify_listeners(dir.path())).transpose()?;

@@ -21,7 +21,7 @@ use crate::terminal::failure::Failure;
 /// How often certificate and key files are checked for changes.
 pub(crate) const RELOAD_EVERY: Duration = Duration::from_secs(1);
 /// How long a port that is in use is tried again, and how often.
-const BIND_WITHIN: Duration = Duration::from_secs(2);
+pub(crate) const BIND_WITHIN: Duration = Duration::from_secs(2);
 const BIND_EVERY: Duration = Duration::from_millis(50);
 
 /// Where they listen.

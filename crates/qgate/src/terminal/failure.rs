@@ -132,6 +132,9 @@ impl From<Error> for Failure {
             {
                 (Exit::Unreachable, None)
             }
+            Error::Unreachable(tried) if tried.iter().any(|one| one.may_have_changed) => {
+                (Exit::Unreachable, Some(RUN_AGAIN.into()))
+            }
             Error::Unreachable(_) => (
                 Exit::Unreachable,
                 Some("start a node (`qgate dev`), or name one that runs with --endpoint".into()),
@@ -154,6 +157,9 @@ impl From<Error> for Failure {
     }
 }
 
+/// For changes without a key: they set a value, so a second run changes nothing more.
+const RUN_AGAIN: &str = "the outcome is unknown: run the same command again to learn it";
+
 /// Another run would draw another key, and make the change a second time.
 fn next_if_open(key: &str) -> String {
     format!("the outcome is unknown: run the same command with {} to learn it", key_flag(key))
@@ -166,7 +172,7 @@ pub(crate) fn key_flag(key: &str) -> String {
 
 fn next_without_quorum(refusal: &Refusal) -> String {
     if refusal.body.get("outcome").and_then(|outcome| outcome.as_str()) == Some("unknown") {
-        return "the outcome is unknown: run the same command again to learn it".into();
+        return RUN_AGAIN.into();
     }
     "see which nodes are unreachable with `qgate cluster status`, then run the command again".into()
 }
@@ -178,6 +184,9 @@ fn next_after(refusal: &Refusal) -> Option<String> {
         }
         (Some("cluster_change_refused"), _) => {
             "see the nodes and voters with `qgate cluster status`"
+        }
+        (Some("quota_exceeded"), _) => {
+            "run it again after that time, or ask an admin to raise it with `qgate quota set`"
         }
         (Some("self_approval"), _) => "ask another reviewer",
         (Some("policy_version_mismatch"), _) => {

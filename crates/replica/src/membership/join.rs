@@ -177,8 +177,8 @@ pub(crate) async fn take_in(
     match core.address_of(node) {
         Some(known) if known.incarnation != incarnation => {
             return Err(Status::already_exists(format!(
-                "node {node} is a member with other data; a node that lost its data is removed \
-                 and joins under a new id"
+                "node {node} is a member with other data; a node that lost its data joins under a \
+                 new id, and then the old one is removed"
             )));
         }
         Some(known) => {

@@ -102,7 +102,7 @@ impl PeerService {
         {
             return Err(Status::failed_precondition(format!(
                 "node {from} calls with other data than the cluster knows it by; a node that lost \
-                 its data is removed and joins under a new id"
+                 its data joins under a new id, and then the old one is removed"
             )));
         }
         Ok((core, from))

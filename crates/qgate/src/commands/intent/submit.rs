@@ -23,6 +23,7 @@ const SUBMITTED: &[Column] = &[
     ("reason", &["blockReason", "block_reason"]),
     ("first is", &["existingStatus"]),
     ("window ends", &["windowEndsAt"]),
+    ("limit ends", &["rate_limit_ends_at"]),
     ("risk", &["riskLevel"]),
     ("expires", &["expiresAt"]),
 ];
