@@ -133,11 +133,13 @@ impl StateStore {
         let bytes = batch.size_in_bytes() as u64;
         crash_point("state.write.before");
         let writing = Timer::begin(&self.meters.write_seconds);
+        generation.hot.writing();
         engine::write(db, batch, false).context("write the state")?;
         writing.done();
-        if !Bug::HotRowsStale.is_planted() {
-            generation.hot.written(hot_rows);
+        if Bug::HotRowsStale.is_planted() {
+            hot_rows.clear();
         }
+        generation.hot.written(hot_rows, applied.index);
         crash_point("state.write.after");
         written.unflushed_bytes += bytes;
         written.applied = Some(applied.clone());

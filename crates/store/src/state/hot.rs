@@ -2,15 +2,16 @@
 //! counters.
 //!
 //! Promise: a cached row equals the stored one; a write that changes it changes both.
-//! Invariant: a row that was read is cached only if nothing was written meanwhile.
+//! Invariant: a row that was read is cached only if nothing was written meanwhile, and a view uses
+//! the cache only until the next write.
 
 use std::collections::HashMap;
 
-use ledger::table::Table;
+use ledger::table::{self, Table};
 use parking_lot::Mutex;
 
 /// Tables with few rows that are read all the time.
-const TABLES: [Table; 11] = [
+const TABLES: [Table; 12] = [
     Table::Meta,
     Table::Namespaces,
     Table::Keys,
@@ -22,7 +23,10 @@ const TABLES: [Table; 11] = [
     Table::DuplicateCount,
     Table::ApprovalWaits,
     Table::QuotaUse,
+    Table::Freezes,
 ];
+/// Bytes of the namespace and the table, with which a key begins.
+const PREFIX: usize = 5;
 /// The most rows in the cache.
 const ROWS_MAX: usize = 4_096;
 
@@ -34,6 +38,18 @@ pub(super) struct Hot(Mutex<RowCache>);
 struct RowCache {
     rows: HashMap<Vec<u8>, Option<Vec<u8>>>,
     writes: u64,
+    /// The database may be ahead of the cache.
+    is_writing: bool,
+    /// The entry of the last write.
+    applied: Option<u64>,
+}
+
+/// The state between two writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Moment {
+    pub(super) writes: u64,
+    /// Unknown before the first write.
+    pub(super) applied: Option<u64>,
 }
 
 /// What the cache knows about a row.
@@ -49,20 +65,38 @@ pub(super) fn is_hot(key: &[u8]) -> bool {
     key.get(4).is_some_and(|table| TABLES.iter().any(|hot| *hot as u8 == *table))
 }
 
+/// Whether a range is all freezes of a namespace. They are looked for with every intent, and there
+/// are hardly ever any: that is cached as an absent row under the start of the range.
+pub(super) fn is_usually_empty(from: &[u8], to: &[u8]) -> bool {
+    from.len() == PREFIX && from[PREFIX - 1] == Table::Freezes as u8 && to == table::end_of(from)
+}
+
 impl Hot {
-    /// Looks a hot row up.
-    pub(super) fn get(&self, key: &[u8]) -> CachedRow {
+    /// `None` during a write.
+    pub(super) fn moment(&self) -> Option<Moment> {
         let kept = self.0.lock();
+        (!kept.is_writing).then_some(Moment { writes: kept.writes, applied: kept.applied })
+    }
+
+    /// Looks a hot row up, as it was after so many writes, or as it is now.
+    pub(super) fn get(&self, key: &[u8], after: Option<u64>) -> CachedRow {
+        let kept = self.0.lock();
+        let writes = after.unwrap_or(kept.writes);
         match kept.rows.get(key) {
-            Some(row) => CachedRow::Row(row.clone()),
-            None => CachedRow::Nothing { writes: kept.writes },
+            Some(row) if writes == kept.writes => CachedRow::Row(row.clone()),
+            _ => CachedRow::Nothing { writes },
         }
+    }
+
+    /// A write of the database begins.
+    pub(super) fn writing(&self) {
+        self.0.lock().is_writing = true;
     }
 
     /// Caches a row that was read after this many writes.
     pub(super) fn keep(&self, writes: u64, key: &[u8], row: Option<&[u8]>) {
         let mut kept = self.0.lock();
-        if kept.writes != writes {
+        if kept.writes != writes || kept.is_writing {
             return;
         }
         if kept.rows.len() >= ROWS_MAX {
@@ -71,11 +105,14 @@ impl Hot {
         kept.rows.insert(key.to_vec(), row.map(<[u8]>::to_vec));
     }
 
-    /// Updates the cache with rows that were written.
-    pub(super) fn written(&self, rows: Vec<(Vec<u8>, Option<Vec<u8>>)>) {
+    /// Updates the cache with the rows that were written up to this entry.
+    pub(super) fn written(&self, rows: Vec<(Vec<u8>, Option<Vec<u8>>)>, applied: u64) {
         let mut kept = self.0.lock();
-        kept.writes += 1;
+        (kept.writes, kept.is_writing, kept.applied) = (kept.writes + 1, false, Some(applied));
         for (key, row) in rows {
+            if key[PREFIX - 1] == Table::Freezes as u8 {
+                kept.rows.remove(&key[..PREFIX]);
+            }
             if let Some(known) = kept.rows.get_mut(&key) {
                 *known = row;
             }
@@ -88,7 +125,7 @@ mod tests {
     use super::*;
 
     fn row(hot: &Hot, key: &[u8]) -> Option<Option<Vec<u8>>> {
-        match hot.get(key) {
+        match hot.get(key, None) {
             CachedRow::Row(row) => Some(row),
             CachedRow::Nothing { .. } => None,
         }
@@ -99,12 +136,14 @@ mod tests {
         let key = [0, 0, 0, 0, Table::Meta as u8, 3];
         let hot = Hot::default();
         assert!(is_hot(&key) && !is_hot(&[0, 0, 0, 0, Table::Leaves as u8]) && !is_hot(&[]));
-        let CachedRow::Nothing { writes } = hot.get(&key) else { panic!("nothing is kept yet") };
+        let CachedRow::Nothing { writes } = hot.get(&key, None) else {
+            panic!("nothing is kept yet")
+        };
         hot.keep(writes, &key, None);
         assert_eq!(row(&hot, &key), Some(None), "known to be absent");
-        hot.written(vec![(key.to_vec(), Some(vec![1]))]);
+        hot.written(vec![(key.to_vec(), Some(vec![1]))], 1);
         assert_eq!(row(&hot, &key), Some(Some(vec![1])));
-        hot.written(vec![(key.to_vec(), None)]);
+        hot.written(vec![(key.to_vec(), None)], 1);
         assert_eq!(row(&hot, &key), Some(None));
     }
 
@@ -112,8 +151,13 @@ mod tests {
     fn a_row_read_before_a_write_is_not_kept_after_it() {
         let key = [0, 0, 0, 0, Table::Meta as u8, 4];
         let hot = Hot::default();
-        let CachedRow::Nothing { writes } = hot.get(&key) else { panic!("nothing is kept yet") };
-        hot.written(Vec::new());
+        let CachedRow::Nothing { writes } = hot.get(&key, None) else {
+            panic!("nothing is kept yet")
+        };
+        hot.writing();
+        hot.keep(writes, &key, Some(b"old or new"));
+        assert_eq!((hot.moment(), row(&hot, &key)), (None, None));
+        hot.written(Vec::new(), 1);
         hot.keep(writes, &key, Some(b"old"));
         assert_eq!(row(&hot, &key), None);
     }

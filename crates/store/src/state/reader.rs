@@ -18,7 +18,7 @@ use crate::engine::{DB, DBRawIterator, ReadOptions, SnapshotWithThreadMode, fami
 use crate::error::{Context as _, StoreError};
 
 use super::generation::{self, Generation, ROW_FAMILIES, family_of};
-use super::hot::{self, CachedRow};
+use super::hot::{self, CachedRow, Moment};
 
 /// Reads rows of one generation.
 pub(super) struct Reader<'g> {
@@ -27,33 +27,47 @@ pub(super) struct Reader<'g> {
     point: ReadOptions,
     /// Whether reads fill the block cache.
     fills_cache: bool,
+    /// That of the snapshot, if hot rows may come from their cache.
+    moment: Option<Moment>,
 }
 
 impl<'g> Reader<'g> {
     /// The current rows; for the only writer.
     pub(super) fn live(generation: &'g Generation) -> Self {
-        Self { generation, snapshot: None, point: ReadOptions::default(), fills_cache: true }
+        let point = ReadOptions::default();
+        Self { generation, snapshot: None, point, fills_cache: true, moment: None }
     }
 
     /// A consistent view, whatever is written later.
     pub(super) fn frozen(generation: &'g Generation) -> Self {
+        let before = generation.hot.moment();
         let snapshot = generation.db().snapshot();
+        let moment = generation.hot.moment().filter(|after| Some(*after) == before);
         let mut point = ReadOptions::default();
         point.set_snapshot(&snapshot);
-        Self { generation, snapshot: Some(snapshot), point, fills_cache: true }
+        Self { generation, snapshot: Some(snapshot), point, fills_cache: true, moment }
     }
 
     /// The same for large scans.
     pub(super) fn passing(generation: &'g Generation) -> Self {
         let mut reader = Self::frozen(generation);
         reader.point.fill_cache(false);
-        reader.fills_cache = false;
+        (reader.fills_cache, reader.moment) = (false, None);
         reader
     }
 
     /// The entry up to which these rows are applied.
     pub(super) fn applied_index(&self) -> Result<Option<u64>, StoreError> {
-        generation::applied_index(self.generation.db(), &self.point)
+        match self.moment.and_then(|moment| moment.applied) {
+            Some(known) => Ok(Some(known)),
+            None => generation::applied_index(self.generation.db(), &self.point),
+        }
+    }
+
+    /// `None` if this reader must not use the cache of hot rows.
+    fn cached(&self, key: &[u8]) -> Option<CachedRow> {
+        let after = self.moment.map(|moment| moment.writes);
+        (self.snapshot.is_none() || after.is_some()).then(|| self.generation.hot.get(key, after))
     }
 
     fn iterator(
@@ -82,21 +96,66 @@ impl<'g> Reader<'g> {
 
 impl Read for Reader<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
-        if self.snapshot.is_some() || !hot::is_hot(key) {
-            return Ok(self.stored(key)?);
-        }
-        let hot = &self.generation.hot;
-        match hot.get(key) {
-            CachedRow::Row(row) => Ok(row),
-            CachedRow::Nothing { writes } => {
+        match if hot::is_hot(key) { self.cached(key) } else { None } {
+            None => Ok(self.stored(key)?),
+            Some(CachedRow::Row(row)) => Ok(row),
+            Some(CachedRow::Nothing { writes }) => {
                 let row = self.stored(key)?;
-                hot.keep(writes, key, row.as_deref());
+                self.generation.hot.keep(writes, key, row.as_deref());
                 Ok(row)
             }
         }
     }
 
     fn scan(
+        &self,
+        from: &[u8],
+        to: &[u8],
+        direction: Direction,
+        visit: &mut Visit<'_>,
+    ) -> Result<(), Fault> {
+        match if hot::is_usually_empty(from, to) { self.cached(from) } else { None } {
+            None => self.scan_stored(from, to, direction, visit),
+            Some(CachedRow::Row(_)) => Ok(()),
+            Some(CachedRow::Nothing { writes }) => {
+                let mut is_empty = true;
+                self.scan_stored(from, to, direction, &mut |key, value| {
+                    is_empty = false;
+                    visit(key, value)
+                })?;
+                if is_empty {
+                    self.generation.hot.keep(writes, from, None);
+                }
+                Ok(())
+            }
+        }
+    }
+
+    fn compiled(&self, namespace: NamespaceId, version: u64) -> Result<Arc<PolicySet>, Fault> {
+        self.generation.policies.get_or(namespace, version, || {
+            self.document(&table::policy_compiled(namespace, version), "policy set")
+        })
+    }
+
+    fn destinations(
+        &self,
+        namespace: NamespaceId,
+        version: u64,
+    ) -> Result<Arc<Vec<Destination>>, Fault> {
+        self.generation.destinations.get_or(namespace, version, || {
+            self.document(&table::destinations(namespace, version), "destinations")
+        })
+    }
+
+    fn channels(&self, namespace: NamespaceId, version: u64) -> Result<Arc<Vec<Channel>>, Fault> {
+        self.generation.channels.get_or(namespace, version, || {
+            self.document(&table::channels(namespace, version), "channels")
+        })
+    }
+}
+
+impl Reader<'_> {
+    fn scan_stored(
         &self,
         from: &[u8],
         to: &[u8],
@@ -131,30 +190,6 @@ impl Read for Reader<'_> {
         }
     }
 
-    fn compiled(&self, namespace: NamespaceId, version: u64) -> Result<Arc<PolicySet>, Fault> {
-        self.generation.policies.get_or(namespace, version, || {
-            self.document(&table::policy_compiled(namespace, version), "policy set")
-        })
-    }
-
-    fn destinations(
-        &self,
-        namespace: NamespaceId,
-        version: u64,
-    ) -> Result<Arc<Vec<Destination>>, Fault> {
-        self.generation.destinations.get_or(namespace, version, || {
-            self.document(&table::destinations(namespace, version), "destinations")
-        })
-    }
-
-    fn channels(&self, namespace: NamespaceId, version: u64) -> Result<Arc<Vec<Channel>>, Fault> {
-        self.generation.channels.get_or(namespace, version, || {
-            self.document(&table::channels(namespace, version), "channels")
-        })
-    }
-}
-
-impl Reader<'_> {
     fn stored(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let db = self.generation.db();
         let rows = family(db, ROW_FAMILIES[family_of(key)]);

@@ -6,3 +6,4 @@ mod common;
 mod compiler;
 mod log;
 mod state;
+mod views;

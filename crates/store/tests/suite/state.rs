@@ -14,7 +14,12 @@ use tempfile::TempDir;
 
 use crate::common;
 
-fn scan(read: &dyn Read, from: &[u8], to: &[u8], direction: Direction) -> Vec<(Vec<u8>, Vec<u8>)> {
+pub(crate) fn scan(
+    read: &dyn Read,
+    from: &[u8],
+    to: &[u8],
+    direction: Direction,
+) -> Vec<(Vec<u8>, Vec<u8>)> {
     let mut rows = Vec::new();
     read.scan(from, to, direction, &mut |key, value| {
         rows.push((key.to_vec(), value.to_vec()));

@@ -1,0 +1,43 @@
+//! Views of the state while it is written.
+
+use ledger::table::Table;
+use ledger::{Direction, Read, Writes};
+use store::state::StateStore;
+
+use crate::common::{applied, key};
+use crate::state::scan;
+
+/// Views share a cache of some rows, and of the absence of freezes.
+#[test]
+fn views_see_whole_writes_while_they_share_cached_rows() {
+    const WRITES: u64 = 20_000;
+    let dir = tempfile::tempdir().expect("dir");
+    let store = StateStore::open(dir.path()).expect("open");
+    let [hot, cold, freeze] = [Table::Agents, Table::Intents, Table::Freezes].map(|t| key(1, t, 1));
+    let (from, to) = (&freeze[..5], ledger::table::end_of(&freeze[..5]));
+    let value = |index: u64| index.to_be_bytes().to_vec();
+    let look = |view: &dyn Read, index: Option<u64>| {
+        for row in [&hot, &cold, &hot] {
+            assert_eq!(view.get(row).expect("get"), index.map(value));
+        }
+        let freezes = scan(view, from, &to, Direction::Ascending).len();
+        assert_eq!(freezes == 1, index.is_some_and(|index| index % 3 == 0), "{index:?}");
+        index
+    };
+    std::thread::scope(|threads| {
+        let writer = threads.spawn(|| {
+            for index in 1..=WRITES {
+                let writes = Writes::from([
+                    (hot.clone(), Some(value(index))),
+                    (cold.clone(), Some(value(index))),
+                    (freeze.clone(), (index % 3 == 0).then(Vec::new)),
+                ]);
+                store.write(&writes, &applied(index)).expect("write");
+            }
+        });
+        while !writer.is_finished() {
+            store.with_view(look).expect("view");
+        }
+    });
+    assert_eq!(store.with_view(look).expect("view"), Some(WRITES));
+}
