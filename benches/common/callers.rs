@@ -91,9 +91,9 @@ impl Reads {
         Ok(Self { connection, requests })
     }
 
-    /// The request of each intent.
-    pub(crate) fn requests(ids: &[String]) -> Arc<[String]> {
-        ids.iter().map(|id| format!("GET /v1/intents/{id}")).collect()
+    /// The request of each intent, with this query.
+    pub(crate) fn requests(ids: &[String], query: &str) -> Arc<[String]> {
+        ids.iter().map(|id| format!("GET /v1/intents/{id}{query}")).collect()
     }
 }
 

@@ -114,8 +114,14 @@ impl Gates {
         Ok(callers)
     }
 
-    pub(crate) async fn reads(&self, node: u64, count: u16, ids: &[String]) -> Result<Vec<Reads>> {
-        let requests = Reads::requests(ids);
+    pub(crate) async fn reads(
+        &self,
+        node: u64,
+        count: u16,
+        ids: &[String],
+        query: &str,
+    ) -> Result<Vec<Reads>> {
+        let requests = Reads::requests(ids, query);
         let (address, mut callers) = (self.address(node)?, Vec::new());
         for _ in 0..count {
             let key = self.cluster.text("/agent_key");

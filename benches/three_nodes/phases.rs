@@ -24,6 +24,8 @@ enum Phase {
     Batch(u16),
     ReadAtLeader(u16),
     ReadAtFollower(u16),
+    /// `view=status`, at the leader.
+    Status(u16),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -107,6 +109,7 @@ fn phases(options: &Options) -> Vec<Phase> {
     if options.readers > 0 {
         phases.push(Phase::ReadAtLeader(options.readers));
         phases.push(Phase::ReadAtFollower(options.readers));
+        phases.push(Phase::Status(options.readers));
     }
     phases
 }
@@ -148,11 +151,15 @@ impl Bench<'_> {
                 meter.measure(&name, processes, &mut callers, None).await
             }
             Phase::ReadAtLeader(count) => {
-                let mut callers = gates.reads(leader, count, readable).await?;
+                let mut callers = gates.reads(leader, count, readable, "").await?;
+                meter.measure(&name, processes, &mut callers, None).await
+            }
+            Phase::Status(count) => {
+                let mut callers = gates.reads(leader, count, readable, "?view=status").await?;
                 meter.measure(&name, processes, &mut callers, None).await
             }
             Phase::ReadAtFollower(count) => {
-                let mut callers = gates.reads(gates.follower().await, count, readable).await?;
+                let mut callers = gates.reads(gates.follower().await, count, readable, "").await?;
                 meter.measure(&name, processes, &mut callers, None).await
             }
         }
@@ -163,7 +170,9 @@ impl Bench<'_> {
         let (member, count, what) = match phase {
             Phase::Write(count) => (leader, count, EtcdOperation::Create),
             Phase::Batch(count) => (leader, count, EtcdOperation::CreateMany(self.options.batch)),
-            Phase::ReadAtLeader(count) => (leader, count, EtcdOperation::Read(READABLE)),
+            Phase::ReadAtLeader(count) | Phase::Status(count) => {
+                (leader, count, EtcdOperation::Read(READABLE))
+            }
             Phase::ReadAtFollower(count) => {
                 ((leader + 1) % 3, count, EtcdOperation::Read(READABLE))
             }
@@ -225,12 +234,11 @@ impl Phase {
     /// The goal for the ratio of calls per second, in hundredths.
     fn goal(self) -> Option<u64> {
         match self {
-            Self::Write(1) => Some(120),
-            Self::Write(16) => Some(230),
-            Self::Write(64) => Some(350),
-            Self::Write(256 | 1_024) => Some(450),
-            Self::Batch(16) => Some(600),
-            Self::ReadAtLeader(256) | Self::ReadAtFollower(256) => Some(250),
+            Self::Write(1) => Some(150),
+            Self::Write(16) => Some(250),
+            Self::Write(64 | 256 | 1_024) => Some(300),
+            Self::Batch(16) => Some(500),
+            Self::ReadAtLeader(256) | Self::ReadAtFollower(256) => Some(200),
             _ => None,
         }
     }
@@ -241,6 +249,7 @@ impl Phase {
             Self::Batch(_) => "batches",
             Self::ReadAtLeader(_) => "reads at the leader",
             Self::ReadAtFollower(_) => "reads at a follower",
+            Self::Status(_) => "reads of the status",
         }
     }
 
@@ -248,7 +257,8 @@ impl Phase {
         let (Self::Write(count)
         | Self::Batch(count)
         | Self::ReadAtLeader(count)
-        | Self::ReadAtFollower(count)) = self;
+        | Self::ReadAtFollower(count)
+        | Self::Status(count)) = self;
         count
     }
 

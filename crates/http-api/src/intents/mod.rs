@@ -11,6 +11,7 @@ pub(crate) mod offline;
 pub(crate) mod payload_changes;
 pub(crate) mod read;
 pub(crate) mod simulate;
+pub(crate) mod status;
 pub(crate) mod submit;
 pub(crate) mod submitted;
 pub(crate) mod view;

@@ -18,10 +18,18 @@ use crate::approvals::evidence::{EvidenceKey, read_evidence};
 use crate::intents::detail::Rows;
 use crate::intents::diff;
 use crate::intents::equals;
+use crate::intents::status::StatusView;
 use crate::request::call::{Authed, bounded, read_problem};
 use crate::request::spans::wait_ms;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
+
+/// How much of an intent is shown.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum View {
+    Full,
+    Status,
+}
 
 /// `GET /v1/intents/{id}`.
 pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
@@ -33,8 +41,13 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
     };
     let wait = wait_of(&call)?;
     let freshness = call.freshness()?;
+    let view = match call.query("view")? {
+        None | Some("full") => View::Full,
+        Some("status") => View::Status,
+        Some(_) => return Err(Problem::field("view", "expected full or status")),
+    };
     if wait == 0 {
-        return show(&call, id, freshness).await;
+        return show(&call, id, view, freshness).await;
     }
     let namespace = call.namespace();
     call.read_at(freshness, |state, reader, _| visible(state, namespace, reader, id).map(|_| ()))
@@ -49,7 +62,7 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
     };
     // The state that ended the wait is applied here, so a local read includes it.
     let consistency = Consistency::Stale;
-    show(&call, id, Freshness { consistency, min_index: point.index }).await
+    show(&call, id, view, Freshness { consistency, min_index: point.index }).await
 }
 
 /// The time limit of a long poll, in milliseconds.
@@ -58,8 +71,20 @@ pub(crate) fn wait_of(call: &Authed) -> Result<u64, Problem> {
     call.query("wait")?.map_or(Ok(0), |text| wait_ms(text).ok_or_else(problem))
 }
 
-async fn show(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Success, Problem> {
+async fn show(
+    call: &Authed,
+    id: IntentId,
+    view: View,
+    freshness: Freshness,
+) -> Result<Success, Problem> {
     let namespace = call.namespace();
+    if view == View::Status {
+        let read = call.read_at(freshness, |state, reader, progress| {
+            let head = visible(state, namespace, reader, id)?;
+            StatusView::read(state, namespace, &head, progress.time)
+        });
+        return read.await.map(|(status, point)| Success::ok(&status).at(point));
+    }
     let key = EvidenceKey::of(&call.app.gate);
     let (rows, point) = call
         .read_at(freshness, |state, reader, progress| {

@@ -94,7 +94,7 @@ fn intent_routes() -> Vec<Route> {
             .answers(&[(200, "IntentList")]),
         get("/v1/intents/{id}", read::one, "Read an intent, or wait until it is decided")
             .who(OWN)
-            .query(&["wait", "until", "consistency", "min_index"])
+            .query(&["wait", "until", "view", "consistency", "min_index"])
             .answers(&[(200, "Intent")]),
         get("/v1/changes", feed::poll, "Wait for phase changes of the caller's own intents")
             .query(&["after", "wait", "limit"])

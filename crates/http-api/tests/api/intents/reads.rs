@@ -187,7 +187,9 @@ async fn an_agent_sees_its_own_and_nothing_of_others() {
     let one = format!("/v1/intents/{id}");
     let older = format!("/v1/proposals/{id}");
     let audit = format!("/v1/audit/{id}");
-    let paths = [&one, &older, &audit, &format!("{one}/audit"), &format!("{one}/decision")];
+    let status = format!("{one}?view=status");
+    let paths =
+        [&one, &status, &older, &audit, &format!("{one}/audit"), &format!("{one}/decision")];
     for path in paths {
         let got = api.get(path, &other).await.is(403);
         assert_eq!(got.text("message"), "Cannot access intents from other agents", "{path}");
@@ -234,6 +236,28 @@ async fn unknown_ids_and_other_namespaces_are_404() {
     }
     let got = api.post("/v1/namespaces", &stranger, json!({ "name": "c" })).await.is(403);
     assert_eq!(got.text("error"), "forbidden");
+}
+
+#[tokio::test]
+async fn the_status_view_is_a_part_of_the_full_one() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    let id = api.submit(basic(500)).await;
+    let path = |rest: &str| format!("/v1/intents/{id}{rest}");
+    let status = async || {
+        let full = api.get(&path(""), &api.agent).await.is(200).body;
+        let status = api.get(&path("?view=status&wait=1ms"), &api.agent).await.is(200).body;
+        for (name, value) in status.as_object().unwrap() {
+            assert_eq!(full.get(name), Some(value), "{name}");
+        }
+        assert!(status.get("payload").is_none());
+        json!([status["phase"], status["held_back"], status["execution_id"].is_string()])
+    };
+    assert_eq!(status().await, json!(["held", null, false]));
+    api.post(&path("/approve"), &api.reviewer, json!({})).await.is(200);
+    assert_eq!(status().await, json!(["allowed", null, false]));
+    api.post(&path("/execute"), &api.agent, json!({})).await;
+    assert_eq!(status().await, json!(["claimed", null, true]));
+    api.get(&path("?view=short"), &api.agent).await.is(400);
 }
 
 #[tokio::test]
