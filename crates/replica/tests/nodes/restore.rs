@@ -47,16 +47,25 @@ fn names(dir: &Path) -> usize {
     fs::read_dir(dir).expect("listed").count()
 }
 
+/// Starts again if an open database deletes a file meanwhile.
 fn copy(from: &Path, to: &Path) {
-    fs::create_dir(to).expect("made");
-    for entry in fs::read_dir(from).expect("listed") {
-        let (path, name) = entry.map(|entry| (entry.path(), entry.file_name())).expect("an entry");
+    while let Err(error) = try_copy(from, to) {
+        assert!(error.kind() == std::io::ErrorKind::NotFound && from.exists(), "{error}");
+        fs::remove_dir_all(to).expect("removed");
+    }
+}
+
+fn try_copy(from: &Path, to: &Path) -> std::io::Result<()> {
+    fs::create_dir(to)?;
+    for entry in fs::read_dir(from)? {
+        let (path, name) = entry.map(|entry| (entry.path(), entry.file_name()))?;
         if path.is_dir() {
-            copy(&path, &to.join(name));
+            try_copy(&path, &to.join(name))?;
         } else {
-            fs::copy(&path, to.join(name)).expect("copied");
+            fs::copy(&path, to.join(name))?;
         }
     }
+    Ok(())
 }
 
 /// Copies a directory when it is first asked for the time: what a kill at that moment would leave.
