@@ -262,16 +262,12 @@ impl Client {
                     continue;
                 }
                 match self.try_one(endpoint, request, &request_id, left).await? {
-                    AttemptResult::Answered(answer) if answer.status == 503 => {
-                        asked_to_wait = asked_to_wait.max(retry_after(&answer));
-                        *may_have_happened |= answer.text("outcome") != Some("none");
-                        unavailable = Some(Refusal::of(&answer));
-                    }
-                    // A limit refuses before the key is read: the earlier attempt is still open.
+                    // A limit refuses before the key is read: an earlier attempt is still open.
                     AttemptResult::Answered(answer)
-                        if answer.status == 429 && *may_have_happened =>
+                        if answer.status == 503 || (answer.status == 429 && *may_have_happened) =>
                     {
                         asked_to_wait = asked_to_wait.max(retry_after(&answer));
+                        *may_have_happened |= answer.text("outcome") != Some("none");
                         unavailable = Some(Refusal::of(&answer));
                     }
                     AttemptResult::Answered(answer) => return Ok(answer),

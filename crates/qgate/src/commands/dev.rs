@@ -96,8 +96,7 @@ pub(crate) async fn run(args: DevArgs) -> Outcome {
     let has_data = |id: &u16| args.data.join(format!("node-{id}")).join("data").is_dir();
     let known = (1..).take_while(has_data).last();
     if let Some(known) = known.filter(|known| args.nodes.is_some_and(|nodes| nodes < *known)) {
-        let what = format!("the cluster of this directory has {known} nodes");
-        return Err(Failure::usage(what).next(format!("use --nodes {known}")));
+        return Err(too_few_nodes(known.into()));
     }
     let ports = Ports::row(args.base_port, args.nodes.or(known).unwrap_or(1))?;
     let (open_registration, secrets) = (args.open_registration, secrets(&args)?);
@@ -136,6 +135,12 @@ pub(crate) async fn run(args: DevArgs) -> Outcome {
     dir.withdraw()?;
     nodes.stop().await?;
     Ok(Exit::Done)
+}
+
+/// Fewer nodes were asked for than the cluster has.
+fn too_few_nodes(members: usize) -> Failure {
+    let what = format!("the cluster of this directory has {members} nodes");
+    Failure::usage(what).next(format!("use --nodes {members}"))
 }
 
 /// Tells programs and people that the gate answers.
@@ -332,8 +337,7 @@ async fn wait_until_all_vote(client: &Client, nodes: &mut Nodes) -> Result<(), F
             return Ok(());
         }
         if members.len() > all {
-            let what = format!("the cluster of this directory has {} nodes", members.len());
-            return Err(Failure::usage(what).next(format!("use --nodes {}", members.len())));
+            return Err(too_few_nodes(members.len()));
         }
         if Instant::now() >= ends {
             let what = format!("{voters} of {all} nodes vote after {} s", START_WITHIN.as_secs());
