@@ -96,9 +96,8 @@ fn run(cli: Cli) -> Outcome {
     })
 }
 
-/// With one thread a request is passed on by a call, not by waking another thread. What other
-/// threads have finished, a sync above all, goes before tasks queued here: a whole batch waits for
-/// it.
+/// On a single thread, what other threads have finished, a sync above all, goes before tasks queued
+/// here: a whole batch waits for it.
 fn runtime(threads: usize) -> std::io::Result<tokio::runtime::Runtime> {
     use tokio::runtime::Builder;
 

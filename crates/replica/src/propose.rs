@@ -37,17 +37,10 @@ const OVERDUE_LOOK: Duration = Duration::from_millis(50);
 /// The delay after a leader refused, before it is asked again.
 const REST: Duration = Duration::from_millis(10);
 
-/// For a single command this task busy-waits until it is answered, since nothing else keeps the
-/// processor busy, and a wake-up takes about a quarter of a sync; but no longer than a fast disk
-/// needs. Compared with a slow one a wake-up is cheap.
-const AWAKE_MAX: Duration = Duration::from_micros(600);
-
 /// Runs until the queue is closed.
 pub(crate) async fn run(core: Arc<Core>) {
     let mut pipeline = Pipeline::new();
     let forwards = Arc::new(Semaphore::new(FORWARDS_MAX));
-    // With more threads the others sleep anyway.
-    let is_alone = tokio::runtime::Handle::current().metrics().num_workers() == 1;
     let mut overdue = Overdue::new(core.clone());
     let mut forwarder = Forwarder::new(core.clone());
     let mut last_route = None;
@@ -80,7 +73,6 @@ pub(crate) async fn run(core: Arc<Core>) {
         if items.is_empty() {
             continue;
         }
-        let is_one = items.len() == 1;
         let proposed = Proposed::new(&core, route, items, permit);
         overdue.watch(&proposed);
         if let Some(before) = std::mem::replace(&mut last, Arc::downgrade(&proposed)).upgrade() {
@@ -93,9 +85,6 @@ pub(crate) async fn run(core: Arc<Core>) {
         is_pipelined = !pipelined_over(&core).is_zero();
         pipeline.left();
         propose(&core, &proposed).await;
-        if is_one && is_alone && !is_pipelined {
-            stay_awake(&core, &proposed).await;
-        }
     }
     // Batches in flight keep their time-out.
     _ = overdue.look_during(pipeline.place(Duration::ZERO)).await;
@@ -300,18 +289,5 @@ impl Overdue {
         let is_slow = leads && self.core.hears_majority();
         let why = if is_slow { ProposeError::Slow } else { ProposeError::NoLeader };
         self.core.queue.expire(leads, why);
-    }
-}
-
-/// Keeps this thread from sleeping until the batch is answered or the next one waits. Its other
-/// tasks continue.
-async fn stay_awake(core: &Core, proposed: &Proposed) {
-    if platform::IS_SIMULATED {
-        // Simulated time stands still until all tasks are idle.
-        return;
-    }
-    let began = Instant::now();
-    while !proposed.is_ended() && core.queue.len() == 0 && began.elapsed() < AWAKE_MAX {
-        tokio::task::yield_now().await;
     }
 }

@@ -10,4 +10,3 @@ pub(crate) mod meters;
 pub(crate) mod page;
 pub(crate) mod serve;
 pub(crate) mod state;
-pub(crate) mod turns;

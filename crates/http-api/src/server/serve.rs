@@ -17,7 +17,6 @@ use types::limits::{CONNECTIONS_MAX, DRAIN_MS_MAX, GRPC_STREAMS_MAX, HEAD_WAIT_M
 
 use crate::HttpServer;
 use crate::server::linger::lingering;
-use crate::server::turns::Turns;
 
 /// Back-off after a failed accept, for example when no file descriptors are left.
 const ACCEPT_REST: Duration = Duration::from_millis(50);
@@ -51,7 +50,7 @@ pub(crate) async fn connections(
 ) {
     let graceful = GracefulShutdown::new();
     let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    let (turns, closing) = (Turns::new(), watch::Sender::new(()));
+    let closing = watch::Sender::new(());
     let mut connections = JoinSet::new();
     tokio::pin!(shutdown);
     loop {
@@ -74,7 +73,7 @@ pub(crate) async fn connections(
             }
         };
         let served = Served { entrance: entrance.clone(), router: router.clone() };
-        let connection = turns.serve(served.serve(stream, graceful.watcher(), closing.subscribe()));
+        let connection = served.serve(stream, graceful.watcher(), closing.subscribe());
         connections.spawn(async move {
             if let Err(error) = connection.await {
                 tracing::debug!(%error, "a connection failed");

@@ -74,8 +74,8 @@ pub(crate) struct ServeArgs {
     #[arg(long)]
     check: bool,
 
-    /// Threads that serve requests, without those of the disk; by default one on up to two cores,
-    /// half of the cores on more, e.g. 2
+    /// Threads that serve requests, without those of the disk; by default half of the cores, but
+    /// two where there are two or three, e.g. 2
     #[arg(long, env = "QGATE_THREADS", value_name = "NUMBER",
         value_parser = clap::value_parser!(u16).range(1..=THREADS_MAX))]
     threads: Option<u16>,
@@ -97,7 +97,7 @@ impl ServeArgs {
     /// How many threads serve requests.
     pub(crate) fn threads(&self) -> usize {
         let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        self.threads.map_or_else(|| (cores / 2).max(1), usize::from)
+        self.threads.map_or_else(|| (cores / 2).max(cores.min(2)), usize::from)
     }
 }
 
