@@ -1,6 +1,7 @@
 //! Log time as text: ISO 8601, UTC, milliseconds.
 
 use jiff::Timestamp;
+use jiff::fmt::temporal::DateTimePrinter;
 use types::LogTime;
 
 /// The text of a time, such as `2026-11-22T12:18:48.557Z`.
@@ -8,7 +9,7 @@ use types::LogTime;
 pub fn iso(time: LogTime) -> String {
     let ms = i64::try_from(time.0).unwrap_or(i64::MAX);
     let at = Timestamp::from_millisecond(ms).unwrap_or(Timestamp::MAX);
-    format!("{at:.3}")
+    DateTimePrinter::new().precision(Some(3)).timestamp_to_string(&at)
 }
 
 #[cfg(test)]

@@ -12,14 +12,20 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::ops::{Bound, ControlFlow};
 
-use minicbor::Decode;
+use minicbor::{Decode, Encode};
 use policy::PolicySet;
-use types::codec::{CodecError, decode};
+use types::codec::{CodecError, decode, encode_into};
 use types::{Channel, Destination, NamespaceId};
 
 use crate::table;
 use crate::write_hash::Hashing;
 use crate::writes::Writes;
+
+/// What is reserved for writes: the rows of a submit, those of the entry itself, and the bytes of a
+/// row beyond those that came with its command.
+const ROWS_OF_A_COMMAND: usize = 7;
+const ROWS_OF_AN_ENTRY: usize = 16;
+const ROW_BYTES: usize = 128;
 
 /// State could not be read, or is inconsistent. The node stops: it must not guess.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -151,6 +157,8 @@ impl<R: Read + ?Sized> Read for &R {
 pub struct Overlay<R> {
     base: R,
     writes: Writes,
+    /// The buffer of [`Overlay::put_encoded`].
+    encoded: Vec<u8>,
     /// Hashes the writes as they are made, where it is needed.
     pub(crate) hashing: Option<Hashing>,
 }
@@ -158,7 +166,22 @@ pub struct Overlay<R> {
 impl<R: Read> Overlay<R> {
     /// Nothing written yet.
     pub fn new(base: R) -> Self {
-        Self { base, writes: Writes::new(), hashing: None }
+        Self { base, writes: Writes::new(), encoded: Vec::with_capacity(1_024), hashing: None }
+    }
+
+    /// Makes room for what an entry of this many commands and bytes usually writes.
+    pub(crate) fn reserve_for(&mut self, commands: usize, bytes: usize) {
+        let rows = commands.saturating_mul(ROWS_OF_A_COMMAND).saturating_add(ROWS_OF_AN_ENTRY);
+        self.writes.reserve(rows, bytes.saturating_add(rows.saturating_mul(ROW_BYTES)));
+    }
+
+    /// Writes a row with an encoded value.
+    pub(crate) fn put_encoded(&mut self, key: impl AsRef<[u8]>, value: &impl Encode<()>) {
+        let mut bytes = core::mem::take(&mut self.encoded);
+        bytes.clear();
+        encode_into(&mut bytes, value);
+        self.put(key, &bytes);
+        self.encoded = bytes;
     }
 
     /// Writes a row.

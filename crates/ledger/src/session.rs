@@ -9,7 +9,7 @@ use tlog::Edge;
 use types::codec::{decode, encode};
 use types::{LogIndex, LogTime, NamespaceId, Stamp, limits};
 
-use crate::command::codec::decode_batch;
+use crate::command::codec::{decode_command, open_batch};
 use crate::command::properties::KeepsReply;
 use crate::command::{Command, Envelope, RequestKey};
 use crate::credential::principal;
@@ -66,17 +66,33 @@ impl<R: Read> Session<R> {
     /// [`Fault`] if state cannot be read or the entry is not known to this build. The session
     /// cannot be used then, and the node stops.
     pub fn apply(&mut self, index: LogIndex, batch: &[u8]) -> Result<Vec<Reply>, Fault> {
-        let (header, commands) = decode_batch(batch)?;
+        let mut replies = Vec::new();
+        self.apply_each(index, batch, |reply| replies.push(reply))?;
+        Ok(replies)
+    }
+
+    /// The same, reply by reply. Only one command is decoded at a time, so that the next one reuses
+    /// memory that is still in the processor's cache.
+    ///
+    /// # Errors
+    /// As [`Session::apply`]; the replies so far are void then.
+    pub fn apply_each(
+        &mut self,
+        index: LogIndex,
+        batch: &[u8],
+        mut answer: impl FnMut(Reply),
+    ) -> Result<(), Fault> {
+        let (header, commands) = open_batch(batch)?;
         self.time = self.time.max(header.time);
-        let mut replies = Vec::with_capacity(commands.len());
-        for (position, envelope) in commands.iter().enumerate() {
+        self.recorder.ledger.reserve_for(commands.len(), batch.len());
+        for (position, command) in commands.into_iter().enumerate() {
             let position = u32::try_from(position)
                 .map_err(|_| Fault("a log entry with more than 2^32 commands".into()))?;
             let stamp = Stamp { index, position, time: self.time, proposer: header.proposer };
-            replies.push(self.step(stamp, envelope)?);
+            answer(self.step(stamp, &decode_command(command)?)?);
         }
         self.recorder.end_entry(index);
-        Ok(replies)
+        Ok(())
     }
 
     /// Log time after the last applied entry.

@@ -40,6 +40,14 @@ impl Writes {
         Self::default()
     }
 
+    /// Makes room for more rows, with keys and values of this many bytes in all.
+    pub(crate) fn reserve(&mut self, more_rows: usize, more_bytes: usize) {
+        let Self { bytes, rows, by_key, hasher, .. } = self;
+        bytes.reserve(more_bytes);
+        rows.reserve(more_rows);
+        by_key.reserve(more_rows, |at| hasher.hash_one(key_of(bytes, rows, *at)));
+    }
+
     /// Writes a row, or deletes it.
     pub fn insert(&mut self, key: &[u8], value: Option<&[u8]>) {
         let value = value.map(|value| self.keep(value));

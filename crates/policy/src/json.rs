@@ -46,7 +46,7 @@ impl std::error::Error for JsonError {}
 /// written with.
 #[must_use]
 pub fn canonical(value: &Value) -> String {
-    let mut text = String::new();
+    let mut text = String::with_capacity(512);
     write_value(&mut text, value);
     text
 }
@@ -92,8 +92,12 @@ fn write_object(text: &mut String, members: &Map<String, Value>) {
 
 /// Quotes, backslashes and control characters are escaped, nothing else is.
 fn write_string(text: &mut String, string: &str) {
+    let is_escaped = |byte: u8| matches!(byte, ..b' ' | b'"' | b'\\');
+    let (plain, rest) =
+        string.split_at(string.bytes().position(is_escaped).unwrap_or(string.len()));
     text.push('"');
-    for character in string.chars() {
+    text.push_str(plain);
+    for character in rest.chars() {
         match character {
             '"' => text.push_str("\\\""),
             '\\' => text.push_str("\\\\"),

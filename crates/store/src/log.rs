@@ -113,9 +113,9 @@ struct Window {
 
 impl Window {
     /// Adds the lazy values to a batch that is written in any case.
-    fn put_lazy(&mut self, batch: &mut WriteBatch, meta: &ColumnFamily) {
-        for (kind, bytes) in self.lazy.drain(..) {
-            batch.put_cf(meta, [kind as u8], bytes);
+    fn put_lazy(&self, batch: &mut WriteBatch, meta: &ColumnFamily) {
+        for (kind, bytes) in &self.lazy {
+            batch.put_cf(meta, [*kind as u8], bytes);
         }
     }
 }
@@ -161,7 +161,6 @@ impl LogStore {
             Some((first, _)) if window.first == window.next && *first >= window.next => *first,
             _ => window.next,
         };
-        let mut batch = WriteBatch::default();
         let mut framed = Vec::with_capacity(entries.len());
         let log = family(&self.db, LOG);
         let first = next;
@@ -169,18 +168,21 @@ impl LogStore {
             if index != next {
                 return Err(StoreError::Hole { expected: next, found: index });
             }
-            let value = entry::encode(index, &payload);
-            batch.put_cf(log, index.to_be_bytes(), &value);
-            framed.push(value);
+            framed.push(entry::encode(index, &payload));
             next += 1;
         }
         let Some(last) = next.checked_sub(1).filter(|_| !framed.is_empty()) else {
             self.queue.push(Operation { durable: Durable::Other, done });
             return Ok(());
         };
-        window.put_lazy(&mut batch, family(&self.db, META));
         crash_point("log.append.before");
-        self.write(batch)?;
+        self.write(|batch| {
+            window.put_lazy(batch, family(&self.db, META));
+            for (index, value) in (first..).zip(&framed) {
+                batch.put_cf(log, index.to_be_bytes(), value);
+            }
+        })?;
+        window.lazy.clear();
         crash_point("log.append.after");
         let bytes = framed.iter().map(Bytes::len).sum();
         self.queue.counters.appended(framed.len(), bytes);
@@ -210,16 +212,14 @@ impl LogStore {
         let mut window = self.window.write();
         let meta = family(&self.db, META);
         window.lazy.retain(|(other, _)| *other != kind);
-        let mut batch = WriteBatch::default();
-        batch.put_cf(meta, [kind as u8], bytes);
+        let durable = if kind == MetaKind::Vote { Durable::Voted } else { Durable::Other };
         crash_point("log.vote.before");
-        let durable = if kind == MetaKind::Vote {
-            batch.put_cf(meta, [META_VOTES], (window.votes + 1).to_be_bytes());
-            Durable::Voted
-        } else {
-            Durable::Other
-        };
-        self.write(batch)?;
+        self.write(|batch| {
+            batch.put_cf(meta, [kind as u8], bytes);
+            if kind == MetaKind::Vote {
+                batch.put_cf(meta, [META_VOTES], (window.votes + 1).to_be_bytes());
+            }
+        })?;
         crash_point("log.vote.after");
         if kind == MetaKind::Vote {
             window.votes += 1;
@@ -286,9 +286,7 @@ impl LogStore {
         let lowered = self.queue.marks.lock().lower(next);
         lowered.inspect_err(|error| self.queue.poison(error))?;
         crash_point("log.truncate.marked");
-        let mut batch = WriteBatch::default();
-        delete(&mut batch, &self.db, next..window.next);
-        self.write(batch)?;
+        self.write(|batch| delete(batch, &self.db, next..window.next))?;
         crash_point("log.truncate.after");
         window.next = next;
         window.tail.truncate_after(next.checked_sub(1));
@@ -311,11 +309,11 @@ impl LogStore {
             return Ok(());
         }
         let meta = family(&self.db, META);
-        let mut batch = WriteBatch::default();
-        batch.put_cf(meta, [MetaKind::LastPurged as u8], last_purged);
-        batch.put_cf(meta, [META_PURGED], index.to_be_bytes());
         crash_point("log.purge.before");
-        self.write(batch)?;
+        self.write(|batch| {
+            batch.put_cf(meta, [MetaKind::LastPurged as u8], last_purged);
+            batch.put_cf(meta, [META_PURGED], index.to_be_bytes());
+        })?;
         if Bug::FilesBeforePurge.is_planted() {
             drop_files(&self.db, index)?;
         }
@@ -422,7 +420,12 @@ impl LogStore {
         self.meters.database.sample(&self.db, &[LOG, META], Caches::Own);
     }
 
-    fn write(&self, batch: WriteBatch) -> Result<(), StoreError> {
+    fn write(&self, fill: impl Fn(&mut WriteBatch)) -> Result<(), StoreError> {
+        let batch = || {
+            let mut batch = WriteBatch::default();
+            fill(&mut batch);
+            batch
+        };
         let result = engine::write(&self.db, batch, true).context("write the log");
         result.inspect_err(|error| self.queue.poison(error))
     }
@@ -430,12 +433,10 @@ impl LogStore {
 
 impl Drop for LogStore {
     fn drop(&mut self) {
-        let window = self.window.get_mut();
+        let window = self.window.read();
         if !window.lazy.is_empty() && self.queue.healthy().is_ok() {
-            let mut batch = WriteBatch::default();
-            window.put_lazy(&mut batch, family(&self.db, META));
             // A crash may lose them, and so may this failure.
-            _ = self.write(batch);
+            _ = self.write(|batch| window.put_lazy(batch, family(&self.db, META)));
         }
         self.queue.close();
         if let Some(worker) = self.worker.take() {

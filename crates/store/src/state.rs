@@ -44,6 +44,10 @@ pub const FLUSH_BYTES: u64 = 64 * 1024 * 1024;
 /// Unflushed entries after which the state needs a flush.
 pub const FLUSH_ENTRIES: u64 = 50_000;
 
+/// The most bytes that a batch has around a row under 16 KiB, and for the applied position.
+const ROW_FRAME_BYTES: usize = 5;
+const APPLIED_BYTES: usize = 64;
+
 /// The applied position: this node's own data next to the rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AppliedMeta {
@@ -109,28 +113,30 @@ impl StateStore {
         let mut written = self.written.lock();
         let generation = self.generation();
         let db = generation.db();
-        let mut batch = WriteBatch::default();
-        let mut hot_rows = Vec::new();
+        let mut rows = writes.sorted();
+        if Bug::LeafDropped.is_planted() {
+            rows.retain(|(key, _)| !is_dropped(key, &self.data_dir));
+        }
+        let bytes = rows.iter().map(|(key, value)| key.len() + value.map_or(0, <[u8]>::len));
+        let bytes = bytes.map(|bytes| bytes + ROW_FRAME_BYTES).sum::<usize>() + APPLIED_BYTES;
+        let mut hot_rows: Vec<_> =
+            rows.iter().filter(|(key, _)| hot::is_hot(key)).copied().collect();
         let families = ROW_FAMILIES.map(|name| family(db, name));
         let level_key = ledger::table::meta(ledger::table::Meta::FeatureLevel);
-        generation::put_applied(&mut batch, db, applied, written.applied.as_ref());
-        for (key, value) in writes.sorted() {
-            if Bug::LeafDropped.is_planted() && is_dropped(key, &self.data_dir) {
-                continue;
-            }
-            if hot::is_hot(key) {
-                hot_rows.push((key.to_vec(), value.map(<[u8]>::to_vec)));
-            }
-            if let Some(level) = value.filter(|_| key == level_key) {
+        let batch = || {
+            let mut batch = WriteBatch::with_capacity_bytes(bytes);
+            generation::put_applied(&mut batch, db, applied, written.applied.as_ref());
+            if let Some(Some(level)) = writes.get(&level_key) {
                 generation::put_format_of(&mut batch, db, level);
             }
-            let rows = families[family_of(key)];
-            match value {
-                Some(value) => batch.put_cf(rows, key, value),
-                None => batch.delete_cf(rows, key),
+            for (key, value) in &rows {
+                match value {
+                    Some(value) => batch.put_cf(families[family_of(key)], key, value),
+                    None => batch.delete_cf(families[family_of(key)], key),
+                }
             }
-        }
-        let bytes = batch.size_in_bytes() as u64;
+            batch
+        };
         crash_point("state.write.before");
         let writing = Timer::begin(&self.meters.write_seconds);
         generation.hot.writing();
@@ -139,9 +145,9 @@ impl StateStore {
         if Bug::HotRowsStale.is_planted() {
             hot_rows.clear();
         }
-        generation.hot.written(hot_rows, applied.index);
+        generation.hot.written(&hot_rows, applied.index);
         crash_point("state.write.after");
-        written.unflushed_bytes += bytes;
+        written.unflushed_bytes += bytes as u64;
         written.applied = Some(applied.clone());
         Ok(())
     }

@@ -29,10 +29,31 @@ impl core::error::Error for CodecError {}
 /// Encodes a value. Infallible: a vector takes every byte.
 #[must_use]
 pub fn encode<T: Encode<()>>(value: &T) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(128);
-    match minicbor::encode(value, &mut bytes) {
-        Ok(()) => bytes,
-        Err(_) => unreachable!("a vector takes every byte"),
+    let mut bytes = Vec::with_capacity(256);
+    encode_into(&mut bytes, value);
+    bytes
+}
+
+/// Appends the encoding of a value.
+pub fn encode_into<T: Encode<()>>(bytes: &mut Vec<u8>, value: &T) {
+    if minicbor::encode(value, Appending(bytes)).is_err() {
+        unreachable!("a vector takes every byte");
+    }
+}
+
+/// Most writes are of one byte; inlined, they need no call to copy it.
+struct Appending<'v>(&'v mut Vec<u8>);
+
+impl minicbor::encode::Write for Appending<'_> {
+    type Error = core::convert::Infallible;
+
+    #[inline]
+    fn write_all(&mut self, bytes: &[u8]) -> Result<(), Self::Error> {
+        match bytes {
+            [byte] => self.0.push(*byte),
+            _ => self.0.extend_from_slice(bytes),
+        }
+        Ok(())
     }
 }
 

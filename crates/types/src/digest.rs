@@ -44,15 +44,25 @@ pub fn hex(bytes: &[u8]) -> String {
     bytes.iter().flat_map(|byte| pair(*byte)).map(char::from).collect()
 }
 
+/// Writes a prefix and hex digits, `N` characters in all. In one go: formatting single bytes took a
+/// twentieth of the HTTP interface's time for a submit.
+pub(crate) fn write_hex<const N: usize>(
+    f: &mut fmt::Formatter<'_>,
+    prefix: &str,
+    bytes: &[u8],
+) -> fmt::Result {
+    let mut text = [0; N];
+    let (start, rest) = text.split_at_mut_checked(prefix.len()).ok_or(fmt::Error)?;
+    start.copy_from_slice(prefix.as_bytes());
+    for (digits, byte) in rest.as_chunks_mut::<2>().0.iter_mut().zip(bytes) {
+        *digits = pair(*byte);
+    }
+    f.write_str(core::str::from_utf8(&text).map_err(|_| fmt::Error)?)
+}
+
 impl fmt::Display for Digest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // In one go: formatting 32 single bytes took a twentieth of the HTTP interface's time for a
-        // submit.
-        let mut text = [0; 64];
-        for (digits, byte) in text.as_chunks_mut::<2>().0.iter_mut().zip(self.0) {
-            *digits = pair(byte);
-        }
-        f.write_str(core::str::from_utf8(&text).map_err(|_| fmt::Error)?)
+        write_hex::<64>(f, "", &self.0)
     }
 }
 

@@ -63,7 +63,8 @@ macro_rules! id {
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                write!(f, concat!($prefix, "{:016x}"), self.0)
+                let bytes = self.0.to_be_bytes();
+                crate::digest::write_hex::<{ $prefix.len() + 16 }>(f, $prefix, &bytes)
             }
         }
 

@@ -8,7 +8,6 @@
 
 use std::collections::VecDeque;
 
-use ledger::encode_command;
 use tokio::sync::mpsc;
 use types::IntentId;
 
@@ -101,7 +100,6 @@ impl Gate {
                 }
             }
         };
-        let cost = if one_piece { 0 } else { usize::MAX };
         let answering = async move {
             let mut order = InOrder { out, parked: Vec::new() };
             while let Some((waiting, _turn)) = queued.recv().await {
@@ -110,7 +108,7 @@ impl Gate {
                 }
             }
             drop(queued);
-            self.again(caller, order, cost).await
+            self.again(caller, order).await
         };
         // After a disconnect nothing more is queued; commands in the queue are still committed.
         let (_, Ok(()) | Err(Disconnected)) = tokio::join!(queueing, answering);
@@ -139,7 +137,7 @@ impl Gate {
             let ready = |request: Result<SubmitRequest, E>| {
                 let request = request.map_err(NotJudged::Unread)?;
                 let id = IntentId(ids.next());
-                encoded(Candidate::new(id, &caller, request, &in_force).into())
+                checked(Candidate::new(id, &caller, request, &in_force))
             };
             read(piece.content).into_iter().map(ready).collect()
         };
@@ -153,9 +151,9 @@ impl Gate {
         let queue = |item: Ready<E>| {
             let (candidate, bytes) = item?;
             self.check_level(&candidate).map_err(NotJudged::Failed)?;
-            let request_key = candidate.envelope().request_key.as_ref();
+            let request_key = candidate.request_key.as_ref();
             self.check_daily_quotas(caller, request_key).map_err(NotJudged::Failed)?;
-            let queued = self.queue(candidate.envelope(), || bytes);
+            let queued = self.queue(candidate.kind, || bytes);
             Ok((candidate, queued))
         };
         ready.into_iter().map(queue).collect()
@@ -172,12 +170,7 @@ impl Gate {
     }
 
     /// Retries the items that are not judged yet, in rounds.
-    async fn again<E>(
-        &self,
-        caller: &Caller,
-        mut order: InOrder<'_, E>,
-        cost: usize,
-    ) -> Result<(), Disconnected>
+    async fn again<E>(&self, caller: &Caller, mut order: InOrder<'_, E>) -> Result<(), Disconnected>
     where
         E: Send + 'static,
     {
@@ -196,7 +189,7 @@ impl Gate {
             if open.is_empty() {
                 return Ok(());
             }
-            let items = open.len();
+            let (items, cost) = (open.len(), open.iter().map(|candidate| candidate.bytes).sum());
             let ready = match self.engines.in_force(self.log.as_ref(), caller.namespace) {
                 Ok(in_force) => match self.pool().run(cost, made_again(open, in_force)).await {
                     Ok(ready) => ready,
@@ -235,15 +228,14 @@ where
     E: 'static,
 {
     move || {
-        let again = |candidate: Box<Candidate>| encoded(candidate.made_again(&in_force));
+        let again = |candidate: Box<Candidate>| checked(candidate.made_again(&in_force));
         open.into_iter().map(again).collect()
     }
 }
 
-fn encoded<E>(candidate: Box<Candidate>) -> Ready<E> {
+fn checked<E>(candidate: Candidate) -> Ready<E> {
     candidate.check().map_err(NotJudged::Failed)?;
-    let bytes = encode_command(candidate.envelope());
-    Ok((candidate, bytes))
+    Ok(candidate.with_command())
 }
 
 fn all_failed<E>(items: usize, error: &GateError) -> Vec<Ready<E>> {

@@ -20,28 +20,26 @@ const PROTOCOL: &str = "a2h.v1";
 /// The header of the detached signature, byte for byte as existing clients verify it.
 const HEADER: &str = r#"{"alg":"HS256","typ":"gate-jws","crit":["b64"],"b64":false}"#;
 
-/// The key that signs evidence; the same on every node of a cluster.
-pub(crate) struct EvidenceKey(String);
+/// The key that signs evidence; the same on every node of a cluster. It is derived only for a
+/// signature, since most intents have none.
+pub(crate) struct EvidenceKey(DataKey);
 
 impl EvidenceKey {
     pub(crate) fn of(gate: &Gate) -> Self {
-        Self::from(&gate.settings().data_key)
+        Self(gate.settings().data_key.clone())
     }
 
-    /// `header..signature` over a detached payload.
-    fn sign(&self, payload: &str) -> String {
-        let header = URL_SAFE_NO_PAD.encode(HEADER);
-        let parts: [&[u8]; 3] = [header.as_bytes(), b".", payload.as_bytes()];
-        let signature = mac(self.0.as_bytes(), &parts);
-        format!("{header}..{}", URL_SAFE_NO_PAD.encode(signature))
+    /// The key is the text of 64 hex digits, not the decoded bytes.
+    fn text(&self) -> String {
+        types::hex(&self.0.derived("evidence v1"))
     }
 }
 
-impl From<&DataKey> for EvidenceKey {
-    /// The key is the text of 64 hex digits, not the decoded bytes.
-    fn from(key: &DataKey) -> Self {
-        Self(types::hex(&key.derived("evidence v1")))
-    }
+/// `header..signature` over a detached payload.
+fn sign(key: &str, payload: &str) -> String {
+    let header = URL_SAFE_NO_PAD.encode(HEADER);
+    let parts: [&[u8]; 3] = [header.as_bytes(), b".", payload.as_bytes()];
+    format!("{header}..{}", URL_SAFE_NO_PAD.encode(mac(key.as_bytes(), &parts)))
 }
 
 /// What people decided.
@@ -119,7 +117,7 @@ fn signed(
         "protocol": PROTOCOL,
         "interaction_id": interaction,
         "request_jws": null,
-        "response_jws": key.sign(&policy::json::canonical(&words)),
+        "response_jws": sign(&key.text(), &policy::json::canonical(&words)),
         "responds_to": message,
         "decision": verdict.word,
         "decided_at": iso(verdict.at),
@@ -202,20 +200,20 @@ mod tests {
     /// The expected value comes from another implementation of HMAC and base64url.
     #[test]
     fn a_signature_is_what_others_compute() {
-        let key = EvidenceKey("0123456789abcdef".repeat(4));
+        let key = "0123456789abcdef".repeat(4);
         let payload = r#"{"decision":"APPROVE","decided_at":1795349928618}"#;
         let expected = concat!(
             "eyJhbGciOiJIUzI1NiIsInR5cCI6ImdhdGUtandzIiwiY3JpdCI6WyJiNjQiXSwiYjY0IjpmYWxzZX0",
             "..mNzuXs5rMrhDME88ZF33TbsKyz5vRQh5KuylrQF1NmA"
         );
-        assert_eq!(key.sign(payload), expected);
+        assert_eq!(sign(&key, payload), expected);
     }
 
     #[test]
     fn the_key_is_hex_text_and_not_the_data_key() {
         let data_key = DataKey::draw();
-        let key = EvidenceKey::from(&data_key);
-        assert!(key.0.len() == 64 && key.0.bytes().all(|byte| byte.is_ascii_hexdigit()));
-        assert_ne!(key.0, data_key.to_hex());
+        let key = EvidenceKey(data_key.clone()).text();
+        assert!(key.len() == 64 && key.bytes().all(|byte| byte.is_ascii_hexdigit()));
+        assert_ne!(key, data_key.to_hex());
     }
 }

@@ -16,7 +16,11 @@ use crate::intents::submitted::profile_summary;
 use crate::intents::view::{
     ReasonView, Row, approval_interaction_id, approval_state, factor, message_id,
 };
+use crate::response::answer::json_bytes;
 use crate::response::times::iso;
+
+/// Room for a view with a short trail, without its payload.
+const VIEW_BYTES: usize = 3_584;
 
 /// The ledger's rows of an intent.
 pub(crate) struct Rows {
@@ -140,8 +144,7 @@ impl Rows {
             audit_trail: audit_rows(head.id, content, &trail.entries),
             audit_next: trail.next,
         };
-        // Wire types have string keys only and cannot fail otherwise.
-        serde_json::to_vec(&view).unwrap_or_default()
+        json_bytes(&view, VIEW_BYTES + self.bytes())
     }
 
     fn revised(&self) -> Option<PayloadChanges> {

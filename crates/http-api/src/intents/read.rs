@@ -94,7 +94,7 @@ async fn show(
             let original =
                 head.revised.map(|_| query::content_and_payload(state, namespace, id, 1));
             let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
-            let trail = query::trail(state, namespace, id, None, limit)?;
+            let trail = query::trail_of(state, namespace, &head, None, limit)?;
             let evidence = read_evidence(state, &key, namespace, &head, &content)?;
             let equal = equals::equals(state, namespace, &head, &content)?;
             let void_votes = query::void_votes(state, namespace, &head)?;

@@ -361,7 +361,8 @@ impl Authed {
     }
 
     fn agent_at(&self, state: &dyn Read, progress: Progress) -> Result<AgentRow, GateError> {
-        let key = query::key_by_hash(state, &self.key_hash)?.ok_or(GateError::UnknownKey)?;
+        let key = query::key(state, self.caller.key)?.filter(|key| key.hash == self.key_hash);
+        let key = key.ok_or(GateError::UnknownKey)?;
         if key.expires_at.is_some_and(|ends| progress.time >= ends) {
             return Err(GateError::UnknownKey);
         }

@@ -19,6 +19,9 @@ pub(crate) struct Fields {
     others: Vec<&'static str>,
 }
 
+/// About as many names as a route asks for.
+const NAMES: usize = 32;
+
 /// Shorter names are too similar to unrelated words.
 const LONG_CHARS_MIN: usize = 9;
 
@@ -29,7 +32,18 @@ impl Fields {
             Value::Object(members) => members,
             _ => Map::new(),
         };
-        Self { members, respelled: Vec::new(), asked: Vec::new(), others: Vec::new() }
+        Self {
+            members,
+            respelled: Vec::new(),
+            asked: Vec::with_capacity(NAMES),
+            others: Vec::with_capacity(NAMES),
+        }
+    }
+
+    /// Most names are absent, which a look at the few members shows sooner than a hash.
+    fn take(&mut self, name: &str) -> Option<Value> {
+        let is_there = self.members.keys().any(|member| member == name);
+        is_there.then(|| self.members.swap_remove(name))?
     }
 
     /// Accepts an alias for a field.
@@ -42,7 +56,7 @@ impl Fields {
         other: &'static str,
     ) -> Result<(), Problem> {
         self.others.push(other);
-        let value = self.members.swap_remove(other).filter(|value| !value.is_null());
+        let value = self.take(other).filter(|value| !value.is_null());
         let Some(value) = value else { return Ok(()) };
         match self.members.get(known) {
             None | Some(Value::Null) => {
@@ -73,13 +87,13 @@ impl Fields {
     /// Any value but null.
     pub(crate) fn value(&mut self, name: &'static str) -> Option<Value> {
         self.asked.push(name);
-        self.members.swap_remove(name).filter(|value| !value.is_null())
+        self.take(name).filter(|value| !value.is_null())
     }
 
     /// Any value, null too; `None` only if the member is absent.
     pub(crate) fn sent(&mut self, name: &'static str) -> Option<Value> {
         self.asked.push(name);
-        self.members.swap_remove(name)
+        self.take(name)
     }
 
     /// A string within the general length limit.

@@ -13,6 +13,16 @@ pub(crate) const GATE_INDEX: HeaderName = HeaderName::from_static("gate-index");
 pub(crate) const GATE_TERM: HeaderName = HeaderName::from_static("gate-term");
 const REPLAYED: HeaderName = HeaderName::from_static("idempotency-replayed");
 
+/// Room for the answer to a submit.
+const BODY_BYTES: usize = 1_536;
+
+/// Serializes into a buffer that has room for so many bytes from the start.
+pub(crate) fn json_bytes(value: &impl Serialize, room: usize) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(room);
+    // Wire types have string keys only and cannot fail otherwise.
+    serde_json::to_writer(&mut bytes, value).map(|()| bytes).unwrap_or_default()
+}
+
 /// A success response.
 pub(crate) struct Success {
     status: StatusCode,
@@ -30,9 +40,7 @@ impl Success {
 
     /// Any status with this body.
     pub(crate) fn new(status: StatusCode, body: &impl Serialize) -> Self {
-        // Wire types have string keys only and cannot fail otherwise.
-        let body = serde_json::to_vec(body).unwrap_or_default();
-        Self::bytes(status, body)
+        Self::bytes(status, json_bytes(body, BODY_BYTES))
     }
 
     /// Any status with serialized JSON.
@@ -43,7 +51,9 @@ impl Success {
     /// Adds a member to a body that is an object with members.
     pub(crate) fn with(mut self, name: &str, value: &impl Serialize) -> Self {
         if self.body.pop() == Some(b'}') {
-            self.body.extend_from_slice(format!(",\"{name}\":").as_bytes());
+            for part in [",\"", name, "\":"] {
+                self.body.extend_from_slice(part.as_bytes());
+            }
             self.body.extend(serde_json::to_vec(value).unwrap_or_else(|_| b"null".to_vec()));
         }
         self.body.push(b'}');

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use minicbor::bytes::ByteSlice;
 use minicbor::{Decode, Decoder, Encode};
-use types::codec::{decode, encode};
+use types::codec::{decode, encode_into};
 use types::{KeyId, LogTime, NodeId};
 
 use crate::command::Envelope;
@@ -37,6 +37,10 @@ const SUBMIT: u32 = 2;
 
 /// That of [`Command::RaiseFeatureLevel`](crate::Command).
 const RAISE_FEATURE_LEVEL: u32 = 12;
+
+/// Bytes before the commands of a batch, and before each of them.
+const HEADER_BYTES_MAX: usize = 32;
+const LENGTH_BYTES_MAX: usize = 5;
 
 /// Fields of an envelope before its command.
 const BEFORE_COMMAND: usize = 4;
@@ -73,8 +77,10 @@ pub fn encode_batch<B: AsRef<[u8]>>(header: &BatchHeader, commands: &[B]) -> Vec
         proposer: header.proposer,
         commands: commands.iter().map(|bytes| <&ByteSlice>::from(bytes.as_ref())).collect(),
     };
-    let mut bytes = alloc::vec![FORMAT];
-    bytes.extend_from_slice(&encode(&wire));
+    let room = wire.commands.iter().map(|command| command.len() + LENGTH_BYTES_MAX).sum::<usize>();
+    let mut bytes = Vec::with_capacity(room + HEADER_BYTES_MAX);
+    bytes.push(FORMAT);
+    encode_into(&mut bytes, &wire);
     bytes
 }
 
@@ -155,6 +161,20 @@ fn at_command(envelope: &[u8]) -> Option<Decoder<'_>> {
 /// # Errors
 /// [`Fault`] for an unknown format or command, a level newer than this build, or damage.
 pub fn decode_batch(bytes: &[u8]) -> Result<(BatchHeader, Vec<Envelope>), Fault> {
+    let (header, commands) = open_batch(bytes)?;
+    Ok((header, commands.iter().map(|bytes| decode_command(bytes)).collect::<Result<_, _>>()?))
+}
+
+/// Decodes what [`crate::encode_command`] has made.
+///
+/// # Errors
+/// [`Fault`] for an unknown command, or damage.
+pub fn decode_command(bytes: &[u8]) -> Result<Envelope, Fault> {
+    Ok(decode(&unpack(bytes)?, "command")?)
+}
+
+/// As [`decode_batch`], with the commands still encoded.
+pub(crate) fn open_batch(bytes: &[u8]) -> Result<(BatchHeader, Vec<&ByteSlice>), Fault> {
     let (format, rest) =
         bytes.split_first().ok_or_else(|| Fault("a log entry without data".into()))?;
     if *format != FORMAT {
@@ -167,10 +187,6 @@ pub fn decode_batch(bytes: &[u8]) -> Result<(BatchHeader, Vec<Envelope>), Fault>
             wire.level
         )));
     }
-    let commands = wire
-        .commands
-        .iter()
-        .map(|bytes| Ok::<_, Fault>(decode(&unpack(bytes)?, "command")?))
-        .collect::<Result<_, _>>()?;
-    Ok((BatchHeader { level: wire.level, time: wire.time, proposer: wire.proposer }, commands))
+    let Wire { level, time, proposer, commands } = wire;
+    Ok((BatchHeader { level, time, proposer }, commands))
 }

@@ -10,6 +10,7 @@ use crate::audit::LeafBody;
 use crate::audit::leaf::{Leaf, LeafDetail};
 use crate::query::state::{agent, go_on, head, row};
 use crate::read::{Direction, Fault, Read, missing};
+use crate::rows::Head;
 use crate::table;
 
 /// One page of an intent's trail: leaves with their readable side, oldest first.
@@ -51,15 +52,31 @@ pub fn trail(
     after: Option<u64>,
     limit: usize,
 ) -> Result<TrailPage, Fault> {
+    match head(ledger, namespace, id)? {
+        Some(head) => trail_of(ledger, namespace, &head, after, limit),
+        None => Ok(TrailPage::default()),
+    }
+}
+
+/// The same for a caller that has the intent's head.
+///
+/// # Errors
+/// See [`trail`].
+pub fn trail_of(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    head: &Head,
+    after: Option<u64>,
+    limit: usize,
+) -> Result<TrailPage, Fault> {
     if limit == 0 {
         return Ok(TrailPage::default());
     }
     let from = after.map_or(0, |after| after.saturating_add(1));
     // The leaf of the submit is named by the head alone.
-    let first = head(ledger, namespace, id)?.map(|head| head.first_leaf);
-    let mut sequences: Vec<u64> = first.filter(|first| *first >= from).into_iter().collect();
-    let rows = table::intent_leaf(namespace, id, from);
-    let to = table::intent_leaf(namespace, id, u64::MAX);
+    let mut sequences = Vec::from_iter((head.first_leaf >= from).then_some(head.first_leaf));
+    let rows = table::intent_leaf(namespace, head.id, from);
+    let to = table::intent_leaf(namespace, head.id, u64::MAX);
     // One more than is shown, to see whether there is a next page.
     ledger.scan(&rows, &to, Direction::Ascending, &mut |key, _| {
         if sequences.len() <= limit {

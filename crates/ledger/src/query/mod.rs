@@ -23,7 +23,7 @@ pub use crate::intents::approve::void_votes;
 pub use crate::intents::judge::policy_set;
 pub use crate::intents::request_keys::is_known as knows_request_key;
 pub use crate::intents::turn::before_it;
-pub use crate::query::audit::{LeafEntry, TrailPage, leaf, shown_to, trail};
+pub use crate::query::audit::{LeafEntry, TrailPage, leaf, shown_to, trail, trail_of};
 pub use crate::query::feed::{FeedPage, PhaseChange, feed};
 pub use crate::query::freezes::{
     freeze, freeze_marks, freezes, frozen_by, running_under, unsettled_freezes,

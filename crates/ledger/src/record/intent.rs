@@ -44,7 +44,7 @@ impl<R: Read> Recorder<R> {
                 head.approval.votes.retain(|other| other != vote);
                 let phase = head.phase;
                 mark(&mut head, stamp, phase);
-                self.ledger.put(table::intent(namespace, head.id), encode(&head));
+                self.ledger.put_encoded(table::intent(namespace, head.id), &head);
                 let body = LeafBody::ApprovalVoided(vote.agent);
                 let detail = LeafDetail {
                     voters: head.approval.votes.iter().map(|v| v.shown_name().into()).collect(),
@@ -73,7 +73,7 @@ impl<R: Read> Recorder<R> {
         head.approval.votes.push(vote.clone());
         let phase = head.phase;
         mark(&mut head, stamp, phase);
-        self.ledger.put(table::intent(namespace, head.id), encode(&head));
+        self.ledger.put_encoded(table::intent(namespace, head.id), &head);
         let body = LeafBody::Approved {
             digest: *digest,
             votes: *votes,
@@ -136,11 +136,11 @@ impl<R: Read> Recorder<R> {
         self.keep_first_answer(stamp.time, namespace, &head)?;
         row.content.decision = decision.as_ref().clone();
         head.approval = approval.clone();
-        self.ledger.put(table::content(namespace, head.id, head.revision), encode(&row));
+        self.ledger.put_encoded(table::content(namespace, head.id, head.revision), &row);
         self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(&row.content))?;
         if head.phase == Phase::Held {
             mark(&mut head, stamp, Phase::Held);
-            self.ledger.put(table::intent(namespace, head.id), encode(&head));
+            self.ledger.put_encoded(table::intent(namespace, head.id), &head);
         } else {
             self.schedule_reminder(stamp.time, namespace, &head)?;
             head.decided = None;
@@ -203,7 +203,7 @@ impl<R: Read> Recorder<R> {
         if let Some(digest) = bound_key {
             let bound_until = stamp.time.plus_ms(IDEMPOTENCY_KEY_KEPT_MS);
             let row = IdempotencyKeyRow { first: id, bound_until };
-            self.ledger.put(table::idempotency_key(namespace, digest), encode(&row));
+            self.ledger.put_encoded(table::idempotency_key(namespace, digest), &row);
             self.schedule.add(bound_until, namespace, DueKind::IdempotencyKey, &digest.0);
         }
         for window in windows {
@@ -213,7 +213,7 @@ impl<R: Read> Recorder<R> {
                 WindowRow { first: id, window_ms: window.window_ms, since: stamp.time, ends_at };
             self.put_window(stamp.time, namespace, &window.fingerprint, &row);
         }
-        self.ledger.put(table::intent(namespace, id), encode(&head));
+        self.ledger.put_encoded(table::intent(namespace, id), &head);
         self.submitted_leaves(stamp, namespace, &head, content, &opened)
     }
 
@@ -299,7 +299,7 @@ impl<R: Read> Recorder<R> {
             }
         }
         mark(&mut head, stamp, phase);
-        self.ledger.put(table::intent(namespace, id), encode(&head));
+        self.ledger.put_encoded(table::intent(namespace, id), &head);
         Ok(())
     }
 
@@ -329,7 +329,7 @@ impl<R: Read> Recorder<R> {
                 Some(row) => match windows::changed(&row, change, now) {
                     // Its end is on the schedule already.
                     Some(same) if same.ends_at == row.ends_at => {
-                        self.ledger.put(key, encode(&same));
+                        self.ledger.put_encoded(key, &same);
                     }
                     Some(row) => self.put_window(now, namespace, &fingerprint, &row),
                     None => self.ledger.delete(key),
@@ -351,7 +351,7 @@ impl<R: Read> Recorder<R> {
         fingerprint: &Digest,
         row: &WindowRow,
     ) {
-        self.ledger.put(table::window(namespace, fingerprint), encode(row));
+        self.ledger.put_encoded(table::window(namespace, fingerprint), row);
         if let Some(ends_at) = row.ends_at {
             // Never before the time up to which the schedule was processed.
             let at = ends_at.max(now);
@@ -373,7 +373,7 @@ impl<R: Read> Recorder<R> {
             Some(bytes) => decode(&bytes, "count")?,
             None => 0,
         };
-        self.ledger.put(key, encode(&count.saturating_add_signed(change)));
+        self.ledger.put_encoded(key, &count.saturating_add_signed(change));
         Ok(())
     }
 
@@ -381,7 +381,7 @@ impl<R: Read> Recorder<R> {
         let mut waits = state::approval_waits(&self.ledger, namespace)?;
         waits.count = waits.count.saturating_add(1);
         waits.sum_ms = waits.sum_ms.saturating_add(ms);
-        self.ledger.put(table::approval_waits(namespace), encode(&waits));
+        self.ledger.put_encoded(table::approval_waits(namespace), &waits);
         Ok(())
     }
 
@@ -394,9 +394,9 @@ impl<R: Read> Recorder<R> {
     ) -> Result<u64, Fault> {
         let key = table::submit_counter(namespace, head.agent);
         let number = intents::submits(&self.ledger, namespace, head.agent)?;
-        self.ledger.put(key, encode(&number.saturating_add(1)));
+        self.ledger.put_encoded(key, &number.saturating_add(1));
         let row = AgentSubmit { intent: head.id, at: now };
-        self.ledger.put(table::intent_by_agent(namespace, head.agent, number), encode(&row));
+        self.ledger.put_encoded(table::intent_by_agent(namespace, head.agent, number), &row);
         Ok(number)
     }
 
@@ -416,15 +416,15 @@ impl<R: Read> Recorder<R> {
         };
         if let Some(bytes) = large {
             let row = PayloadRow { bytes: bytes.to_vec() };
-            self.ledger.put(table::payload(namespace, id, revision), encode(&row));
+            self.ledger.put_encoded(table::payload(namespace, id, revision), &row);
         }
         let few = windows.len() <= WINDOWS_WITH_CONTENT_MAX;
         if !few {
-            self.ledger.put(table::intent_windows(namespace, id), encode(&windows));
+            self.ledger.put_encoded(table::intent_windows(namespace, id), &windows);
         }
         let (payload, windows) = (small.map(Into::into), if few { windows } else { &[] });
         let row = NewContentRow { content, payload, windows };
-        self.ledger.put(table::content(namespace, id, revision), encode(&row));
+        self.ledger.put_encoded(table::content(namespace, id, revision), &row);
     }
 }
 

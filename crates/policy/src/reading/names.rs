@@ -34,13 +34,9 @@ impl Name {
     }
 
     pub(crate) fn is_in(&self, list: &[&str]) -> bool {
-        // The first letter decides nearly every step, and this is asked of each member.
-        let Some(first) = self.letters().first() else { return false };
-        let order = |name: &&str| {
-            let name = name.as_bytes();
-            name.first().cmp(&Some(first)).then_with(|| name.cmp(self.letters()))
-        };
-        list.binary_search_by(order).is_ok()
+        // The first letters decide nearly every step, sooner than a call of `memcmp` would.
+        let order = |name: &&str| name.as_bytes().iter().cmp(self.letters());
+        self.length > 0 && list.binary_search_by(order).is_ok()
     }
 
     /// The new values of a record are below it.

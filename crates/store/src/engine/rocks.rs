@@ -34,9 +34,9 @@ const WAL_WRITEBACK_BYTES: u64 = 1024 * 1024;
 const MEMTABLE_BYTES: usize = 64 * 1024 * 1024;
 /// A slow flush stalls writes only when this many are full.
 const MEMTABLES_MAX: i32 = 4;
-/// Share of a memtable for its Bloom filter: most look-ups of a submit are for keys that must not
-/// exist.
-const MEMTABLE_BLOOM_RATIO: f64 = 0.02;
+/// Share of a memtable for its Bloom filter: ten bits a key when the state is flushed. A larger one
+/// falls out of the processor's cache.
+const MEMTABLE_BLOOM_RATIO: f64 = 0.004;
 /// Flushed files that are compacted together: twice RocksDB's default, for half the work. A look-up
 /// of a missing key reads only their filters; a scan goes through all of them.
 const FILES_TO_COMPACT: i32 = 8;
@@ -62,13 +62,15 @@ pub(crate) fn open_log(dir: &Path, memtable_bytes: usize) -> Result<DB, StoreErr
     open(&options, dir, families)
 }
 
-/// Opens or creates the state's database. The rows of `large` families are long.
+/// Opens or creates the state's database. The rows of `large` families are long; in `probed` ones
+/// submits look for keys that must not exist.
 pub(crate) fn open_state(
     dir: &Path,
     families: &[&'static str],
     large: &[&'static str],
+    probed: &[&'static str],
 ) -> Result<DB, StoreError> {
-    open(&state(), dir, state_families(families, large))
+    open(&state(), dir, state_families(families, large, probed))
 }
 
 /// Opens a snapshot of the state read-only. Diagnostic files go to `scratch`.
@@ -81,7 +83,7 @@ pub(crate) fn open_image(
     options.create_if_missing(false);
     options.create_missing_column_families(false);
     options.set_db_log_dir(scratch);
-    DB::open_cf_descriptors_read_only(&options, dir, state_families(families, &[]), false)
+    DB::open_cf_descriptors_read_only(&options, dir, state_families(families, &[], &[]), false)
         .context("open the snapshot")
 }
 
@@ -90,16 +92,16 @@ pub(crate) fn families_of(dir: &Path) -> Result<Vec<String>, StoreError> {
     DB::list_cf(&state(), dir).context("list the column families")
 }
 
-/// Writes a batch, without a sync.
+/// Writes a batch, without a sync. The binding consumes a batch also where it is refused, so one
+/// that has to wait is made again.
 ///
 /// A write that RocksDB has stalled for a flush would wait for ever if the disk is too full for
 /// that flush. So the waiting is done here, and ends with the error of the flush.
-pub(crate) fn write(db: &DB, batch: WriteBatch, has_wal: bool) -> Result<(), Error> {
+pub(crate) fn write(db: &DB, batch: impl Fn() -> WriteBatch, has_wal: bool) -> Result<(), Error> {
     let mut options = WriteOptions::default();
     options.disable_wal(!has_wal);
     options.set_no_slowdown(true);
-    // The binding consumes a batch also where it is refused.
-    match db.write_opt(WriteBatch::from_data(batch.data()), &options) {
+    match db.write_opt(batch(), &options) {
         Err(error) if error.kind() == ErrorKind::Incomplete => {}
         written => return written,
     }
@@ -112,7 +114,7 @@ pub(crate) fn write(db: &DB, batch: WriteBatch, has_wal: bool) -> Result<(), Err
         }
         std::thread::sleep(STALL_POLL);
     }
-    db.write_opt(batch, &options)
+    db.write_opt(batch(), &options)
 }
 
 /// Opens a database with its column families; a second process gets [`StoreError::InUse`].
@@ -161,6 +163,7 @@ fn state() -> Options {
 fn state_families(
     families: &[&'static str],
     large: &[&'static str],
+    probed: &[&'static str],
 ) -> Vec<ColumnFamilyDescriptor> {
     let cache = Cache::new_lru_cache(BLOCK_CACHE_BYTES);
     let mut table = BlockBasedOptions::default();
@@ -174,12 +177,18 @@ fn state_families(
     options.set_level_zero_file_num_compaction_trigger(FILES_TO_COMPACT);
     options.set_write_buffer_size(MEMTABLE_BYTES);
     options.set_max_write_buffer_number(MEMTABLES_MAX);
-    options.set_memtable_whole_key_filtering(true);
-    options.set_memtable_prefix_bloom_ratio(MEMTABLE_BLOOM_RATIO);
-    // Files of large rows do not overlap and are moved down unchanged, if they are compressed from
-    // the start: so that is done once, and snapshots benefit too.
-    let mut of_large = options.clone();
-    of_large.set_compression_per_level(&[old, old, old]);
-    let of = |name| if large.contains(&name) { of_large.clone() } else { options.clone() };
-    families.iter().map(|name| ColumnFamilyDescriptor::new(*name, of(name))).collect()
+    let of = |name| {
+        let mut options = options.clone();
+        if probed.contains(name) {
+            options.set_memtable_whole_key_filtering(true);
+            options.set_memtable_prefix_bloom_ratio(MEMTABLE_BLOOM_RATIO);
+        }
+        // Files of large rows do not overlap and are moved down unchanged, if they are compressed
+        // from the start: so that is done once, and snapshots benefit too.
+        if large.contains(name) {
+            options.set_compression_per_level(&[old, old, old]);
+        }
+        ColumnFamilyDescriptor::new(*name, options)
+    };
+    families.iter().map(of).collect()
 }

@@ -107,6 +107,7 @@ pub(crate) fn open_state(
     dir: &Path,
     families: &[&'static str],
     _large: &[&'static str],
+    _probed: &[&'static str],
 ) -> Result<DB, StoreError> {
     DB::open(dir, families)
 }
@@ -171,8 +172,9 @@ impl DB {
         self.families.iter().find(|family| family.name == name)
     }
 
+    #[expect(clippy::needless_pass_by_value, reason = "RocksDB's own takes it")]
     pub(crate) fn write(&self, batch: WriteBatch) -> Result<(), Error> {
-        write(self, batch, true)
+        write(self, || batch.clone(), true)
     }
 
     pub(crate) fn put_cf(
@@ -297,8 +299,8 @@ pub(crate) struct SnapshotWithThreadMode<'d, D> {
 }
 
 /// Writes a batch, without a sync.
-#[expect(clippy::needless_pass_by_value, reason = "RocksDB's own takes it")]
-pub(crate) fn write(db: &DB, batch: WriteBatch, has_wal: bool) -> Result<(), Error> {
+pub(crate) fn write(db: &DB, batch: impl Fn() -> WriteBatch, has_wal: bool) -> Result<(), Error> {
+    let batch = batch();
     let mut writer = db.writer()?.lock();
     if has_wal {
         writer.wal.append(&batch)?;

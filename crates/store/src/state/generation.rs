@@ -32,6 +32,8 @@ pub(super) const ROW_FAMILIES: [&str; 7] = [
     "intents", "contents", PAYLOADS, "leaves", "replies", "terms",
 ];
 const PAYLOADS: &str = "payloads";
+/// Where a submit looks for its windows and keys, its id and its reply.
+const PROBED: [&str; 3] = ["rows", "intents", "replies"];
 /// Column family of this node's own data: the applied entry and the membership.
 pub(super) const META: &str = "meta";
 const META_APPLIED: &[u8] = b"applied";
@@ -134,7 +136,7 @@ impl Generation {
         let dir = number.dir(data_dir);
         check_families(&dir)?;
         // Payloads are the large rows.
-        let db = engine::open_state(&dir, &families(), &[PAYLOADS])?;
+        let db = engine::open_state(&dir, &families(), &[PAYLOADS], &PROBED)?;
         files::sync(&dir)?;
         Ok(Self {
             db: Some(db),

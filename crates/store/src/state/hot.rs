@@ -5,8 +5,7 @@
 //! Invariant: a row that was read is cached only if nothing was written meanwhile, and a view uses
 //! the cache only until the next write.
 
-use std::collections::HashMap;
-
+use hashbrown::HashMap;
 use ledger::table::{self, Table};
 use parking_lot::Mutex;
 
@@ -106,15 +105,15 @@ impl Hot {
     }
 
     /// Updates the cache with the rows that were written up to this entry.
-    pub(super) fn written(&self, rows: Vec<(Vec<u8>, Option<Vec<u8>>)>, applied: u64) {
+    pub(super) fn written(&self, rows: &[(&[u8], Option<&[u8]>)], applied: u64) {
         let mut kept = self.0.lock();
         (kept.writes, kept.is_writing, kept.applied) = (kept.writes + 1, false, Some(applied));
-        for (key, row) in rows {
+        for &(key, row) in rows {
             if key[PREFIX - 1] == Table::Freezes as u8 {
                 kept.rows.remove(&key[..PREFIX]);
             }
-            if let Some(known) = kept.rows.get_mut(&key) {
-                *known = row;
+            if let Some(known) = kept.rows.get_mut(key) {
+                *known = row.map(<[u8]>::to_vec);
             }
         }
     }
@@ -141,9 +140,9 @@ mod tests {
         };
         hot.keep(writes, &key, None);
         assert_eq!(row(&hot, &key), Some(None), "known to be absent");
-        hot.written(vec![(key.to_vec(), Some(vec![1]))], 1);
+        hot.written(&[(&key, Some(&[1]))], 1);
         assert_eq!(row(&hot, &key), Some(Some(vec![1])));
-        hot.written(vec![(key.to_vec(), None)], 1);
+        hot.written(&[(&key, None)], 1);
         assert_eq!(row(&hot, &key), Some(None));
     }
 
@@ -157,7 +156,7 @@ mod tests {
         hot.writing();
         hot.keep(writes, &key, Some(b"old or new"));
         assert_eq!((hot.moment(), row(&hot, &key)), (None, None));
-        hot.written(Vec::new(), 1);
+        hot.written(&[], 1);
         hot.keep(writes, &key, Some(b"old"));
         assert_eq!(row(&hot, &key), None);
     }

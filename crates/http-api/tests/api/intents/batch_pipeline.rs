@@ -110,6 +110,28 @@ async fn a_policy_that_changes_meanwhile_judges_what_comes_after_it() {
     assert_eq!(lines[0]["policy_version"], 2);
 }
 
+/// A rule reads the first of two wrappers, and the stored payload has them in another order.
+#[tokio::test]
+async fn a_retry_is_judged_as_the_payload_was_sent() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    api.log.keep_waiting();
+    let counting = "require_approval_over: {over: 50, count: n}";
+    let counting = json!({ "policies": { "basic": counting } });
+    let mut changing = pin!(api.put("/v1/policies", &api.admin, counting));
+    until_queued(&api, changing.as_mut(), 1).await;
+    let mut intent = basic(1);
+    intent["payload"] = json!({ "data": { "n": 5_000 }, "args": { "n": 1 } });
+    let response = begin(&api, &api.agent, ndjson(&[intent.clone()])).await;
+    until_waiting(&api, 2).await;
+    api.log.keep_no_longer();
+    changing.await.is(200);
+    let retried = lines_of(response).await.remove(0);
+    let at_once = send(&api, ndjson(&[intent])).await.remove(0);
+    assert_eq!((&retried["phase"], &retried["reasons"]), (&json!("held"), &at_once["reasons"]));
+    let again = r#"gate_commands_total{command="submit",outcome="again"}"#;
+    assert_eq!(scrape(&api).await.value(again), 1.0);
+}
+
 /// Between two pieces other requests are served. Items that were judged before a policy change keep
 /// their decision; the others are retried after all others are answered.
 #[tokio::test]

@@ -7,10 +7,14 @@ const DELETE: u8 = 2;
 const DELETE_RANGE: u8 = 3;
 
 /// An atomic batch of writes, as encoded in the WAL.
-#[derive(Default)]
+#[derive(Default, Clone)]
 pub(crate) struct WriteBatch(Vec<u8>);
 
 impl WriteBatch {
+    pub(crate) fn with_capacity_bytes(bytes: usize) -> Self {
+        Self(Vec::with_capacity(bytes))
+    }
+
     pub(crate) fn put_cf(
         &mut self,
         family: &ColumnFamily,
@@ -32,10 +36,6 @@ impl WriteBatch {
         to: impl AsRef<[u8]>,
     ) {
         self.push(DELETE_RANGE, family, from.as_ref(), to.as_ref());
-    }
-
-    pub(crate) fn size_in_bytes(&self) -> usize {
-        self.0.len()
     }
 
     pub(super) fn bytes(&self) -> &[u8] {
