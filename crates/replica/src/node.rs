@@ -102,7 +102,7 @@ impl Replica {
         config.address.incarnation = identity.incarnation;
         config.address.shall_vote = true;
         let listeners = Listeners::default();
-        let ahead = Ahead::default();
+        let ahead = Ahead::of(config.node);
         let machine = StateMachine::open(state.clone(), ahead.clone(), listeners.clone());
         let peers = Arc::new(Peers::new(
             cluster_id.clone(),
@@ -115,7 +115,8 @@ impl Replica {
         let damage = state.damage().clone();
         let raft_log = RaftLog::new(log.clone(), state.clone(), ahead);
         let ends = raft_log.ends.clone();
-        let network = Network { peers: peers.clone(), pace, held: held.clone(), damage, ends };
+        let network =
+            Network { peers: peers.clone(), pace, held: held.clone(), damage, ends: ends.clone() };
         let raft = Raft::new(
             config.node.0,
             Arc::new(config.raft(&cluster_id).map_err(StartError::raft)?),
@@ -171,6 +172,7 @@ impl Replica {
             look: PeerView::default(),
             strain: Degradation::default(),
             held,
+            ends,
         });
         if must_wait && !Bug::LeaseWithoutWait.is_planted() {
             core.stay_silent(core.config.lease());

@@ -132,6 +132,7 @@ pub(crate) async fn index_here(core: &Core, by_lease: bool) -> Result<u64, Propo
     if !core.route.now().is_some_and(Route::is_here) {
         return Err(ProposeError::NoLeader);
     }
+    core.ends.awaited();
     if by_lease {
         return own_index(core, ReadPolicy::LeaseRead).await;
     }

@@ -259,7 +259,7 @@ impl Replay<'_> {
                 let entry = codec::decode_entry(index, &bytes)
                     .map_err(|error| ReplayError::Stopped(error.to_string()))?;
                 self.next = index + 1;
-                if chunk.push(entry) {
+                if chunk.push(entry, false) {
                     apply::apply(self.state, &mut self.progress, std::mem::take(&mut chunk))?;
                 }
             }

@@ -26,6 +26,7 @@ use crate::peers::held::HeldBytes;
 use crate::peers::look::PeerView;
 use crate::queue::Queue;
 use crate::raft::state_machine::{Listeners, StateMachine};
+use crate::raft::turns::LogEnds;
 use crate::raft::types::{NodeAddress, TypeConfig};
 use crate::route::{Route, Routes};
 
@@ -66,6 +67,7 @@ pub(crate) struct Core {
     pub(crate) look: PeerView,
     pub(crate) strain: Degradation,
     pub(crate) held: HeldBytes,
+    pub(crate) ends: LogEnds,
 }
 
 impl Core {

@@ -352,7 +352,7 @@ impl<'s> Writer<'s> {
 
     fn entry(&mut self, payload: Payload) -> Result<Outcome, RestoreError> {
         let mut chunk = Chunk::default();
-        _ = chunk.push(Entry { log_id: self.next, payload });
+        _ = chunk.push(Entry { log_id: self.next, payload }, true);
         self.next.index += 1;
         Ok(apply::apply(self.state, &mut self.applied, chunk)?)
     }

@@ -345,6 +345,7 @@ async fn bring(core: Arc<Core>, mut requests: Streaming<ForwardRequest>, replies
         if commands.is_empty() {
             continue;
         }
+        core.ends.awaited();
         let places = gather::places(number, commands.len(), replies.clone(), permit);
         for (command, place) in commands.into_iter().zip(places) {
             if core.route.now().is_some_and(|route| route.is_here()) && core.is_healthy() {

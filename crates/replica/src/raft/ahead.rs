@@ -11,14 +11,18 @@ use std::thread::JoinHandle;
 use parking_lot::Mutex;
 use store::state::StateStore;
 use tokio::sync::oneshot;
+use types::NodeId;
 
 use crate::raft::apply;
 use crate::raft::apply::{Applied, ApplyError, Chunk, Outcome, Prepared};
 use crate::raft::types::{Entry, LogId};
 
 /// Shared by the log, which sees entries first, and the state machine, which applies them.
-#[derive(Clone, Default)]
-pub struct Ahead(Arc<Mutex<Shared>>);
+#[derive(Clone)]
+pub struct Ahead {
+    node: NodeId,
+    shared: Arc<Mutex<Shared>>,
+}
 
 #[derive(Default)]
 struct Shared {
@@ -124,14 +128,20 @@ impl BackgroundApply {
 }
 
 impl Ahead {
+    /// For this node.
+    #[must_use]
+    pub fn of(node: NodeId) -> Self {
+        Self { node, shared: Arc::default() }
+    }
+
     /// The state is idle at `applied`.
     pub(crate) fn rest(&self, applied: &Applied) {
-        self.0.lock().applied = Some(applied.clone());
+        self.shared.lock().applied = Some(applied.clone());
     }
 
     /// The state changes other than by entries.
     pub(crate) fn forget(&self) {
-        let mut shared = self.0.lock();
+        let mut shared = self.shared.lock();
         shared.applied = None;
         shared.work = None;
     }
@@ -143,13 +153,13 @@ impl Ahead {
         applied: &Applied,
         chunk: Chunk,
     ) -> std::io::Result<BackgroundApply> {
-        self.0.lock().background(state, applied, chunk)
+        self.shared.lock().background(state, applied, chunk)
     }
 
     /// Computes the effects of appended entries, if they are the next to be applied. An error is
     /// not reported here: it comes back when the entries are applied.
     pub(crate) fn work(&self, state: &Arc<StateStore>, entries: &[Entry]) {
-        let mut shared = self.0.lock();
+        let mut shared = self.shared.lock();
         let Some(applied) = &shared.applied else { return };
         let follows =
             entries.first().map(|entry| entry.log_id.index) == Some(applied.index().0 + 1);
@@ -159,7 +169,8 @@ impl Ahead {
         let mut chunk = Chunk::default();
         for (position, entry) in entries.iter().enumerate() {
             let is_last = position + 1 == entries.len();
-            if chunk.push(entry.clone()) && !is_last {
+            let is_own = entry.log_id.leader_id.node_id == self.node.0;
+            if chunk.push(entry.clone(), is_own) && !is_last {
                 return;
             }
         }
@@ -183,7 +194,7 @@ impl Ahead {
     /// The work begun for exactly these entries on exactly this state. The state changes from now
     /// on.
     pub(crate) fn take(&self, applied: &Applied, chunk: &Chunk) -> Option<Speculation> {
-        let mut shared = self.0.lock();
+        let mut shared = self.shared.lock();
         shared.applied = None;
         let work = shared.work.take()?;
         (work.base == applied.log_id && work.entries == chunk.ids()).then_some(work.begun)
@@ -260,7 +271,7 @@ mod tests {
     fn chunk(entries: &[Entry]) -> Chunk {
         let mut chunk = Chunk::default();
         for entry in entries {
-            chunk.push(entry.clone());
+            chunk.push(entry.clone(), true);
         }
         chunk
     }
@@ -279,7 +290,7 @@ mod tests {
             let state = Arc::new(StateStore::open(dir.path()).expect("state"));
             let mut applied = Applied::default();
             apply::apply(&state, &mut applied, chunk(&[entry(1, 1, 1)])).expect("applied");
-            let ahead = Ahead::default();
+            let ahead = Ahead::of(NodeId(1));
             ahead.rest(&applied);
             Self { _dir: dir, state, applied, ahead }
         }
@@ -346,6 +357,20 @@ mod tests {
         assert!(node.ahead.take(&node.applied, &chunk(&third)).is_none());
         node.ahead.work(&node.state, &third);
         assert!(node.take(&third).await.is_none(), "the state was moving");
+    }
+
+    #[tokio::test]
+    async fn only_the_node_that_proposed_an_entry_keeps_its_replies() {
+        let mut hashes = Vec::new();
+        for (id, replies) in [(1, 3), (2, 0)] {
+            let mut node = Node { ahead: Ahead::of(NodeId(id)), ..Node::new() };
+            node.ahead.rest(&node.applied);
+            let entries = [entry(1, 2, 3)];
+            node.ahead.work(&node.state, &entries);
+            assert_eq!(node.take(&entries).await.expect("worked out").replies[0].len(), replies);
+            hashes.push(node.state.state_hash().expect("hash"));
+        }
+        assert_eq!(hashes[0], hashes[1]);
     }
 
     #[test]

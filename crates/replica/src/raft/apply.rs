@@ -86,21 +86,22 @@ const INLINE_BYTES_MAX: usize = 4 * 1024;
 /// Entries that go into one write.
 #[derive(Default)]
 pub(crate) struct Chunk {
-    entries: Vec<Entry>,
+    /// Each with whether somebody here may wait for its replies.
+    entries: Vec<(Entry, bool)>,
     bytes: usize,
     /// Some command may be more work than its size suggests.
     is_more_than_submits: bool,
 }
 
 impl Chunk {
-    /// Adds an entry and says whether the chunk is full.
-    pub(crate) fn push(&mut self, entry: Entry) -> bool {
+    /// Adds an entry and says whether the chunk is full. Only an awaited one gets its replies.
+    pub(crate) fn push(&mut self, entry: Entry, is_awaited: bool) -> bool {
         if let Payload::Normal(batch) = &entry.payload {
             let work = ledger::batch_work(&batch.0);
             self.bytes += work.bytes;
             self.is_more_than_submits |= !work.is_only_submits;
         }
-        self.entries.push(entry);
+        self.entries.push((entry, is_awaited));
         self.entries.len() >= APPLY_ENTRIES_MAX || self.bytes >= APPLY_BYTES_MAX
     }
 
@@ -111,7 +112,7 @@ impl Chunk {
 
     /// The ids of its entries: entries with the same id are equal.
     pub(crate) fn ids(&self) -> Vec<LogId> {
-        self.entries.iter().map(|entry| entry.log_id).collect()
+        self.entries.iter().map(|(entry, _)| entry.log_id).collect()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -183,7 +184,7 @@ fn run(
     // Opened by the first batch: a chunk without one writes no rows, so that another split of the
     // same entries gives the same rows.
     let mut session: Option<Session<&dyn Read>> = None;
-    for entry in chunk.entries {
+    for (entry, is_awaited) in chunk.entries {
         let found = entry.log_id.index;
         let replies = match entry.payload {
             Payload::Blank => Vec::new(),
@@ -201,7 +202,12 @@ fn run(
                     Some(open) => open,
                     None => Session::open(base)?,
                 };
-                let mut replies = session.insert(open).apply(LogIndex(found), &batch.0)?;
+                let mut replies = Vec::new();
+                session.insert(open).apply_each(LogIndex(found), &batch.0, |reply| {
+                    if is_awaited {
+                        replies.push(reply);
+                    }
+                })?;
                 if Bug::RepliesSwapped.is_planted() {
                     replies.reverse();
                 }

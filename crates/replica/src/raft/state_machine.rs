@@ -185,8 +185,9 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     {
         let mut waiting = Waiting::default();
         while let Some((entry, responder)) = entries.try_next().await? {
+            let is_full = waiting.chunk.push(entry, responder.is_some());
             waiting.responders.push(responder);
-            if waiting.chunk.push(entry) {
+            if is_full {
                 self.apply_chunk(&mut waiting).await?;
             }
         }

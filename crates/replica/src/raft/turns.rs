@@ -13,17 +13,27 @@
 //!
 //! That next reply comes up to a round trip later. So while entries on their way are not committed
 //! yet, the commit of earlier ones gets no request of its own: it travels with the next entries.
+//! And the commit of the last ones waits a moment for more, unless a follower waits for commits:
+//! that halves the messages under a steady load.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::task::{Poll, Waker};
+use std::time::Duration;
 
 use failpoints::Bug;
 use futures::{Stream, StreamExt as _, stream};
 use openraft::raft::AppendEntriesRequest;
 use parking_lot::Mutex;
+use tokio::time::{Instant, sleep_until};
 
 use crate::raft::types::TypeConfig;
+
+/// How long the commit of acknowledged entries waits for the next entries.
+const COMMIT_DELAY: Duration = Duration::from_millis(2);
+
+/// How long commits are announced at once after a follower has waited for one.
+const AWAITED_FOR: Duration = Duration::from_secs(1);
 
 /// The turns of one stream, owned by the reader of its replies. Its requests end with it: they hold
 /// the log open, and might wait for a turn that never comes.
@@ -38,8 +48,17 @@ pub(crate) struct LogEnds(Arc<Mutex<Ends>>);
 struct Ends {
     last: Option<u64>,
     committed: Option<u64>,
-    /// Streams that wait for either to change.
+    awaited_until: Option<Instant>,
+    /// Streams that wait for any of these to change.
     waiting: Vec<Waker>,
+}
+
+impl Ends {
+    fn wake_at_change(&mut self, waker: &Waker) {
+        if !self.waiting.iter().any(|other| other.will_wake(waker)) {
+            self.waiting.push(waker.clone());
+        }
+    }
 }
 
 impl LogEnds {
@@ -49,6 +68,11 @@ impl LogEnds {
 
     pub(crate) fn committed(&self, index: Option<u64>) {
         self.change(|ends| ends.committed = index);
+    }
+
+    /// A follower has a caller that waits until it has applied what is committed.
+    pub(crate) fn awaited(&self) {
+        self.change(|ends| ends.awaited_until = Some(Instant::now() + AWAITED_FOR));
     }
 
     fn change(&self, change: impl FnOnce(&mut Ends)) {
@@ -61,10 +85,22 @@ impl LogEnds {
     fn is_open_end(&self, index: Option<u64>, waker: &Waker) -> bool {
         let mut ends = self.0.lock();
         let is_open = ends.last == index && ends.committed < index;
-        if is_open && !ends.waiting.iter().any(|other| other.will_wake(waker)) {
-            ends.waiting.push(waker.clone());
+        if is_open {
+            ends.wake_at_change(waker);
         }
         is_open
+    }
+
+    /// Whether this is the last entry, and no follower waits for its commit; the next change wakes
+    /// the caller then.
+    fn is_unhurried_end(&self, index: Option<u64>, waker: &Waker) -> bool {
+        let mut ends = self.0.lock();
+        let is_unhurried =
+            ends.last == index && ends.awaited_until.is_none_or(|until| until <= Instant::now());
+        if is_unhurried {
+            ends.wake_at_change(waker);
+        }
+        is_unhurried
     }
 }
 
@@ -72,6 +108,10 @@ impl LogEnds {
 struct State {
     /// The last entries of the requests that have no reply, oldest first.
     unanswered: VecDeque<Option<u64>>,
+    /// The last entry of the newest request, if that had entries.
+    sent_last: Option<u64>,
+    /// Set once that request has its reply: until then a commit waits for more entries.
+    delayed_until: Option<Instant>,
     /// Raft has a reply that it may not have read yet.
     is_reading: bool,
     has_ended: bool,
@@ -95,7 +135,7 @@ impl Turns {
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
-        let shared = self.0.clone();
+        let (shared, mut delay) = (self.0.clone(), None);
         stream::poll_fn(move |context| {
             // Locked while the request is made: no reply is read at the same time.
             let mut state = shared.lock();
@@ -108,8 +148,19 @@ impl Turns {
                 state.waiting = Some(context.waker().clone());
                 return Poll::Pending;
             }
+            if let Some(until) = state.delayed_until
+                && ends.is_unhurried_end(state.sent_last, context.waker())
+            {
+                let delay = delay.get_or_insert_with(|| Box::pin(sleep_until(until)));
+                if delay.deadline() != until {
+                    delay.as_mut().reset(until);
+                }
+                std::task::ready!(delay.as_mut().poll(context));
+            }
             let made = input.poll_next_unpin(context);
             if let Poll::Ready(Some(request)) = &made {
+                state.sent_last = request.entries.last().map(|entry| entry.log_id.index);
+                state.delayed_until = None;
                 state.unanswered.push_back(end_of(request));
             }
             made
@@ -130,6 +181,9 @@ impl Turns {
     pub(crate) fn may_read(&self, acknowledges: Option<Option<u64>>) -> bool {
         let mut state = self.0.lock();
         state.unanswered.pop_front();
+        if state.unanswered.is_empty() && state.sent_last.is_some() {
+            state.delayed_until = Some(Instant::now() + COMMIT_DELAY);
+        }
         if Bug::ReplyCountsForLater.is_planted() {
             return true;
         }
@@ -157,7 +211,7 @@ mod tests {
     use openraft::impls::leader_id_adv::LeaderId;
 
     use super::*;
-    use crate::raft::types::{LogId, Vote};
+    use crate::raft::types::{Entry, LogId, Payload, Vote};
 
     /// Whether somebody was woken.
     #[derive(Default)]
@@ -226,6 +280,41 @@ mod tests {
             release(&ends, &turns);
             assert!(woken.0.load(Ordering::SeqCst));
             assert!(requests.poll_next_unpin(&mut context).is_ready());
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_commit_of_the_last_entries_waits_a_moment_unless_a_follower_waits_for_it() {
+        type Event = fn(&LogEnds);
+        let cases: [(Event, Event, Duration); 4] = [
+            // before the reply, while the commit waits, how long it waits
+            (|_| {}, |_| {}, COMMIT_DELAY),
+            (|_| {}, |ends| ends.appended(9), Duration::ZERO),
+            (|_| {}, LogEnds::awaited, Duration::ZERO),
+            (LogEnds::awaited, |_| {}, Duration::ZERO),
+        ];
+        // The same stream throughout: a follower's waiting is forgotten.
+        let (raft, made) = mpsc::unbounded();
+        let (turns, ends) = (Turns::default(), LogEnds::default());
+        let mut requests = Box::pin(turns.requests(made, ends.clone()));
+        for (at, (before, meanwhile, expected)) in cases.into_iter().cycle().take(5).enumerate() {
+            let mut with_entry = ends_at(8);
+            let log_id = with_entry.prev_log_id.expect("an entry");
+            with_entry.entries.push(Entry { log_id, payload: Payload::Blank });
+            ends.appended(8);
+            raft.unbounded_send(with_entry).expect("it is open");
+            assert!(requests.next().now_or_never().is_some(), "{at}");
+            before(&ends);
+            assert!(turns.may_read(Some(Some(8))));
+            turns.has_read();
+            ends.committed(Some(8));
+            raft.unbounded_send(ends_at(8)).expect("it is open");
+            let began = Instant::now();
+            let (commit, ()) = tokio::join!(biased; requests.next(), async { meanwhile(&ends) });
+            assert_eq!((commit.is_some(), began.elapsed()), (true, expected), "{at}");
+            assert!(turns.may_read(Some(Some(8))));
+            turns.has_read();
+            tokio::time::advance(AWAITED_FOR).await;
         }
     }
 

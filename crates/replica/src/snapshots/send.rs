@@ -240,7 +240,7 @@ mod tests {
                 let mut chunk = Chunk::default();
                 let leader_id = LeaderId { term: 9, node_id: 2 };
                 let log_id = LogId { leader_id, index: INDEX };
-                chunk.push(Entry { log_id, payload: Payload::Blank });
+                chunk.push(Entry { log_id, payload: Payload::Blank }, true);
                 apply::apply(&state, &mut Applied::default(), chunk).expect("applied");
                 state.checkpoint().expect("made")
             };

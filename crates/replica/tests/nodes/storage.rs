@@ -17,7 +17,7 @@ impl StoreBuilder<TypeConfig, RaftLog, StateMachine, TempDir> for Directories {
         let dir = tempfile::tempdir().expect("dir");
         let log = LogStore::open(dir.path(), &LogOptions::default()).expect("log");
         let state = Arc::new(StateStore::open(dir.path()).expect("state"));
-        let ahead = Ahead::default();
+        let ahead = Ahead::of(types::NodeId(1));
         let machine = StateMachine::open(state.clone(), ahead.clone(), Listeners::default());
         Ok((dir, RaftLog::new(Arc::new(log), state, ahead), machine.expect("machine")))
     }
