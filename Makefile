@@ -48,8 +48,8 @@ lint: tools ## check the repository's structure, formatting and clippy
 	@$(STAGE) clippy cargo clippy $(BUILD) --all-targets -- -D warnings
 
 .PHONY: dist bench bench-cluster bench-growth bench-audit bench-failover bench-regions fuzz
-dist: tools ## build the release binary: slower to build, 10 % faster to run
-	@$(STAGE) dist cargo build --profile dist --workspace --bin qgate --bin qgate-verify $(CARGO_FLAGS)
+dist: tools ## build the release binary, optimised by a profile: slower to build, faster to run; PGO=0 builds in half the time
+	@scripts/dist $(TARGET) $(CARGO_FLAGS)
 	@echo 'built $(TARGET)/dist/qgate and qgate-verify'
 
 .PHONY: package test-packages

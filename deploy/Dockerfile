@@ -2,10 +2,10 @@
 # root of the repository:
 #
 #   docker build -f deploy/Dockerfile -t quorum-gate .
-#       builds the release binary: some 20 minutes on two cores
+#       builds the binary without profile-guided optimisation: some 20 minutes on two cores
 #   make dist && docker build -f deploy/Dockerfile -t quorum-gate --target runtime-prebuilt .
-#       uses that binary; it must come from a system whose C library is not newer than that of
-#       the image
+#       uses that faster binary; it must come from a system whose C library is not newer than that
+#       of the image
 #
 # The image runs `qgate serve --config /etc/quorum-gate/node.yaml` as user 10001 and stores
 # everything below /var/lib/quorum-gate. Allow it time to stop: docker stop --time 160.
