@@ -44,7 +44,7 @@ struct Member {
 
 impl Etcd {
     /// Starts three members with etcd's own defaults, except for limits that the bench would
-    /// exceed.
+    /// exceed, and with TLS between them, as between the gate's nodes.
     pub(crate) async fn start(binary: &Path, home: &Path) -> Result<Self> {
         let said = Command::new(binary).arg("--version").output();
         let said = said.with_context(|| format!("cannot run {}", binary.display()))?;
@@ -53,8 +53,9 @@ impl Etcd {
         let first = base_port();
         let ports: Vec<u16> = (0..3).map(|member| first + member * PORT_STEP).collect();
         let url = |port: u16| format!("http://127.0.0.1:{port}");
+        let peer_url = |port: u16| format!("https://127.0.0.1:{}", port + 1);
         let all: Vec<String> =
-            ports.iter().map(|port| format!("m{port}={}", url(port + 1))).collect();
+            ports.iter().map(|port| format!("m{port}={}", peer_url(*port))).collect();
         let mut members = Vec::new();
         for port in ports {
             let log = home.join(format!("etcd-{port}.log"));
@@ -65,8 +66,9 @@ impl Etcd {
                 command.args([flag, &url(port)]);
             }
             for flag in ["--listen-peer-urls", "--initial-advertise-peer-urls"] {
-                command.args([flag, &url(port + 1)]);
+                command.args([flag, &peer_url(port)]);
             }
+            command.arg("--peer-auto-tls");
             command.args(["--initial-cluster", &all.join(","), "--log-level", "error"]);
             command.args(["--quota-backend-bytes", &QUOTA_BYTES.to_string()]);
             command.args(["--max-txn-ops", &TRANSACTION_OPERATIONS_MAX.to_string()]);

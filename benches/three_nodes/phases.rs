@@ -61,7 +61,10 @@ pub(crate) async fn run(options: &Options, home: &Path, machine: &Machine) -> Re
         None => None,
     };
     if let Some(etcd) = &etcd {
-        println!("peer         {}, three members, otherwise with its defaults", etcd.shown);
+        println!(
+            "peer         {}, three members with TLS between them, else its defaults",
+            etcd.shown
+        );
         let mut callers = etcd.callers(etcd.leader().await?, 1, &EtcdOperation::Create).await?;
         let caller = callers.first_mut().context("no caller")?;
         for number in 0..READABLE {
