@@ -20,7 +20,7 @@ use crate::intents::engines::Engines;
 use crate::intents::waiters::Waiters;
 use crate::log::{Log, ProposeError, Reach};
 use crate::meters::GateMeters;
-use crate::people::caller::{Caller, CommandKind, CommandReply, Queued, Receiver};
+use crate::people::caller::{Caller, CommandReply, Queued, Receiver};
 use crate::people::callers::Callers;
 use crate::pool::LargeTaskPool;
 use crate::seal::DataKey;
@@ -187,22 +187,22 @@ impl Gate {
 
     /// Sends an envelope and waits for its answer.
     pub(crate) async fn send(&self, envelope: Envelope) -> Result<CommandReply, GateError> {
-        self.answer(self.queue(CommandKind::of(&envelope), || encode_command(&envelope))).await
+        self.answer(self.queue(&envelope, || encode_command(&envelope))).await
     }
 
-    /// Puts a command into the log's queue, in this encoding.
-    pub(crate) fn queue(&self, kind: CommandKind, bytes: impl FnOnce() -> Vec<u8>) -> Queued {
-        let sent = self.meters.sent(kind);
-        let waits = kind.properties().low_space == LowSpace::Waits;
+    /// Puts an envelope into the log's queue, in this encoding.
+    pub(crate) fn queue(&self, envelope: &Envelope, bytes: impl FnOnce() -> Vec<u8>) -> Queued {
+        let sent = self.meters.sent(&envelope.command);
+        let waits = envelope.command.properties().low_space == LowSpace::Waits;
         let receiver = if waits && !self.log.has_room() {
             Err(ProposeError::DiskFull)
         } else {
             let bytes = bytes();
             self.meters.packed(&bytes);
-            self.log.propose(bytes, reach(kind))
+            self.log.propose(bytes, reach(&envelope.command))
         };
         let ends = Instant::now() + REPLY_DEADLINE;
-        Queued { sent, namespace: kind.namespace, receiver, ends }
+        Queued { sent, namespace: envelope.namespace, receiver, ends }
     }
 
     /// Waits for the answer to a queued command.
@@ -260,8 +260,8 @@ async fn committed(
 }
 
 /// Commands that the leader issues for itself are void after its term.
-fn reach(kind: CommandKind) -> Reach {
-    match kind.properties().sender {
+fn reach(command: &Command) -> Reach {
+    match command.properties().sender {
         Sender::Leader => Reach::Leader,
         Sender::Client => Reach::Cluster,
     }

@@ -4,12 +4,12 @@
 
 use std::time::{Duration, Instant};
 
-use ledger::{COMMANDS, Fault, Read, Reply, WitnessKey, query};
+use ledger::{COMMANDS, Command, Fault, Read, Reply, WitnessKey, query};
 use telemetry::{Counter, Gauge, Histogram, number};
 use types::{LogTime, Outcome, Phase};
 
 use crate::log::{ProposeError, Status};
-use crate::people::caller::{CommandKind, CommandReply};
+use crate::people::caller::CommandReply;
 
 /// Intents in doubt that one scrape reads per namespace.
 const DOUBTS_MAX: usize = 1_000;
@@ -148,8 +148,9 @@ impl Default for GateMeters {
 
 impl GateMeters {
     /// Starts to measure a command.
-    pub(crate) fn sent(&self, kind: CommandKind) -> PendingCommand {
-        PendingCommand { place: kind.place, is_submit: kind.is_submit, at: Instant::now() }
+    pub(crate) fn sent(&self, command: &Command) -> PendingCommand {
+        let is_submit = matches!(command, Command::Submit(_));
+        PendingCommand { place: command.kind(), is_submit, at: Instant::now() }
     }
 
     /// Counts the bytes of a command before and after compression.

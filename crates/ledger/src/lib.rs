@@ -49,7 +49,7 @@ pub use command::breaker::SwitchBreaker;
 pub use command::cluster::{ChangeCluster, ClusterChange, NewNode};
 pub use command::codec::{
     BatchHeader, BatchWork, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, batch_work, decode_batch,
-    decode_command, encode_batch, level_needed, sender_of,
+    encode_batch, level_needed, sender_of,
 };
 pub use command::freeze::Settled;
 pub use command::freeze::{Freeze, SettleFreezes, Unfreeze};

@@ -8,6 +8,7 @@
 
 use std::collections::VecDeque;
 
+use ledger::encode_command;
 use tokio::sync::mpsc;
 use types::IntentId;
 
@@ -137,7 +138,7 @@ impl Gate {
             let ready = |request: Result<SubmitRequest, E>| {
                 let request = request.map_err(NotJudged::Unread)?;
                 let id = IntentId(ids.next());
-                checked(Candidate::new(id, &caller, request, &in_force))
+                encoded(Candidate::new(id, &caller, request, &in_force).into())
             };
             read(piece.content).into_iter().map(ready).collect()
         };
@@ -151,9 +152,9 @@ impl Gate {
         let queue = |item: Ready<E>| {
             let (candidate, bytes) = item?;
             self.check_level(&candidate).map_err(NotJudged::Failed)?;
-            let request_key = candidate.request_key.as_ref();
+            let request_key = candidate.envelope().request_key.as_ref();
             self.check_daily_quotas(caller, request_key).map_err(NotJudged::Failed)?;
-            let queued = self.queue(candidate.kind, || bytes);
+            let queued = self.queue(candidate.envelope(), || bytes);
             Ok((candidate, queued))
         };
         ready.into_iter().map(queue).collect()
@@ -228,14 +229,15 @@ where
     E: 'static,
 {
     move || {
-        let again = |candidate: Box<Candidate>| checked(candidate.made_again(&in_force));
+        let again = |candidate: Box<Candidate>| encoded(candidate.made_again(&in_force));
         open.into_iter().map(again).collect()
     }
 }
 
-fn checked<E>(candidate: Candidate) -> Ready<E> {
+fn encoded<E>(candidate: Box<Candidate>) -> Ready<E> {
     candidate.check().map_err(NotJudged::Failed)?;
-    Ok(candidate.with_command())
+    let bytes = encode_command(candidate.envelope());
+    Ok((candidate, bytes))
 }
 
 fn all_failed<E>(items: usize, error: &GateError) -> Vec<Ready<E>> {

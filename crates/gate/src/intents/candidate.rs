@@ -1,11 +1,11 @@
-//! A submit that waits for judgement: its encoded command, and the input for its facts.
+//! A submit that waits for judgement: its command, and the input for its facts.
 //!
-//! Making one, and making it again, has a cost proportional to its size.
+//! Creating one, and extracting its facts again, has a cost proportional to its size.
 //! Invariant: each attempt is a new request to the log, so it never gets the reply of an old one.
 
 use std::borrow::Cow;
 
-use ledger::{Command, Envelope, RequestKey, Submit, decode_command, encode_command};
+use ledger::{Command, Envelope, RequestKey, Submit};
 use policy::{Facts, Payload, Subject};
 use serde_json::Value;
 use types::codec::encode;
@@ -15,7 +15,7 @@ use types::{Digest, IntentId, NamespaceId, Proposal};
 use crate::errors::GateError;
 use crate::ids::{random, salt};
 use crate::intents::engines::InForce;
-use crate::people::caller::{Caller, CommandKind};
+use crate::people::caller::Caller;
 
 /// The input for facts.
 pub(crate) struct FactsInput<'a> {
@@ -41,24 +41,15 @@ impl FactsInput<'_> {
 
 /// A submit that is not judged yet.
 pub(crate) struct Candidate {
-    /// As it was last encoded; `intent` and `request_key` may have changed since.
-    command: Vec<u8>,
-    pub(crate) kind: CommandKind,
-    /// The id of the new intent.
-    pub(crate) intent: IntentId,
-    pub(crate) request_key: Option<RequestKey>,
-    /// Whether it asks to join an equal intent.
-    pub(crate) joins: bool,
-    record_count: Option<u64>,
-    /// As they were sent: the command has their members sorted, and rules may find others first.
+    envelope: Envelope,
     payload: Payload,
     metadata: Option<Value>,
-    /// Size of the request body.
-    pub(crate) bytes: usize,
     /// See [`SubmitRequest::body_as_sent`].
     body_as_sent: Option<Digest>,
     /// Versions that the current facts were extracted for.
     made_for: (u64, Option<u64>),
+    /// Size of the request body.
+    pub(crate) bytes: usize,
 }
 
 impl Candidate {
@@ -70,7 +61,7 @@ impl Candidate {
         in_force: &InForce,
     ) -> Self {
         let SubmitRequest { mut proposal, payload, metadata, request_key, .. } = request;
-        let SubmitRequest { body_as_sent, body_bytes, joins, .. } = request;
+        let SubmitRequest { body_as_sent, body_bytes, .. } = request;
         let namespace = caller.namespace;
         let bytes = payload.canonical_bytes().map(Cow::into_owned);
         proposal.payload_kind = payload.kind();
@@ -86,16 +77,9 @@ impl Candidate {
         };
         let facts = material.facts(in_force);
         let request_digest = request_digest(caller, &proposal, random());
-        let (salt, record_count) = (salt(), facts.record_count);
-        let submit = Submit {
-            intent,
-            request_digest,
-            salt,
-            proposal,
-            payload: bytes,
-            facts,
-            joins: joins.then_some(true),
-        };
+        let (salt, joins) = (salt(), request.joins.then_some(true));
+        let submit =
+            Submit { intent, request_digest, salt, proposal, payload: bytes, facts, joins };
         let envelope = Envelope {
             request: random(),
             credential: Some(caller.key),
@@ -103,25 +87,23 @@ impl Candidate {
             request_key,
             command: Command::Submit(Box::new(submit)),
         };
-        Self {
-            command: encode_command(&envelope),
-            kind: CommandKind::of(&envelope),
-            intent,
-            request_key,
-            joins,
-            record_count,
-            payload,
-            metadata,
-            bytes: body_bytes,
-            body_as_sent,
-            made_for: in_force.versions(),
-        }
+        let made_for = in_force.versions();
+        Self { envelope, payload, metadata, body_as_sent, made_for, bytes: body_bytes }
     }
 
-    /// With a copy of its command for the log.
-    pub(crate) fn with_command(self) -> (Box<Self>, Vec<u8>) {
-        let command = self.command.clone();
-        (Box::new(self), command)
+    /// The command's envelope.
+    pub(crate) fn envelope(&self) -> &Envelope {
+        &self.envelope
+    }
+
+    /// The id of the new intent.
+    pub(crate) fn intent(&self) -> IntentId {
+        self.submit().intent
+    }
+
+    /// Whether it asks to join an equal intent.
+    pub(crate) fn joins(&self) -> bool {
+        self.submit().joins.is_some()
     }
 
     /// Checks limits that apply to every intent.
@@ -129,16 +111,23 @@ impl Candidate {
     /// # Errors
     /// [`GateError::TooManyRecords`].
     pub(crate) fn check(&self) -> Result<(), GateError> {
-        if self.record_count.is_some_and(|count| count > RECORDS_MAX) {
+        let count = self.submit().facts.record_count;
+        if count.is_some_and(|count| count > RECORDS_MAX) {
             return Err(GateError::TooManyRecords);
         }
         Ok(())
     }
 
+    /// Prepares a retry with another id.
+    pub(crate) fn take_id(&mut self, intent: IntentId) {
+        self.envelope.request = random();
+        self.submit_mut().intent = intent;
+    }
+
     /// Prepares a retry that compares the body as it was sent; false if that is done already or not
     /// needed.
     pub(crate) fn takes_body_as_sent(&mut self) -> bool {
-        match (&mut self.request_key, self.body_as_sent.take()) {
+        match (&mut self.envelope.request_key, self.body_as_sent.take()) {
             (Some(key), Some(body)) => {
                 key.body = body;
                 true
@@ -147,32 +136,47 @@ impl Candidate {
         }
     }
 
-    /// Prepares a retry, with facts for the versions that are active now.
-    pub(crate) fn made_again(mut self, in_force: &InForce) -> Self {
-        let mut envelope = decode_command(&self.command).expect("this node has encoded it");
-        (envelope.request, envelope.request_key) = (random(), self.request_key);
-        let Command::Submit(submit) = &mut envelope.command else {
-            unreachable!("a candidate is made with a submit")
-        };
-        submit.intent = self.intent;
-        if in_force.versions() != self.made_for {
+    /// Whether other versions are active than those that the facts were extracted for.
+    pub(crate) fn is_behind(&self, in_force: &InForce) -> bool {
+        in_force.versions() != self.made_for
+    }
+
+    /// Prepares a retry with facts for the versions that are active now.
+    pub(crate) fn made_again(mut self: Box<Self>, in_force: &InForce) -> Box<Self> {
+        self.envelope.request = random();
+        if self.is_behind(in_force) {
             let material = FactsInput {
-                namespace: envelope.namespace,
-                proposal: &submit.proposal,
+                namespace: self.envelope.namespace,
+                proposal: &self.submit().proposal,
                 payload: &self.payload,
                 metadata: self.metadata.as_ref(),
                 has_rows: false,
             };
-            submit.facts = material.facts(in_force);
-            (self.record_count, self.made_for) = (submit.facts.record_count, in_force.versions());
+            let facts = material.facts(in_force);
+            self.submit_mut().facts = facts;
+            self.made_for = in_force.versions();
         }
-        Self { command: encode_command(&envelope), ..self }
+        self
     }
 
     /// Drops it, in the background if it is large, since that takes time.
     pub(crate) fn end(self) {
         if self.bytes > INLINE_BYTES_MAX {
             drop(platform::blocking(move || drop(self)));
+        }
+    }
+
+    fn submit(&self) -> &Submit {
+        match &self.envelope.command {
+            Command::Submit(submit) => submit,
+            _ => unreachable!("a candidate is made with a submit"),
+        }
+    }
+
+    fn submit_mut(&mut self) -> &mut Submit {
+        match &mut self.envelope.command {
+            Command::Submit(submit) => submit,
+            _ => unreachable!("a candidate is made with a submit"),
         }
     }
 }

@@ -3,11 +3,12 @@
 
 use failpoints::Bug;
 use ledger::{
-    Approve, Cancel, Command, Refusal, Reject, ReplayGuard, Reply, RequestKey, TargetRow, query,
+    Approve, Cancel, Command, Content, Refusal, Reject, ReplayGuard, Reply, RequestKey, TargetRow,
+    encode_command, query,
 };
 use policy::{Facts, Payload};
 use serde_json::Value;
-use types::{Digest, IntentId, NamespaceId, PayloadKind, Proposal};
+use types::{Digest, IntentId, NamespaceId, PayloadKind};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -43,6 +44,12 @@ pub struct DecideRequest {
     pub request_key: Option<RequestKey>,
 }
 
+/// Encodes a candidate's command; the cost is proportional to its payload.
+fn encoded(candidate: Box<Candidate>) -> (Box<Candidate>, Vec<u8>) {
+    let command = encode_command(candidate.envelope());
+    (candidate, command)
+}
+
 impl Gate {
     /// Submits an intent.
     ///
@@ -59,19 +66,19 @@ impl Gate {
         self.check_daily_quotas(caller, request.request_key.as_ref())?;
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
         let (id, from, bytes) = (IntentId(self.ids.next()), caller.clone(), request.body_bytes);
-        let make = move || Candidate::new(id, &from, request, &in_force).with_command();
+        let make = move || encoded(Candidate::new(id, &from, request, &in_force).into());
         let (mut candidate, mut command) = self.pool().run(bytes, make).await?;
         for _ in 0..TRIES_MAX {
-            note_intent(candidate.intent);
+            note_intent(candidate.intent());
             candidate.check()?;
             self.check_level(&candidate)?;
-            let queued = self.queue(candidate.kind, || command);
+            let queued = self.queue(candidate.envelope(), || command);
             let again = match self.turn(candidate, queued).await {
                 Turn::Done(answer) => return answer,
                 Turn::Again(again) => again,
             };
             let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
-            let again = move || again.made_again(&in_force).with_command();
+            let again = move || encoded(again.made_again(&in_force));
             (candidate, command) = self.pool().run(bytes, again).await?;
         }
         candidate.end();
@@ -80,7 +87,7 @@ impl Gate {
 
     /// Refuses a submit that older nodes would not apply alike.
     pub(crate) fn check_level(&self, candidate: &Candidate) -> Result<(), GateError> {
-        if candidate.joins { self.need_level(5, "`join`") } else { Ok(()) }
+        if candidate.joins() { self.need_level(5, "`join`") } else { Ok(()) }
     }
 
     /// Waits for the result of one attempt.
@@ -91,7 +98,7 @@ impl Gate {
     ) -> Turn<Result<CommandReply, GateError>> {
         match self.answer(queued).await {
             Ok(CommandReply { reply: Reply::IdTaken, .. }) => {
-                candidate.intent = IntentId(self.ids.next());
+                candidate.take_id(IntentId(self.ids.next()));
                 Turn::Again(candidate)
             }
             Ok(CommandReply { reply: Reply::FactsNeeded { .. }, .. }) => Turn::Again(candidate),
@@ -208,8 +215,7 @@ impl Gate {
         let Some((content, payload, rows)) = stored else { return Ok(None) };
         let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
         let bytes = payload.as_ref().map_or(0, Vec::len);
-        let make =
-            move || restored(namespace, &content.proposal, payload.as_deref(), rows, &in_force);
+        let make = move || restored(namespace, content, payload.as_deref(), rows, &in_force);
         Ok(Some(self.pool().run(bytes, make).await?))
     }
 }
@@ -222,11 +228,12 @@ pub fn note_intent(intent: IntentId) {
 /// Facts of a stored intent.
 fn restored(
     namespace: NamespaceId,
-    proposal: &Proposal,
+    content: Content,
     payload: Option<&[u8]>,
     rows: Option<Vec<TargetRow>>,
     in_force: &InForce,
 ) -> Facts {
+    let proposal = content.proposal;
     let has_rows = rows.is_some();
     let payload = stored_payload(proposal.payload_kind, payload);
     let payload = match rows {
@@ -236,7 +243,8 @@ fn restored(
     let metadata: Option<Value> =
         proposal.metadata.as_deref().and_then(|text| serde_json::from_str(text).ok());
     let metadata = metadata.as_ref();
-    let material = FactsInput { namespace, proposal, payload: &payload, metadata, has_rows };
+    let material =
+        FactsInput { namespace, proposal: &proposal, payload: &payload, metadata, has_rows };
     material.facts(in_force)
 }
 

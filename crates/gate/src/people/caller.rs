@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ledger::{AgentRow, COMMANDS, Command, Envelope, Properties, Reply};
+use ledger::{AgentRow, Reply};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 use types::{AgentId, KeyId, LogIndex, NamespaceId, Quota, QuotaSubject, Role};
@@ -67,27 +67,6 @@ impl CommandReply {
 }
 
 pub(crate) type Receiver = oneshot::Receiver<Result<Committed, ProposeError>>;
-
-/// What queueing has to know of an encoded command.
-#[derive(Clone, Copy)]
-pub(crate) struct CommandKind {
-    /// Its place in [`COMMANDS`].
-    pub(crate) place: usize,
-    pub(crate) is_submit: bool,
-    pub(crate) namespace: NamespaceId,
-}
-
-impl CommandKind {
-    pub(crate) fn of(envelope: &Envelope) -> Self {
-        let Envelope { command, namespace, .. } = envelope;
-        let is_submit = matches!(command, Command::Submit(_));
-        Self { place: command.kind(), is_submit, namespace: *namespace }
-    }
-
-    pub(crate) fn properties(self) -> Properties {
-        COMMANDS[self.place]
-    }
-}
 
 /// A command in the log's queue, or the error that kept it out.
 pub(crate) struct Queued {

@@ -166,10 +166,7 @@ pub fn decode_batch(bytes: &[u8]) -> Result<(BatchHeader, Vec<Envelope>), Fault>
 }
 
 /// Decodes what [`crate::encode_command`] has made.
-///
-/// # Errors
-/// [`Fault`] for an unknown command, or damage.
-pub fn decode_command(bytes: &[u8]) -> Result<Envelope, Fault> {
+pub(crate) fn decode_command(bytes: &[u8]) -> Result<Envelope, Fault> {
     Ok(decode(&unpack(bytes)?, "command")?)
 }
 
