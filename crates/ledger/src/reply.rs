@@ -25,7 +25,8 @@ pub enum Reply {
     /// Done, nothing to add.
     #[n(0)]
     Done,
-    /// An intent was accepted (`held`, `allowed` or `blocked`), now or by an earlier request.
+    /// An intent was accepted (`held`, `allowed` or `blocked`), now or by an earlier request. Its
+    /// decision comes without its grounds.
     #[n(1)]
     Submitted(#[n(0)] Box<Head>, #[n(1)] Box<Content>),
     /// A duplicate: the same action was submitted before.

@@ -64,7 +64,7 @@ pub struct Facts {
     pub environment: Option<String>,
     /// A rule in force depends on the target's current values: these facts have only the agent's
     /// claim.
-    #[cbor(n(15), skip_if = "is_false")]
+    #[cbor(n(15), skip_if = "types::codec::is_false")]
     pub wants_rows: bool,
     /// Where the destination carries out intents in order: digest of its name and the value of
     /// `order_by`.
@@ -108,10 +108,6 @@ pub struct Shape {
     /// It is about the records that it lists and no others, and their fields have names.
     #[n(1)]
     pub is_counted: bool,
-}
-
-fn is_false(flag: &bool) -> bool {
-    !flag
 }
 
 /// What is wrong with an intent's typed profile.

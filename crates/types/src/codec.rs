@@ -41,6 +41,12 @@ pub fn encode_into<T: Encode<()>>(bytes: &mut Vec<u8>, value: &T) {
     }
 }
 
+/// For `skip_if`: a flag that is not set is left out, so older rows keep their bytes.
+#[must_use]
+pub fn is_false(flag: &bool) -> bool {
+    !flag
+}
+
 /// Most writes are of one byte; inlined, they need no call to copy it.
 struct Appending<'v>(&'v mut Vec<u8>);
 

@@ -45,12 +45,8 @@ pub struct Destination {
     #[n(7)]
     pub order_by: Option<String>,
     /// Only look-ups use it. Its intents are treated as those of a resource without a connector.
-    #[cbor(n(8), skip_if = "is_false")]
+    #[cbor(n(8), skip_if = "crate::codec::is_false")]
     pub read_only: bool,
-}
-
-fn is_false(flag: &bool) -> bool {
-    !*flag
 }
 
 /// How an allowed intent is carried out.

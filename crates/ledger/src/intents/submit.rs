@@ -357,7 +357,7 @@ fn accepted(
     command: &Submit,
     (agent, key): (&AgentRow, &KeyRow),
     judged: Judged,
-    NewIntent { content, reads_rows, bound_key, runs_by, standing }: NewIntent,
+    NewIntent { mut content, reads_rows, bound_key, runs_by, standing }: NewIntent,
 ) -> Transition {
     let phase = match content.decision.outcome {
         Outcome::Allow => Phase::Allowed,
@@ -373,8 +373,12 @@ fn accepted(
     let mut head = Head { expires_at, runs_by, has_windows, order_key, standing, ..first };
     head.approval.digest = approval_digest(namespace, &head, &content, &content.decision);
     let windows = if head.has_windows { judged.windows } else { Vec::new() };
+    // No answer shows the grounds, and another thread would have to free their copy.
+    let grounds = content.decision.grounds.take();
+    let reply = Reply::Submitted(Box::new(head.clone()), Box::new(content.clone()));
+    content.decision.grounds = grounds;
     Transition {
-        reply: Reply::Submitted(Box::new(head.clone()), Box::new(content.clone())),
+        reply,
         effects: alloc::vec![Effect::PhaseChanged(head.id)],
         events: alloc::vec![Event::Submitted {
             head: Box::new(head),

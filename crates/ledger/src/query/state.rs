@@ -280,7 +280,7 @@ pub fn submitted(
     id: IntentId,
 ) -> Result<Reply, Fault> {
     let first = row(ledger, &table::first_answer(namespace, id), |b| decode(b, "first answer"))?;
-    let (mut head, content): (Head, Content) = match first {
+    let (mut head, mut content): (Head, Content) = match first {
         Some(first) => first,
         None => (expect_head(ledger, namespace, id)?, content(ledger, namespace, id, 1)?),
     };
@@ -289,6 +289,7 @@ pub fn submitted(
         types::Outcome::Block => Phase::Blocked,
         types::Outcome::Hold | types::Outcome::Duplicate => Phase::Held,
     };
+    content.decision.grounds = None;
     Ok(Reply::Submitted(Box::new(head), Box::new(content)))
 }
 

@@ -31,12 +31,8 @@ pub struct PreviewRow {
     pub wanted: Option<RowsWanted>,
     /// The target refused to be read when the intent was to be carried out: it would refuse the
     /// write too.
-    #[cbor(n(6), skip_if = "is_false")]
+    #[cbor(n(6), skip_if = "types::codec::is_false")]
     pub is_refused: bool,
-}
-
-fn is_false(flag: &bool) -> bool {
-    !flag
 }
 
 /// Who waits for a reading, and its possible consequences.

@@ -8,6 +8,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
+use minicbor::decode::Error as DecodeError;
 use minicbor::{Decode, Decoder, Encode};
 use policy::budgets::{Quantity, Span};
 use types::codec::decode;
@@ -43,7 +44,7 @@ pub(crate) struct AccountRow {
     #[n(0)]
     pub(crate) total: Quantity,
     /// The newest bookings, oldest first.
-    #[n(1)]
+    #[cbor(n(1), decode_with = "decode_recent")]
     pub(crate) recent: Vec<Booking>,
     /// The number of its oldest chunk.
     #[n(2)]
@@ -95,6 +96,15 @@ pub(crate) fn chunk_key(namespace: NamespaceId, account: &Digest, chunk: u64) ->
 
 pub(crate) fn value_key(namespace: NamespaceId, value: &Digest) -> Vec<u8> {
     table::with_digest(namespace, Table::AccountValues, value)
+}
+
+/// Decodes the bookings of a row with room for all that it can have, since one is usually added.
+fn decode_recent<C>(decoder: &mut Decoder<'_>, _: &mut C) -> Result<Vec<Booking>, DecodeError> {
+    let mut recent = Vec::with_capacity(CHUNK_BOOKINGS);
+    for booking in decoder.array_iter()? {
+        recent.push(booking?);
+    }
+    Ok(recent)
 }
 
 /// The sum of some bookings.

@@ -36,7 +36,7 @@ pub struct Grounds {
     #[cbor(n(6), skip_if = "Vec::is_empty")]
     pub objections: Vec<Digest>,
     /// Whether a look-up failed, so that reading it again may complete the stakes.
-    #[cbor(n(7), skip_if = "is_false")]
+    #[cbor(n(7), skip_if = "types::codec::is_false")]
     pub has_failed_lookup: bool,
 }
 
@@ -132,10 +132,6 @@ impl Stake {
     pub(crate) fn rule<'s>(&self, set: &'s PolicySet) -> Option<&'s Rule> {
         set.list(self.scope)?.in_force(self.environment)?.get(self.rule as usize)
     }
-}
-
-fn is_false(flag: &bool) -> bool {
-    !flag
 }
 
 /// The digest of look-ups with their answers; `None` if there are none.

@@ -27,11 +27,11 @@ const CURRENCY_FIELDS: [&str; 3] = ["currency", "currencycode", "currencyisocode
 ///
 /// # Errors
 /// What is wrong with it, as the end of a sentence that begins with the expression.
-pub(super) fn read(value: &Value, currency: Option<&str>) -> Result<Quantity, String> {
-    let number = match value {
-        Value::Number(number) => Number::parse(number.as_str()),
-        Value::String(text) => Number::parse(&digits(text, currency)?),
-        other => return Err(format!("is {}, not a number", Operand::from_json(other).type_name())),
+pub(super) fn read(value: &Operand<'_>, currency: Option<&str>) -> Result<Quantity, String> {
+    let number = match (value.as_number(), value.as_text()) {
+        (Some(number), _) => Some(number),
+        (_, Some(text)) => Number::parse(&digits(text, currency)?),
+        _ => return Err(format!("is {}, not a number", value.type_name())),
     };
     let too_exact = || {
         let places = Quantity::PLACES;
@@ -119,7 +119,8 @@ mod tests {
             ("1e-19", None, Err("is above 1000000000000000 or has more than 18 decimal places")),
         ];
         for (json, currency, expected) in cases {
-            let found = read(&serde_json::from_str(json).unwrap(), currency);
+            let value = serde_json::from_str(json).unwrap();
+            let found = read(&Operand::from_json(&value), currency);
             let found = found.map(|amount| amount.to_string());
             assert_eq!(found.as_deref().map_err(String::as_str), expected, "{json}");
         }

@@ -3,9 +3,9 @@
 //! What can be evaluated is charged even if other records cannot. An intent that people approve in
 //! spite of an error therefore still counts as far as it is known.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use expression::Steps;
+use expression::{Steps, Value as Operand};
 use serde_json::Value;
 use types::Digest;
 use types::limits::{BUDGET_KEYS_MAX, BUDGET_VALUES_MAX};
@@ -41,8 +41,16 @@ pub(crate) struct CompiledOrder {
 /// The charges of one rule so far.
 #[derive(Default)]
 struct Charges {
-    by_account: BTreeMap<Digest, Charge>,
+    /// Sorted by account.
+    all: Vec<Charge>,
     values: usize,
+}
+
+/// What one record asks of a budget.
+enum Asked<'e> {
+    Amount(Quantity),
+    /// The value of `distinct`, which may be a list.
+    Values(&'e Expression, Value),
 }
 
 impl CompiledBudget {
@@ -67,15 +75,13 @@ impl CompiledBudget {
         let error = evaluator.for_each(self.fields.as_ref(), &mut |position, _, steps| {
             // All three are evaluated first, so that their look-ups are wanted together.
             let key = key_of(&self.per, self.group, evaluator, position, steps);
-            let value = self.measure.as_ref().map(|one| evaluator.value(one, position, steps));
-            let max = self.max.as_ref().map(|max| {
-                let value = evaluator.value(max, position, steps)?;
-                read_amount(max, &value, budget)
-            });
-            let (key, value) = (key?, value.transpose()?);
+            let asked = self.asked(budget, evaluator, position, steps);
+            let max =
+                self.max.as_ref().map(|max| amount_of(max, budget, evaluator, position, steps));
+            let (key, asked) = (key?, asked?);
             check_currency(budget, evaluator, position)?;
             let known_max = budget.fixed_max.or_else(|| max.clone()?.ok());
-            self.add(budget, &mut charges, (key, known_max), value.as_ref())?;
+            self.add(&mut charges, (key, known_max), asked)?;
             if let Some((record, measure)) = position.record.zip(self.measure.as_ref()) {
                 records::check_nothing_hidden(record, &measure.record_fields)?;
             }
@@ -85,29 +91,39 @@ impl CompiledBudget {
         let until = if budget.blocks { ", and the intent cannot run until it is" } else { "" };
         let error =
             error.map(|why| format!("The budget `{name}` could not be checked{until}: {why}"));
-        Finding::Charges(charges.finish(), error)
+        Finding::Charges(charges.all, error)
+    }
+
+    fn asked(
+        &self,
+        budget: &Budget,
+        evaluator: &Evaluator<'_>,
+        position: Position<'_>,
+        steps: &mut Steps,
+    ) -> Result<Asked<'_>, String> {
+        let Some(measure) = &self.measure else { return Ok(Asked::Amount(Quantity::ONE)) };
+        if let Measure::Distinct(_) = budget.measure {
+            return Ok(Asked::Values(measure, evaluator.value(measure, position, steps)?));
+        }
+        amount_of(measure, budget, evaluator, position, steps).map(Asked::Amount)
     }
 
     fn add(
         &self,
-        budget: &Budget,
         charges: &mut Charges,
         (key, max): (Key, Option<Quantity>),
-        value: Option<&Value>,
+        asked: Asked<'_>,
     ) -> Result<(), String> {
-        let Some((expression, value)) = self.measure.as_ref().zip(value) else {
-            let charge = charges.entry(key, max)?;
-            charge.amount = charge.amount.plus(Quantity::ONE);
-            return Ok(());
+        let (expression, value) = match &asked {
+            Asked::Values(expression, value) => (expression, value),
+            Asked::Amount(amount) => {
+                let charge = charges.entry(key, max)?;
+                // An amount of the whole intent is the same for each record, and counts once.
+                let adds_up = self.measure.as_ref().is_none_or(Expression::is_per_record);
+                charge.amount = if adds_up { charge.amount.plus(*amount) } else { *amount };
+                return Ok(());
+            }
         };
-        if let Measure::Sum(_) = budget.measure {
-            let amount = read_amount(expression, value, budget)?;
-            let charge = charges.entry(key, max)?;
-            // An amount of the whole intent is the same for each record, and counts once.
-            let before = if expression.is_per_record() { charge.amount } else { Quantity::ZERO };
-            charge.amount = before.plus(amount);
-            return Ok(());
-        }
         let items = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
         let digest = |item| Ok(self.group.value(&key.account, &canonical(expression, item)?));
         let digests = items.iter().map(digest).collect::<Result<Vec<_>, String>>()?;
@@ -148,7 +164,7 @@ impl CompiledOrder {
             let key = key_of(&self.key, self.group, evaluator, position, steps)?;
             charges.entry(key, None).map(drop)
         });
-        (charges.finish(), error)
+        (charges.all, error)
     }
 }
 
@@ -179,13 +195,8 @@ fn key_of(
             return Err(format!("`{}` is a list or a map, not a single value", expression.source));
         }
         forms.push(canonical(expression, &value)?);
-        if !shown.is_empty() {
-            shown.push_str(", ");
-        }
-        match &value {
-            Value::String(text) => shown.push_str(&excerpt(text)),
-            other => shown.push_str(&path::shown(other)),
-        }
+        let text = value.as_str().map_or_else(|| path::shown(&value), excerpt);
+        shown = if shown.is_empty() { text } else { format!("{shown}, {text}") };
     }
     Ok(Key { account: group.account(&forms), shown })
 }
@@ -198,13 +209,23 @@ fn canonical(expression: &Expression, value: &Value) -> Result<String, String> {
     Ok(key::canonical(value, &[]))
 }
 
-fn read_amount(
+fn amount_of(
     expression: &Expression,
-    value: &Value,
     budget: &Budget,
+    evaluator: &Evaluator<'_>,
+    position: Position<'_>,
+    steps: &mut Steps,
 ) -> Result<Quantity, String> {
-    amount::read(value, budget.currency.as_deref())
-        .map_err(|why| format!("`{}` {why}", expression.source))
+    let currency = budget.currency.as_deref();
+    let amount = evaluator.converted(expression, position, steps, |value, steps| {
+        // Anything but a number is copied, which takes steps in proportion to its size.
+        let copy = value.as_number().is_none().then(|| value.to_json(steps)).transpose()?;
+        Ok(match &copy {
+            Some(json) => amount::read(&Operand::from_json(json), currency),
+            None => amount::read(value, currency),
+        })
+    })?;
+    amount.map_err(|why| format!("`{}` {why}", expression.source))
 }
 
 /// Refuses a record, or a payload around it, that names another currency than the budget.
@@ -232,12 +253,15 @@ impl Charges {
     /// The charge of a key. Of several limits for one key the lowest applies.
     fn entry(&mut self, key: Key, max: Option<Quantity>) -> Result<&mut Charge, String> {
         let Key { account, shown } = key;
-        if self.by_account.len() >= BUDGET_KEYS_MAX && !self.by_account.contains_key(&account) {
-            return Err(format!("the intent has more than {BUDGET_KEYS_MAX} different keys"));
+        let index = self.all.partition_point(|charge| charge.account < account);
+        if self.all.get(index).is_none_or(|charge| charge.account != account) {
+            if self.all.len() >= BUDGET_KEYS_MAX {
+                return Err(format!("the intent has more than {BUDGET_KEYS_MAX} different keys"));
+            }
+            let (amount, values) = (Quantity::ZERO, Vec::new());
+            self.all.insert(index, Charge { account, key: shown, amount, max, values });
         }
-        let new =
-            || Charge { account, key: shown, amount: Quantity::ZERO, max, values: Vec::new() };
-        let charge = self.by_account.entry(account).or_insert_with(new);
+        let charge = &mut self.all[index];
         charge.max = charge.max.into_iter().chain(max).min();
         Ok(charge)
     }
@@ -264,9 +288,5 @@ impl Charges {
         self.values = BUDGET_VALUES_MAX - room;
         let why = || format!("the intent has more than {BUDGET_VALUES_MAX} distinct values");
         has_room.then_some(()).ok_or_else(why)
-    }
-
-    fn finish(self) -> Vec<Charge> {
-        self.by_account.into_values().collect()
     }
 }

@@ -24,6 +24,7 @@ pub(crate) struct Expression {
     uses: BTreeSet<String>,
     /// The fields of `record` that it selects, also through the keys of its look-ups.
     pub(super) record_fields: BTreeSet<String>,
+    is_per_record: bool,
 }
 
 /// A compiled look-up.
@@ -55,7 +56,7 @@ impl Expression {
 
     /// Whether it is evaluated for each record.
     pub(super) fn is_per_record(&self) -> bool {
-        self.uses("record") || self.uses("before")
+        self.is_per_record
     }
 
     /// The variables that it names itself.
@@ -139,6 +140,7 @@ impl Declarations {
             source: source.to_owned(),
             uses: program.iter().flat_map(Program::variables).cloned().collect(),
             record_fields: selected_fields(source),
+            is_per_record: false,
             program,
         };
         let lookups = expression.variables().iter().filter_map(|name| self.lookups.get(name));
@@ -146,6 +148,7 @@ impl Declarations {
             expression.uses.extend(input.uses.iter().cloned());
             expression.record_fields.extend(input.record_fields.iter().cloned());
         }
+        expression.is_per_record = expression.uses("record") || expression.uses("before");
         expression
     }
 }

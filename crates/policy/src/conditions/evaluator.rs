@@ -155,6 +155,17 @@ impl<'a> Evaluator<'a> {
         self.resolved_value(expression, position, steps).map_err(Unresolved::into_message)
     }
 
+    /// What `convert` makes of the value of an expression, which is not copied into JSON first.
+    pub(super) fn converted<T>(
+        &self,
+        expression: &Expression,
+        position: Position<'_>,
+        steps: &mut Steps,
+        convert: impl FnOnce(&Operand<'_>, &mut Steps) -> Result<T, EvalError>,
+    ) -> Result<T, String> {
+        self.evaluate(expression, position, steps, convert).map_err(Unresolved::into_message)
+    }
+
     fn test(
         &self,
         expression: &Expression,
@@ -174,11 +185,21 @@ impl<'a> Evaluator<'a> {
         position: Position<'_>,
         steps: &mut Steps,
     ) -> Result<Value, Unresolved> {
+        self.evaluate(expression, position, steps, |value, steps| value.to_json(steps))
+    }
+
+    fn evaluate<T>(
+        &self,
+        expression: &Expression,
+        position: Position<'_>,
+        steps: &mut Steps,
+        convert: impl FnOnce(&Operand<'_>, &mut Steps) -> Result<T, EvalError>,
+    ) -> Result<T, Unresolved> {
         let program = expression.program.as_ref().map_err(|why| Unresolved::Read(why.clone()))?;
         let lookups = self.lookups(expression, position, steps)?;
         let bindings = Bindings { evaluator: self, position, lookups: &lookups };
         let value = program.evaluate(&bindings, steps).map_err(Unresolved::Key)?;
-        value.to_json(steps).map_err(Unresolved::Key)
+        convert(&value, steps).map_err(Unresolved::Key)
     }
 
     /// The look-ups that an expression names. All are tried, so that all reads of one round are
@@ -190,6 +211,9 @@ impl<'a> Evaluator<'a> {
         steps: &mut Steps,
     ) -> Result<Vec<(&'a str, Resolved)>, Unresolved> {
         let declared = &self.declarations.lookups;
+        if declared.is_empty() {
+            return Ok(Vec::new());
+        }
         let named = expression.variables().iter().filter_map(|name| declared.get_key_value(name));
         let resolve = |(name, lookup): (&'a String, &'a CompiledLookup)| {
             (name.as_str(), self.resolve(lookup, position, steps))

@@ -27,15 +27,11 @@ pub struct Threshold {
     #[n(1)]
     pub count: Option<String>,
     /// The path is that of the records to count.
-    #[cbor(n(2), skip_if = "is_false")]
+    #[cbor(n(2), skip_if = "types::codec::is_false")]
     pub is_records: bool,
     /// The limit where it is an amount with a fraction, such as 99.99; `limit` is its whole part.
     #[n(3)]
     pub amount: Option<String>,
-}
-
-fn is_false(flag: &bool) -> bool {
-    !flag
 }
 
 impl Threshold {

@@ -39,7 +39,7 @@ pub(crate) fn is_empty(value: &Value) -> bool {
 /// The canonical form of a value. That of a number is the text of its digits.
 pub(crate) fn canonical(value: &Value, asked: &[Normalize]) -> String {
     match value {
-        Value::String(text) => format!("s{}", of_text(text, asked)),
+        Value::String(text) => ["s", &of_text(text, asked)].concat(),
         Value::Number(number) => format!("s{}", of_text(&of_number(number), asked)),
         other => format!("j{}", json::canonical(&inside(other, asked))),
     }

@@ -113,8 +113,10 @@ impl Hot {
             if key[PREFIX - 1] == Table::Freezes as u8 {
                 kept.rows.remove(&key[..PREFIX]);
             }
-            if let Some(known) = kept.rows.get_mut(key) {
-                *known = row.map(<[u8]>::to_vec);
+            match (kept.rows.get_mut(key), row) {
+                (Some(Some(known)), Some(row)) => row.clone_into(known),
+                (Some(known), _) => *known = row.map(<[u8]>::to_vec),
+                (None, _) => {}
             }
         }
     }
