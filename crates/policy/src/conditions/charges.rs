@@ -47,7 +47,7 @@ struct Charges {
 }
 
 /// What one record asks of a budget.
-enum Asked<'e> {
+enum Demand<'e> {
     Amount(Quantity),
     /// The value of `distinct`, which may be a list.
     Values(&'e Expression, Value),
@@ -100,23 +100,23 @@ impl CompiledBudget {
         evaluator: &Evaluator<'_>,
         position: Position<'_>,
         steps: &mut Steps,
-    ) -> Result<Asked<'_>, String> {
-        let Some(measure) = &self.measure else { return Ok(Asked::Amount(Quantity::ONE)) };
+    ) -> Result<Demand<'_>, String> {
+        let Some(measure) = &self.measure else { return Ok(Demand::Amount(Quantity::ONE)) };
         if let Measure::Distinct(_) = budget.measure {
-            return Ok(Asked::Values(measure, evaluator.value(measure, position, steps)?));
+            return Ok(Demand::Values(measure, evaluator.value(measure, position, steps)?));
         }
-        amount_of(measure, budget, evaluator, position, steps).map(Asked::Amount)
+        amount_of(measure, budget, evaluator, position, steps).map(Demand::Amount)
     }
 
     fn add(
         &self,
         charges: &mut Charges,
         (key, max): (Key, Option<Quantity>),
-        asked: Asked<'_>,
+        asked: Demand<'_>,
     ) -> Result<(), String> {
         let (expression, value) = match &asked {
-            Asked::Values(expression, value) => (expression, value),
-            Asked::Amount(amount) => {
+            Demand::Values(expression, value) => (expression, value),
+            Demand::Amount(amount) => {
                 let charge = charges.entry(key, max)?;
                 // An amount of the whole intent is the same for each record, and counts once.
                 let adds_up = self.measure.as_ref().is_none_or(Expression::is_per_record);
