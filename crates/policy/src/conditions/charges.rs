@@ -81,7 +81,7 @@ impl CompiledBudget {
             let (key, asked) = (key?, asked?);
             check_currency(budget, evaluator, position)?;
             let known_max = budget.fixed_max.or_else(|| max.clone()?.ok());
-            self.add(&mut charges, (key, known_max), asked)?;
+            self.add(&mut charges, (key, known_max), &asked)?;
             if let Some((record, measure)) = position.record.zip(self.measure.as_ref()) {
                 records::check_nothing_hidden(record, &measure.record_fields)?;
             }
@@ -112,9 +112,9 @@ impl CompiledBudget {
         &self,
         charges: &mut Charges,
         (key, max): (Key, Option<Quantity>),
-        asked: Demand<'_>,
+        asked: &Demand<'_>,
     ) -> Result<(), String> {
-        let (expression, value) = match &asked {
+        let (expression, value) = match asked {
             Demand::Values(expression, value) => (expression, value),
             Demand::Amount(amount) => {
                 let charge = charges.entry(key, max)?;
