@@ -2,12 +2,9 @@
 //! link, a profile that does not fit. The others continue.
 
 mod common;
+mod small_disk;
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::Write as _;
-use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -19,6 +16,7 @@ use gate::log::{Consistency, Log, ProposeError, Reach, Status, Warning};
 use gate::seal::DataKey;
 use replica::raft::NodeAddress;
 use replica::{Begin, Config, DiskLimits, JoinPlan, Profile, Replica, StartError};
+use small_disk::SmallDisk;
 use store::log::BeforeSync;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -334,62 +332,41 @@ async fn a_disk_that_is_full_to_its_end_is_left_as_it_is() {
     assert_eq!(std::fs::read_dir(dir.path()).expect("a list").count(), 0);
 }
 
-/// A small file system of its own.
-struct SmallDisk(PathBuf);
-
-impl SmallDisk {
-    /// `None` where this process may not mount one.
-    fn mounted(at: &Path) -> Option<Self> {
-        let mut mount = Command::new("mount");
-        let mounted = mount.args(["-t", "tmpfs", "-o", "size=128m", "tmpfs"]).arg(at).output();
-        mounted.is_ok_and(|output| output.status.success()).then(|| Self(at.to_owned()))
-    }
-
-    /// Fills it until at most this many bytes are free.
-    fn fill(&self, bytes_left: u64) {
-        let mut filler = File::create(self.0.join("filler")).expect("a file");
-        while store::disk::space(&self.0).expect("it says").free_bytes > bytes_left {
-            filler.write_all(&[0; 64 * 1024]).expect("there is room");
-        }
-    }
-}
-
-impl Drop for SmallDisk {
-    fn drop(&mut self) {
-        // Lazily: its files are still open.
-        _ = Command::new("umount").arg("-l").arg(&self.0).output();
-    }
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_leader_whose_disk_is_full_to_its_end_hands_over_and_stops() {
-    let dir = tempfile::tempdir().expect("dir");
-    let Some(disk) = SmallDisk::mounted(dir.path()) else {
+    // All disks are alike. Next to a disk in memory, a real one on a busy machine may count as
+    // slow, and its node is then not chosen as the successor.
+    let dirs = [(); 3].map(|()| tempfile::tempdir().expect("dir"));
+    let disks: Option<Vec<_>> = dirs.iter().map(|dir| SmallDisk::mounted(dir.path())).collect();
+    let Some(disks) = disks else {
         println!("skipped: this process may not mount a file system");
         return;
     };
     let nodes = Nodes::with(|node, config| {
-        if node == 1 {
-            config.data_dir = dir.path().to_owned();
-            config.disk.reserve_bytes = Some(8 << 20);
-            config.disk.stop_bytes = Some(4 << 20);
-        }
+        config.data_dir = dirs[usize::try_from(node - 1).expect("an index")].path().to_owned();
+        config.disk.reserve_bytes = Some(8 << 20);
+        config.disk.stop_bytes = Some(4 << 20);
     })
     .await;
     nodes.propose(1, create_namespace(2)).await;
-    disk.fill(2 << 20);
+    let may_succeed = |member: &gate::log::Member| {
+        member.seen.as_ref().is_some_and(|seen| seen.healthy && seen.may_lead && seen.has_room)
+    };
+    nodes.until(1, |status| status.members.iter().any(may_succeed)).await;
+    disks[0].leave_free(2 << 20);
     let ended = tokio::time::timeout(LONG, nodes.node(1).failed()).await;
     let reason = ended.expect("it stops");
     assert!(reason.contains("a node stops below") && nodes.node(1).is_disk_full(), "{reason}");
     let refused = nodes.node(1).propose(create_namespace(3), Reach::Cluster);
     assert_eq!(refused.err(), Some(ProposeError::Stopping));
     let over = nodes.node(1).status().given_away;
-    assert!(over.is_some_and(|over| over.why == "disk_end" && over.to.is_some()));
+    let over = over.expect("it has handed over");
+    assert!(over.why == "disk_end" && over.to.is_some(), "{over:?}");
     // Node 1 learns that another leads before node 2 does.
     nodes.until(2, another_leads).await;
     nodes.node(1).shutdown().await;
     nodes.propose(2, create_namespace(4)).await;
-    drop(disk);
+    drop(disks);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -404,7 +381,7 @@ async fn a_write_that_finds_no_room_ends_the_node_and_takes_nothing_back() {
     config.disk = DiskLimits { reserve_bytes: Some(0), ..FULL };
     let replica = common::start(config.clone()).await;
     common::propose(&replica, bootstrap()).await;
-    disk.fill(4 << 20);
+    disk.leave_free(4 << 20);
     let mut last = LogIndex(0);
     let work = async {
         for number in 2.. {
@@ -427,7 +404,7 @@ async fn a_write_that_finds_no_room_ends_the_node_and_takes_nothing_back() {
     assert!(replica.is_disk_full() && last > LogIndex(1), "{reason}");
     replica.shutdown().await;
     drop(replica);
-    std::fs::remove_file(dir.path().join("filler")).expect("it was there");
+    disk.leave_free(100 << 20);
     let again = common::start(config).await;
     again.read_point(Consistency::Linearizable, last).await.expect("nothing is lost");
     again.shutdown().await;
