@@ -63,6 +63,10 @@ mod reading;
 #[cfg(feature = "parse")]
 mod risk;
 #[cfg(feature = "parse")]
+mod shell;
+#[cfg(feature = "parse")]
+mod sql;
+#[cfg(feature = "parse")]
 pub mod test_file;
 #[cfg(feature = "parse")]
 mod text;

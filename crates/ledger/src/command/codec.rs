@@ -27,7 +27,8 @@ use crate::read::Fault;
 /// | 6 | quotas; `of: gate` in rate limits; temporary namespaces |
 /// | 7 | groups, decisions on many, standing approvals, delegations, sessions; newer channels |
 /// | 8 | conditions, look-ups, `context`, budgets, order rules and other newer rules; messages |
-pub const FEATURE_LEVEL: u32 = 8;
+/// | 9 | `records` of a gate; the variables `sql` and `shell` |
+pub const FEATURE_LEVEL: u32 = 9;
 
 /// The level of a cluster whose first command names none: older builds knew no other.
 pub const FIRST_FEATURE_LEVEL: u32 = 1;

@@ -9,8 +9,11 @@ use types::limits::LOOKUP_CHAIN_MAX;
 use crate::declared::{Lookup, NamedList};
 
 /// The variables of every expression, apart from `lists.NAME` and `lookup.NAME`.
-pub(crate) const VARIABLES: [&str; 9] =
-    ["payload", "record", "count", "metadata", "context", "agent", "before", "recipients", "now"];
+#[rustfmt::skip]
+pub(crate) const VARIABLES: [&str; 11] = [
+    "payload", "record", "count", "metadata", "context", "agent", "before", "recipients", "now",
+    "sql", "shell",
+];
 
 /// The variable that the keys of a look-up with `for_each` have in addition.
 pub(crate) const ITEM: &str = "item";

@@ -11,6 +11,7 @@ use types::{LookupAnswer, LookupResult};
 use super::amount;
 use crate::payload::{AgentView, Inputs, Payload, View};
 use crate::reading::{recipients, sent};
+use crate::{shell, sql};
 
 /// The variables that are the same for every record of an intent.
 pub(super) struct Variables<'a> {
@@ -19,6 +20,8 @@ pub(super) struct Variables<'a> {
     payload: OnceCell<Cow<'a, Value>>,
     agent: OnceCell<Option<Value>>,
     recipients: OnceCell<Result<Value, String>>,
+    sql: OnceCell<Result<Value, String>>,
+    shell: OnceCell<Result<Value, String>>,
     steps: OnceCell<u64>,
     empty: OnceCell<Value>,
     currencies: RefCell<Vec<(String, bool)>>,
@@ -32,6 +35,8 @@ impl<'a> Variables<'a> {
             payload: OnceCell::new(),
             agent: OnceCell::new(),
             recipients: OnceCell::new(),
+            sql: OnceCell::new(),
+            shell: OnceCell::new(),
             steps: OnceCell::new(),
             empty: OnceCell::new(),
             currencies: RefCell::default(),
@@ -55,10 +60,9 @@ impl<'a> Variables<'a> {
                 let agent = self.agent.get_or_init(|| self.inputs.agent.map(agent_value));
                 agent.as_ref().ok_or_else(|| EvalError::new("`agent` is not known here"))?
             }
-            "recipients" => {
-                let found = self.recipients.get_or_init(|| recipients::of(self.view));
-                found.as_ref().map_err(|why| EvalError::new(why.clone()))?
-            }
+            "recipients" => known(self.recipients.get_or_init(|| recipients::of(self.view)))?,
+            "sql" => known(self.sql.get_or_init(|| sql::variable(self.view)))?,
+            "shell" => known(self.shell.get_or_init(|| shell::variable(self.view)))?,
             _ => return Err(EvalError::new(format!("`{name}` is not available"))),
         };
         Ok(Operand::from_json(value))
@@ -110,6 +114,10 @@ impl<'a> Variables<'a> {
             }),
         }
     }
+}
+
+fn known(found: &Result<Value, String>) -> Result<&Value, EvalError> {
+    found.as_ref().map_err(|why| EvalError::new(why.clone()))
 }
 
 fn agent_value(agent: AgentView<'_>) -> Value {
