@@ -1,11 +1,11 @@
 """Has a released build write a sample of its data, for samples.rs. Run it once for each release:
 
-    python3 tests/upgrade/make_sample.py "$(scripts/build-commit a23f655)" \\
-        tests/fixtures/released/data/a23f655.tar.xz
+    python3 tests/upgrade/make_sample.py "$(scripts/build-commit 595eaeb)" \\
+        tests/fixtures/released/data/595eaeb.tar.xz
 
 The sample has the data of a node that was killed (snapshot, state, and its whole log), a backup,
 and the node's answers. It has no secrets: the data key and the admin's key are all zeros.
-The build must have feature level 7 or a later one.
+The build must have feature level 8 or a later one.
 """
 
 import json
@@ -22,7 +22,7 @@ from typing import Any
 
 INCIDENT = Path(__file__).resolve().parent.parent / "fixtures/incident"
 ADMIN = "gate_sk_" + "0" * 48
-LISTS = "agents channels destinations freezes legal-holds namespaces policies"
+LISTS = "agents budgets channels destinations freezes legal-holds namespaces policies"
 PEOPLE_LISTS = "delegations groups standing-approvals"
 BLOCKING = """\
 gates:
@@ -41,6 +41,17 @@ gates:
     policies:
       - require_approval: always
       - require_approvals: {group: sales, count: 1, escalate: {after: 1s, to: leads}}
+"""
+RULES = """\
+gates:
+  - name: refunds
+    resource: refunds
+    policies:
+      - require_approval_when: payload.amount > 200
+      - block_when: payload.amount > 1000
+      - budgets:
+          - {name: daily, sum: payload.amount, max: 300, per: [payload.customer], within: 24h}
+          - {name: yearly, distinct: payload.customer, max: 10, each: year}
 """
 
 
@@ -103,7 +114,7 @@ def register_people(node: Node) -> dict[str, Any]:
 
 def configure(node: Node) -> None:
     incident = (INCIDENT / "gates.yaml").read_text()
-    policies = {"incident": incident, "blocking": BLOCKING, "together": TOGETHER}
+    policies = {"incident": incident, "blocking": BLOCKING, "together": TOGETHER, "rules": RULES}
     node.ask("/v1/policies", {"policies": policies}, method="PUT")
     node.ask("/v1/namespaces", {"name": "second"})
     node.ask("/v1/destinations/notes", "kind: worker\n", method="PUT")
@@ -164,6 +175,25 @@ def intents_decided_together(node: Node, agent: str, people: dict[str, Any]) -> 
     return {name: answer["intentId"] for name, answer in made.items()}
 
 
+def intents_under_rules(node: Node, agent: str) -> dict[str, str]:
+    """Conditions and budgets. Ann is left with 50 of her 300, and Bob's refund awaits approval."""
+    refunds = {
+        "booked": ("ann", 150, "allowed"),
+        "booked_too": ("ann", 100, "allowed"),
+        "over_budget": ("ann", 60, "held"),
+        "held_by_condition": ("bob", 250, "held"),
+        "blocked_by_condition": ("eve", 5000, "blocked"),
+    }
+    ids = {}
+    for name, (customer, amount, phase) in refunds.items():
+        payload, context = {"customer": customer, "amount": amount}, {"reason": "for the sample"}
+        body = {"resource": "refunds", "payload": payload, "context": context}
+        answer = node.ask("/v1/intents", body, agent)
+        assert answer["phase"] == phase, answer
+        ids[name] = answer["intentId"]
+    return ids
+
+
 def fill(node: Node) -> dict[str, Any]:
     node.run("health", "--ready", "--wait", "60s")
     people = register_people(node)
@@ -171,6 +201,7 @@ def fill(node: Node) -> dict[str, Any]:
     agent = node.ask("/v1/agents/register", {"name": "sample-agent"})
     ids = intents_in_every_phase(node, agent["apiKey"])
     ids |= intents_decided_together(node, agent["apiKey"], people)
+    ids |= intents_under_rules(node, agent["apiKey"])
     in_backup = list(ids.values())
     node.trust_head("trusted-before-backup.txt")
     Path(node.ask("/v1/cluster/backup", {})["path"]).rename(node.home / "backup")

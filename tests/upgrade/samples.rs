@@ -115,6 +115,22 @@ async fn conditions_and_budgets_are_refused_until_the_level_is_raised() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn budgets_continue_with_what_the_released_build_booked() {
+    let _turn = turns::together();
+    let sample = Sample::unpack(&Path::new(FOLDER).join("595eaeb.tar.xz"), "{id: 1}", "data");
+    let (_node, admin) = sample.serve().await;
+    admin.approve(sample.text("/intents/held_by_condition"), &Decision::default()).await.unwrap();
+    // Each of the two has now used 250 of 300.
+    for customer in ["ann", "bob"] {
+        for (amount, verdict) in [(51, Verdict::Held), (50, Verdict::Allowed)] {
+            let payload = json!({ "customer": customer, "amount": amount });
+            let refund = json!({ "resource": "refunds", "payload": payload });
+            assert_eq!(admin.submit(&refund, None).await.unwrap().verdict, verdict, "{payload}");
+        }
+    }
+}
+
 fn archives() -> Vec<PathBuf> {
     let all: Vec<_> = fs::read_dir(FOLDER).unwrap().map(|entry| entry.unwrap().path()).collect();
     assert!(!all.is_empty(), "no samples in {FOLDER}");
