@@ -80,16 +80,21 @@ fn value_of(bytes: &[u8], source: &SecretSource) -> Result<Zeroizing<String>, St
     let text = str::from_utf8(bytes).map_err(|_| "it is not UTF-8".to_owned())?;
     let value = match source {
         SecretSource::Env(_) | SecretSource::OAuth2(_) => text,
-        SecretSource::File(_) => {
-            let line = text.strip_suffix('\n').unwrap_or(text);
-            line.strip_suffix('\r').unwrap_or(line)
-        }
-        SecretSource::Command(_) => text.trim_end_matches(['\r', '\n']),
+        SecretSource::File(_) | SecretSource::Command(_) => without_blank_lines(text),
     };
     if value.is_empty() {
         return Err("it is empty".into());
     }
     Ok(Zeroizing::new(value.to_owned()))
+}
+
+/// Drops the blank lines and line breaks around a value. Blanks on its own lines may be part of it.
+fn without_blank_lines(text: &str) -> &str {
+    const BREAKS: [char; 2] = ['\r', '\n'];
+    let end = text.trim_end().len();
+    let text = text[end..].find(BREAKS).map_or(text, |at| &text[..end + at]);
+    let start = text.len() - text.trim_start().len();
+    text[..start].rfind(BREAKS).map_or(text, |at| &text[at + 1..])
 }
 
 async fn of_file(path: &PathBuf) -> io::Result<Zeroizing<Vec<u8>>> {
@@ -161,7 +166,9 @@ mod tests {
             (file("plain", b"value"),                 Ok("value")),
             (file("line", b"value\n"),                Ok("value")),
             (file("dos", b"value\r\n"),               Ok("value")),
-            (file("two", b" value\n\n"),              Ok(" value\n")),
+            (file("two", b" value\n\n"),              Ok(" value")),
+            (file("blank", b" \r\nvalue \r\n\t\r\n"), Ok("value ")),
+            (file("lines", b"a\n\nb\n"),              Ok("a\n\nb")),
             (file("empty", b"\n"),                    Err("it is empty")),
             (file("marked", b"\xef\xbb\xbfvalue\r\n"), Ok("value")),
             (file("mark", b"\xef\xbb\xbf"),            Err("it is empty")),
