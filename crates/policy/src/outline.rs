@@ -22,6 +22,8 @@ const METADATA: &str = "(metadata)";
 const FIELDS_SHOWN: usize = 20;
 /// The path of the sample that stands for all fields which are not shown.
 const FURTHER: &str = "(further fields)";
+/// The path of the sample that stands for a payload which was not read.
+const LARGE: &str = "(large payload)";
 /// Characters of a path or a value that are shown.
 const CHARS_SHOWN: usize = 80;
 
@@ -112,7 +114,21 @@ impl Outline {
         })
     }
 
-    /// Only the shape of that outline.
+    /// The outline of a payload that is too large to be read for a list. Its shape is its own:
+    /// `content` is a digest of the payload and the metadata.
+    #[must_use]
+    pub fn unread(content: Digest, bytes: usize) -> Self {
+        let first = Shown { text: format!("{bytes} bytes"), digest: content };
+        Self {
+            shape: Shape { fields: Digest::of_parts(&[b"unread", &content.0]), is_counted: false },
+            fields: Vec::new(),
+            fields_total: 0,
+            values: vec![Sample { path: LARGE.into(), first, other: None, largest: None }],
+            placeholders: 0,
+        }
+    }
+
+    /// Only the shape of the outline that [`Self::of`] gives.
     #[must_use]
     pub fn shape_of(payload: &Payload, metadata: Option<&Value>) -> Shape {
         Self::read(payload, metadata, |shape, _, _| shape)

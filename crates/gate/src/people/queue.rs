@@ -11,6 +11,7 @@ use ledger::{Content, Direction, Fault, Head, KindOf, PreviewRow, Read, query};
 use parking_lot::Mutex;
 use policy::json::parse;
 use policy::{Outline, Payload};
+use types::codec::encode;
 use types::limits::QUEUE_INTENTS_MAX;
 use types::{Digest, IntentId, NamespaceId, Phase, Proposal, Reason};
 
@@ -19,6 +20,8 @@ use crate::intents::sameness::Sameness;
 
 /// Bytes of payloads that one request reads; the next request continues.
 const READ_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Bytes of the largest payload that is parsed for the queue.
+const OUTLINE_BYTES_MAX: usize = 1024 * 1024;
 /// Intents that are kept of all namespaces.
 const KEPT_MAX: usize = 2 * QUEUE_INTENTS_MAX;
 /// New leaves per known intent up to which reading them costs less than looking at every intent.
@@ -219,13 +222,7 @@ impl Summary {
         let (content, stored) =
             query::content_and_payload(state, namespace, head.id, head.revision)?;
         *bytes += stored.as_ref().map_or(0, Vec::len);
-        let payload = Payload::of_stored(
-            content.proposal.payload_kind,
-            stored.as_deref().unwrap_or_default(),
-        );
-        let metadata =
-            content.proposal.metadata.as_ref().and_then(|text| parse(text.as_bytes()).ok());
-        let outline = Outline::of(&payload, metadata.as_ref());
+        let outline = outline(&content.proposal, stored.as_deref().unwrap_or_default());
         let counts = preview.as_ref().and_then(|row| row.rows).map(|rows| rows.counts);
         let kind = KindOf::stored(head.agent, &content, counts);
         let short = |reason: &Reason| Reason {
@@ -249,4 +246,15 @@ impl Summary {
             preview,
         })
     }
+}
+
+/// Parsing takes many times a payload's size, so a large one is a kind of its own and stays unread.
+fn outline(proposal: &Proposal, payload: &[u8]) -> Outline {
+    let metadata = proposal.metadata.as_deref();
+    if payload.len() > OUTLINE_BYTES_MAX {
+        let content = Digest::of(&encode(&(proposal.payload_digest, metadata)));
+        return Outline::unread(content, payload.len());
+    }
+    let metadata = metadata.and_then(|text| parse(text.as_bytes()).ok());
+    Outline::of(&Payload::of_stored(proposal.payload_kind, payload), metadata.as_ref())
 }

@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use types::KeyId;
 use types::limits::IN_FLIGHT_PER_KEY_MAX;
 
+use crate::intents::diff::cache::DiffCache;
 use crate::request::query_names::QueryNames;
 use crate::server::bodies::Bodies;
 use crate::server::meters::Meters;
@@ -46,6 +47,7 @@ pub(crate) struct Shared {
     pub(crate) meters: Arc<Meters>,
     pub(crate) queries: QueryNames,
     pub(crate) bodies: Bodies,
+    pub(crate) diffs: DiffCache,
     pub(crate) first_uses: FirstUses,
     in_flight: Mutex<HashMap<KeyId, usize>>,
     stopping: watch::Sender<bool>,
@@ -76,6 +78,7 @@ impl App {
             meters,
             queries,
             bodies: Bodies::default(),
+            diffs: DiffCache::default(),
             first_uses: FirstUses::default(),
             in_flight: Mutex::default(),
             stopping,

@@ -4,6 +4,7 @@
 //! as claims of the agent. Updates (`records` with `set`) come first, then all other records that
 //! policy reads in the payload.
 
+pub(crate) mod cache;
 mod page;
 mod records;
 mod selection;
@@ -44,13 +45,14 @@ pub(crate) async fn diff(call: Authed) -> Result<Success, Problem> {
     let id = intent_id(&call, UNKNOWN)?;
     let selection = Selection::of(&call)?;
     let namespace = call.namespace();
-    let (source, point) = call
+    let (mut source, point) = call
         .read(|state, reader, _| {
             Ok(Source::read(state, namespace, visible(state, namespace, reader, id)?)?)
         })
         .await?;
-    let bytes = source.bytes();
+    let (bytes, app) = (source.bytes(), call.app.clone());
     let print = move || {
+        source.use_cache(&app.diffs, namespace)?;
         let mut body = summary(source.preview.as_ref());
         page::print(&source, &selection, &mut body).map(|()| json_bytes(&body, 0))
     };

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::Arc;
 
 use ledger::{Content, Fault, Head, PreviewRow, Read, TargetRow, TargetRows, query, table};
 use policy::Payload;
@@ -13,8 +14,11 @@ use policy::listing::{self, Listing, Placeholders};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
-use types::NamespaceId;
-use types::codec::decode;
+use types::codec::{decode, encode};
+use types::limits::INLINE_BYTES_MAX;
+use types::{Digest, NamespaceId};
+
+use super::cache::{Cached, DiffCache};
 
 const TEMPLATE_RULE: &str = "require_approval_if_template_error";
 
@@ -27,10 +31,12 @@ pub(crate) struct Source {
     payload: Option<Vec<u8>>,
     /// The encoded rows of the target, from the newest reading.
     chunks: Vec<Vec<u8>>,
+    cached: Option<Arc<Cached>>,
 }
 
 /// One record.
 #[derive(Serialize)]
+#[cfg_attr(test, derive(Debug, PartialEq))]
 pub(super) struct Record {
     pub(super) id: Value,
     /// Unknown unless the target was read.
@@ -38,11 +44,12 @@ pub(super) struct Record {
     pub(super) fields: Vec<Field>,
     /// Where policy found it, unless it is an update.
     #[serde(skip_serializing_if = "Option::is_none")]
-    path: Option<String>,
+    pub(super) path: Option<String>,
 }
 
 /// One value that a record changes.
 #[derive(Serialize)]
+#[cfg_attr(test, derive(Debug, PartialEq))]
 pub(super) struct Field {
     #[serde(rename = "field")]
     pub(super) name: String,
@@ -94,12 +101,26 @@ impl Source {
         let set = objects.then(|| state.compiled(namespace, decision.policy_version).ok());
         let placeholders = set.flatten().map(|set| Placeholders::of(&set, &decision.reasons));
         let placeholders = placeholders.unwrap_or_default();
-        Ok(Self { head, content, preview, placeholders, payload, chunks })
+        Ok(Self { head, content, preview, placeholders, payload, chunks, cached: None })
     }
 
     /// The bytes that a visit works on.
     pub(crate) fn bytes(&self) -> usize {
         self.chunks.iter().chain(&self.payload).map(Vec::len).sum()
+    }
+
+    /// Makes visits of a large payload use the records that an earlier request has read.
+    pub(super) fn use_cache(
+        &mut self,
+        cache: &DiffCache,
+        namespace: NamespaceId,
+    ) -> Result<(), Fault> {
+        if self.payload.as_ref().is_some_and(|payload| payload.len() > INLINE_BYTES_MAX) {
+            let key = (namespace, self.head.id, self.head.revision, &self.content, &self.preview);
+            let read = |each: &mut dyn FnMut(usize, Record)| self.visit(0..usize::MAX, each);
+            self.cached = cache.get(Digest::of(&encode(&key)), &read)?;
+        }
+        Ok(())
     }
 
     /// Hands the wanted records to `each` with their numbers, from 0. Returns the number of all
@@ -109,6 +130,9 @@ impl Source {
         wanted: Range<usize>,
         each: &mut dyn FnMut(usize, Record),
     ) -> Result<(usize, Value), Fault> {
+        if let Some(cached) = &self.cached {
+            return cached.visit(wanted, each);
+        }
         let payload = self.payload.as_deref().unwrap_or_default();
         let Records { records } = serde_json::from_slice(payload).unwrap_or_default();
         let has_set = |record: &&RawValue| {

@@ -171,3 +171,27 @@ async fn placeholders_are_those_of_the_rule_that_objects() {
         assert_eq!(one.body["rest_unfilled"], json!(found), "{policy}");
     }
 }
+
+#[tokio::test]
+async fn pages_of_a_large_diff_follow_its_revisions() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    let table = |note: &str| {
+        let rows = (0..1_000).map(|id| format!("c{id},{}\n", note.repeat(80)));
+        format!("id,note\n{}", rows.collect::<String>())
+    };
+    let body = json!({ "destination": "crm.import", "policy": "basic", "payload": table("a") });
+    let path = format!("/v1/intents/{}", api.submit(body).await);
+    for (note, next) in [("a", "b"), ("b", "c")] {
+        let mut digest = Value::Null;
+        for first in [0, 998] {
+            let page = api.get(&format!("{path}/diff?limit=2&after={first}"), &api.agent).await;
+            let page = page.is(200).body;
+            assert_eq!(page["total"], 1_000);
+            assert_eq!(page["records"][1]["id"], format!("c{}", first + 1));
+            assert_eq!(page["records"][1]["fields"][0]["after"], note.repeat(80));
+            digest = page["approval_digest"].clone();
+        }
+        let revision = json!({ "payload": table(next), "digest": digest });
+        api.post(&format!("{path}/revise"), &api.reviewer, revision).await.is(200);
+    }
+}

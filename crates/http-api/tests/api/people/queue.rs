@@ -243,3 +243,17 @@ async fn a_search_for_an_id_finds_only_that_intent() {
     let found = queue(&api, &format!("/intents?search={id}")).await;
     assert_eq!((&found["total"], &found["intents"][0]["id"]), (&json!(1), &json!(id)));
 }
+
+#[tokio::test]
+async fn a_large_payload_is_listed_unread_as_a_kind_of_its_own() {
+    let api = policed("1").await;
+    for letter in ["a", "b"] {
+        api.submit(update(1, "note", &letter.repeat(600_000))).await;
+    }
+    let all = queue(&api, "").await;
+    assert_eq!(list(&all, "groups").len(), 2);
+    let kind = &all["groups"][0];
+    assert_eq!((&kind["impact"]["records"], &kind["fields"]), (&json!(2), &json!([])));
+    let size = kind["sample"][0]["values"]["(large payload)"].as_str().unwrap();
+    assert!(size.starts_with("1200") && size.ends_with(" bytes"), "{size}");
+}
