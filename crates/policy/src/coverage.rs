@@ -1,8 +1,8 @@
 //! Coverage: which gates, entries and policies of a set judge an intent.
 //!
 //! Names are case-sensitive; in a pattern `*` matches any characters, dots included.
-//! Invariant: the agent does not choose what judges it. A trigger that no gate of the resource
-//! knows is reported, and judgement holds.
+//! Invariant: the agent does not choose what judges it. A trigger that the resource's own gates
+//! do not name is reported, whatever else matches, and judgement holds.
 
 use alloc::vec::Vec;
 
@@ -19,7 +19,7 @@ pub const ROLLBACK_TRIGGER: &str = "rollback";
 pub struct Coverage {
     /// Named policy, gates, entries and default that apply, in the order of judgement.
     pub scopes: Vec<ScopeRef>,
-    /// Gates name the resource, but none of them the trigger.
+    /// The narrowest of the gates that have a trigger all have another one.
     pub trigger_unmatched: bool,
     /// A policy was named and is not in the set.
     pub policy_missing: bool,
@@ -48,17 +48,21 @@ pub fn coverage(
             Err(_) => found.policy_missing = true,
         }
     }
-    let before_gates = found.scopes.len();
-    let mut resource_named = false;
+    // Of the gates with a trigger: the narrowest that applies, and the narrowest that does not.
+    let (mut matched, mut skipped) = (None, None);
     for (index, gate) in set.gates.iter().enumerate() {
-        if glob::matches(&gate.resource, resource) {
-            resource_named = true;
-            if trigger_matches(gate.trigger.as_deref(), trigger) {
-                found.scopes.push(ScopeRef::Gate(narrow(index)));
-            }
+        if !glob::matches(&gate.resource, resource) {
+            continue;
+        }
+        let narrowness = gate.trigger.as_ref().map(|_| narrowness(&gate.resource));
+        if trigger_matches(gate.trigger.as_deref(), trigger) {
+            found.scopes.push(ScopeRef::Gate(narrow(index)));
+            matched = matched.max(narrowness);
+        } else {
+            skipped = skipped.max(narrowness);
         }
     }
-    found.trigger_unmatched = resource_named && found.scopes.len() == before_gates;
+    found.trigger_unmatched = skipped > matched;
     for (index, entry) in set.resources.iter().enumerate() {
         if glob::matches(&entry.resource, resource) {
             found.scopes.push(ScopeRef::Resource(narrow(index)));
@@ -69,6 +73,11 @@ pub fn coverage(
         found.scopes.push(ScopeRef::Default);
     }
     found
+}
+
+/// An exact name is narrower than any pattern, and a pattern is narrower the more it spells out.
+fn narrowness(pattern: &str) -> (bool, usize) {
+    (!pattern.contains('*'), pattern.chars().filter(|letter| *letter != '*').count())
 }
 
 fn trigger_matches(watched: Option<&str>, sent: Option<&str>) -> bool {

@@ -8,20 +8,7 @@ use serde_json::Value;
 use types::limits::BUDGET_AMOUNT_MAX;
 
 use crate::budgets::Quantity;
-use crate::reading::names::Name;
-use crate::text::decimal::Decimal;
-
-/// Signs that may stand for a currency in a text. Others are written by their code.
-const SIGNS: [(&str, &[&str]); 5] = [
-    ("$", &["AUD", "CAD", "HKD", "MXN", "NZD", "SGD", "USD"]),
-    ("€", &["EUR"]),
-    ("£", &["GBP"]),
-    ("¥", &["CNY", "JPY"]),
-    ("₹", &["INR"]),
-];
-
-/// Fields that say which currency the amounts around them are in.
-const CURRENCY_FIELDS: [&str; 3] = ["currency", "currencycode", "currencyisocode"];
+use crate::text::amount::{Amount, is_currency_field, stands_for};
 
 /// Reads a number, or a text such as `"70.50"`, `"$70"` or `"1.000,50 EUR"`.
 ///
@@ -50,9 +37,8 @@ pub(super) fn has_other_currency(value: &Value, currency: &str, is_deep: bool) -
     match value {
         Value::Array(items) => items.iter().any(below),
         Value::Object(members) => members.iter().any(|(name, member)| {
-            let is_own = |text: &str| is_currency(text.trim(), currency);
-            let says = name.len() >= 8 && Name::of(name).is_in(&CURRENCY_FIELDS);
-            if says {
+            let is_own = |text: &str| stands_for(text.trim(), currency);
+            if is_currency_field(name) {
                 !member.is_null() && !member.as_str().is_some_and(is_own)
             } else {
                 below(member)
@@ -64,32 +50,16 @@ pub(super) fn has_other_currency(value: &Value, currency: &str, is_deep: bool) -
 
 /// The plain digits of an amount in a text.
 fn digits(text: &str, currency: Option<&str>) -> Result<String, String> {
-    const NO_AMOUNT: &str = "is a string that is not clearly an amount";
-    let text = text.trim();
-    let number = text.trim_matches(|sign: char| !sign.is_ascii_digit() && !"+-.".contains(sign));
-    let (before, after) =
-        text.split_once(number).filter(|_| !number.is_empty()).ok_or(NO_AMOUNT)?;
-    let marks: Vec<&str> =
-        [before.trim(), after.trim()].into_iter().filter(|m| !m.is_empty()).collect();
+    let amount = Amount::with_any_marks(text).ok_or("is a string that is not clearly an amount")?;
     match currency {
-        _ if marks.is_empty() => {}
-        Some(code) if marks.iter().all(|mark| is_currency(mark, code)) => {
-            // `€1.000` is one euro in Dublin and a thousand in Berlin.
-            let is_ambiguous = !number.contains(',')
-                && number.split_once('.').is_some_and(|(_, fraction)| fraction.len() == 3);
-            if is_ambiguous {
-                return Err(NO_AMOUNT.into());
-            }
+        Some(code) if !amount.marks().all(|mark| stands_for(mark, code)) => {
+            Err(format!("is a string that is not an amount in {code}"))
         }
-        Some(code) => return Err(format!("is a string that is not an amount in {code}")),
-        None => return Err("is a string with a unit, and the budget has no `currency`".into()),
+        None if amount.marks().next().is_some() => {
+            Err("is a string with a unit, and the budget has no `currency`".into())
+        }
+        _ => Ok(amount.number.text()),
     }
-    Ok(Decimal::of_money(number).ok_or(NO_AMOUNT)?.text())
-}
-
-fn is_currency(mark: &str, code: &str) -> bool {
-    let is_sign = |(sign, codes): &(&str, &[&str])| *sign == mark && codes.contains(&code);
-    mark.eq_ignore_ascii_case(code) || SIGNS.iter().any(is_sign)
 }
 
 #[cfg(test)]
@@ -103,7 +73,9 @@ mod tests {
             ("70.50", None, Ok("70.5")),
             ("0.30000000000000004", None, Ok("0.30000000000000004")),
             ("1e3", None, Ok("1000")),
-            (r#""70.500""#, None, Ok("70.5")),
+            (r#""70.50""#, None, Ok("70.5")),
+            ("70.500", None, Ok("70.5")),
+            (r#""70.500""#, None, Err("is a string that is not clearly an amount")),
             (r#""$70""#, Some("USD"), Ok("70")),
             (r#""1.000,50 eur""#, Some("EUR"), Ok("1000.5")),
             (r#""70 EUR""#, Some("USD"), Err("is a string that is not an amount in USD")),

@@ -5,7 +5,7 @@ mod lookup;
 
 use serde_json::{Map, Value};
 
-pub(crate) use lookup::{FieldValue, first, is_wrapper, only, select};
+pub(crate) use lookup::{FieldValue, everywhere, first, is_wrapper, only, select};
 
 use crate::reading::names::{Name, is_same};
 use crate::reading::statements::graphql::CALLS;

@@ -1,7 +1,7 @@
 //! `allowed_types: [csv, json]`: the only payload types that pass.
 //!
-//! The type is a reference's extension or that of a `data:` URI; plain text and JSON have none and
-//! pass. An entry may also be a media type, such as `text/csv`.
+//! The type is the extension of a file name, known to the gate or not, or that of a `data:` URI;
+//! plain text and JSON have none and pass. An entry may also be a media type, such as `text/csv`.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -22,11 +22,13 @@ impl AllowedTypes {
 
 #[cfg(feature = "parse")]
 mod parse {
+    use serde_json::Value;
+
     use super::AllowedTypes;
     use crate::compile::node::Node;
     use crate::compile::report::Report;
     use crate::facts::{Finding, Objection};
-    use crate::payload::View;
+    use crate::payload::{Payload, View};
 
     impl AllowedTypes {
         pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
@@ -39,17 +41,55 @@ mod parse {
         }
 
         pub(in crate::rules) fn facts(&self, view: &View<'_>) -> Finding {
-            let Some(name) = &view.payload_type else {
+            let media = view.media_type.as_deref();
+            let objection = |name: &str| {
+                let is_allowed = |one: &String| one == name || Some(one.as_str()) == media;
+                (!self.allowed.iter().any(is_allowed)).then(|| {
+                    let allowed = self.allowed.join(", ");
+                    format!("Payload type '{name}' not allowed. Allowed: [{allowed}]")
+                })
+            };
+            if let Some(message) = view.payload_type.as_deref().and_then(objection) {
+                return Finding::Found(Objection::saying(message));
+            }
+            let (Payload::Text(text)
+            | Payload::Reference(text)
+            | Payload::Json(Value::String(text))) = view.sent
+            else {
                 return Finding::Silent;
             };
-            let media = view.media_type.as_deref();
-            if self.allowed.iter().any(|one| one == name || Some(one.as_str()) == media) {
-                return Finding::Silent;
+            match extension(text).filter(|_| media.is_none()).and_then(|name| objection(&name)) {
+                None => Finding::Silent,
+                // `annual report.exe` is a file, and `visit example.com` is not.
+                Some(message) if text.trim().contains(char::is_whitespace) => {
+                    Finding::Failed(format!("The text may be a file name. {message}"))
+                }
+                Some(message) => Finding::Found(Objection::saying(message)),
             }
-            let allowed = self.allowed.join(", ");
-            let message = format!("Payload type '{name}' not allowed. Allowed: [{allowed}]");
-            Finding::Found(Objection::saying(message))
         }
+    }
+
+    /// The extension of a text that may be a file name or a file's URL, in lower case.
+    fn extension(text: &str) -> Option<String> {
+        const NAME_BYTES_MAX: usize = 1_024;
+        const EXTENSION_BYTES_MAX: usize = 24;
+        let text = text.trim().trim_matches(['"', '\'']);
+        let path = match text.split_once("://") {
+            Some((_, url)) => url.split(['?', '#']).next()?.split_once('/')?.1,
+            None => text,
+        };
+        // Windows drops the dots at the end of a name.
+        let name = path.rsplit(['/', '\\']).next()?.trim_end_matches('.');
+        if name.len() > NAME_BYTES_MAX || text.contains('\n') {
+            return None;
+        }
+        let (_, extension) = name.rsplit_once('.')?;
+        // Neither `1.5` nor `the price is 1.5` is a file, but `backup.001` is.
+        let lettered = if name.contains(' ') { extension } else { name };
+        let is_extension = extension.len() <= EXTENSION_BYTES_MAX
+            && extension.chars().all(|sign| sign.is_alphanumeric() || "-_+~%".contains(sign))
+            && lettered.contains(char::is_alphabetic);
+        is_extension.then(|| extension.to_lowercase())
     }
 }
 
@@ -95,6 +135,24 @@ mod tests {
             ],
         );
         assert_eq!(Ask::to("r").finding(&types), Finding::Silent, "nothing was sent");
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn an_unknown_extension_is_a_type_too() {
+        let types = gate("allowed_types: [csv, png]");
+        let cases = [
+            ("setup.exe", Block), ("leads.csv.EXE", Block), ("leads.csv#.exe", Block),
+            ("setup.exe.", Block), (r"C:\Users\ann\run.ps1", Block), (".env", Block),
+            ("backup.001", Block), ("https://files.example/a.docx?name=a.csv", Block),
+            ("annual report.exe", Hold), ("annual report.pdf", Hold),
+            ("logo.png", Allow), ("https://files.example/a.csv?v=1.2", Allow),
+            ("https://files.example", Allow), ("12.50", Allow), ("the price is 1.5", Allow),
+            ("Done.", Allow), ("Hello Ann,\nsee example.com", Allow), (r#"{"a":"b.c"}"#, Allow),
+        ];
+        for (text, outcome) in cases {
+            assert_eq!(Ask::to("r").text(text).judged(&types).outcome, outcome, "{text}");
+        }
     }
 
     #[test]

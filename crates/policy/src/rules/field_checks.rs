@@ -6,6 +6,9 @@
 //! a string is a number, and what can be neither measured nor matched is blocked.
 //! Bounds and patterns apply to each item of a list; `max_length` counts its items.
 
+#[cfg(feature = "parse")]
+mod pattern;
+
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -57,12 +60,12 @@ impl FieldChecks {
 #[cfg(feature = "parse")]
 mod parse {
     use std::borrow::Cow;
+    use std::cell::OnceCell;
 
-    use regex::{Regex, RegexBuilder};
     use serde_json::Value;
-    use types::limits::PATTERN_BYTES_MAX;
     use types::name_fault;
 
+    use super::pattern::Pattern;
     use super::{FieldCheck, FieldChecks};
     use crate::compile::node::Node;
     use crate::compile::report::Report;
@@ -71,12 +74,13 @@ mod parse {
     use crate::reading::fields::{self, FieldValue};
     use crate::reading::frames::column_cells;
     use crate::reading::sent::{self, Originals};
+    use crate::text::amount::{Amount, Currencies, has_digits};
     use crate::text::decimal::Decimal;
     use crate::text::selector::{self, Selector};
     use crate::text::{excerpt, path};
 
     /// The compiled patterns, one slot per check.
-    pub(in crate::rules) type Patterns = Vec<Option<Regex>>;
+    pub(in crate::rules) type Patterns = Vec<Option<Pattern>>;
 
     impl FieldChecks {
         pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
@@ -99,7 +103,7 @@ mod parse {
         pub(in crate::rules) fn prepare(&self) -> Option<Patterns> {
             let compile = |check: &FieldCheck| match &check.pattern {
                 None => Some(None),
-                Some(pattern) => compile_pattern(pattern).ok().map(Some),
+                Some(pattern) => Pattern::new(pattern).ok().map(Some),
             };
             self.checks.iter().map(compile).collect()
         }
@@ -120,6 +124,7 @@ mod parse {
                 originals: view.originals(),
                 literal: sent::literal(view.sent).filter(|_| matches!(payload, Cow::Owned(_))),
                 is_whole: open.is_none(),
+                doubt: OnceCell::new(),
             };
             let mut unchecked_why = open;
             for (check, pattern) in self.checks.iter().zip(patterns) {
@@ -133,7 +138,8 @@ mod parse {
                     return Finding::Found(Objection::saying(check.message.clone().unwrap_or(why)));
                 }
             }
-            unchecked_why.map_or(Finding::Silent, |why| unchecked(&why))
+            let doubt = source.doubt.into_inner().map(Finding::Failed);
+            unchecked_why.map(|why| unchecked(&why)).or(doubt).unwrap_or(Finding::Silent)
         }
     }
 
@@ -145,9 +151,16 @@ mod parse {
         literal: Option<Cow<'v, Value>>,
         /// All fields can be read, so one that is not found is missing.
         is_whole: bool,
+        /// Why the intent is held, unless a check blocks it.
+        doubt: OnceCell<String>,
     }
 
     impl Source<'_> {
+        /// Notes why a value can neither pass nor fail. The first reason is reported.
+        fn hold(&self, why: impl FnOnce() -> String) {
+            self.doubt.get_or_init(why);
+        }
+
         /// A text is checked as it was sent, whatever it holds.
         fn as_sent<'v>(&self, value: &'v Value) -> Cow<'v, Value> {
             let inner = fields::plain(value);
@@ -199,10 +212,6 @@ mod parse {
         Finding::Failed(format!("{why}, so its fields cannot be checked"))
     }
 
-    fn compile_pattern(pattern: &str) -> Result<Regex, regex::Error> {
-        RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build()
-    }
-
     fn parse_check(node: &Node, report: &mut Report<'_>) -> Option<FieldCheck> {
         let known = ["path", "required", "min", "max", "max_length", "pattern", "message"];
         let fields = report.fields(node, &known)?;
@@ -240,7 +249,7 @@ mod parse {
         if let Some(pattern) = fields.get("pattern") {
             let text = report.text(pattern)?;
             report.has_pattern(pattern)?;
-            if let Err(error) = compile_pattern(&text) {
+            if let Err(error) = Pattern::new(&text) {
                 report.error(pattern, &pattern_message(&error));
                 return None;
             }
@@ -280,7 +289,7 @@ mod parse {
     fn objection(
         check: &FieldCheck,
         selectors: &[Selector<'_>],
-        pattern: Option<&Regex>,
+        pattern: Option<&Pattern>,
         source: &Source<'_>,
         named: bool,
     ) -> Option<String> {
@@ -298,8 +307,8 @@ mod parse {
         }
         let of_value = |value: &Value| {
             let value = Some(source.as_sent(value)).filter(|value| !value.is_null())?;
-            let bounds = |item: &Value| bounds_objection(check, item, named);
-            let format = |item: &Value| pattern_objection(check, pattern, item, named);
+            let bounds = |item: &Value| bounds_objection(check, item, source, named);
+            let format = |item: &Value| pattern_objection(check, pattern, item, source, named);
             source
                 .any_item(&value, &bounds)
                 .or_else(|| length_objection(check, &value, named))
@@ -314,34 +323,73 @@ mod parse {
             let of_list = value.is_array().then(|| length_objection(check, value, named));
             of_list.flatten().or_else(|| column_cells(value).find_map(of_value))
         };
-        literal.and_then(of_value).or_else(|| found.into_iter().find_map(of_found))
+        let objection =
+            literal.and_then(of_value).or_else(|| found.iter().copied().find_map(of_found));
+        if objection.is_none() && check.max.is_some() {
+            if let [Selector::Field(dot_path)] = selectors {
+                found.clear();
+                fields::everywhere(source.payload, dot_path, &mut found);
+            }
+            check_other_amounts(check, &found, source, named);
+        }
+        objection
     }
 
-    fn bounds_objection(check: &FieldCheck, value: &Value, named: bool) -> Option<String> {
-        if check.min.is_none() && check.max.is_none() {
+    /// Holds amounts that one `max` cannot be right for: those in different currencies, and larger
+    /// ones in nested objects, which may be about something else.
+    fn check_other_amounts(
+        check: &FieldCheck,
+        found: &[FieldValue<'_>],
+        source: &Source<'_>,
+        named: bool,
+    ) {
+        let only_max = FieldCheck { min: None, ..check.clone() };
+        let above = |item: &Value| {
+            has_digits(item).then(|| bounds_objection(&only_max, item, source, named)).flatten()
+        };
+        let mut currencies = Currencies::default();
+        for found in found {
+            if let Some(why) = source.any_item(&source.as_sent(found.value), &above) {
+                source.hold(|| format!("{why} in a nested object"));
+            }
+            found.add_currencies(&mut currencies);
+            let items = found.value.as_array().into_iter().flatten();
+            for amount in items.filter_map(Amount::from_value) {
+                currencies.add_amount(&amount);
+            }
+        }
+        if currencies.are_mixed() {
+            source.hold(|| format!("Field '{}' has amounts in different currencies", check.path));
+        }
+    }
+
+    fn bounds_objection(
+        check: &FieldCheck,
+        value: &Value,
+        source: &Source<'_>,
+        named: bool,
+    ) -> Option<String> {
+        if check.min.is_none() && check.max.is_none() || named && !value.is_number() {
             return None;
         }
         let name = &check.path;
-        let written = match value {
-            Value::Number(number) => number.to_string(),
-            Value::String(text) if !named => text.trim().to_owned(),
-            _ if named => return None,
-            _ => return Some(format!("Field '{name}' is not a number")),
+        if !has_digits(value) {
+            return Some(format!("Field '{name}' is not a number"));
+        }
+        let shown = || excerpt(path::shown(value).trim());
+        let Some(Amount { number, .. }) = Amount::from_value(value) else {
+            source.hold(|| format!("Field '{name}' value {} is not clearly a number", shown()));
+            return None;
         };
-        let number = if named { Decimal::parse(&written) } else { Decimal::of_money(&written) };
-        let Some(number) = number else {
-            return (!named).then(|| format!("Field '{name}' is not a number"));
-        };
-        let shown = excerpt(&written);
         if let Some(max) = &check.max
             && Decimal::parse(max).is_none_or(|max| number > max)
         {
-            return Some(format!("Field '{name}' value {shown} exceeds max {max}"));
+            return Some(format!("Field '{name}' value {} exceeds max {max}", shown()));
         }
         if let Some(min) = &check.min
             && Decimal::parse(min).is_none_or(|min| number < min)
         {
-            return Some(format!("Field '{name}' value {shown} is below min {min}"));
+            return Some(format!("Field '{name}' value {} is below min {min}", shown()));
         }
         None
     }
@@ -363,8 +411,9 @@ mod parse {
 
     fn pattern_objection(
         check: &FieldCheck,
-        pattern: Option<&Regex>,
+        pattern: Option<&Pattern>,
         value: &Value,
+        source: &Source<'_>,
         named: bool,
     ) -> Option<String> {
         let (name, pattern) = (&check.path, pattern?);
@@ -373,9 +422,12 @@ mod parse {
             _ if named => return None,
             Value::Number(number) => pattern.is_match(&number.to_string()),
             Value::Bool(flag) => pattern.is_match(if *flag { "true" } else { "false" }),
-            _ => false,
+            _ => Some(false),
         };
-        (!matches).then(|| format!("Field '{name}' format invalid"))
+        if matches.is_none() {
+            source.hold(|| format!("Field '{name}' is not ASCII, which its long pattern requires"));
+        }
+        (matches == Some(false)).then(|| format!("Field '{name}' format invalid"))
     }
 }
 

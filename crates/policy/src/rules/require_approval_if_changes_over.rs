@@ -34,7 +34,7 @@ mod parse {
     use crate::facts::Finding;
     use crate::payload::View;
     use crate::reading::fields;
-    use crate::text::decimal::Decimal;
+    use crate::text::amount::{Amount, CURRENCY_FIELDS, Currencies, has_digits};
     use crate::text::path;
     use crate::text::walk::Hits;
 
@@ -63,13 +63,17 @@ mod parse {
                     return Finding::Failed(format!("{why}, so nobody can say what it changes"));
                 }
             };
-            let mut hits = Hits::default();
+            let (mut hits, mut has_numbers) = (Hits::default(), false);
             fields::visit(value, self.fields.as_ref(), &mut |_, path, after, before| {
+                has_numbers |= self.is_about(before, after) && has_digits(after);
                 if self.is_exceeded(before, after) {
                     let was = before.map_or_else(|| "unknown".into(), Value::to_string);
                     hits.add(path, &format!("{was} -> {after}"));
                 }
             });
+            if hits.total == 0 && has_numbers {
+                add_changed_currencies(value, &mut hits);
+            }
             if hits.total == 0 {
                 return view.unnamed.digit.as_ref().map_or(Finding::Silent, |gap| {
                     Finding::Failed(format!("{gap}, so nobody can say what it changes"))
@@ -82,50 +86,44 @@ mod parse {
             Finding::Found(hits.found(message))
         }
 
-        /// Numbers may be written as text, and where no field is named text is a number only next
-        /// one: else phone numbers would be. One that cannot be read exactly, such as `1,750`,
-        /// may be any.
+        /// Where no field is named, text is a number only next to one: else phone numbers would be.
+        fn is_about(&self, before: Option<&Value>, after: &Value) -> bool {
+            self.fields.is_some() || after.is_number() || before.is_some_and(Value::is_number)
+        }
+
+        /// A text with digits that cannot be read, such as `5k` or `price * 10`, may be any number.
         fn is_exceeded(&self, before: Option<&Value>, after: &Value) -> bool {
-            let is_number = after.is_number() || before.is_some_and(Value::is_number);
-            if self.fields.is_none() && !is_number {
+            if !self.is_about(before, after) {
                 return false;
             }
-            let Some(before) = before else {
-                return number(after).is_some() || is_worked_out(after);
-            };
-            match (number(before), number(after)) {
-                (Some(Some(before)), Some(Some(after))) => {
-                    !after.is_within_percent_of(&before, self.percent)
+            let Some(before) = before else { return has_digits(after) };
+            match (Amount::from_value(before), Amount::from_value(after)) {
+                (Some(before), Some(after)) => {
+                    let mut currencies = Currencies::default();
+                    currencies.add_amount(&before);
+                    currencies.add_amount(&after);
+                    currencies.are_mixed()
+                        || !after.number.is_within_percent_of(&before.number, self.percent)
                 }
-                (Some(_), _) => before != after,
-                (None, Some(_)) => !path::is_missing(before),
-                (None, None) => false,
+                _ if has_digits(before) => before != after,
+                _ => has_digits(after) && !path::is_missing(before),
             }
         }
     }
 
-    /// `price * 10`: only the database knows the result.
-    fn is_worked_out(value: &Value) -> bool {
-        value.as_str().is_some_and(|text| {
-            text.contains(['*', '/', '+']) && text.contains(|sign: char| sign.is_ascii_digit())
-        })
-    }
-
-    /// `None` for what is no number, `Some(None)` for one that cannot be read.
-    fn number(value: &Value) -> Option<Option<Decimal>> {
-        match value {
-            Value::Number(number) => Some(Decimal::parse(&number.to_string())),
-            Value::String(text) => {
-                let text = text.trim().trim_matches(['$', '€', '£', '¥', '%', ' ', '\u{a0}']);
-                let signs =
-                    |sign: char| sign.is_ascii_digit() || ".,'-+eE \u{a0}\u{202f}".contains(sign);
-                let is_number = text.contains(|sign: char| sign.is_ascii_digit())
-                    && text.chars().all(signs)
-                    && !text[1..].contains(['-', '+']);
-                is_number.then(|| Decimal::of_money(text))
+    /// The same number in another currency is another amount.
+    fn add_changed_currencies(payload: &Value, hits: &mut Hits) {
+        let names = CURRENCY_FIELDS.map(String::from).to_vec();
+        fields::visit(payload, Some(&names), &mut |_, path, after, before| {
+            let Some(before) = before else { return };
+            let mut currencies = Currencies::default();
+            for code in [before, after].into_iter().filter_map(Value::as_str) {
+                currencies.add(code);
             }
-            _ => None,
-        }
+            if currencies.are_mixed() {
+                hits.add(path, &format!("{before} -> {after}"));
+            }
+        });
     }
 }
 
@@ -179,6 +177,18 @@ mod tests {
             (r#"{"before":{"Price":100},"set":{"price":101}}"#,      Allow, ""),
             (r#"{"changes":[{"field":"price","from":100,"to":750}]}"#, Hold, ONE),
             (r#"{"sql":"UPDATE products SET price = price * 10 WHERE id = 5"}"#, Hold, ONE),
+            (r#"{"before":{"price":"5k"},"set":{"price":"5M"}}"#,    Hold,  ONE),
+            (r#"{"before":{"price":"5"},"set":{"price":"5.000"}}"#,  Hold,  ONE),
+            (r#"[{"set":{"price":"5k"}}]"#,                          Hold,  ONE),
+            (r#"{"before":{"price":"10 EUR"},"set":{"price":"€11"}}"#,    Allow, ""),
+            (r#"{"before":{"price":"10 EUR"},"set":{"price":"90 EUR"}}"#, Hold,  ONE),
+            (r#"{"before":{"price":"€10"},"set":{"price":"¥10"}}"#,       Hold,  ONE),
+            (r#"{"before":{"price":9,"currency":"EUR"},"set":{"price":9,"currency":"eur"}}"#,
+             Allow, ""),
+            (r#"{"before":{"price":9,"currency":"EUR"},"set":{"price":9,"currency":"JPY"}}"#,
+             Hold, ONE),
+            (r#"{"before":{"price":{"value":9,"currency":"EUR"}},
+                 "set":{"price":{"value":9,"currency":"JPY"}}}"#, Hold, ONE),
             ("price=5", Hold, "the payload is not JSON, so nobody can say what it changes"),
         ]);
     }

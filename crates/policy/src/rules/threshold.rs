@@ -8,6 +8,9 @@
 //! Invariant: an agent's count below ours is never trusted, and it stands in for an unknown one
 //! only where records are in a file or no payload was sent.
 
+#[cfg(feature = "parse")]
+mod count;
+
 use alloc::format;
 use alloc::string::String;
 
@@ -86,12 +89,6 @@ mod parse {
     use crate::payload::View;
     use crate::reading::fields::plain;
     use crate::reading::records;
-    use crate::text::decimal::Decimal;
-    use crate::text::{excerpt, path};
-
-    fn is_plain(value: &Value) -> bool {
-        !value.is_array() && !value.is_object()
-    }
 
     /// Of `99.99`; `None` for what has no fraction, or is no amount.
     fn whole_part(written: &str) -> Option<u64> {
@@ -148,37 +145,20 @@ mod parse {
             let Some(count_path) = &self.count else {
                 return if named { Finding::Silent } else { self.of_payload(view) };
             };
+            if !self.is_records {
+                return self.of_count_path(view, count_path, named).unwrap_or_else(Finding::Failed);
+            }
             let value = view.lookup(count_path).or_else(|| view.only(count_path)).map(plain);
-            let finding = match value {
-                Some(value) if self.is_records => self.of_records(value, count_path),
-                Some(value) => self.of_count(value, count_path),
-                None => None,
-            };
-            match finding {
-                Some(Finding::Failed(message)) if named => Finding::Failed(message),
+            match value.and_then(|value| self.of_records(value, count_path)) {
                 Some(Finding::Count(count)) if !named && count > self.limit => {
-                    let shown = value.filter(|value| is_plain(value));
-                    let shown = shown
-                        .map_or_else(|| count.to_string(), |value| excerpt(&path::shown(value)));
-                    Finding::Failed(self.exceeds(count_path, &shown))
-                }
-                // It may be an amount, which says nothing of how many records the agent claims.
-                Some(Finding::Count(_)) if !named && value.is_some_and(is_plain) => {
-                    Finding::Count(0)
+                    Finding::Failed(self.exceeds(count_path, &count.to_string()))
                 }
                 Some(finding) => finding,
-                None if self.is_records => Finding::Failed(format!("No records at '{count_path}'")),
-                None => Finding::Failed(match value {
-                    Some(value) => {
-                        let shown = excerpt(&path::shown(value));
-                        format!("'{count_path}' is {shown}, which is neither a count nor an amount")
-                    }
-                    None => format!("No record count at '{count_path}'"),
-                }),
+                None => Finding::Failed(format!("No records at '{count_path}'")),
             }
         }
 
-        fn exceeds(&self, path: &str, shown: &str) -> String {
+        pub(super) fn exceeds(&self, path: &str, shown: &str) -> String {
             format!("'{path}' is {shown} and exceeds auto-approve threshold ({})", self.shown())
         }
 
@@ -196,29 +176,6 @@ mod parse {
                 _ => found.listed,
             };
             (listed > 0 || value.is_array()).then_some(Finding::Count(listed))
-        }
-
-        /// A list counts its items, a number itself; of an amount the part above a whole number is
-        /// one more.
-        fn of_count(&self, value: &Value, path: &str) -> Option<Finding> {
-            if let Some(count) = path::count_of(value) {
-                return Some(Finding::Count(count));
-            }
-            let written = match value {
-                Value::Number(number) => number.to_string(),
-                Value::String(text) => text.trim().to_owned(),
-                _ => return None,
-            };
-            let amount = Decimal::of_money(&written)?;
-            let zero = Decimal::parse("0")?;
-            if amount < zero {
-                return None;
-            }
-            if amount > Decimal::parse(&self.shown())? {
-                return Some(Finding::Failed(self.exceeds(path, &excerpt(&written))));
-            }
-            // Within the limit, whatever it is: no count of the agent's is measured against it.
-            Some(Finding::Count(0))
         }
 
         /// The payload's own count, with what was counted.
@@ -359,7 +316,7 @@ mod tests {
         let over = gate("{require_approval_over: {over: 99.99, count: n}}");
         says_of_counts(&over, &[
             ("{\"n\":99.99}", Some(1), Allow, ""),
-            ("{\"n\":\"99.990\"}", None, Allow, ""),
+            ("{\"n\":\"99.9900\"}", None, Allow, ""),
             ("{\"n\":99}", Some(1), Allow, ""),
             ("{\"n\":99.991}", None, Hold, &held("99.991")),
             ("{\"n\":100}", None, Hold, &held("100")),

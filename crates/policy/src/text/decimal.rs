@@ -39,33 +39,13 @@ impl Decimal {
         Some(Self { negative, digits: digits.into(), point: point.saturating_add(exponent) })
     }
 
-    /// Reads an amount as people write it: `$70`, `70 EUR`, `1.000,00`. `None` for `1,750`, which
-    /// is one thing here and another there.
-    pub(crate) fn of_money(text: &str) -> Option<Self> {
-        let is_sign = |sign: char| !sign.is_ascii_digit() && !matches!(sign, '.' | ',' | '-' | '+');
-        let text = text.trim();
-        let number = text.trim_matches(is_sign);
-        // `USD`, `€`, `kr.`: a word or a sign, and no sentence.
-        if text.len() - number.len() > 6 {
-            return None;
-        }
-        let dense: String = number
-            .chars()
-            .filter(|sign| !matches!(sign, ' ' | '\'' | '\u{a0}' | '\u{202f}' | '’'))
-            .collect();
-        let (point, comma) = (dense.rfind('.'), dense.rfind(','));
-        match (point, comma) {
-            (Some(point), Some(comma)) if point > comma => Self::parse(&dense.replace(',', "")),
-            (Some(_), Some(_)) => Self::parse(&dense.replace('.', "").replace(',', ".")),
-            (None, Some(_)) if dense.matches(',').count() > 1 => {
-                Self::parse(&dense.replace(',', ""))
-            }
-            (None, Some(comma)) if dense.len() - comma != 4 => {
-                Self::parse(&dense.replace(',', "."))
-            }
-            (None, Some(_)) => None,
-            _ => Self::parse(&dense),
-        }
+    /// The number with the other sign.
+    pub(crate) fn negated(self) -> Self {
+        Self { negative: !self.negative && !self.digits.is_empty(), ..self }
+    }
+
+    pub(crate) fn is_negative(&self) -> bool {
+        self.negative
     }
 
     /// The digits of a whole number of at most 64 digits.
@@ -110,11 +90,7 @@ impl Decimal {
         // By whole numbers: a hundred times this one lies between these two.
         let (less, more) = match 100_u64.checked_sub(percent) {
             Some(factor) => (other.times(factor), other.times(100 + percent)),
-            None => {
-                let less = other.times(percent - 100);
-                let flipped = Self { negative: !less.negative && !less.digits.is_empty(), ..less };
-                (flipped, other.times(100 + percent))
-            }
+            None => (other.times(percent - 100).negated(), other.times(100 + percent)),
         };
         let own = self.times(100);
         let (low, high) = if less <= more { (less, more) } else { (more, less) };
@@ -197,28 +173,6 @@ impl Ord for Decimal {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn amounts_are_read_as_people_write_them() {
-        let cases = [
-            ("$70", Some("70")),
-            ("70 EUR", Some("70")),
-            ("750,00", Some("750")),
-            ("1.000,50 €", Some("1000.5")),
-            ("1,000.50", Some("1000.5")),
-            ("1 000,5", Some("1000.5")),
-            ("1,000,000", Some("1000000")),
-            ("-5", Some("-5")),
-            ("1e2", Some("100")),
-            ("1,750", None),
-            ("on request", None),
-            ("5 apples a day", None),
-        ];
-        for (text, expected) in cases {
-            let found = Decimal::of_money(text).map(|number| number.text());
-            assert_eq!(found.as_deref(), expected, "{text}");
-        }
-    }
 
     #[test]
     fn numbers_compare_by_value_however_written() {

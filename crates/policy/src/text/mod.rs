@@ -1,5 +1,6 @@
 //! Inspecting payloads: paths, walks, tokens, folded text, decimals. Only with the feature `parse`.
 
+pub(crate) mod amount;
 pub(crate) mod case;
 pub(crate) mod decimal;
 pub(crate) mod fold;

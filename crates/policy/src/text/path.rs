@@ -169,18 +169,6 @@ pub(crate) fn is_blank(character: char) -> bool {
     is_unseen(character) && !matches!(character, '\u{e0020}'..='\u{e007f}')
 }
 
-/// What a value counts: a list its items, a whole number (or a string of digits) itself.
-pub(crate) fn count_of(value: &Value) -> Option<u64> {
-    match value {
-        Value::Array(items) => u64::try_from(items.len()).ok(),
-        Value::Number(number) => Decimal::parse(&number.to_string())?.whole_text()?.parse().ok(),
-        Value::String(text) if !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit()) => {
-            text.parse().ok()
-        }
-        _ => None,
-    }
-}
-
 /// The form of a value that groups intents to be carried out in order, and that windows compared
 /// before [`super::key`] had forms of its own: a number equals the string of its digits.
 pub(crate) fn canonical_key(value: &Value) -> String {

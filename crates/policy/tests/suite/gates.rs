@@ -76,6 +76,38 @@ fn the_agent_does_not_choose_what_judges_it() {
 }
 
 #[test]
+#[rustfmt::skip]
+fn no_other_gate_excuses_an_unknown_trigger() {
+    let own = "{name: own, resource: crm.contacts, trigger: write, policies: [expires_after: 1h]}";
+    let cases = [
+        // the other gate,                         trigger,  is held
+        ("resource: '*'",                          "update", true),
+        ("resource: '*'",                          "write",  false),
+        ("resource: crm.contacts",                 "update", true),
+        ("resource: 'crm.*', trigger: update",     "update", true),
+        ("resource: 'crm.*', trigger: update",     "write",  false),
+        ("resource: crm.contacts, trigger: update", "update", false),
+    ];
+    for (other, trigger, is_held) in cases {
+        let gates = format!("gates: [{own}, {{name: b, {other}, policies: [expires_after: 2h]}}]");
+        let ask = Ask::to("crm.contacts").trigger(trigger).json("{}");
+        let reasons = ask.judged(&engine(&[("g.yaml", &gates)])).reasons;
+        let found = reasons.iter().any(|reason| reason.rule == "trigger_unmatched");
+        assert_eq!(found, is_held, "{other}: {trigger}");
+    }
+}
+
+/// The rule on triggers for the reference evaluator, whose gates watch `r`, `*` and `r*` in turn.
+pub(crate) fn is_unmatched<'t>(
+    watched: impl Iterator<Item = Option<&'t str>> + Clone,
+    sent: Option<&str>,
+) -> bool {
+    let of_resource = |first| watched.clone().skip(first).step_by(3).flatten().collect::<Vec<_>>();
+    let narrowest = [0, 2, 1].map(of_resource).into_iter().find(|all| !all.is_empty());
+    narrowest.zip(sent).is_some_and(|(known, sent)| !known.contains(&sent))
+}
+
+#[test]
 fn only_an_uncovered_request_of_an_existing_client_is_sent_back() {
     let bare = engine(&[("g.yaml", COVERAGE)]);
     let full = engine(&[("g.yaml", COVERAGE), ("h.yaml", DEFAULT)]);

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use types::{IntentId, LogTime, Outcome};
 
 use crate::common::{self, Ask, MapWorld, NOW};
+use crate::gates::is_unmatched;
 
 use Outcome::{Allow, Block, Duplicate, Hold};
 
@@ -242,11 +243,10 @@ impl Case {
     /// have for it.
     fn expected(&self) -> (BTreeSet<(Outcome, String)>, u32, Option<u64>) {
         let (mut said, mut approvals, mut hours) = (BTreeSet::new(), 1, Vec::new());
-        let matching: Vec<_> = self.gates.iter().filter(|gate| gate.0).collect();
         let triggered = |watched: Option<&str>| {
             watched.is_none() || self.trigger.is_none() || watched == self.trigger
         };
-        let heard: Vec<_> = matching.iter().filter(|gate| triggered(gate.1)).collect();
+        let heard: Vec<_> = self.gates.iter().filter(|gate| gate.0 && triggered(gate.1)).collect();
         let mut hear = |scope: &Scope, named: bool| {
             let (rules, laid_over) = scope.in_force(self);
             if laid_over {
@@ -273,7 +273,7 @@ impl Case {
             self.default.iter().for_each(|scope| hear(scope, false));
         }
         self.named.iter().for_each(|scope| hear(scope, true));
-        if !matching.is_empty() && heard.is_empty() {
+        if is_unmatched(self.gates.iter().map(|gate| gate.1.filter(|_| gate.0)), self.trigger) {
             said.insert((Hold, "trigger_unmatched".into()));
         } else if heard.is_empty() && self.named.is_none() && self.default.is_none() {
             said.insert((Hold, "no_policy".into()));

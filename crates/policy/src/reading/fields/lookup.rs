@@ -7,6 +7,7 @@ use crate::json;
 use crate::reading::names::Name;
 use crate::reading::sent::Originals;
 use crate::reading::{keyed, names};
+use crate::text::amount::{Amount, Currencies};
 use crate::text::path;
 use crate::text::selector::Selector;
 
@@ -21,10 +22,37 @@ pub(crate) struct FieldValue<'v> {
     pub(crate) siblings: Option<&'v Map<String, Value>>,
 }
 
+impl<'v> FieldValue<'v> {
+    /// Adds the currencies that are written with an amount: in its text, in what wraps it, and in
+    /// the fields next to it.
+    pub(crate) fn add_currencies(&self, currencies: &mut Currencies<'v>) {
+        if let Some(amount) = Amount::from_value(plain(self.value)) {
+            currencies.add_amount(&amount);
+            currencies.add_fields(self.value.get(0).unwrap_or(self.value).as_object());
+            currencies.add_fields(self.siblings);
+        }
+    }
+}
+
+#[derive(Clone, Copy)]
+struct Search<'p> {
+    dot_path: &'p str,
+    is_exhaustive: bool,
+}
+
 /// Finds the values at a dot path: of the payload itself, of every record in it, and where one has
 /// none of its own, of what it holds. False if some record has none at all.
 pub(crate) fn at<'v>(value: &'v Value, dot_path: &str, found: &mut Vec<FieldValue<'v>>) -> bool {
-    below(value, None, dot_path, found)
+    below(value, None, Search { dot_path, is_exhaustive: false }, found)
+}
+
+/// As [`at`], but a value of an object's own does not hide those of the objects in it.
+pub(crate) fn everywhere<'v>(
+    value: &'v Value,
+    dot_path: &str,
+    found: &mut Vec<FieldValue<'v>>,
+) -> bool {
+    below(value, None, Search { dot_path, is_exhaustive: true }, found)
 }
 
 /// Finds the values at a path that may have wildcards. False if there is none, or if one of the
@@ -81,17 +109,17 @@ fn is_one_item(members: &Map<String, Value>, rest: &[Selector<'_>]) -> bool {
 fn below<'v>(
     value: &'v Value,
     name: Option<&str>,
-    dot_path: &str,
+    search: Search<'_>,
     found: &mut Vec<FieldValue<'v>>,
 ) -> bool {
     match value {
         Value::Object(members) => {
-            let has_own = own(value, members, dot_path, found);
-            inside(members, name, dot_path, has_own, found)
+            let has_own = own(value, members, search.dot_path, found);
+            inside(members, name, search, has_own, found)
         }
         Value::Array(items) => {
             let records = items.iter().filter(|item| item.is_object() || holds_records(item));
-            let each = records.map(|record| below(record, None, dot_path, found));
+            let each = records.map(|record| below(record, None, search, found));
             each.reduce(|all, one| all && one).unwrap_or(false)
         }
         _ => false,
@@ -120,7 +148,7 @@ fn own<'v>(
 fn inside<'v>(
     members: &'v Map<String, Value>,
     name: Option<&str>,
-    dot_path: &str,
+    search: Search<'_>,
     has_own: bool,
     found: &mut Vec<FieldValue<'v>>,
 ) -> bool {
@@ -129,13 +157,13 @@ fn inside<'v>(
     let (mut some_have, mut records_have) = (false, true);
     for (name, member) in members {
         let holds_fields = || Name::of(name).is_in(&names::FIELDS);
-        let is_searched =
-            holds_records(member) || member.is_object() && (!has_own || holds_fields());
+        let is_searched = holds_records(member)
+            || member.is_object() && (search.is_exhaustive || !has_own || holds_fields());
         if !is_searched || !is_written(name, member) {
             continue;
         }
         let start = found.len();
-        let has = below(member, Some(name), dot_path, found);
+        let has = below(member, Some(name), search, found);
         some_have |= has;
         let is_list = || found.len() > start || Name::of(name).is_in(&names::COLLECTIONS);
         records_have &= has || !(is_keyed || is_list() && lists_records(name, member, members));

@@ -170,3 +170,37 @@ fn a_stored_path_that_is_not_understood_holds() {
     let why = "the policy's path `ab[` is not understood, so its fields cannot be checked";
     says(&engine, &[(r#"{"ab":1}"#, Hold, why)]);
 }
+
+#[test]
+#[rustfmt::skip]
+fn an_amount_that_a_bound_may_not_fit_holds() {
+    let unclear = |text: &str| format!("Field 'amount' value {text} is not clearly a number");
+    let mixed = "Field 'amount' has amounts in different currencies";
+    says(&gate("field_checks: [{path: amount, min: 1, max: 500}]"), &[
+        (r#"{"amount":"$5M"}"#, Hold, &unclear("$5M")),
+        (r#"{"amount":"5.000 €"}"#, Hold, &unclear("5.000 €")),
+        (r#"{"amount":5.000}"#, Allow, ""),
+        (r#"[{"amount":"5k"},{"amount":501}]"#, Block, "Field 'amount' value 501 exceeds max 500"),
+        (r#"{"amount":1,"refund":{"amount":5000}}"#, Hold,
+         "Field 'amount' value 5000 exceeds max 500 in a nested object"),
+        (r#"{"amount":1,"discount":{"amount":0}}"#, Allow, ""),
+        (r#"[{"amount":"€5"},{"amount":5,"currency":"EUR"}]"#, Allow, ""),
+        (r#"[{"amount":"€5"},{"amount":5,"currency":"USD"}]"#, Hold, mixed),
+        (r#"{"amount":["€5","£5"]}"#, Hold, mixed),
+    ]);
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_pattern_with_many_repetitions_checks_ascii_and_holds_other_text() {
+    says(&gate(r"field_checks: [{path: to, pattern: '^[\w.]{1,64}@[\w.]{1,255}$'}]"), &[
+        (r#"{"to":"ann.lee@shop.example"}"#, Allow, ""),
+        (r#"{"to":"ann lee@shop.example"}"#, Block, "Field 'to' format invalid"),
+        (r#"{"to":"zoë@shop.example"}"#, Hold,
+         "Field 'to' is not ASCII, which its long pattern requires"),
+    ]);
+    let short = gate(r"field_checks: [{path: to, pattern: '^\w+$'}]");
+    says(&short, &[(r#"{"to":"zoë"}"#, Allow, "")]);
+    let found = problems("p.yaml", r"field_checks: [{path: a, pattern: '(\w{999}){999}'}]");
+    assert!(found[0].contains("size limit"), "{found:?}");
+}
