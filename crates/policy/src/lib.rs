@@ -43,6 +43,8 @@ pub mod diff;
 #[cfg(feature = "parse")]
 pub mod documents;
 #[cfg(feature = "parse")]
+pub mod duration;
+#[cfg(feature = "parse")]
 mod engine;
 #[cfg(feature = "parse")]
 mod expressions;

@@ -251,7 +251,7 @@ async fn a_temporary_namespace_expires_also_across_a_restart() {
         let body = json!({ "name": name, "expires_in": lifetime });
         node.admin.post(&["v1", "namespaces"], &body).await
     };
-    for wrong in ["0s", "25h", "1d", "10", "soon"] {
+    for wrong in ["0s", "25h", "2d", "10", "soon"] {
         assert_eq!(refusal(create("trial", json!(wrong)).await).status, 400, "{wrong}");
     }
     create("sales", Value::Null).await.unwrap();

@@ -5,7 +5,7 @@
 //! response is sent after its command is durable and applied, and after the lines before it; an
 //! aborted response has fewer lines than the request.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::sync::Arc;
 
@@ -17,13 +17,17 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures::stream;
 use gate::{Charge, Gate, NotJudged, Piece, SubmitRequest};
+use parking_lot::Mutex;
+use serde_json::Value;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tracing::{Instrument, Span};
 use types::limits::{INLINE_BYTES_MAX, INTENT_BATCH_LINES_MAX, INTENT_PIECE_LINES_MAX};
 use types::{NamespaceId, Role};
 
-use crate::intents::submit::{NEEDS, Spelling, keeps_context, read_named, told};
+use crate::intents::submit::{
+    NEEDS, Spelling, keeps_context, read_named, told, warnings, with_warnings,
+};
 use crate::intents::submitted::Embedding;
 use crate::request::admission::charge;
 use crate::request::body::{JsonBody, LinesBody, NDJSON, malformed, plain};
@@ -34,6 +38,9 @@ use crate::server::finish::{RequestId, Streaming};
 use crate::server::state::App;
 
 type Judged = gate::Judged<Problem>;
+
+/// The warnings of lines that were read and are not answered yet, by their numbers.
+type Warnings = Arc<Mutex<BTreeMap<usize, Value>>>;
 
 /// Consecutive lines.
 struct Lines {
@@ -65,15 +72,18 @@ pub(crate) async fn batch(
     let (scope, namespace, gate) = (KeyScope::of(&call), call.namespace(), app.gate.clone());
     let keeps_context = keeps_context(&gate)?;
     let mut task = JoinSet::new();
+    let warnings = Warnings::default();
+    let noted = warnings.clone();
     let work = async move {
-        let read = move |lines| read(scope, &lines, keeps_context);
+        let read = move |lines| read(scope, &lines, keeps_context, &noted);
         app.gate.submit_batch(&call.caller, pieces, read, &out).await;
         // Releases buffer space and in-flight slots once all is judged, however slow the client.
         drop((room, call));
     };
     task.spawn(work.in_current_span());
     let (buffer, next, span) = (VecDeque::new(), 1, Span::current());
-    let answers = Answers { gate, namespace, judged, buffer, next, lines, task, request_id, span };
+    let answers =
+        Answers { gate, namespace, judged, buffer, next, lines, task, request_id, span, warnings };
     let body = Body::from_stream(stream::unfold(answers, Answers::step));
     let mut response = (StatusCode::OK, body).into_response();
     let headers = response.headers_mut();
@@ -138,16 +148,18 @@ fn read(
     scope: KeyScope,
     lines: &Lines,
     keeps_context: bool,
+    noted: &Warnings,
 ) -> Vec<Result<SubmitRequest, Problem>> {
     let text = lines.bytes.strip_suffix(b"\n").unwrap_or(&lines.bytes);
     let numbered = text.split(|byte| *byte == b'\n').zip(lines.first..);
-    numbered.map(|(line, number)| read_line(scope, (line, number), keeps_context)).collect()
+    numbered.map(|(line, number)| read_line(scope, (line, number), keeps_context, noted)).collect()
 }
 
 fn read_line(
     scope: KeyScope,
     (line, number): (&[u8], usize),
     keeps_context: bool,
+    noted: &Warnings,
 ) -> Result<SubmitRequest, Problem> {
     if line.trim_ascii().is_empty() {
         return Err(Problem::field("$", "an empty line; only the end of the body may have some"));
@@ -158,6 +170,9 @@ fn read_line(
     })?;
     if !value.is_object() {
         return Err(Problem::field("$", "expected an object"));
+    }
+    if let Some(warnings) = warnings(&value) {
+        noted.lock().insert(number, warnings);
     }
     read_named((scope, None), JsonBody::of(value, line.len()), Spelling::Intents, keeps_context)
 }
@@ -176,6 +191,7 @@ struct Answers {
     task: JoinSet<()>,
     request_id: RequestId,
     span: Span,
+    warnings: Warnings,
 }
 
 impl Answers {
@@ -206,9 +222,10 @@ impl Answers {
         while text.len() < INLINE_BYTES_MAX
             && let Some(judged) = self.buffer.pop_front()
         {
+            let warnings = self.warnings.lock().remove(&self.next);
             let problem = match judged {
                 Ok(answer) => told(&self.gate, self.namespace, &answer, Embedding::Line)
-                    .map(|told| told.write_line(&mut text)),
+                    .map(|told| with_warnings(told, warnings.as_ref()).write_line(&mut text)),
                 Err(NotJudged::Unread(problem)) => Err(problem),
                 Err(NotJudged::Failed(error)) => Err(error.into()),
             };

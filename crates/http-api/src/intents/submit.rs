@@ -7,7 +7,7 @@ use gate::{Gate, SubmitRequest};
 use ledger::Reply;
 use ledger::query::Holdup;
 use policy::Payload;
-use serde_json::Value;
+use serde_json::{Value, json};
 use types::limits::{
     CONTEXT_BYTES_MAX, EXPIRES_IN_MS_DEFAULT, METADATA_BYTES_MAX, RECORD_COUNT_CLAIM_MAX,
 };
@@ -94,6 +94,7 @@ async fn submit(
     }
     let header = header.map(|header| header.as_bytes().to_vec());
     let keeps_context = body.value.get(CONTEXT).is_some() && keeps_context(&app.gate)?;
+    let warnings = warnings(&body.value);
     let reading = move || read_named((scope, header.as_deref()), body, spelling, keeps_context);
     let request = app.gate.pool().run(bytes, reading).await??;
     let answer = match app.gate.submit_in_turn(&call.caller, request, Some(&mut turn)).await {
@@ -105,6 +106,7 @@ async fn submit(
     };
     turn.answered();
     let said = told(&app.gate, call.namespace(), &answer, Embedding::Body)?;
+    let said = with_warnings(said, warnings.as_ref());
     let (Reply::Submitted(head, content), replayed) = answer.unwrapped() else { return Ok(said) };
     let notes = match replayed {
         true => Vec::new(),
@@ -139,6 +141,22 @@ pub(crate) fn told(
         other => return Err(unexpected(other)),
     };
     Ok(said.committed(answer).replayed(replayed))
+}
+
+/// What is wrong with a request that is accepted nevertheless.
+pub(crate) fn warnings(body: &Value) -> Option<Value> {
+    let sent = |name| Some((name, body.get(name)?.as_str()?));
+    let (name, text) = sent("expiresIn").or_else(|| sent("expires_in"))?;
+    let message = expires_in_ms(text)?.1?;
+    Some(json!([{ "field": format!("$.{name}"), "message": message }]))
+}
+
+/// Adds the [`warnings`] of a request to its answer.
+pub(crate) fn with_warnings(said: Success, warnings: Option<&Value>) -> Success {
+    match warnings {
+        Some(warnings) => said.with("warnings", warnings),
+        None => said,
+    }
 }
 
 /// Adds `held_back` as it is now, also to a replay. The intent is stored, so a failed read is no
@@ -320,7 +338,7 @@ fn read_expires_in(fields: &mut Fields) -> Result<u64, Problem> {
         None => Ok(EXPIRES_IN_MS_DEFAULT),
         Some(text) => {
             let problem = || Problem::field(fields.path(NAME), "an intent waits at most 30 days");
-            expires_in_ms(&text).ok_or_else(problem)
+            expires_in_ms(&text).map(|(ms, _)| ms).ok_or_else(problem)
         }
     }
 }

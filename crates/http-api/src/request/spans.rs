@@ -1,71 +1,52 @@
-//! Durations such as `90m` or `30s`.
+//! Durations in requests, with the limits of each field.
 
+use policy::duration::{parse_ms, parse_ms_or_count};
 use types::limits::{
     EXPIRES_IN_MS_DEFAULT, EXPIRES_IN_MS_MAX, LEASE_MS_MIN, NAMESPACE_LIFETIME_MS_MAX, ORDER_MS,
     WAIT_MS_MAX,
 };
 
 const SECOND_MS: u64 = 1_000;
-const MINUTE_MS: u64 = 60 * SECOND_MS;
-const HOUR_MS: u64 = 60 * MINUTE_MS;
-const DAY_MS: u64 = 24 * HOUR_MS;
+const HOUR_MS: u64 = 3_600 * SECOND_MS;
 
-/// `expiresIn` as existing clients write it: digits and `s`, `m`, `h` or `d`; bare digits are
-/// hours; any other text is one hour. `None` beyond the limit.
-pub(crate) fn expires_in_ms(text: &str) -> Option<u64> {
-    let Some((digits, unit)) = parts(text) else { return Some(EXPIRES_IN_MS_DEFAULT) };
-    let unit_ms = match unit {
-        "s" => SECOND_MS,
-        "m" => MINUTE_MS,
-        "" | "h" => HOUR_MS,
-        "d" => DAY_MS,
-        _ => return Some(EXPIRES_IN_MS_DEFAULT),
-    };
-    times(digits, unit_ms).filter(|ms| *ms <= EXPIRES_IN_MS_MAX)
+/// `expiresIn`, with a warning if another time is used than was asked for. Bare digits are hours.
+/// `None` for digits with `s`, `m`, `h` or `d` beyond the limit. Clients rely on every other text
+/// being accepted.
+pub(crate) fn expires_in_ms(text: &str) -> Option<(u64, Option<&'static str>)> {
+    let unit = text.trim_start_matches(|sign: char| sign.is_ascii_digit());
+    let is_short_form = unit.len() < text.len() && matches!(unit, "" | "s" | "m" | "h" | "d");
+    match parse_ms_or_count(text, HOUR_MS) {
+        Some(ms) if ms <= EXPIRES_IN_MS_MAX => Some((ms, None)),
+        _ if is_short_form => None,
+        Some(_) => Some((EXPIRES_IN_MS_MAX, Some("longer than the limit, so 30 days are used"))),
+        None => {
+            let warning = "not a duration such as 30m, 7 days or PT48H, so one hour is used";
+            Some((EXPIRES_IN_MS_DEFAULT, Some(warning)))
+        }
+    }
 }
 
-/// `wait`: digits and `ms`, `s` or `m`; bare digits are seconds. `None` for other text and beyond
-/// the limit.
+/// `wait`; bare digits are seconds. `None` for other text and beyond the limit.
 pub(crate) fn wait_ms(text: &str) -> Option<u64> {
-    short_ms(text).filter(|ms| *ms <= WAIT_MS_MAX)
+    parse_ms_or_count(text, SECOND_MS).filter(|ms| *ms <= WAIT_MS_MAX)
 }
 
 /// `lease`: in the format of `wait`. `None` for other text and outside of the limits.
 pub(crate) fn lease_ms(text: &str) -> Option<u64> {
-    short_ms(text).filter(|ms| (LEASE_MS_MIN..=ORDER_MS).contains(ms))
+    parse_ms_or_count(text, SECOND_MS).filter(|ms| (LEASE_MS_MIN..=ORDER_MS).contains(ms))
 }
 
-/// `expires_in` of a namespace: digits and `s`, `m` or `h`. `None` for other text and outside of
-/// the limits.
+/// `expires_in` of a namespace. `None` for other text and outside of the limits.
 pub(crate) fn lifetime_ms(text: &str) -> Option<u64> {
-    let (_, unit) = parts(text)?;
-    let ms = expires_in_ms(text).filter(|_| matches!(unit, "s" | "m" | "h"));
-    ms.filter(|ms| (SECOND_MS..=NAMESPACE_LIFETIME_MS_MAX).contains(ms))
-}
-
-fn short_ms(text: &str) -> Option<u64> {
-    let (digits, unit) = parts(text)?;
-    let unit_ms = match unit {
-        "ms" => 1,
-        "" | "s" => SECOND_MS,
-        "m" => MINUTE_MS,
-        _ => return None,
-    };
-    times(digits, unit_ms)
-}
-
-fn parts(text: &str) -> Option<(&str, &str)> {
-    let end = text.bytes().position(|byte| !byte.is_ascii_digit()).unwrap_or(text.len());
-    (end > 0).then(|| text.split_at(end))
-}
-
-fn times(digits: &str, unit_ms: u64) -> Option<u64> {
-    digits.parse::<u64>().ok()?.checked_mul(unit_ms)
+    parse_ms(text).filter(|ms| (SECOND_MS..=NAMESPACE_LIFETIME_MS_MAX).contains(ms))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const MINUTE_MS: u64 = 60 * SECOND_MS;
+    const DAY_MS: u64 = 24 * HOUR_MS;
 
     #[test]
     fn waiting_times_are_read_as_existing_clients_write_them() {
@@ -78,14 +59,16 @@ mod tests {
             ("31d", None),
             ("721", None),
             ("99999999999999999999", None),
-            ("soon", Some(HOUR_MS)),
-            ("", Some(HOUR_MS)),
-            ("-5m", Some(HOUR_MS)),
-            ("5 m", Some(HOUR_MS)),
-            ("5w", Some(HOUR_MS)),
+            ("5 m", Some(5 * MINUTE_MS)),
+            ("1w", Some(7 * DAY_MS)),
         ];
         for (text, expected) in cases {
-            assert_eq!(expires_in_ms(text), expected, "{text:?}");
+            assert_eq!(expires_in_ms(text), expected.map(|ms| (ms, None)), "{text:?}");
+        }
+        for (text, used) in
+            [("soon", HOUR_MS), ("", HOUR_MS), ("-5m", HOUR_MS), ("5w", 30 * DAY_MS)]
+        {
+            assert!(matches!(expires_in_ms(text), Some((ms, Some(_))) if ms == used), "{text:?}");
         }
     }
 

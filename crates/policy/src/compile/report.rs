@@ -380,19 +380,11 @@ impl<'a> Report<'a> {
     pub(crate) fn span(&mut self, node: &Node, what: &str, max_ms: u64) -> Option<u64> {
         const DAY_MS: u64 = 86_400_000;
         let text = self.text(node)?;
-        let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-        let unit_ms = match &text[digits..] {
-            "s" => 1_000,
-            "m" => 60_000,
-            "h" => 3_600_000,
-            "d" => DAY_MS,
-            _ => 0,
-        };
-        let span = text[..digits].parse::<u64>().ok().and_then(|many| many.checked_mul(unit_ms));
+        let span = crate::duration::parse_seconds(&text).map(|seconds| seconds * 1_000);
         let span = span.filter(|ms| (1..=max_ms).contains(ms));
         if span.is_none() {
             let message = format!(
-                "{what} is a whole number with its unit, such as `30m`, `24h` or `7d`, at most {}d",
+                "{what} is a duration in whole seconds, such as `30m`, `24h` or `7d`, at most {}d",
                 max_ms / DAY_MS
             );
             self.error(node, &message);

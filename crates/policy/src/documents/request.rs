@@ -166,20 +166,11 @@ pub(super) fn read_template(node: &Node, without: &str, report: &mut Report<'_>)
 
 pub(super) fn read_timeout(node: &Node, report: &mut Report<'_>) -> Option<u32> {
     let text = report.text(node)?;
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let unit_ms = match &text[digits..] {
-        "ms" => Some(1),
-        "s" => Some(1_000),
-        "m" => Some(60_000),
-        _ => None,
-    };
-    let Some(unit_ms) = unit_ms.filter(|_| digits > 0) else {
-        let message = "a time is a whole number with its unit: `500ms`, `10s` or `2m`";
-        report.error(node, message);
+    let Some(timeout_ms) = crate::duration::parse_ms(&text) else {
+        report.error(node, "a time-out is a duration such as `500ms`, `10s` or `2m`");
         return None;
     };
-    let number = text[..digits].parse::<u32>().ok();
-    let timeout_ms = number.and_then(|number| number.checked_mul(unit_ms));
+    let timeout_ms = u32::try_from(timeout_ms).ok();
     let timeout_ms = timeout_ms.filter(|found| (1..=CONNECTOR_TIMEOUT_MS_MAX).contains(found));
     if timeout_ms.is_none() {
         let seconds = CONNECTOR_TIMEOUT_MS_MAX / 1_000;

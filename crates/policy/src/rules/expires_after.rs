@@ -44,9 +44,9 @@ mod tests {
 
     #[test]
     fn it_is_a_time_with_its_unit() {
-        let expected = "the time is a whole number with its unit, such as `30m`, `24h` or `7d`, at \
+        let expected = "the time is a duration in whole seconds, such as `30m`, `24h` or `7d`, at \
                         most 30d";
-        for written in ["0m", "31d", "soon", "5", "1.5h", "3 d", "99999999999999999999d"] {
+        for written in ["0m", "31d", "soon", "5", "1.5s", "1 month", "99999999999999999999d"] {
             let told = format!("1:16: {expected}");
             refused(&[(&format!("expires_after: '{written}'\n"), told.as_str())]);
         }
@@ -62,6 +62,7 @@ mod tests {
             (gate(&format!("expires_after: 2h, {hold}, {{expires_after: 3h}}")), Hold, Some(2)),
             (gate(&format!("expires_after: 3h, {hold}, {{expires_after: 120m}}")), Hold, Some(2)),
             (named("expires_after: 3d"), Hold, Some(72)),
+            (named("expires_after: 1 week"), Hold, Some(168)),
         ] {
             let judgement = Ask::under(&engine).claim(1).text("x").judged(&engine);
             let expected = (outcome, hours.map(|hours: u64| hours * HOUR_MS));

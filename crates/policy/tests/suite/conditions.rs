@@ -185,7 +185,7 @@ fn budgets_and_order_rules_are_complete_or_refused() {
         ("budgets: [{name: a, max: -5, within: 1h}]",
          "1:26: expected a number from 0 up to 1000000000000000"),
         ("budgets: [{name: a, max: 5, within: 367d}]",
-         "1:37: `within` is a whole number with its unit, such as `30m`, `24h` or `7d`, at most \
+         "1:37: `within` is a duration in whole seconds, such as `30m`, `24h` or `7d`, at most \
           366d"),
         ("budgets: [{name: a, max: 5, each: day, timezone: Europe/Berln}]",
          "1:50: no such time zone: `Europe/Berln`; write a name such as `Europe/Berlin` (did you \

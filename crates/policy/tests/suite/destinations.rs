@@ -95,7 +95,7 @@ fn keys_of_a_target_may_end() {
     for (written, ms) in [("30m", 1_800_000), ("24h", 86_400_000), ("7d", 604_800_000)] {
         assert_eq!(target(&lives(written)).key_lives_ms, Some(ms), "{written}");
     }
-    for wrong in ["24", "0h", "366d", "1w", "soon"] {
+    for wrong in ["24", "0h", "366d", "1 month", "soon"] {
         assert_eq!(problems("a", &lives(wrong)).len(), 1, "{wrong}");
     }
     let alone = format!("{LEAST}idempotency_key_lifetime: 24h\n");
@@ -239,15 +239,15 @@ fn a_problem_names_line_column_and_the_nearest_word() {
          "2:16: a secret is referred to as `${secret:NAME}`, NAME of letters, digits, `.`, `_` \
           and `-`, at most 64"),
         ("kind: http\nrequest: {url: 'https://a/', timeout: 10}\n",
-         "2:39: a time is a whole number with its unit: `500ms`, `10s` or `2m`"),
-        ("kind: http\nrequest: {url: 'https://a/', timeout: 1.5s}\n",
-         "2:39: a time is a whole number with its unit: `500ms`, `10s` or `2m`"),
+         "2:39: a time-out is a duration such as `500ms`, `10s` or `2m`"),
+        ("kind: http\nrequest: {url: 'https://a/', timeout: soon}\n",
+         "2:39: a time-out is a duration such as `500ms`, `10s` or `2m`"),
         ("kind: http\nrequest: {url: 'https://a/', timeout: 0ms}\n",
          "2:39: a time-out is from 1ms up to 120s, found 0ms"),
         ("kind: http\nrequest: {url: 'https://a/', timeout: 121s}\n",
          "2:39: a time-out is from 1ms up to 120s, found 121s"),
-        ("kind: http\nrequest: {url: 'https://a/', timeout: 99999999999m}\n",
-         "2:39: a time-out is from 1ms up to 120s, found 99999999999m"),
+        ("kind: http\nrequest: {url: 'https://a/', timeout: 999999999m}\n",
+         "2:39: a time-out is from 1ms up to 120s, found 999999999m"),
         ("kind: http\nrequest: {url: 'https://a/', method: 'G ET'}\n",
          "2:38: a method is one word such as `POST`"),
         ("kind: http\nrequest: {url: 'https://a/', body: ''}\n",

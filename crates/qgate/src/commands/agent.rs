@@ -230,16 +230,7 @@ fn role(text: &str) -> Result<Role, String> {
 
 /// Seconds of a time like `90s`, `30m`, `1h` or `7d`.
 pub(crate) fn seconds(text: &str) -> Result<u64, String> {
-    let unit = match text.chars().last() {
-        Some('s') => 1,
-        Some('m') => 60,
-        Some('h') => 60 * 60,
-        Some('d') => 24 * 60 * 60,
-        _ => 0,
-    };
-    let digits = text.get(..text.len().saturating_sub(1)).unwrap_or_default();
-    let parsed = digits.parse::<u64>().ok().filter(|_| unit > 0);
-    parsed.and_then(|number| number.checked_mul(unit)).ok_or("write it like 90s, 1h or 7d".into())
+    ::policy::duration::parse_seconds(text).ok_or("write it like 90s, 1h or 7d".into())
 }
 
 #[cfg(test)]
@@ -248,11 +239,11 @@ mod tests {
 
     #[test]
     fn overlaps_are_read_as_seconds() {
-        let cases = [("0s", 0), ("90s", 90), ("30m", 1_800), ("1h", 3_600), ("7d", 604_800)];
+        let cases = [("0s", 0), ("90s", 90), ("30m", 1_800), ("1h", 3_600), ("1w", 604_800)];
         for (text, expected) in cases {
             assert_eq!(seconds(text), Ok(expected), "{text}");
         }
-        for bad in ["", "s", "5", "5w", "-1h", "1.5h", "é", "99999999999999999999d"] {
+        for bad in ["", "s", "5", "1 month", "-1h", "1.5s", "é", "99999999999999999999d"] {
             assert!(seconds(bad).is_err(), "{bad}");
         }
     }

@@ -3,6 +3,7 @@
 //! Every key is parsed by its type, so the parser knows what it expected; this adds the key, the
 //! value found, and the correction where that is certain.
 
+use policy::duration::parse_seconds;
 use policy::{nearest, plain_yaml};
 use serde_yaml::{Error, Location};
 
@@ -144,12 +145,15 @@ fn shape(expected: &str) -> &'static str {
 
 /// What a number should have been, and which one where that is certain.
 fn whole_number(key: &str, value: &str) -> String {
-    let (units, what): (&[(&str, u64)], _) = match key {
-        _ if key.contains("bytes") => (&BYTES, "a whole number of bytes"),
-        _ if key.contains("seconds") => (&SECONDS, "a whole number of seconds"),
-        _ => (&[("", 1)], "a whole number from 0 up"),
+    let plain = counted(value, &[("", 1)]);
+    let (number, what) = match key {
+        _ if key.contains("bytes") => (counted(value, &BYTES), "a whole number of bytes"),
+        _ if key.contains("seconds") => {
+            (plain.or_else(|| parse_seconds(value)), "a whole number of seconds")
+        }
+        _ => (plain, "a whole number from 0 up"),
     };
-    match counted(value, units) {
+    match number {
         Some(number) => format!("{key} is {what}; {value}: write {number}"),
         None => format!("{key} is {what}, not `{value}`"),
     }
@@ -174,20 +178,6 @@ const BYTES: [(&str, u64); 16] = [
     ("tb", KIB * KIB * KIB * KIB),
     ("tib", KIB * KIB * KIB * KIB),
     ("byte", 1),
-];
-const SECONDS: [(&str, u64); 12] = [
-    ("", 1),
-    ("s", 1),
-    ("sec", 1),
-    ("second", 1),
-    ("seconds", 1),
-    ("m", 60),
-    ("min", 60),
-    ("minute", 60),
-    ("minutes", 60),
-    ("h", 3_600),
-    ("hour", 3_600),
-    ("hours", 3_600),
 ];
 
 /// A number with a unit, or with separators between its digits, as an integer.

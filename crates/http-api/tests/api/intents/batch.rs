@@ -343,3 +343,12 @@ async fn a_suspended_agent_is_refused_line_by_line_when_it_is_too_late_for_the_e
     );
     assert!(lines[1]["gate_index"].is_u64(), "it is in the log");
 }
+
+#[tokio::test]
+async fn a_warning_is_in_the_answer_to_its_own_line() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    let items = ["1w", "soon", "2h"].map(|text| with("expires_in", json!(text)));
+    let lines = send(&api, ndjson(&items)).await;
+    let fields: Value = lines.iter().map(|line| line["warnings"][0]["field"].clone()).collect();
+    assert_eq!(fields, json!([null, "$.expires_in", null]));
+}

@@ -188,6 +188,22 @@ async fn aliases_belong_to_the_newer_spelling() {
 
 /// A count must not be silently ignored under one of its names.
 #[tokio::test]
+async fn an_expiry_that_is_not_used_as_sent_gets_a_warning() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    let cases =
+        [("1w", 168, false), ("7 days", 168, false), ("PT48H", 48, false), ("soon", 1, true)];
+    for (text, hours, is_warned) in cases {
+        let body = json!({ "destination": "crm.import", "policy": "basic", "expiresIn": text });
+        let got = api.post("/v1/intents", &api.agent, body).await.is(200);
+        assert_eq!(got.body["warnings"][0]["field"] == "$.expiresIn", is_warned, "{text}");
+        let read = api.get(&format!("/v1/intents/{}", got.text("intentId")), &api.agent).await;
+        let time = |text: &str| text.parse::<jiff::Timestamp>().unwrap();
+        let waits = time(got.text("expiresAt")).duration_since(time(read.text("created_at")));
+        assert_eq!(waits.as_hours(), hours, "{text}");
+    }
+}
+
+#[tokio::test]
 async fn every_field_is_read_in_both_spellings() {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
     for path in ["/v1/intents", "/v1/propose"] {

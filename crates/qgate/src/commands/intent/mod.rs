@@ -349,12 +349,7 @@ pub(crate) fn decided_by_another(id: &str, error: client::Error) -> Failure {
 
 /// `30s` or `1m`, at most the longest wait of the server.
 pub(crate) fn wait(text: &str) -> Result<Duration, String> {
-    let parsed = text
-        .strip_suffix('s')
-        .map(|digits| (digits, 1))
-        .or_else(|| text.strip_suffix('m').map(|digits| (digits, 60)))
-        .and_then(|(digits, unit)| digits.parse::<u64>().ok()?.checked_mul(unit));
-    let seconds = parsed.ok_or("write it like 30s or 1m")?;
+    let seconds = ::policy::duration::parse_seconds(text).ok_or("write it like 30s or 1m")?;
     let most = WAIT_MS_MAX / 1_000;
     if seconds > most {
         return Err(format!("the server waits at most {most}s"));

@@ -12,7 +12,7 @@ use crate::commands::intent::view::{equal, too_few};
 use crate::commands::{read_json, reasons};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::Column;
+use crate::terminal::output::{Column, harmless, note};
 
 const SUBMITTED: &[Column] = &[
     ("intent", &["intentId"]),
@@ -121,6 +121,10 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
         }
     }
     reasons(output, &submitted.answer.body);
+    for warning in submitted.answer.body["warnings"].as_array().into_iter().flatten() {
+        let text = |name| harmless(warning[name].as_str().unwrap_or_default());
+        note(&format!("warning: {}: {}", text("field"), text("message")));
+    }
     if exit_decision && submitted.verdict == Verdict::Allowed {
         return exit_of_allowed(&client, &submitted.answer.body).await;
     }

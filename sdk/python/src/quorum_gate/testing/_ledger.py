@@ -21,7 +21,14 @@ Rule = str | Callable[[Any], str]
 Json = dict[str, Any]
 
 _PHASES = {"allow": "allowed", "hold": "held", "block": "blocked"}
-_SECONDS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86_400}
+_SECONDS = {
+    "ms|milliseconds?": 0.001,
+    "s|secs?|seconds?": 1,
+    "m|mins?|minutes?": 60,
+    "h|hrs?|hours?": 3600,
+    "d|days?": 86_400,
+    "w|weeks?": 604_800,
+}
 _ORDER_SECONDS = 900
 _CONTEXT_BYTES_MAX = 16 * 1024
 
@@ -338,7 +345,18 @@ def _set_payload(intent: _Intent, payload: Any) -> None:
 
 
 def _seconds(duration: str) -> float:
-    found = re.fullmatch(r"([0-9]+)(ms|s|m|h|d)", duration)
-    if found is None:
+    """Reads the usual spellings, such as `30s`, `1h30m`, `7 days` and `PT48H`."""
+    text = duration.strip().lower()
+    if re.fullmatch(r"p(\d+[wd])*(t(\d+[hms])+)?", text):
+        text = text[1:].replace("t", "")
+    part = r"(\d+(?:\.\d+)?) *([a-z]+) *"
+    parts = re.findall(part, text) if re.fullmatch(f"(?:{part})+", text) else []
+    seconds = [
+        float(count) * size
+        for count, unit in parts
+        for names, size in _SECONDS.items()
+        if re.fullmatch(names, unit)
+    ]
+    if not parts or len(seconds) < len(parts):
         raise Problem(400, "invalid_request", "expected a duration such as 30s or 3d")
-    return int(found[1]) * _SECONDS[found[2]]
+    return sum(seconds)
