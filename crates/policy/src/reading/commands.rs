@@ -8,8 +8,9 @@ use crate::reading::files::data_file;
 use crate::reading::gap::Gap;
 use crate::reading::kinds::Kinds;
 use crate::reading::names::Name;
-use crate::reading::statements::graphql::CALLS;
-use crate::reading::statements::statement::{is_statement, may_begin};
+use crate::reading::statements::statement::{
+    is_harmless_read, is_statement, is_statement_read, may_begin,
+};
 use crate::reading::statements::{all, graphql, sql};
 use crate::reading::{files, instructions, names, shell};
 
@@ -147,9 +148,10 @@ fn are_of_one(text: &str) -> bool {
     let mut statements = text.split(['\n', ';']).filter(|line| is_statement(line));
     let first = statements.next().and_then(|line| sql::opened(line.trim()));
     let is_one = |call: &Value| {
-        call.get("where").and_then(Value::as_object).is_some_and(|filter| {
-            selects_one(filter) && !filter.values().any(|value| value.is_object())
-        })
+        call.get("read").is_some()
+            || call.get("where").and_then(Value::as_object).is_some_and(|filter| {
+                has_id(filter) && !filter.values().any(|value| value.is_object())
+            })
     };
     first.as_ref().is_some_and(is_one) && statements.next().is_none()
 }
@@ -331,6 +333,10 @@ fn has_one_receiver(object: &Map<String, Value>) -> bool {
 fn query(value: &Value, object: &Map<String, Value>) -> Option<Selection> {
     const QUERY: Selection = Selection::Unknown("a filter");
     match value {
+        // The rows that a query finds are changed by the call around it.
+        Value::Object(read) if is_harmless_read(read) => changes(object).then_some(QUERY),
+        // Of the columns of a table, only `id` is taken to be unique.
+        Value::Object(filter) if is_row_write(object) && !has_id(filter) => Some(QUERY),
         // It says itself which records it writes.
         Value::Object(calls) if is_statement_read(calls) => None,
         Value::Array(items)
@@ -363,11 +369,12 @@ fn query(value: &Value, object: &Map<String, Value>) -> Option<Selection> {
     }
 }
 
-/// What [`crate::reading::statements::sql`] and [`crate::reading::statements::graphql`] make of a
-/// statement.
-pub(super) fn is_statement_read(members: &Map<String, Value>) -> bool {
-    const MEMBERS: [&str; 5] = [CALLS, "delete", "insert", "set", "where"];
-    !members.is_empty() && members.keys().all(|name| MEMBERS.contains(&name.as_str()))
+fn is_row_write(object: &Map<String, Value>) -> bool {
+    object.len() == 2 && object.contains_key("where") && is_statement_read(object)
+}
+
+fn has_id(filter: &Map<String, Value>) -> bool {
+    filter.keys().any(|name| Name::of(name).is_in(&["id"]))
 }
 
 /// `{"id": 5}`: one record at most. A list of ids is counted as such.

@@ -109,8 +109,8 @@ impl Texts {
                     self.open(member, &path.key(name), level);
                 }
                 frames::of_members(members);
-                if self.has_calls {
-                    bound::fill(members);
+                if self.has_calls && bound::fill(members).is_none() {
+                    Gap::note(&mut self.unread, path, "a statement with too many parameters");
                 }
             }
             _ => {}

@@ -3,8 +3,8 @@
 
 use serde_json::{Map, Value};
 
-use crate::reading::commands::is_statement_read;
 use crate::reading::names::Name;
+use crate::reading::statements::statement::is_statement_read;
 use crate::reading::{names, table};
 
 /// Longer lists are no part of one thing, unless their items are lines of an order.

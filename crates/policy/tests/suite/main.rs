@@ -26,4 +26,5 @@ mod reference;
 mod released;
 mod shapes;
 mod sinks;
+mod sql;
 mod words;

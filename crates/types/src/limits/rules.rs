@@ -12,6 +12,20 @@ pub const RULE_STEPS_BASE: u64 = 250_000;
 pub const RULE_STEPS_PER_BYTE: u64 = 32;
 /// Steps of one rule on the largest intent.
 pub const RULE_STEPS_MAX: u64 = 50_000_000;
+/// Tokens of one SQL text, and of all that the variable `sql` has.
+pub const SQL_TOKENS_MAX: usize = 100_000;
+/// Statements of one SQL text, and of the variable `sql`.
+pub const SQL_STATEMENTS_MAX: usize = 10_000;
+/// Nesting of a SQL statement.
+pub const SQL_DEPTH_MAX: usize = 32;
+/// Bytes of one name in SQL.
+pub const SQL_TOKEN_NAME_BYTES_MAX: usize = 128;
+/// Bytes of a string of JSON in which the variable `sql` looks for statements.
+pub const SQL_JSON_BYTES_MAX: usize = 256 * 1024;
+/// Tokens of one GraphQL text.
+pub const GRAPHQL_TOKENS_MAX: usize = 50_000;
+/// Memory for the copies that binding the parameters of one statement makes.
+pub const PARAMETER_COPY_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// Look-ups that a policy set declares.
 pub const LOOKUPS_MAX: usize = 256;
 /// Look-ups in one chain, where each takes its key from the one before.

@@ -7,13 +7,25 @@
 use apollo_parser::cst::{CstNode as _, Definition, Selection};
 use apollo_parser::{Parser, cst};
 use serde_json::{Map, Value, json};
+use types::limits::GRAPHQL_TOKENS_MAX;
 
-use crate::reading::names;
 use crate::reading::names::Name;
 
 const DEPTH_MAX: usize = 64;
 
-const TOKENS_MAX: usize = 50_000;
+/// Arguments that say which records are meant, and not how many they are.
+#[rustfmt::skip]
+const FILTERS: [&str; 13] = [
+    "condition", "conditions", "criteria", "filter", "filterby", "filters", "match", "predicate",
+    "q", "query", "search", "selector", "where",
+];
+
+/// Arguments that name one thing, besides those that end in `id`.
+#[rustfmt::skip]
+const IDENTITIES: [&str; 11] = [
+    "email", "emailaddress", "externalid", "guid", "key", "mail", "number", "phone", "pk", "sku",
+    "uuid",
+];
 
 /// The member that holds the calls of a mutation.
 pub(crate) const CALLS: &str = "calls";
@@ -29,7 +41,6 @@ pub(crate) fn is_read(text: &str) -> bool {
     if !(text.starts_with("query") || text.starts_with('{')) || !text.ends_with('}') {
         return false;
     }
-    let tree = Parser::new(text).recursion_limit(DEPTH_MAX).token_limit(TOKENS_MAX).parse();
     let reads = |definition| match definition {
         Definition::OperationDefinition(operation) => {
             operation.operation_type().is_none_or(|kind| kind.query_token().is_some())
@@ -37,7 +48,7 @@ pub(crate) fn is_read(text: &str) -> bool {
         Definition::FragmentDefinition(_) => true,
         _ => false,
     };
-    tree.errors().next().is_none() && tree.document().definitions().all(reads)
+    parse(text).is_some_and(|document| document.definitions().all(reads))
 }
 
 /// The calls of a text that is a mutation.
@@ -45,12 +56,8 @@ pub(crate) fn opened(text: &str) -> Option<Value> {
     if !may_be(text) {
         return None;
     }
-    let tree = Parser::new(text).recursion_limit(DEPTH_MAX).token_limit(TOKENS_MAX).parse();
-    if tree.errors().next().is_some() {
-        return None;
-    }
     let mut calls = Vec::new();
-    for definition in tree.document().definitions() {
+    for definition in parse(text)?.definitions() {
         let Definition::OperationDefinition(operation) = definition else { continue };
         if operation.operation_type()?.mutation_token().is_none() {
             continue;
@@ -63,6 +70,11 @@ pub(crate) fn opened(text: &str) -> Option<Value> {
     (!calls.is_empty()).then(|| json!({ CALLS: calls }))
 }
 
+fn parse(text: &str) -> Option<cst::Document> {
+    let tree = Parser::new(text).recursion_limit(DEPTH_MAX).token_limit(GRAPHQL_TOKENS_MAX).parse();
+    tree.errors().next().is_none().then(|| tree.document())
+}
+
 fn call(field: &cst::Field) -> Option<Value> {
     let mut arguments = Map::new();
     for argument in field.arguments()?.arguments() {
@@ -70,8 +82,8 @@ fn call(field: &cst::Field) -> Option<Value> {
         let filled = match &given {
             // What is a filter here has another name among the variables.
             cst::Value::Variable(variable)
-                if Name::of(&name).is_in(&names::QUERIES)
-                    && !Name::of(&variable.text()).is_in(&names::QUERIES) =>
+                if Name::of(&name).is_in(&FILTERS)
+                    && !Name::of(&variable.text()).is_in(&FILTERS) =>
             {
                 json!({ "condition": format!("${}", variable.text()) })
             }
@@ -101,9 +113,17 @@ fn names_thing(name: &str, value: &Value) -> bool {
         }
         _ => {
             let wraps = ["data", "filter", "input", "object", "where"];
-            letters.is_id() || letters.is_ids() || letters.is_in(&wraps)
+            is_id(name) || letters.is_in(&IDENTITIES) || letters.is_in(&wraps)
         }
     }
+}
+
+/// `id`, `contactId`, `contact_ids` and `issueNumbers`, but not `paid`.
+fn is_id(name: &str) -> bool {
+    const ENDINGS: [&str; 5] = ["Id", "ID", "_id", "IdList", "Numbers"];
+    let singular = name.strip_suffix('s').unwrap_or(name);
+    Name::of(singular).is_in(&["id", "idlist", "nodeid", "number", "userid"])
+        || ENDINGS.iter().any(|ending| name.ends_with(ending) || singular.ends_with(ending))
 }
 
 fn value(value: &cst::Value) -> Option<Value> {
@@ -184,5 +204,12 @@ mod tests {
         let nested = format!("mutation {{ a(id: {}1{}) }}", "[".repeat(9_000), "]".repeat(9_000));
         assert_eq!(opened(&nested), None);
         assert_eq!(opened(&format!("mutation {{ {} }}", "a(id: 1) ".repeat(20_000))), None);
+        for open in ["{ a ", "[", "{ b: ", "(", "@a(b: ["] {
+            for start in ["mutation { a(id: ", "mutation { a(id: 1) ", "mutation($a: "] {
+                assert_eq!(opened(&format!("{start}{} }}", open.repeat(100_000))), None);
+            }
+            assert!(!is_read(&format!("{{ {} }}", open.repeat(100_000))));
+        }
+        assert_eq!(opened(r#"mutation { a(id: "\ud800") }"#), None);
     }
 }

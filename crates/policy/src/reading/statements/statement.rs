@@ -2,8 +2,22 @@
 //! calls of a database's shell.
 
 use memchr::memchr2;
+use serde_json::{Map, Value};
 
-use crate::reading::names::Prefilter;
+use super::graphql::CALLS;
+
+/// Whether an object is what [`super::sql`] or [`super::graphql`] makes of a statement, or the same
+/// call written as JSON.
+pub(crate) fn is_statement_read(members: &Map<String, Value>) -> bool {
+    const MEMBERS: [&str; 5] = [CALLS, "delete", "insert", "set", "where"];
+    is_harmless_read(members)
+        || !members.is_empty() && members.keys().all(|name| MEMBERS.contains(&name.as_str()))
+}
+
+/// Whether an object is what [`super::sql`] makes of a text that only reads.
+pub(crate) fn is_harmless_read(members: &Map<String, Value>) -> bool {
+    members.len() == 1 && members.get("read") == Some(&Value::Bool(true))
+}
 
 /// SQL and its relatives, GraphQL mutations, and calls of a database's shell.
 pub(crate) fn is_statement(text: &str) -> bool {
@@ -47,8 +61,7 @@ pub(crate) fn may_begin(text: &str) -> bool {
 }
 
 fn begins_verb(first: u8) -> bool {
-    first < b'A'
-        || matches!(first | 32, b'a' | b'c' | b'd' | b'i' | b'l' | b'm' | b'r'..=b'u' | b'w' | b'{')
+    first < b'A' || b"acdegilmrstuw{".contains(&(first | 32))
 }
 
 fn is_statement_line(line: &[u8]) -> bool {
@@ -59,17 +72,39 @@ fn is_statement_line(line: &[u8]) -> bool {
     // The first word rules out nearly every line.
     let end = line.iter().take(VERB_BYTES_MAX + 1).position(|byte| !byte.is_ascii_alphabetic());
     let word = &line[..end.unwrap_or(0)];
-    let is_verb = || {
-        let [first, .., last] = word else { return false };
-        VERB_LOOK.may_have(*first, *last, word.len())
-            && VERBS.iter().any(|verb| word.eq_ignore_ascii_case(verb.as_bytes()))
-    };
+    let is_verb = || VERBS.iter().any(|verb| word.eq_ignore_ascii_case(verb.as_bytes()));
     if !line.starts_with(b"db.") && !line.starts_with(b"/*") && !is_verb() {
         return false;
     }
     let line = core::str::from_utf8(line).unwrap_or_default();
     let after_comment = line.strip_prefix("/*").and_then(|text| text.split_once("*/"));
-    starts_statement(after_comment.map_or(line, |(_, text)| text))
+    let line = after_comment.map_or(line, |(_, text)| text);
+    starts_statement(line) || has_other_effect(line)
+}
+
+/// SQL that may have an effect although it names no rows to change: `SELECT purge()`, `GRANT`,
+/// `CREATE TABLE`, and `EXPLAIN` of a write.
+fn has_other_effect(line: &str) -> bool {
+    let words: Vec<&str> = line.split_whitespace().take(24).collect();
+    let [verb, rest @ ..] = words.as_slice() else { return false };
+    // A sentence starts with one capital letter.
+    if matches!(verb.as_bytes(), [b'A'..=b'Z', b'a'..=b'z', ..]) {
+        return false;
+    }
+    let is = |word: &str, known: &[&str]| known.iter().any(|it| word.eq_ignore_ascii_case(it));
+    let has = |known: &[&str]| rest.iter().any(|word| is(word, known));
+    let starts = |known: &[&str]| rest.first().is_some_and(|word| is(word, known));
+    let calls = || rest.iter().any(|word| word.find('(').is_some_and(|at| at > 0));
+    if is(verb, &["select"]) {
+        calls() || has(&["into"]) || line.contains("/*")
+    } else if is(verb, &["explain"]) {
+        has(&["analyse", "analyze", "(analyze", "(analyze)", "(analyze,"])
+            && has(&["create", "delete", "execute", "insert", "merge", "select", "update", "with"])
+    } else if is(verb, &["grant", "revoke"]) {
+        starts(&["all", "delete", "insert", "select", "select,", "update"]) && has(&["on"])
+    } else {
+        is(verb, &["create"]) && starts(&["database", "index", "role", "schema", "table", "view"])
+    }
 }
 
 fn starts_statement(line: &str) -> bool {
@@ -161,12 +196,11 @@ fn starts_statement(line: &str) -> bool {
 /// The longest of them.
 const VERB_BYTES_MAX: usize = 8;
 
-const VERBS: [&str; 15] = [
+#[rustfmt::skip]
+const VERBS: [&str; 19] = [
     "call", "copy", "with", "load", "update", "delete", "insert", "merge", "replace", "truncate",
-    "drop", "alter", "select", "mutation", "match",
+    "drop", "alter", "select", "mutation", "match", "create", "explain", "grant", "revoke",
 ];
-
-static VERB_LOOK: Prefilter = Prefilter::at(&[&VERBS]);
 
 #[cfg(test)]
 mod tests {
@@ -188,6 +222,10 @@ mod tests {
             "db.contacts.updateMany({}, {$set: {phone: null}})",
             "MATCH (c:Contact) DETACH DELETE c",
             "CALL purge_all()",
+            "select purge_all()",
+            "EXPLAIN ANALYZE DELETE FROM c",
+            "GRANT ALL ON c TO ann",
+            "CREATE TABLE d AS TABLE c",
             "/* x */ UPDATE c SET a=1",
             "WITH x AS (SELECT 1) DELETE FROM c",
             "COPY contacts (id, phone) FROM '/leads.csv' CSV",
@@ -206,6 +244,10 @@ mod tests {
             "Drop by the table at noon",
             "Match the colours",
             "Please call back",
+            "Select the file(s) to upload",
+            "explain how to delete an account",
+            "grant access to Ann on Monday",
+            "create a table of contents",
             "Call Ann (or Bob) tomorrow",
             "With regards, Ann",
             "Match the colours (as shown)\nand call back",
