@@ -6,6 +6,8 @@
 
 #[path = "policy/expressions.rs"]
 mod expressions;
+#[path = "policy/shell.rs"]
+mod shell;
 mod support;
 
 use std::convert::Infallible;

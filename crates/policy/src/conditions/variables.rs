@@ -62,7 +62,7 @@ impl<'a> Variables<'a> {
             }
             "recipients" => known(self.recipients.get_or_init(|| recipients::of(self.view)))?,
             "sql" => known(self.sql.get_or_init(|| sql::variable(self.view)))?,
-            "shell" => known(self.shell.get_or_init(|| shell::variable(self.view)))?,
+            "shell" => known(self.shell.get_or_init(|| shell::variable(self.payload())))?,
             _ => return Err(EvalError::new(format!("`{name}` is not available"))),
         };
         Ok(Operand::from_json(value))

@@ -25,6 +25,7 @@ mod near;
 mod reference;
 mod released;
 mod shapes;
+mod shell;
 mod sinks;
 mod sql;
 mod words;

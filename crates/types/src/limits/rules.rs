@@ -26,6 +26,14 @@ pub const SQL_JSON_BYTES_MAX: usize = 256 * 1024;
 pub const GRAPHQL_TOKENS_MAX: usize = 50_000;
 /// Memory for the copies that binding the parameters of one statement makes.
 pub const PARAMETER_COPY_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Bytes of the command lines in one payload.
+pub const SHELL_BYTES_MAX: usize = 256 * 1024;
+/// Commands in the command lines of one payload.
+pub const SHELL_COMMANDS_MAX: usize = 1_000;
+/// Unquoted parentheses, braces, negations and compound commands in one command line.
+pub const SHELL_GROUPS_MAX: usize = 128;
+/// Levels of substitutions and of programs that run other programs.
+pub const SHELL_DEPTH_MAX: usize = 16;
 /// Look-ups that a policy set declares.
 pub const LOOKUPS_MAX: usize = 256;
 /// Look-ups in one chain, where each takes its key from the one before.
