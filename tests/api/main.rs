@@ -9,6 +9,7 @@ mod first_steps;
 mod fleet;
 mod grpc;
 mod held_back;
+mod policy_init;
 mod policy_tests;
 mod python_client;
 mod resolve;

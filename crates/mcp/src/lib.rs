@@ -5,6 +5,7 @@
 //! Invariant: a tool that is not named as reading runs only under an order of the gate, with the
 //! arguments of that order.
 
+mod catalog;
 mod error;
 mod gate;
 mod hook;
@@ -17,6 +18,7 @@ mod tasks;
 mod upstream;
 mod wire;
 
+pub use catalog::{Tool, list_tools};
 pub use error::Error;
 pub use hook::{HookSettings, serve_hook};
 pub use listener::Listener;

@@ -14,6 +14,7 @@ mod files;
 mod keys;
 mod node;
 mod policy_files;
+mod policy_init;
 mod policy_tests;
 mod small_server;
 mod terminal;

@@ -173,7 +173,8 @@ fn secret(variable: &str) -> Result<String, Failure> {
     Ok(value.trim().to_owned())
 }
 
-fn plain_name(text: &str) -> Result<String, &'static str> {
+/// A parser of names that are one part of a resource.
+pub(crate) fn plain_name(text: &str) -> Result<String, &'static str> {
     let why = "use 1 to 64 letters, digits, _ and -";
     mcp::is_plain_name(text).then(|| text.to_owned()).ok_or(why)
 }

@@ -1,4 +1,4 @@
-//! `qgate policy …`: check, test, apply, read and simulate policies.
+//! `qgate policy …`: start, check, test, apply, read and simulate policies.
 //!
 //! Invariant: what `lint` passes is what `apply` sends; both compile with the same code, and the
 //! gate compiles it again.
@@ -12,6 +12,7 @@ use crate::commands::policy_lint::LintArgs;
 use crate::commands::simulate::SimulateArgs;
 use crate::commands::{policy_lint, simulate};
 use crate::policy_files::{Sources, shown};
+use crate::policy_init::{self, InitArgs};
 use crate::policy_tests::{self, TestArgs};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, PolicyDirectory};
@@ -38,6 +39,7 @@ const IN_FORCE: &[Column] = &[
 /// Policies.
 #[derive(Debug, Subcommand)]
 pub(crate) enum PolicyCommand {
+    Init(InitArgs),
     Lint(LintArgs),
     Test(TestArgs),
     Apply(ApplyArgs),
@@ -70,6 +72,7 @@ pub(crate) struct ShowArgs {
 /// Runs `qgate policy …`.
 pub(crate) async fn run(global: &Global, command: PolicyCommand) -> Outcome {
     match command {
+        PolicyCommand::Init(args) => policy_init::run(global.output(), &args).await,
         PolicyCommand::Lint(args) => policy_lint::run(global.output(), &args),
         PolicyCommand::Test(args) => policy_tests::run(global, &args).await,
         PolicyCommand::Apply(args) => apply(global, &args).await,

@@ -21,7 +21,7 @@ mod from_intent;
 mod results;
 mod runner;
 mod sandbox;
-mod yaml;
+pub(crate) mod yaml;
 
 /// Run the tests (NAME.test.yaml) of a directory of policies, offline.
 #[derive(Debug, Args)]

@@ -20,7 +20,7 @@ pub(super) fn document(value: &Value) -> String {
 }
 
 /// Text as a scalar of one line.
-pub(super) fn string(text: &str) -> String {
+pub(crate) fn string(text: &str) -> String {
     let is_plain = text.starts_with(|first: char| first.is_ascii_alphabetic())
         && text.chars().all(|one| one.is_ascii_alphanumeric() || "_-.@/ ".contains(one))
         && !text.ends_with(' ')
