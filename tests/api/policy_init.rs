@@ -34,8 +34,8 @@ fn policy(home: &Path, words: &[&str]) -> (i32, String) {
 fn the_packs_pass_their_tests_together_and_reach_every_rule() {
     let home = TempDir::new().unwrap();
     let (code, printed) =
-        policy(home.path(), &["init", "--pack", "coding-agent,payments,email,crm"]);
-    assert_eq!((code, printed.matches("wrote ").count()), (0, 8), "{printed}");
+        policy(home.path(), &["init", "--pack", "coding-agent,sql,payments,email,crm"]);
+    assert_eq!((code, printed.matches("wrote ").count()), (0, 10), "{printed}");
     let (code, printed) = policy(home.path(), &["test", "policies"]);
     assert_eq!(code, 0, "{printed}");
     assert!(!printed.contains("No test reached") && !printed.contains("warning:"), "{printed}");
@@ -63,6 +63,7 @@ fn each_tool_of_a_server_gets_a_gate_that_its_text_cannot_change() {
         {"name": "add", "annotations": adds},
         {"name": "pay", "annotations": adds, "inputSchema": takes("amount")},
         {"name": "run", "annotations": read, "inputSchema": takes("command")},
+        {"name": "ask", "annotations": read, "inputSchema": takes("sql")},
     ]);
     let many: Vec<Value> = (0..51).map(|id| json!({ "id": id })).collect();
     let steps = [
@@ -74,6 +75,8 @@ fn each_tool_of_a_server_gets_a_gate_that_its_text_cannot_change() {
         ("add", json!({"rows": many}), "hold"),
         ("pay", json!({"amount": "5"}), "hold"),
         ("run", json!({"command": "ls"}), "hold"),
+        ("ask", json!({"sql": "SELECT 1"}), "allow"),
+        ("ask", json!({"sql": "DROP TABLE users"}), "hold"),
     ];
     let steps = steps.map(|(tool, payload, expect)| {
         let resource = format!("mcp.s.{tool}");

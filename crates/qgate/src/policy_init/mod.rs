@@ -37,7 +37,8 @@ macro_rules! pack {
     };
 }
 
-const PACKS: [Pack; 4] = [pack!("coding-agent"), pack!("payments"), pack!("email"), pack!("crm")];
+const PACKS: [Pack; 5] =
+    [pack!("coding-agent"), pack!("sql"), pack!("payments"), pack!("email"), pack!("crm")];
 
 /// Write a policy to start from: a tested pack, or one gate for each tool of an MCP server.
 #[derive(Debug, Args)]

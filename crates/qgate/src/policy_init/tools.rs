@@ -58,7 +58,12 @@ fn rules(definition: &Value) -> Vec<(&'static str, &'static str)> {
     if ["argv", "cmd", "command", "commands", "script"].into_iter().any(has) {
         return vec![(ALWAYS, "It takes a command. The pack coding-agent has finer rules.")];
     }
+    let about_query = [&definition["description"], &properties["query"]["description"]];
+    let names_sql = about_query.iter().any(|text| text.as_str().is_some_and(|t| t.contains("SQL")));
     let mut rules = Vec::new();
+    if has("sql") || has("query") && names_sql {
+        rules.push(("require_approval_when: sql.exists(s, !s.is_read)", "It takes SQL."));
+    }
     if !is_read {
         rules.push(("require_approval_over: 50", "The server says that it only adds data."));
     }

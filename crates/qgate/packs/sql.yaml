@@ -1,0 +1,26 @@
+# Lets an agent read a database and change a few rows by their ids. Everything else needs approval.
+#
+# Change the resource to that of your SQL tool, for example mcp.postgres.query.
+
+lists:
+  # Any change to these tables needs approval.
+  sql_protected_tables: [accounts, payments, permissions, roles, users]
+
+gates:
+  - name: sql
+    resource: db.*
+    policies:
+      - block_when:
+          if: sql.exists(s, s.verb in ["drop", "truncate"])
+          message: Dropping and truncating are left to migrations.
+      - block_when:
+          if: sql.exists(s, s.verb in ["update", "delete"] && !s.has_where)
+          message: This changes every row of the table. Add a WHERE clause.
+      - require_approval_when:
+          if: sql.exists(s, !s.is_read && !(s.verb in ["insert", "update", "delete"]))
+          message: Only reads, INSERT, UPDATE and DELETE run without approval.
+      - require_approval_when:
+          if: sql.exists(s, !s.is_read && s.tables.exists(t, t in lists.sql_protected_tables))
+          message: This changes a protected table.
+      - require_approval_over: 50
+        message: Change at most 50 rows at a time, and select them by id.
