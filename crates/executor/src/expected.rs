@@ -1,7 +1,7 @@
 //! What rows must still hold when an intent is written over them.
 
 use gate::{GateError, Work};
-use ledger::TargetRow;
+use ledger::{AffectedTable, TargetRow};
 use types::{Destination, NamespaceId};
 
 use crate::scheduler::attempt::LeaderTerm;
@@ -15,6 +15,8 @@ pub enum Expected {
     Rows(Vec<TargetRow>),
     /// What the records themselves say in `before`: fields that differ are left as they are.
     OwnWords,
+    /// A statement may affect this many rows of these tables, and none of any other.
+    AtMost(Vec<AffectedTable>),
     /// They could not be read, for this reason, and so they are not written.
     Refused(String),
 }
@@ -39,6 +41,12 @@ impl LeaderTerm {
             let why = preview.fault.unwrap_or_else(|| "its rows were never read".into());
             return Ok(Expected::Refused(why));
         };
+        if destination.takes_statements() {
+            // Rows that were counted only after the decision were approved by nobody.
+            let was_seen = work.content.decision.rows == Some(read.digest);
+            let tables = self.gate.affected_tables(namespace, intent, preview.number)?;
+            return Ok(Expected::AtMost(if was_seen { tables } else { Vec::new() }));
+        }
         let chunks = (preview.number, read.chunks);
         Ok(Expected::Rows(self.gate.preview_rows(namespace, intent, chunks)?))
     }

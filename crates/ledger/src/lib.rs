@@ -115,7 +115,9 @@ pub use rows::outward::{
     DeliveryOutcome, DeliveryRow, DeliveryStatus, ExecutorRow, PostedMessage, Receiver, SetHead,
     SettingsHead, WebhookRow,
 };
-pub use rows::preview::{DiffCounts, PreviewRow, RowsRead, RowsWanted, TargetRow, TargetRows};
+pub use rows::preview::{
+    AffectedTable, DiffCounts, PreviewRow, RowsRead, RowsWanted, TargetRow, TargetRows,
+};
 pub use rows::retention::{Ends, LegalHold, LegalScope, Redaction};
 pub use rows::{
     AgentRow, ApprovalState, ApprovalWaits, ClusterRow, Content, ContentRow, Decided, Decision,

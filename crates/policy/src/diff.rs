@@ -4,6 +4,7 @@
 //! if it becomes null or blank and was neither, as far as that is known.
 
 use serde_json::{Map, Value};
+use types::Operation;
 
 use crate::text::decimal::Decimal;
 use crate::text::path::is_missing;
@@ -46,6 +47,49 @@ pub fn put_back<'v>(
         let stays = expected.zip(change.before).is_some_and(|(one, now)| !is_same(one, now));
         (change, stays)
     })
+}
+
+/// The operation that a record of a payload names in `op`; without one it is an update.
+#[must_use]
+pub fn operation(record: &Value) -> Operation {
+    record["op"].as_str().and_then(Operation::from_name).unwrap_or_default()
+}
+
+/// Whether a record cannot be written unless its row exists. A rollback has no need to delete a row
+/// that is gone.
+#[must_use]
+pub fn needs_row(operation: Operation, is_rollback: bool) -> bool {
+    operation == Operation::Update || operation == Operation::Delete && !is_rollback
+}
+
+/// What a record of any operation changes, with the fields that stay as for [`put_back`]. A delete
+/// clears every field. A rollback inserts or deletes a record as a whole, or leaves all of it.
+#[must_use]
+pub fn record_changes<'v>(
+    operation: Operation,
+    set: &'v Map<String, Value>,
+    wrote: Option<&'v Map<String, Value>>,
+    now: Option<&'v Map<String, Value>>,
+) -> Vec<(Change<'v>, bool)> {
+    static NULL: Value = Value::Null;
+    match operation {
+        Operation::Update => put_back(set, wrote, now).collect(),
+        Operation::Insert => {
+            let added = set.iter().map(|(field, after)| {
+                let before = now.and_then(|now| now.get(field));
+                (Change { field, before, after, clears: false }, now.is_some())
+            });
+            added.collect()
+        }
+        Operation::Delete => {
+            let stays = wrote.is_some_and(|wrote| changes(wrote, now).next().is_some());
+            let removed = now.into_iter().flatten().map(|(field, before)| {
+                let clears = !is_missing(before);
+                (Change { field, before: Some(before), after: &NULL, clears }, stays)
+            });
+            removed.collect()
+        }
+    }
 }
 
 /// Whether two values are one: numbers by value, all else as it is.

@@ -252,6 +252,12 @@ impl Destination {
         }
     }
 
+    /// Its intents are SQL statements, whose payloads do not say how many rows they affect.
+    #[must_use]
+    pub fn takes_statements(&self) -> bool {
+        matches!(self.writer(), Connector::Postgres(target) if target.takes_statements)
+    }
+
     /// A call whose response was lost may be retried.
     #[must_use]
     pub fn may_repeat(&self) -> bool {
@@ -272,6 +278,13 @@ impl Destination {
             Connector::Http(target) => target.key_of_level_3(),
             Connector::Rest(target) => target.key_of_level_3(),
         }
+    }
+
+    /// A key of its document that nodes below feature level 9 would drop.
+    #[must_use]
+    pub fn key_of_level_9(&self) -> Option<&'static str> {
+        let Connector::Postgres(target) = &self.connector else { return None };
+        target.key_of_level_9()
     }
 
     /// How long after the first call the target recognises a retry by its key; `None` means always.

@@ -46,7 +46,7 @@ pub use ids::{
 pub use intent::{Effect, PayloadKind, Phase, Proposal, Risk, RiskLevel};
 pub use lookup::{LookupAnswer, LookupRequest, LookupResult, LookupSource};
 pub use name::{NameFault, name_fault};
-pub use postgres::{PostgresTarget, TableName};
+pub use postgres::{Operation, PostgresTarget, TableName};
 pub use quota::{Quota, QuotaSubject};
 pub use rest::{RestRead, RestResults, RestTarget};
 pub use sink::{Sink, SinkTarget};

@@ -323,6 +323,10 @@ pub const SQL_RECORDS_MAX: usize = 1_000;
 pub const SQL_BYTES_MAX: usize = 1024 * 1024;
 /// Bytes of current values that are read at a time from a database, as JSON.
 pub const SQL_READ_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Rows in the sample of a statement's preview.
+pub const SQL_SAMPLE_ROWS_MAX: usize = 10;
+/// Tables in which one statement may change rows, cascades and triggers included.
+pub const SQL_TABLES_MAX: usize = 100;
 /// Records that one request to an HTTP interface reads or writes.
 pub const REST_RECORDS_MAX: u32 = 1_000;
 /// Concurrent requests that read the records of one intent.

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 
-/// The records of an intent, written to one table in one transaction.
+/// The records of an intent, written to one table in one transaction, or its SQL statement.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PostgresTarget {
     /// A host name or an IP address.
@@ -47,14 +47,73 @@ pub struct PostgresTarget {
     /// Nothing in a row may have changed since people saw it, not only in what is written.
     #[n(12)]
     pub whole_rows: bool,
+    /// What intents may do with rows; empty if the document does not say, and they only update.
+    #[cbor(n(13), skip_if = "Vec::is_empty")]
+    pub operations: Vec<Operation>,
+    /// An intent has one SQL statement instead of records.
+    #[cbor(n(14), skip_if = "crate::codec::is_false")]
+    pub takes_statements: bool,
 }
 
 impl PostgresTarget {
-    /// Whether its document names a table. A read-only one need not, and then `table`, `key` and
-    /// `effects` are empty.
+    /// Whether its document names a table. If not, `table` and `key` are empty: it takes
+    /// statements, or it is read-only and `effects` is empty too.
     #[must_use]
     pub fn has_table(&self) -> bool {
         !self.key.is_empty()
+    }
+
+    /// Whether intents may use an operation.
+    #[must_use]
+    pub fn allows(&self, operation: Operation) -> bool {
+        match self.operations.as_slice() {
+            [] => operation == Operation::Update,
+            listed => listed.contains(&operation),
+        }
+    }
+
+    /// A key of its document that nodes below feature level 9 would drop.
+    #[must_use]
+    pub fn key_of_level_9(&self) -> Option<&'static str> {
+        let key = if self.takes_statements { "statements" } else { "operations" };
+        (!self.operations.is_empty()).then_some(key)
+    }
+}
+
+/// What a record or a statement does with rows.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
+pub enum Operation {
+    /// It adds rows.
+    #[n(0)]
+    Insert,
+    /// It changes values of existing rows.
+    #[default]
+    #[n(1)]
+    Update,
+    /// It removes rows.
+    #[n(2)]
+    Delete,
+}
+
+impl Operation {
+    /// All of them.
+    pub const ALL: [Self; 3] = [Self::Insert, Self::Update, Self::Delete];
+
+    /// The name used in documents and payloads.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Insert => "insert",
+            Self::Update => "update",
+            Self::Delete => "delete",
+        }
+    }
+
+    /// The operation with this name.
+    #[must_use]
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|operation| operation.name() == name)
     }
 }
 

@@ -22,3 +22,4 @@ mod revisions;
 mod rollbacks;
 mod secrets;
 mod sinks;
+mod statements;

@@ -20,6 +20,7 @@ use std::future;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use ledger::TargetRows;
 use outbound::{SecretError, Secrets};
 use serde_json::Value;
 use templates::data::TemplateData;
@@ -69,6 +70,17 @@ pub trait Connector: Sync {
     ) -> BoxFuture<'a, Result<Box<dyn Rows + 'a>, Fault>> {
         // The document changed: there is nothing to read any more.
         Box::pin(future::ready(Err(refused("its destination has no rows any more"))))
+    }
+
+    /// Counts the rows that an intent's SQL statement would affect, and reads a sample; `measured`
+    /// is from an earlier [`Outcome::OverCeiling`]. `None` unless the target takes statements.
+    fn preview_statement<'a>(
+        &'a self,
+        _context: &'a Context,
+        (_namespace, _material): (&'a str, &'a TemplateData),
+        _measured: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<Option<TargetRows>, Fault>> {
+        Box::pin(future::ready(Ok(None)))
     }
 
     /// Makes one attempt, if it is still wanted right before it is written.
@@ -167,6 +179,13 @@ pub enum Outcome {
     Drifted {
         /// What differs.
         why: String,
+    },
+    /// A statement affected more rows than were approved, and was rolled back.
+    OverCeiling {
+        /// In which table, and by how much.
+        why: String,
+        /// The affected rows by table.
+        measured: Value,
     },
     /// It is unknown whether it was done.
     Doubt {

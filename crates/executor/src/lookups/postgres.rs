@@ -5,25 +5,19 @@
 
 use std::pin::pin;
 
-use bytes::BytesMut;
 use futures::TryStreamExt as _;
 use tokio::time::Instant;
 use tokio_postgres::Error;
 use tokio_postgres::error::{Severity, SqlState};
-use tokio_postgres::types::{Format, IsNull, ToSql, Type, to_sql_checked};
+use tokio_postgres::types::Type;
 use types::limits::{LOOKUP_ANSWER_BYTES_MAX, LOOKUPS_MS_MAX};
 use types::{LookupRequest, LookupSource, PostgresTarget};
 
 use super::pool::Pooled;
 use super::{ReadResult, redacted, statement, too_large};
-use crate::connectors::postgres::session::{Session, SessionContext, Value};
+use crate::connectors::postgres::session::{Session, SessionContext, TextParameter, Value};
 use crate::connectors::postgres::sql;
 use crate::connectors::records::Fault;
-
-/// The columns of a table that the user may read. `$1`: the table.
-const READABLE_COLUMNS: &str = "SELECT attname::text FROM pg_catalog.pg_attribute \
-     WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped \
-     AND pg_catalog.has_column_privilege(attrelid, attnum, 'SELECT')";
 
 /// A session outside of any transaction.
 pub(super) struct KeptSession {
@@ -172,37 +166,12 @@ impl<'a> Query<'a> {
     /// user may read only some of them.
     async fn record_statement(&self, session: &Session) -> Result<String, Failure> {
         let (table, key) = (sql::quoted(&self.target.table), sql::name(&self.target.key));
-        let rows = session.rows(READABLE_COLUMNS, &[(&table, Type::TEXT)]).await?;
+        let rows = session.rows(sql::READABLE_COLUMNS, &[(&table, Type::TEXT)]).await?;
         let columns = rows.iter().map(|row| row.try_get(0).map(sql::name));
         let columns = columns.collect::<Result<Vec<_>, _>>()?.join(", ");
         let query = format!("SELECT {columns} FROM {table} WHERE {key} = $1");
         statement::as_json(&query, true).map_err(Failure::Refused)
     }
-}
-
-/// A parameter in text format, which the server parses as whatever type the query needs.
-#[derive(Debug)]
-struct TextParameter<'a>(&'a str);
-
-impl ToSql for TextParameter<'_> {
-    fn to_sql(
-        &self,
-        _: &Type,
-        out: &mut BytesMut,
-    ) -> Result<IsNull, Box<dyn std::error::Error + Sync + Send>> {
-        out.extend_from_slice(self.0.as_bytes());
-        Ok(IsNull::No)
-    }
-
-    fn accepts(_: &Type) -> bool {
-        true
-    }
-
-    fn encode_format(&self, _: &Type) -> Format {
-        Format::Text
-    }
-
-    to_sql_checked!();
 }
 
 /// Whether an error ended the session, and not only its statement.

@@ -5,6 +5,8 @@
 
 use types::limits::LOOKUP_ANSWER_BYTES_MAX;
 
+use crate::connectors::postgres::lexer::after_token;
+
 /// The statement for a query. Each row has its JSON text, which is null if it is too large to be
 /// sent, and a column name that occurs twice, of which JSON would keep only one value.
 pub(super) fn as_json(query: &str, is_single: bool) -> Result<String, String> {
@@ -34,52 +36,6 @@ fn without_terminator(query: &str) -> Result<&str, String> {
         rest = after_token(rest, first).unwrap_or_default();
     }
     Ok(&query[..end.unwrap_or(query.len())])
-}
-
-/// What follows the comment, quoted text, word or single character at the start of a text, or
-/// `None` if that is never closed.
-fn after_token(text: &str, first: char) -> Option<&str> {
-    let is_letter = |letter: char| letter.is_alphanumeric() || letter == '_';
-    let rest = &text[first.len_utf8()..];
-    match first {
-        '-' if rest.starts_with('-') => Some(rest.split_once(['\n', '\r'])?.1),
-        '/' if rest.starts_with('*') => after_block_comment(&rest[1..]),
-        // A doubled quote reads as two quoted texts in a row, which end at the same place.
-        '\'' | '"' => Some(rest.split_once(first)?.1),
-        'e' | 'E' if rest.starts_with('\'') => after_escape_string(&rest[1..]),
-        '$' if !rest.starts_with(|letter: char| letter.is_ascii_digit()) => {
-            let Some(body) = rest.trim_start_matches(is_letter).strip_prefix('$') else {
-                return Some(rest);
-            };
-            Some(body.split_once(&text[..text.len() - body.len()])?.1)
-        }
-        _ if is_letter(first) => Some(rest.trim_start_matches(|c| is_letter(c) || c == '$')),
-        _ => Some(rest),
-    }
-}
-
-/// Block comments nest in PostgreSQL.
-fn after_block_comment(mut rest: &str) -> Option<&str> {
-    let mut depth = 1_usize;
-    while depth > 0 {
-        let close = rest.find("*/")?;
-        let open = rest[..=close].find("/*");
-        depth = if open.is_some() { depth + 1 } else { depth - 1 };
-        rest = &rest[open.unwrap_or(close) + 2..];
-    }
-    Some(rest)
-}
-
-/// In `E'…'` a backslash escapes the next character.
-fn after_escape_string(text: &str) -> Option<&str> {
-    let mut letters = text.chars();
-    loop {
-        match letters.next()? {
-            '\'' if !letters.as_str().starts_with('\'') => return Some(letters.as_str()),
-            '\'' | '\\' => _ = letters.next(),
-            _ => {}
-        }
-    }
 }
 
 #[cfg(test)]

@@ -38,9 +38,10 @@ pub(crate) enum HealthSignal {
 impl HealthSignal {
     pub(crate) fn of(outcome: &Outcome) -> Self {
         match outcome {
-            Outcome::Succeeded { .. } | Outcome::RuledOut { .. } | Outcome::Drifted { .. } => {
-                Self::Healthy
-            }
+            Outcome::Succeeded { .. }
+            | Outcome::RuledOut { .. }
+            | Outcome::Drifted { .. }
+            | Outcome::OverCeiling { .. } => Self::Healthy,
             Outcome::Failed { effect: Effect::None, answer: Some(_), .. } => Self::Healthy,
             Outcome::Unreachable { why, .. } => Self::Failing(why.clone()),
             Outcome::Unavailable { why, retry_after }

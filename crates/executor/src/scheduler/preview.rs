@@ -13,10 +13,10 @@ use ledger::{DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
 use serde_json::{Map, Value};
 use tokio::time::{sleep, timeout};
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
-use types::{Connector, Digest, IntentId, NamespaceId};
+use types::{Connector, Digest, IntentId, NamespaceId, Operation};
 
 use crate::connectors;
-use crate::connectors::records::{Current, Fault, Fields, Record, records, refused};
+use crate::connectors::records::{Current, Fault, Fields, Record, place, records, refused};
 use crate::connectors::retry::{RetryPolicy, pause};
 use crate::material::material;
 use crate::scheduler::attempt::{AttemptResult, LeaderTerm, NOT_READY, REPORT_AGAIN_AFTER};
@@ -115,10 +115,22 @@ impl LeaderTerm {
         reading: Reading,
     ) -> Result<RowsRead, Stopped> {
         let material = material(work);
-        let records = records(&material.payload).map_err(refused)?;
-        let whose = (work.namespace_name.as_str(), work.head.id, &material);
-        let current = connectors::of(connector).preview(&self.context, whose, &records).await?;
+        let (connector, namespace) = (connectors::of(connector), work.namespace_name.as_str());
         let mut keeping = PreviewWriter::new(&self.gate, work, reading);
+        let last = self.gate.preview(work.namespace, work.head.id).map_err(|_| Stopped::Void)?;
+        let measured = last.as_ref().and_then(|last| last.measured.as_deref());
+        let counted = connector.preview_statement(&self.context, (namespace, &material), measured);
+        if let Some(chunk) = counted.await? {
+            let records = chunk.affected().unwrap_or_default();
+            keeping.counts = DiffCounts { records, changed_records: records, ..keeping.counts };
+            keeping.chunk = chunk;
+            self.keep(&mut keeping).await?;
+            return Ok(keeping.read());
+        }
+        let mut records = records(&material.payload).map_err(refused)?;
+        records.iter_mut().for_each(|record| record.is_rollback = keeping.puts_back);
+        let whose = (namespace, work.head.id, &material);
+        let current = connector.preview(&self.context, whose, &records).await?;
         for some in records.chunks(ROWS_AT_A_TIME) {
             for (record, row) in some.iter().zip(current.of(some).await?) {
                 keeping.take(record, row)?;
@@ -129,9 +141,7 @@ impl LeaderTerm {
         }
         self.keep(&mut keeping).await?;
         current.end().await;
-        let parts: Vec<&[u8]> = keeping.digests.iter().map(|digest| &digest.0[..]).collect();
-        let chunks = u32::try_from(keeping.digests.len()).unwrap_or(u32::MAX);
-        Ok(RowsRead { chunks, digest: Digest::of_parts(&parts), counts: keeping.counts })
+        Ok(keeping.read())
     }
 
     /// Commits a chunk, with as many retries as it takes.
@@ -198,10 +208,15 @@ impl<'g> PreviewWriter<'g> {
     }
 
     fn take(&mut self, record: &Record, row: Current) -> Result<(), Fault> {
+        if row.found && record.operation == Operation::Insert && !self.puts_back {
+            let record = place(usize::try_from(self.counts.records).unwrap_or(usize::MAX), record);
+            return Err(refused(format!("{record}: the target already has such a row")));
+        }
         let before = row.found.then(|| values(&row.before));
         let wrote = record.said_before.as_ref().filter(|_| self.puts_back);
         let wrote = wrote.and_then(|reported| serde_json::from_str(reported.get()).ok());
-        count_changes(&mut self.counts, &values(&record.set), before.as_ref(), wrote.as_ref());
+        let asked = (record.operation, &values(&record.set));
+        count_changes(&mut self.counts, asked, before.as_ref(), wrote.as_ref());
         let before = row.found.then(|| row.before.text());
         let bytes = row.id.len() + before.as_ref().map_or(0, String::len);
         self.bytes += bytes;
@@ -215,18 +230,25 @@ impl<'g> PreviewWriter<'g> {
     }
 
     async fn keep(&mut self) -> Result<Read, GateError> {
-        if self.chunk.rows.is_empty() {
+        if self.chunk.rows.is_empty() && self.chunk.tables.is_empty() {
             return Ok(Read::Kept);
         }
         let chunk = u32::try_from(self.digests.len()).unwrap_or(u32::MAX);
         let kept = self.gate.keep_rows(self.namespace, self.reading, chunk, &self.chunk).await?;
         if kept.0 == Read::Kept {
             let first = self.chunk.first + self.chunk.rows.len() as u64;
-            self.chunk = TargetRows { first, rows: Vec::new() };
+            self.chunk = TargetRows { first, ..TargetRows::default() };
             self.bytes = 0;
             self.digests.push(kept.1);
         }
         Ok(kept.0)
+    }
+
+    /// What the committed chunks hold.
+    fn read(&self) -> RowsRead {
+        let parts: Vec<&[u8]> = self.digests.iter().map(|digest| &digest.0[..]).collect();
+        let chunks = u32::try_from(self.digests.len()).unwrap_or(u32::MAX);
+        RowsRead { chunks, digest: Digest::of_parts(&parts), counts: self.counts }
     }
 }
 

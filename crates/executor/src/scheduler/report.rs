@@ -67,6 +67,7 @@ pub(super) fn reported(outcome: Outcome, gate: &Gate, destination: &Destination)
             (ended, Some(json!({ "error": why, "answer": answer })), Some(why))
         }
         Outcome::Drifted { why } => (AttemptEnd::Drifted, None, Some(why)),
+        Outcome::OverCeiling { why, measured } => (AttemptEnd::Drifted, Some(measured), Some(why)),
         Outcome::NotReady { why } | Outcome::Unavailable { why, .. } => not_started(&why),
     }
 }

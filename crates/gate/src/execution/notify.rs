@@ -187,6 +187,12 @@ impl Gate {
                 Receiver::Channel(name) => channel(state, namespace, name)?,
                 Receiver::Webhook(_) => self.webhook(state, namespace, row.intent)?,
             };
+            let intent = notified_intent(state, namespace, &head, progress.time)?;
+            // Only its preview says how many rows a statement affects.
+            let previewed = match intent.changes {
+                TargetChanges::Read(counts) => Some(counts.records),
+                _ => None,
+            };
             Ok(Some(Dispatch {
                 namespace,
                 namespace_name: named.map(|row| row.name).unwrap_or_default(),
@@ -195,9 +201,9 @@ impl Gate {
                 to,
                 destination: content.proposal.destination,
                 trigger: content.proposal.trigger,
-                record_count: content.record_count,
+                record_count: content.record_count.max(previewed),
                 reasons: content.decision.reasons,
-                intent: notified_intent(state, namespace, &head, progress.time)?,
+                intent,
             }))
         })?;
         Ok(found)

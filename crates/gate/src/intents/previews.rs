@@ -3,14 +3,14 @@
 //! Invariant: facts about a target's rows are extracted from rows that are stored in the log.
 
 use ledger::{
-    Command, DiffCounts, EndReading, KeepRows, PreviewRow, Reading, Refusal, Reply, RequestKey,
-    RowsRead, TargetRow, TargetRows, query,
+    AffectedTable, Command, DiffCounts, EndReading, KeepRows, PreviewRow, Reading, Refusal, Reply,
+    RequestKey, RowsRead, TargetRow, TargetRows, query,
 };
 use policy::Payload;
-use policy::diff::put_back;
+use policy::diff::{needs_row, operation, record_changes};
 use serde_json::{Map, Value};
 use types::codec::encode;
-use types::{Digest, IntentId, LogIndex, NamespaceId};
+use types::{Digest, IntentId, LogIndex, NamespaceId, Operation};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -91,6 +91,21 @@ impl Gate {
         Ok(read?.0)
     }
 
+    /// The tables that a statement affects by a reading; none for records.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn affected_tables(
+        &self,
+        namespace: NamespaceId,
+        intent: IntentId,
+        number: u32,
+    ) -> Result<Vec<AffectedTable>, GateError> {
+        let read =
+            self.look(|state, _| Ok(query::preview_rows(state, namespace, intent, (number, 0))?));
+        Ok(read?.0.tables)
+    }
+
     /// Stores a chunk of rows and returns its digest.
     ///
     /// # Errors
@@ -166,17 +181,18 @@ fn became(reply: &Reply) -> Read {
 /// rollback `wrote` has the values to replace; fields that others have changed since do not count.
 pub fn count_changes(
     counts: &mut DiffCounts,
-    set: &Map<String, Value>,
+    (operation, set): (Operation, &Map<String, Value>),
     before: Option<&Map<String, Value>>,
     wrote: Option<&Map<String, Value>>,
 ) {
     counts.records += 1;
-    if before.is_none() {
+    if before.is_none() && needs_row(operation, wrote.is_some()) {
         counts.unknown += 1;
         return;
     }
     let (mut changed, mut cleared) = (0, 0);
-    for (change, _) in put_back(set, wrote, before).filter(|(_, stays)| !stays) {
+    let changes = record_changes(operation, set, wrote, before);
+    for (change, _) in changes.iter().filter(|(_, stays)| !stays) {
         changed += 1;
         cleared += u64::from(change.clears);
     }
@@ -197,12 +213,18 @@ pub(crate) fn with_rows(payload: Payload, rows: Vec<TargetRow>) -> Payload {
     };
     let records = value.get_mut("records").and_then(Value::as_array_mut);
     for (record, row) in records.into_iter().flatten().zip(rows) {
+        let is_delete = operation(record) == Operation::Delete;
         let Some(record) = record.as_object_mut() else { continue };
-        let before = match row.before.as_deref().map(serde_json::from_str) {
+        let before: Map<String, Value> = match row.before.as_deref().map(serde_json::from_str) {
             Some(Ok(before)) => before,
             // A record that does not exist has nothing to clear.
             _ => nothing_of(record.get("set")),
         };
+        // Rules on cleared and changed values see a delete as the loss of every field.
+        if is_delete {
+            let lost = before.keys().map(|field| (field.clone(), Value::Null));
+            record.insert("set".into(), Value::Object(lost.collect()));
+        }
         // A grown map has spare capacity, which adds up over a hundred thousand records.
         let mut tight = Map::with_capacity(before.len());
         tight.extend(before);

@@ -6,10 +6,10 @@ use std::ops::RangeInclusive;
 use ledger::{Content, Head, Read, Refusal, Reply, RequestKey, TargetRow, query};
 use policy::Payload;
 use policy::coverage::ROLLBACK_TRIGGER;
-use policy::diff::changes;
+use policy::diff::{changes, operation};
 use serde_json::{Map, Value, json};
 use types::limits::EXPIRES_IN_MS_DEFAULT;
-use types::{IntentId, NamespaceId, PayloadKind, Proposal};
+use types::{IntentId, NamespaceId, Operation, PayloadKind, Proposal};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -24,6 +24,8 @@ struct Written {
     content: Content,
     payload: Option<Vec<u8>>,
     rows: Vec<TargetRow>,
+    /// It ran a SQL statement, of whose rows only a sample is kept.
+    is_statement: bool,
     /// The result in its order's report.
     result: Option<String>,
 }
@@ -58,6 +60,9 @@ impl Gate {
         let nothing = Refusal::NothingWritten { id: first, phase: written.head.phase };
         if !written.head.has_written() {
             return refused(nothing);
+        }
+        if written.is_statement {
+            return refused(Refusal::NoRows { id: first });
         }
         let has_rows = !written.rows.is_empty();
         let bytes = written.payload.as_ref().map_or(0, Vec::len);
@@ -115,7 +120,9 @@ impl Gate {
                 None => None,
             };
             let result = order.and_then(|order| order.report?.result);
-            Ok(Some(Written { head, content, payload, rows, result }))
+            let first = query::preview_rows(state, namespace, intent, (preview.number, 0))?;
+            let is_statement = first.affected().is_some();
+            Ok(Some(Written { head, content, payload, rows, is_statement, result }))
         };
         self.read(Freshness::default(), read).await
     }
@@ -137,10 +144,13 @@ impl Written {
 fn put_back(records: &[Value], rows: &[TargetRow], is_rollback: bool, account: &Account) -> Value {
     let rows = records.iter().zip(rows).enumerate();
     let back = rows.filter(|(at, _)| account.has_written(*at)).filter_map(|(_, (record, row))| {
+        let left = of_record(&account.left, &record["id"]);
+        if operation(record) != Operation::Update {
+            return put_row_back(record, row).filter(|_| left.is_none());
+        }
         let read: Map<String, Value> = serde_json::from_str(row.before.as_deref()?).ok()?;
         // A rollback replaces only values that it names itself, whatever was read before it ran.
         let before = if is_rollback { record["before"].as_object()? } else { &read };
-        let left = of_record(&account.left, &record["id"]);
         let kept = of_record(&account.kept_as, &record["id"]);
         let (mut set, mut wrote) = (Map::new(), Map::new());
         for change in changes(record["set"].as_object()?, Some(before)) {
@@ -155,6 +165,22 @@ fn put_back(records: &[Value], rows: &[TargetRow], is_rollback: bool, account: &
         (!set.is_empty()).then(|| json!({ "id": id, "set": set, "before": wrote }))
     });
     json!({ "records": back.collect::<Vec<_>>() })
+}
+
+/// The delete that undoes an insert, or the insert that undoes a delete. There is none for a
+/// record that a rollback skipped, because its row had already come back or gone.
+fn put_row_back(record: &Value, row: &TargetRow) -> Option<Value> {
+    let id = &record["id"];
+    match (operation(record), row.before.as_deref()) {
+        (Operation::Insert, None) => {
+            Some(json!({ "op": Operation::Delete.name(), "id": id, "before": record["set"] }))
+        }
+        (Operation::Delete, Some(before)) => {
+            let set: Value = serde_json::from_str(before).ok()?;
+            Some(json!({ "op": Operation::Insert.name(), "id": id, "set": set }))
+        }
+        _ => None,
+    }
 }
 
 /// What an order reported to have written.

@@ -106,14 +106,32 @@ impl Gate {
                 Some(digest) => query::lookups(state, namespace, intent, Some(digest))?,
                 None => None,
             };
-            Ok(Some((Material::read(state, namespace, &head, content)?, payload, rows, known)))
+            let affected = match chunks {
+                // A statement has one chunk.
+                Some((number, 1)) => {
+                    query::preview_rows(state, namespace, intent, (number, 0))?.affected()
+                }
+                _ => None,
+            };
+            let material = Material::read(state, namespace, &head, content)?;
+            Ok(Some((material, payload, (rows, affected), known)))
         })?;
-        let Some((material, payload, rows, known)) = stored else { return Ok(None) };
+        let Some((mut material, payload, (rows, affected), known)) = stored else {
+            return Ok(None);
+        };
+        // Rules on counts use the larger of the stated count and their own, so the rows that a
+        // statement affects are stated here.
+        let claim = material.proposal.record_count_claim;
+        material.proposal.record_count_claim = claim.max(affected);
         let bytes = payload.as_ref().map_or(0, Vec::len);
         let restore = move || restored(material, payload.as_deref(), rows);
         let (material, shape) = self.pool().run(bytes, restore).await?;
         let known = known.map(|row| row.answers).unwrap_or_default();
-        let facts = self.facts_from(material, bytes, known).await?;
+        let mut facts = self.facts_from(material, bytes, known).await?;
+        if affected.is_some() && claim.is_none() {
+            // A statement that lists more ids than exist has not understated anything.
+            facts.claimed_count = facts.count();
+        }
         Ok(Some(Facts { shape: Some(shape), ..facts }))
     }
 

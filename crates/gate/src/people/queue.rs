@@ -100,12 +100,14 @@ impl Impact {
     #[must_use]
     pub fn of(content: &Content, preview: Option<&PreviewRow>) -> Self {
         let counts = preview.and_then(|row| row.rows).map(|rows| rows.counts);
+        let stated = content.proposal.record_count_claim.max(content.record_count);
         let found_by = |rule: &str| {
             let reasons = content.decision.reasons.iter().filter(|reason| reason.rule == rule);
             reasons.map(|reason| reason.hits_total).max().unwrap_or(0)
         };
         Self {
-            records: content.proposal.record_count_claim.max(content.record_count),
+            // Only its preview says how many rows a statement affects.
+            records: stated.max(counts.map(|counts| counts.records)),
             changed_fields: counts.map(|counts| counts.changed_fields),
             cleared_fields: counts.map_or_else(
                 || found_by("require_approval_if_clears"),

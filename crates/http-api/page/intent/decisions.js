@@ -34,7 +34,8 @@ export function decision(shown, me, act) {
         [mayDecide && diff.state !== "claimed", "Read the target again …", refresh],
         [mayDecide && approval?.may_approve, "Decide on another device …", makeLink],
         [isMine && isOpen, "Cancel it …", cancel],
-        [isMine && isWritten && diff.state === "observed" && intent.rolled_back_by === null, "Roll back …", putBack],
+        [isMine && isWritten && diff.state === "observed" && !diff.statement && intent.rolled_back_by === null,
+            "Roll back …", putBack],
     ].filter(([may]) => may).map(([, name, work]) => button(shown, name, work, act));
     if (!isHeld && main.length + others.length === 0) return null;
     const standing = mayDecide && intent.undoes === null && diff.state !== "pending" && !isBlockedNow(intent)

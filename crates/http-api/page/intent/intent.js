@@ -15,6 +15,7 @@ import { agentOf, asked, facing, reasons } from "./question.js";
 import { readDiff, records } from "./records.js";
 import { revised } from "./revise.js";
 import { readOrder, running } from "./running.js";
+import { statement } from "./statement.js";
 import { drifted, isOpen, judgedAgain, readRollbacks, readStanding, story } from "./story.js";
 import { atStake, missing } from "./summary.js";
 import { readTrail, trail } from "./trail.js";
@@ -108,6 +109,7 @@ class Page {
                 found.phase === "held" && [same(found.equal_intents), tooFew(found.too_few_approvers)]),
             el("div", { class: "columns" },
                 el("div", null, story(shown), reasons(shown), budgetsUsed(shown), revised(shown),
+                    statement(shown),
                     listed.diff.total > 0 && records(listed, { view, signal, changed: () => this.ask() }),
                     asked(listed), lookups(shown), context(shown)),
                 el("aside", null, decision(shown, me, (work) => this.act(work)), running(shown, me),

@@ -34,14 +34,14 @@ export function rows(records, label, look) {
 
 /** One record: its id is next to the first of its fields. */
 function group(record, look, most) {
-    const { exists, fields, path, place } = record;
-    const isGone = exists === false, { mark, isDone } = look.outcome(place);
+    const { op, exists, fields, path, place } = record;
+    const isGone = exists === false && op !== "insert", { mark, isDone } = look.outcome(place);
     const own = isDone ? { ...look, words: tense({ phase: "succeeded" }) } : look;
     const wide = (content) => [el("td", { role: "cell", colspan: 3, class: "quiet" }, content)];
     const lines = isGone ? [] : fields.slice(0, most).map((field) => [tone(field), values(field, own)]);
     if (lines.length === 0) {
         lines.push([null, wide(isGone ? "The target has no such record."
-            : path === undefined ? "nothing changes" : "listed without new values")]);
+            : op ? "no other fields" : path === undefined ? "nothing changes" : "listed without new values")]);
     } else if (fields.length > most) {
         const lost = fields.slice(most).filter(({ clears }) => clears).length;
         const more = () => {
@@ -53,6 +53,7 @@ function group(record, look, most) {
     }
     const head = el("th", { role: "rowheader", scope: "rowgroup", rowspan: lines.length },
         el("code", null, long(nameOf(record), NAME_CHARS)), " ",
+        op && [el("span", { class: op === "delete" ? "mark bad" : "mark" }, op), " "],
         isGone ? el("span", { class: "mark bad" }, "not found") : mark);
     const body = el("tbody", { role: "rowgroup", class: "item" },
         lines.map(([kind, cells], at) => el("tr", { role: "row", class: kind }, at === 0 && head, cells)));

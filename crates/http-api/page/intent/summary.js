@@ -54,6 +54,10 @@ export function source({ state, read_at: at, error }) {
 /** The numbers in one sentence. */
 export function inShort(diff) {
     const { summary } = diff;
+    if (diff.statement) {
+        const { rows, tables } = diff.statement;
+        return `at most ${counted(rows, "row")} in ${counted(tables.length, "table")}`;
+    }
     if (summary.records === 0) return null;
     const strong = (number, text) => number > 0 && [", ", el("strong", { class: "cleared" }, text)];
     const { cleared_fields: cleared, unfilled_records: unfilled, changed_fields: changed } = summary;
@@ -68,7 +72,8 @@ export function inShort(diff) {
 /** What is at stake, for the top of a page: on a phone the numbers are far below. */
 export function atStake({ intent, diff }) {
     const { cleared_fields: cleared, unfilled_records: unfilled } = diff.summary;
-    return intent.phase === "held" && cleared + unfilled > 0 && el("span", { class: "said" }, inShort(diff), ".");
+    return intent.phase === "held" && (cleared + unfilled > 0 || Boolean(diff.statement))
+        && el("span", { class: "said" }, inShort(diff), ".");
 }
 
 /** The numbers; `noun` is given where the records are messages. */

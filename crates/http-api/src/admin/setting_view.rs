@@ -5,7 +5,7 @@
 use ledger::BreakerRow;
 use serde_json::{Map, Value, json};
 use types::{
-    AnswerCheck, Channel, ChannelSettings, Connector, Destination, HttpTarget, Notice,
+    AnswerCheck, Channel, ChannelSettings, Connector, Destination, HttpTarget, Notice, Operation,
     PostgresTarget, RestResults, RestTarget, SmtpLogin, SmtpTarget, SmtpTls, StatusRange,
 };
 
@@ -96,7 +96,7 @@ pub(crate) fn paused(breaker: &BreakerRow) -> Value {
 pub(crate) fn carried_out_by(destination: &Destination) -> Value {
     let (method, url) = match destination.writer() {
         Connector::Http(target) => (Some(target.method.as_str()), Some(target.url.clone())),
-        Connector::Postgres(target) => (Some("UPDATE"), Some(place(target))),
+        Connector::Postgres(target) => (Some(verbs(target)), Some(place(target))),
         Connector::Smtp(target) => (None, Some(server(&target.host, target.port, target.tls))),
         Connector::Rest(target) => {
             (Some(target.write.method.as_str()), Some(target.write.url.clone()))
@@ -198,10 +198,15 @@ fn writable(destination: &Destination) -> Value {
     if let Connector::Postgres(target) = &destination.connector {
         shown.insert("execute".into(), json!(destination.execute.name()));
         shown.insert("connect".into(), connect(target));
-        shown.insert("table".into(), json!(target.table.to_string()));
-        shown.insert("key".into(), json!(target.key));
-        let columns = (!target.columns.is_empty()).then_some(&target.columns);
-        shown.insert("columns".into(), json!(columns));
+        if target.has_table() {
+            shown.insert("table".into(), json!(target.table.to_string()));
+            shown.insert("key".into(), json!(target.key));
+            let columns = (!target.columns.is_empty()).then_some(&target.columns);
+            shown.insert("columns".into(), json!(columns));
+        }
+        if let Some(key) = target.key_of_level_9() {
+            shown.insert(key.into(), target.operations.iter().map(|one| one.name()).collect());
+        }
         shown.insert("effects".into(), json!(target.effects.to_string()));
         shown.insert("statement_timeout_ms".into(), json!(target.statement_timeout_ms));
         shown.insert("lock_timeout_ms".into(), json!(target.lock_timeout_ms));
@@ -231,7 +236,18 @@ fn drift(whole_rows: bool) -> &'static str {
 fn place(target: &PostgresTarget) -> String {
     let PostgresTarget { host, port, database, table, .. } = target;
     let host = if host.contains(':') { format!("[{host}]") } else { host.clone() };
-    format!("postgres://{host}:{port}/{database} {table}")
+    let server = format!("postgres://{host}:{port}/{database}");
+    if target.has_table() { format!("{server} {table}") } else { server }
+}
+
+/// The SQL verb of a destination's writes, or `SQL` if it allows several.
+fn verbs(target: &PostgresTarget) -> &'static str {
+    match target.operations.as_slice() {
+        [] | [Operation::Update] => "UPDATE",
+        [Operation::Insert] => "INSERT",
+        [Operation::Delete] => "DELETE",
+        _ => "SQL",
+    }
 }
 
 fn connect(target: &PostgresTarget) -> Value {

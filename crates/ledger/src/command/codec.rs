@@ -27,7 +27,7 @@ use crate::read::Fault;
 /// | 6 | quotas; `of: gate` in rate limits; temporary namespaces |
 /// | 7 | groups, decisions on many, standing approvals, delegations, sessions; newer channels |
 /// | 8 | conditions, look-ups, `context`, budgets, order rules and other newer rules; messages |
-/// | 9 | `records` of a gate; the variables `sql` and `shell` |
+/// | 9 | `records` of a gate; the variables `sql` and `shell`; `operations`, `statements` |
 pub const FEATURE_LEVEL: u32 = 9;
 
 /// The level of a cluster whose first command names none: older builds knew no other.

@@ -116,6 +116,8 @@ pub enum Event {
         why: Option<String>,
         /// What may follow once they are read again.
         wanted: RowsWanted,
+        /// What a statement changed before it was rolled back.
+        measured: Option<String>,
     },
     /// A duplicate was refused. Its leaf is in the first intent's trail.
     DuplicateRefused {

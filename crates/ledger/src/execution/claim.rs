@@ -337,9 +337,9 @@ pub(crate) fn report_attempt(
         }
         AttemptEnd::Drifted if head.phase == Phase::Claimed && !order.follows_a_doubt() => {
             let (intent, execution, why) = (order.intent, order.id, command.why.clone());
-            let wanted = preview::after_drift(&head);
+            let (wanted, measured) = (preview::after_drift(&head), command.result.clone());
             let reply = Reply::Order(Box::new(order));
-            let event = Event::Drifted { intent, execution, why, wanted };
+            let event = Event::Drifted { intent, execution, why, wanted, measured };
             return Ok(Transition {
                 reply,
                 events: alloc::vec![elsewhere(namespace, event)],

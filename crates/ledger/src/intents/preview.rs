@@ -53,7 +53,8 @@ pub(crate) fn comes_first(
     outcome: Outcome,
     facts: &policy::Facts,
 ) -> bool {
-    let is_decided = outcome == Outcome::Block || (outcome == Outcome::Allow && !facts.wants_rows);
+    let wants_rows = facts.wants_rows || serving.is_some_and(Destination::takes_statements);
+    let is_decided = outcome == Outcome::Block || (outcome == Outcome::Allow && !wants_rows);
     !is_decided && serving.is_some_and(Destination::reads_rows)
 }
 
@@ -226,6 +227,7 @@ pub(crate) fn end(
         fault: command.fault.clone(),
         wanted: None,
         is_refused: head.phase != Phase::Held && command.rows.is_none(),
+        measured: before.measured.clone(),
     };
     let effects = alloc::vec![Effect::PhaseChanged(head.id), Effect::Runnable];
     let Some(wanted) = before.wanted.filter(|_| head.phase == Phase::Held) else {

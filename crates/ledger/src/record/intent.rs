@@ -193,7 +193,7 @@ impl<R: Read> Recorder<R> {
         self.count_phase(namespace, head.phase, 1)?;
         match rows {
             // People are asked once they can see what it would change.
-            Some(wanted) => self.want_rows(namespace, id, *wanted)?,
+            Some(wanted) => self.want_rows(namespace, id, *wanted, None)?,
             None if head.phase == Phase::Held => {
                 self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(content))?;
             }

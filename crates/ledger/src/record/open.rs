@@ -92,7 +92,7 @@ impl<R: Read> Recorder<R> {
         }
         self.ledger.put(table::intent(namespace, id), encode(&head));
         if revision.reads_rows {
-            self.want_rows(namespace, id, RowsWanted { may_allow: false, is_void: false })?;
+            self.want_rows(namespace, id, RowsWanted { may_allow: false, is_void: false }, None)?;
         } else {
             self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(content))?;
         }

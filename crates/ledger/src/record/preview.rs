@@ -2,6 +2,7 @@
 //! and rollbacks.
 
 use alloc::boxed::Box;
+use alloc::string::String;
 
 use types::codec::encode;
 use types::limits::REQUEST_KEY_KEPT_MS;
@@ -38,7 +39,10 @@ impl<R: Read> Recorder<R> {
                 Ok(())
             }
             Event::RowsWanted { intent, wanted, by } => {
-                self.want_rows(namespace, *intent, *wanted)?;
+                // A void decision may have been about another database.
+                let before = preview::row(&self.ledger, namespace, *intent)?;
+                let measured = before.and_then(|row| row.measured).filter(|_| !wanted.is_void);
+                self.want_rows(namespace, *intent, *wanted, measured)?;
                 let Some((person, name)) = by else { return Ok(()) };
                 let detail = LeafDetail { actor_name: Some(name.clone()), ..LeafDetail::default() };
                 let body = LeafBody::RowsWanted;
@@ -66,9 +70,10 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         intent: IntentId,
         wanted: RowsWanted,
+        measured: Option<String>,
     ) -> Result<(), Fault> {
         let before = preview::row(&self.ledger, namespace, intent)?.unwrap_or_default();
-        let row = PreviewRow { wanted: Some(wanted), ..before };
+        let row = PreviewRow { wanted: Some(wanted), measured, ..before };
         self.ledger.put(table::preview(namespace, intent), encode(&row));
         self.ledger.put(table::rows_wanted(namespace, intent), []);
         self.effects.push(Effect::Runnable);
@@ -178,7 +183,9 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         event: &Event,
     ) -> Result<(), Fault> {
-        let Event::Drifted { intent, execution, why, wanted } = event else { return Ok(()) };
+        let Event::Drifted { intent, execution, why, wanted, measured } = event else {
+            return Ok(());
+        };
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         self.keep_first_answer(stamp.time, namespace, &head)?;
         let mut row = state::content_row(&self.ledger, namespace, *intent, head.revision)?;
@@ -192,7 +199,7 @@ impl<R: Read> Recorder<R> {
         head.attempts = head.attempts.saturating_sub(1);
         self.change_phase(stamp, namespace, head, Phase::Held)?;
         self.end_claim(namespace, *execution, OrderStatus::GivenBack, None)?;
-        self.want_rows(namespace, *intent, *wanted)?;
+        self.want_rows(namespace, *intent, *wanted, measured.clone())?;
         let why_digest = why.as_ref().map(|why| row.content.salt.commit(why.as_bytes()));
         let body = LeafBody::Drifted(*execution, why_digest);
         let detail = LeafDetail {

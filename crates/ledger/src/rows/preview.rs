@@ -33,6 +33,10 @@ pub struct PreviewRow {
     /// write too.
     #[cbor(n(6), skip_if = "types::codec::is_false")]
     pub is_refused: bool,
+    /// The executor's report of the rows that the intent's statement changed before it was rolled
+    /// back for exceeding its ceiling. Later readings of the same statement include them.
+    #[cbor(n(7), skip_if = "Option::is_none")]
+    pub measured: Option<String>,
 }
 
 /// Who waits for a reading, and its possible consequences.
@@ -80,7 +84,8 @@ pub struct DiffCounts {
     pub cleared_fields: u64,
 }
 
-/// A chunk of rows, in the order of the intent's records.
+/// A chunk of rows, in the order of the intent's records. A statement has one chunk, whose rows are
+/// a sample.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct TargetRows {
     /// Which record the first of them is for, from 0.
@@ -89,6 +94,31 @@ pub struct TargetRows {
     /// The rows.
     #[n(1)]
     pub rows: Vec<TargetRow>,
+    /// The tables that a statement affects, its own first; empty for records.
+    #[cbor(n(2), skip_if = "Vec::is_empty")]
+    pub tables: Vec<AffectedTable>,
+}
+
+/// How many rows of one table a statement affects. Once approved, this is the table's ceiling.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct AffectedTable {
+    /// `schema.table`, quoted where SQL needs it.
+    #[n(0)]
+    pub name: String,
+    /// Inserted, updated and deleted rows together.
+    #[n(1)]
+    pub rows: u64,
+    /// The number comes from a run that was rolled back, and not from a query.
+    #[n(2)]
+    pub is_measured: bool,
+}
+
+impl TargetRows {
+    /// The rows that a statement affects in all tables; `None` for records.
+    #[must_use]
+    pub fn affected(&self) -> Option<u64> {
+        self.tables.iter().map(|table| table.rows).reduce(u64::saturating_add)
+    }
 }
 
 /// The target's current values of one record.

@@ -1,10 +1,10 @@
-//! The document of a destination whose records the gate writes to a table of PostgreSQL.
+//! The document of a destination whose records or statements the gate writes to PostgreSQL.
 //!
 //! Invariant: every name in it is one that the server accepts unchanged, so that quoting it is all
 //! that a statement needs.
 
 use types::limits::{SQL_LOCK_MS_DEFAULT, SQL_NAME_BYTES_MAX, SQL_STATEMENT_MS_DEFAULT};
-use types::{Connector, PostgresTarget, TableName};
+use types::{Connector, Operation, PostgresTarget, TableName};
 
 use super::destination::{Parts, read_drift};
 use super::read_only::{self, READ_ONLY};
@@ -12,12 +12,14 @@ use super::request::read_timeout;
 use super::{key_node, secret, url};
 use crate::compile::{Fields, Node, Report};
 
-const KEYS: [&str; 14] = [
+const KEYS: [&str; 16] = [
     "kind",
     "connect",
     "table",
     "key",
     "columns",
+    "operations",
+    STATEMENTS,
     "effects",
     "statement_timeout",
     "lock_timeout",
@@ -29,7 +31,11 @@ const KEYS: [&str; 14] = [
     READ_ONLY,
 ];
 /// Keys that say how records are written.
-const OF_WRITES: [&str; 5] = ["columns", "effects", "execute", "order_by", "drift"];
+const OF_WRITES: [&str; 7] =
+    ["columns", "operations", STATEMENTS, "effects", "execute", "order_by", "drift"];
+/// Keys that mean nothing where a statement names its own table.
+const OF_RECORDS: [&str; 5] = ["table", "key", "columns", "operations", "drift"];
+const STATEMENTS: &str = "statements";
 const OF_TABLES: [&str; 2] = ["table", "key"];
 const CONNECT_KEYS: [&str; 6] = ["host", "port", "database", "user", "password", "tls"];
 const PORT_DEFAULT: u16 = 5432;
@@ -44,7 +50,15 @@ pub(super) fn read(root: &Node, report: &mut Report<'_>) -> Option<Parts> {
     if read_only {
         read_only::refuse_writes(root, &OF_WRITES, "leave it out", report)?;
     }
-    let has_table = !read_only || has_any(&OF_TABLES);
+    let takes_statements = fields.get(STATEMENTS).is_some();
+    if takes_statements {
+        for (key, node) in OF_RECORDS.iter().filter_map(|key| Some((key, key_node(root, key)?))) {
+            report.error(node, &format!("a destination with `{STATEMENTS}` has no `{key}`"));
+        }
+        // There is no table whose schema would be the default.
+        report.required(root, &fields, "effects")?;
+    }
+    let has_table = !takes_statements && (!read_only || has_any(&OF_TABLES));
     let parts = Parts::of(&fields, report, |report| {
         Some(Connector::Postgres(Box::new(read_target(root, &fields, has_table, report)?)))
     })?;
@@ -89,6 +103,8 @@ fn read_target(
     let statement_timeout_ms = timeout("statement_timeout").unwrap_or(SQL_STATEMENT_MS_DEFAULT);
     let lock_timeout_ms = timeout("lock_timeout").unwrap_or(SQL_LOCK_MS_DEFAULT);
     let whole_rows = read_drift(fields, report);
+    let operations = fields.get(STATEMENTS).or(fields.get("operations"));
+    let operations = operations.map(|node| read_operations(node, report));
     let (server, table) = (server?, table?);
     let effects = match effects {
         Some(effects) => effects?,
@@ -109,6 +125,8 @@ fn read_target(
         statement_timeout_ms,
         lock_timeout_ms,
         whole_rows,
+        operations: operations.unwrap_or_default(),
+        takes_statements: fields.get(STATEMENTS).is_some(),
     })
 }
 
@@ -193,4 +211,22 @@ fn read_columns(node: &Node, key: Option<&str>, report: &mut Report<'_>) -> Vec<
         columns.push(name);
     }
     columns
+}
+
+fn read_operations(node: &Node, report: &mut Report<'_>) -> Vec<Operation> {
+    if report.text_list(node).is_none() {
+        return Vec::new();
+    }
+    let (names, mut operations) = (Operation::ALL.map(Operation::name), Vec::new());
+    for item in node.list().unwrap_or_default() {
+        let name = report.text(item).unwrap_or_default();
+        match Operation::from_name(&name) {
+            None => report.error(item, &format!("expected one of {}", names.join(", "))),
+            Some(known) if operations.contains(&known) => {
+                report.error(item, &format!("duplicate entry `{name}`"));
+            }
+            Some(known) => operations.push(known),
+        }
+    }
+    operations
 }

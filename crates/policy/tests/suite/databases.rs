@@ -2,12 +2,14 @@
 //! refused.
 
 use policy::documents::destination;
-use types::{Connector, ExecuteWhen, PostgresTarget, TableName};
+use types::{Connector, ExecuteWhen, Operation, PostgresTarget, TableName};
 
 /// The example of the documentation, word for word.
 const EXAMPLE: &str = include_str!("../../../../tests/fixtures/settings/contacts.yaml");
 const LEAST: &str =
     "kind: postgres\nconnect: {host: a, database: b, user: c}\ntable: s.t\nkey: id\n";
+const STATEMENTS: &str = "kind: postgres\nconnect: {host: a, database: b, user: c}\n\
+                          statements: [delete]\neffects: s.e\n";
 
 fn target(text: &str) -> PostgresTarget {
     match destination("a", text.as_bytes()).map(|found| found.connector) {
@@ -36,6 +38,8 @@ fn the_example_is_read_word_for_word() {
         statement_timeout_ms: 30_000,
         lock_timeout_ms: 5_000,
         whole_rows: false,
+        operations: Vec::new(),
+        takes_statements: false,
     };
     assert_eq!(target(EXAMPLE), expected);
     let found = destination("crm.contacts", EXAMPLE.as_bytes()).unwrap();
@@ -65,6 +69,24 @@ fn every_key_has_its_say() {
 
 #[test]
 #[rustfmt::skip]
+fn inserts_deletes_and_statements_are_opted_into() {
+    let records = format!("{LEAST}operations: [insert, update]");
+    let cases = [
+        // insert, update, delete; the key that needs feature level 9
+        (LEAST,            [false, true, false], None),
+        (records.as_str(), [true, true, false],  Some("operations")),
+        (STATEMENTS,       [false, false, true], Some("statements")),
+    ];
+    for (text, allowed, key) in cases {
+        assert_eq!(Operation::ALL.map(|one| target(text).allows(one)), allowed, "{text}");
+        let found = destination("a", text.as_bytes()).unwrap();
+        assert_eq!((found.key_of_level_9(), found.reads_rows()), (key, true), "{text}");
+        assert_eq!(found.takes_statements(), text == STATEMENTS, "{text}");
+    }
+}
+
+#[test]
+#[rustfmt::skip]
 fn a_problem_has_its_place() {
     let with = |from: &str, to: &str| LEAST.replace(from, to);
     let cases = [
@@ -80,6 +102,11 @@ fn a_problem_has_its_place() {
         (with("key: id", "key: id\ncolumns: [a, a]"), "5:14: duplicate entry `a`"),
         (with("key: id", "key: id\ncolumns: []"),   "5:10: expected 1 to 256 entries"),
         (with("key: id", "key: id\neffects: s.t"),  "5:10: the effects have a table of their own"),
+        (format!("{LEAST}operations: [upsert]"),    "5:14: expected one of insert, update, delete"),
+        (format!("{LEAST}operations: []"),          "5:13: expected 1 to 256 entries"),
+        (format!("{STATEMENTS}table: s.t"),         "with `statements` has no `table`"),
+        (format!("{STATEMENTS}read_only: true"),    "has no `statements`"),
+        (STATEMENTS.replace("effects: s.e", ""),    "`effects` is missing"),
         (with("key: id", "key: id\nrequest: {}"),   "5:1: unknown key `request`"),
         (with("key: id", "key: id\nlock_timeout: 3m"), "5:15: a time-out is from 1ms up to 120s"),
         (with("key: id", &format!("key: {}", "x".repeat(64))), "4:6: a name has at most 63 bytes"),

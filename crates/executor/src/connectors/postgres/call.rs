@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 use types::Effect;
 use types::limits::SQL_TRANSACTION_MS_MAX;
 
+use super::statements::{self, Ran};
 use super::{Differing, Probed, SessionContext, Write, Written, execute, probe};
 use crate::connectors::records::{Differences, Fault, Record, Refused, expect, records, refused};
 use crate::connectors::retry::{CallGuard, RetryPolicy, pause};
@@ -28,12 +29,26 @@ pub(super) async fn attempt(
         Expected::OwnWords => Differing::Leave,
         _ => Differing::Refuse,
     };
-    let written = match read(&material.payload, expected) {
-        Ok(records) => {
-            let write = Write { intent, fence, records: &records, differing };
-            with_patience(&place, &write, retries, wanted).await
+    let written = match expected {
+        Expected::Refused(why) => Err(refused(format!("the rows could not be read: {why}"))),
+        _ if place.target.takes_statements => {
+            match with_patience(retries, wanted, || statements::run(&place, order, wanted)).await {
+                Ok(Ran::Written(written)) => Ok(written),
+                Ok(Ran::OverCeiling { why, measured }) if attempt == 1 => {
+                    return Outcome::OverCeiling { why: short(why), measured };
+                }
+                // Whether an earlier attempt has committed is settled first, which ends the intent.
+                Ok(Ran::OverCeiling { why, .. }) => Err(refused(why)),
+                Err(fault) => Err(fault),
+            }
         }
-        Err(why) => Err(refused(why)),
+        _ => match read(&material.payload, expected) {
+            Ok(records) => {
+                let write = Write { intent, fence, records: &records, differing };
+                with_patience(retries, wanted, || execute(&place, &write, wanted)).await
+            }
+            Err(why) => Err(refused(why)),
+        },
     };
     let refused = match written {
         Ok(written) => return succeeded(&written),
@@ -78,25 +93,21 @@ pub(super) async fn after(
 
 /// The records, with what their rows must still hold.
 fn read(payload: &Payload, expected: &Expected) -> Result<Vec<Record>, String> {
-    if let Expected::Refused(why) = expected {
-        return Err(format!("the rows could not be read: {why}"));
-    }
     let mut records = records(payload)?;
     expect(&mut records, expected)?;
     Ok(records)
 }
 
 /// Retries temporary failures while the call is wanted.
-async fn with_patience(
-    place: &SessionContext<'_>,
-    write: &Write<'_>,
+async fn with_patience<T, F: Future<Output = Result<T, Fault>>>(
     retries: RetryPolicy,
     wanted: &dyn CallGuard,
-) -> Result<Written, Fault> {
+    transaction: impl Fn() -> F,
+) -> Result<T, Fault> {
     let begun = Instant::now();
     let mut tries = 0;
     loop {
-        let result = execute(place, write, wanted).await;
+        let result = transaction().await;
         if !result.as_ref().is_err_and(Fault::may_pass) {
             return result;
         }

@@ -62,6 +62,19 @@ pub(super) async fn begin(
     }
 }
 
+/// Corrects the number of records in the row that this transaction has written.
+pub(super) async fn set_records(
+    session: &Session,
+    target: &PostgresTarget,
+    intent: IntentId,
+    records: u64,
+) -> Result<(), Error> {
+    let statement =
+        format!("UPDATE {} SET records = $2 WHERE intent = $1", quoted(&target.effects));
+    let (intent, records) = (intent.to_string(), number(records));
+    session.change(&statement, &[(&intent, Type::TEXT), (&records, Type::INT8)]).await.map(drop)
+}
+
 async fn take(
     session: &Session,
     target: &PostgresTarget,

@@ -3,34 +3,38 @@
 //! One transaction has the effect's row (`effects.rs`), the locks, the comparison with what is
 //! expected, and the writes. Until COMMIT is sent nothing can have happened; if the answer to that
 //! is lost, [`probe`] finds out, or makes it impossible.
+//! A destination may take one SQL statement instead (`statements`), with the same promise.
 //! Invariant: COMMIT is sent at most once in one transaction, and nothing is sent after it.
 
+pub(crate) mod lexer;
 pub(crate) mod session;
 pub(crate) mod sql;
 
 mod blame;
 mod call;
+mod changes;
 mod effects;
 mod pieces;
 mod reading;
+mod statements;
 mod table;
 mod values;
+mod writing;
 
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use ledger::TargetRows;
 use outbound::{SecretError, Secrets};
 use serde_json::Value;
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_postgres::error::Severity;
 use types::limits::SQL_TRANSACTION_MS_MAX;
-use types::{IntentId, LogIndex, PostgresTarget, destination};
+use types::{IntentId, LogIndex, Operation, PostgresTarget, destination};
 
 use self::effects::{Effect, EffectState, begin};
-use self::pieces::{Piece, pieces, pieces_of};
 use self::session::Session;
-use self::table::Table;
-use crate::connectors::records::{Differences, Fault, Record, place, refused};
+use crate::connectors::records::{Differences, Fault, Record, check_operations, place, refused};
 use crate::connectors::retry::CallGuard;
 use crate::connectors::{Connector, Order, Outcome, Rows};
 use crate::context::Context;
@@ -69,6 +73,21 @@ impl Connector for PostgresTarget {
             check(self, records)?;
             let reading = Reading::begin(&SessionContext::of(self, context, namespace)).await?;
             Ok(Box::new(reading) as Box<dyn Rows>)
+        })
+    }
+
+    fn preview_statement<'a>(
+        &'a self,
+        context: &'a Context,
+        (namespace, material): (&'a str, &'a TemplateData),
+        measured: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<Option<TargetRows>, Fault>> {
+        Box::pin(async move {
+            if !self.takes_statements {
+                return Ok(None);
+            }
+            let place = SessionContext::of(self, context, namespace);
+            statements::preview(&place, &material.payload, measured).await.map(Some)
         })
     }
 
@@ -188,9 +207,16 @@ pub async fn probe(
 
 /// What can be refused without a server.
 fn check(target: &PostgresTarget, records: &[Record]) -> Result<(), Fault> {
+    // An insert is undone by a delete, and a delete by an insert of the whole row.
+    let undoes_row = |record: &Record| record.is_rollback && record.operation != Operation::Update;
+    let has_whole_rows = target.allows(Operation::Insert) || target.allows(Operation::Delete);
+    let allows =
+        |record: &Record| target.allows(record.operation) || undoes_row(record) && has_whole_rows;
+    check_operations(records, allows).map_err(refused)?;
     for (at, record) in records.iter().enumerate() {
+        let is_any_allowed = target.columns.is_empty() || undoes_row(record);
         let may_be_written = |column: &String| {
-            *column != target.key && (target.columns.is_empty() || target.columns.contains(column))
+            *column != target.key && (is_any_allowed || target.columns.contains(column))
         };
         if let Some(column) = record.set.0.keys().find(|column| !may_be_written(column)) {
             let record = place(at, record);
@@ -208,86 +234,34 @@ async fn prepare(
     write: &Write<'_>,
     wanted: &dyn CallGuard,
 ) -> Result<Written, Fault> {
-    let Write { intent, fence, records, differing } = *write;
-    let mut written =
-        Written { records: records.len() as u64, before: false, left: Differences::default() };
-    match begin(session, target, Effect { intent, fence, records: Some(records.len()) }).await? {
-        EffectState::Ours => {}
-        EffectState::Done { records } => {
-            return Ok(Written { records, before: true, ..written });
-        }
-        EffectState::GivenUp => {
-            return Err(refused("a newer attempt has abandoned this one"));
-        }
+    let Write { intent, fence, records, .. } = *write;
+    let effect = Effect { intent, fence, records: Some(records.len()) };
+    if let Some(written) = begin_once(session, target, effect).await? {
+        return Ok(written);
     }
-    let table = Table::of(session, target).await?;
-    table.check(records)?;
-    table.lock(session, records).await?;
-    let appeared = records.iter().filter(|record| record.was_missing);
-    for (record, field) in appeared.flat_map(|record| record.set.0.keys().map(move |f| (record, f)))
-    {
-        written.left.add(&record.id, field);
-    }
-    if records.iter().any(|record| record.expected_whole.is_some()) {
-        for piece in pieces(records) {
-            for (at, whole) in table.whole(session, &piece).await? {
-                if records[at].expected_whole.is_some_and(|expected| expected != whole) {
-                    records[at].set.0.keys().for_each(|f| written.left.add(&records[at].id, f));
-                }
-            }
-        }
-    }
-    if written.left.count > 0 {
-        return Err(Fault::Refused(written.left.refusal()));
-    }
-    let mut pieces = pieces(records);
-    if records.iter().any(|record| record.expected.is_some()) {
-        pieces = compare(session, &table, pieces, (&mut written.left, differing), wanted).await?;
-        if differing == Differing::Refuse && written.left.count > 0 {
-            return Err(Fault::Refused(written.left.refusal()));
-        }
-    }
-    for piece in &pieces {
-        if !wanted.still() {
-            return Err(taken_back());
-        }
-        table.update(session, piece).await?;
-    }
-    // Deferred constraints are checked here, where a violation is still reported in detail.
-    let checked = session.run("SET CONSTRAINTS ALL IMMEDIATE").await;
-    checked.map_err(|error| session.fault(&error))?;
-    Ok(written)
+    let left = writing::write(session, target, write, wanted).await?;
+    check_constraints(session).await?;
+    Ok(Written { records: records.len() as u64, before: false, left })
 }
 
-/// Compares all rows with what is expected; returns what is to be written where differing fields
-/// are skipped.
-async fn compare<'r>(
+/// Begins the transaction of an attempt; returns the result of an older one that has committed.
+async fn begin_once(
     session: &Session,
-    table: &Table<'_>,
-    pieces: Vec<Piece<'r>>,
-    (differences, mode): (&mut Differences, Differing),
-    wanted: &dyn CallGuard,
-) -> Result<Vec<Piece<'r>>, Fault> {
-    let mut left = Vec::with_capacity(pieces.len());
-    for piece in pieces {
-        if !wanted.still() {
-            return Err(taken_back());
+    target: &PostgresTarget,
+    effect: Effect,
+) -> Result<Option<Written>, Fault> {
+    match begin(session, target, effect).await? {
+        EffectState::Ours => Ok(None),
+        EffectState::Done { records } => {
+            Ok(Some(Written { records, before: true, left: Differences::default() }))
         }
-        let differing = table.differing(session, &piece, (&mut *differences, mode)).await?;
-        if differing.is_empty() {
-            left.push(piece);
-            continue;
-        }
-        let others = piece.records.iter().enumerate().map(|(index, placed)| {
-            let differs = |column: &&str| {
-                differing.get(&index).is_some_and(|fields| fields.iter().any(|f| f == column))
-            };
-            let columns = piece.columns.iter().copied().filter(|column| !differs(column));
-            (columns.collect(), *placed)
-        });
-        left.extend(pieces_of(others));
+        EffectState::GivenUp => Err(refused("a newer attempt has abandoned this one")),
     }
-    Ok(left)
+}
+
+/// Runs deferred constraints and triggers now, where a violation is still reported in detail.
+async fn check_constraints(session: &Session) -> Result<(), Fault> {
+    session.run("SET CONSTRAINTS ALL IMMEDIATE").await.map_err(|error| session.fault(&error))
 }
 
 fn taken_back() -> Fault {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use types::Operation;
 use types::limits::{SQL_BYTES_MAX, SQL_RECORDS_MAX};
 
 use crate::connectors::records::Record;
@@ -14,20 +15,25 @@ pub(super) struct Piece<'r> {
     pub(super) records: Vec<(usize, &'r Record)>,
 }
 
-/// All records, piece by piece.
-pub(super) fn pieces(records: &[Record]) -> Vec<Piece<'_>> {
-    pieces_of(records.iter().enumerate().map(|(at, record)| {
+/// The records of one operation, each with its place among all.
+pub(super) fn placed(records: &[Record], operation: Operation) -> Vec<(usize, &Record)> {
+    records.iter().enumerate().filter(|(_, record)| record.operation == operation).collect()
+}
+
+/// Records with the columns that they set, piece by piece.
+pub(super) fn pieces<'r>(records: &[(usize, &'r Record)]) -> Vec<Piece<'r>> {
+    pieces_of(records.iter().map(|&(at, record)| {
         let columns = record.set.0.keys().map(String::as_str);
         (columns.collect(), (at, record))
     }))
 }
 
-/// Records of which certain columns are to be written, piece by piece; one without any is in none.
+/// Records of which certain columns are to be written, piece by piece.
 pub(super) fn pieces_of<'r>(
     records: impl Iterator<Item = (Vec<&'r str>, (usize, &'r Record))>,
 ) -> Vec<Piece<'r>> {
     let mut alike: BTreeMap<Vec<&str>, Vec<(usize, &Record)>> = BTreeMap::new();
-    for (columns, placed) in records.filter(|(columns, _)| !columns.is_empty()) {
+    for (columns, placed) in records {
         alike.entry(columns).or_default().push(placed);
     }
     let mut pieces = Vec::new();
@@ -68,6 +74,8 @@ mod tests {
         };
         let record = |at: usize, set| Record {
             id: at.to_string(),
+            operation: Operation::Update,
+            is_rollback: false,
             set,
             expected: None,
             was_missing: false,
@@ -79,8 +87,10 @@ mod tests {
             .map(|at| record(at, fields(if at == 3 { &["b"] } else { &["a", "b"] }, "")))
             .collect();
         records.extend((0..3).map(|at| record(at, fields(&["c"], &long[at..]))));
-        let found: Vec<_> =
-            pieces(&records).iter().map(|p| (p.columns.join(" "), p.records.len())).collect();
+        let found: Vec<_> = pieces(&placed(&records, Operation::Update))
+            .iter()
+            .map(|p| (p.columns.join(" "), p.records.len()))
+            .collect();
         let expected = [("a b", SQL_RECORDS_MAX), ("b", 1), ("c", 1), ("c", 1), ("c", 1)];
         assert_eq!(found, expected.map(|(columns, count)| (columns.to_owned(), count)));
     }

@@ -3,8 +3,9 @@
 //! Invariant: one [`Reading`] is a consistent snapshot, however many pieces are read.
 
 use futures::future::BoxFuture;
+use types::Operation;
 
-use super::pieces::pieces;
+use super::pieces::{pieces, pieces_of, placed};
 use super::session::{Session, SessionContext};
 use super::sql::reading;
 use super::table::Table;
@@ -41,7 +42,14 @@ impl Rows for Reading<'_> {
             self.table.check(records)?;
             let mut all: Vec<Current> = records.iter().map(Current::missing).collect();
             let mut bytes = 0;
-            for piece in pieces(records) {
+            let mut all_pieces = pieces(&placed(records, Operation::Update));
+            all_pieces.extend(pieces(&placed(records, Operation::Insert)));
+            let deletes = placed(records, Operation::Delete);
+            if !deletes.is_empty() {
+                let columns = self.table.stored_columns(&self.session).await?;
+                all_pieces.extend(pieces_of(deletes.into_iter().map(|one| (columns.clone(), one))));
+            }
+            for piece in all_pieces {
                 for (at, values) in self.table.current(&self.session, &piece, &mut bytes).await? {
                     if self.session.redactor.text(&values) != values {
                         return Err(shows_a_secret());

@@ -5,13 +5,14 @@
 
 use std::time::Duration;
 
+use bytes::BytesMut;
 use outbound::{Client, Redactor, Secrets, SendError};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tokio_postgres::config::SslMode;
 use tokio_postgres::error::{DbError, SqlState};
-use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::types::{Format, IsNull, ToSql, Type, to_sql_checked};
 use tokio_postgres::{Config, Error, NoTls, Row, RowStream};
 use types::{PostgresTarget, limits};
 
@@ -46,6 +47,31 @@ impl<'a> SessionContext<'a> {
 
 /// A statement's value and its type.
 pub(crate) type Value<'v> = (&'v (dyn ToSql + Sync), Type);
+
+/// A parameter in text format, which the server parses as whatever type the query needs.
+#[derive(Debug)]
+pub(crate) struct TextParameter<'a>(pub(crate) &'a str);
+
+impl ToSql for TextParameter<'_> {
+    fn to_sql(
+        &self,
+        _: &Type,
+        out: &mut BytesMut,
+    ) -> Result<IsNull, Box<dyn std::error::Error + Sync + Send>> {
+        out.extend_from_slice(self.0.as_bytes());
+        Ok(IsNull::No)
+    }
+
+    fn accepts(_: &Type) -> bool {
+        true
+    }
+
+    fn encode_format(&self, _: &Type) -> Format {
+        Format::Text
+    }
+
+    to_sql_checked!();
+}
 
 /// A session; its connection is closed when it is dropped.
 pub(crate) struct Session {
@@ -111,6 +137,11 @@ impl Session {
     /// Runs a statement and counts the rows that it changed.
     pub(super) async fn change(&self, statement: &str, values: &[Value<'_>]) -> Result<u64, Error> {
         self.client().execute_typed(statement, values).await
+    }
+
+    /// Has the server parse one statement without running it; returns the types of its parameters.
+    pub(super) async fn parameter_types(&self, statement: &str) -> Result<Vec<Type>, Error> {
+        Ok(self.client().prepare(statement).await?.params().to_vec())
     }
 
     /// The rows of a statement.

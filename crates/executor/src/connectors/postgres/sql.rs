@@ -19,6 +19,16 @@ pub(super) const COLUMNS: &str = "SELECT a.attname::text, \
      FROM pg_catalog.pg_attribute AS a \
      WHERE a.attrelid = $1::text::regclass AND a.attnum > 0 AND NOT a.attisdropped";
 
+/// The columns of a table that the user may read. `$1`: the table.
+pub(crate) const READABLE_COLUMNS: &str = "SELECT attname::text FROM pg_catalog.pg_attribute \
+     WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped \
+     AND pg_catalog.has_column_privilege(attrelid, attnum, 'SELECT')";
+
+/// The columns that a row is restored from: all but the generated ones. `$1`: the table.
+pub(super) const STORED_COLUMNS: &str = "SELECT attname::text FROM pg_catalog.pg_attribute \
+     WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped \
+     AND attgenerated = '' ORDER BY attname";
+
 /// Begins a transaction that writes. A server with `synchronous_commit = off` waits for its disk
 /// here: what is reported as done must stay done.
 pub(super) fn opening(target: &PostgresTarget) -> String {
@@ -83,7 +93,7 @@ impl Rows {
         let Self { table, key, key_type } = self;
         let columns = listed(columns, |column| format!("t.{column}"));
         format!(
-            "SELECT w.at, (SELECT to_jsonb(s) FROM (SELECT {columns}) AS s)::text \
+            "SELECT w.at, (SELECT to_jsonb(s.*) FROM (SELECT {columns}) AS s)::text \
              FROM unnest($1::text[]) WITH ORDINALITY AS w(id, at) \
              JOIN {table} AS t ON t.{key} = w.id::{key_type}"
         )
@@ -111,7 +121,7 @@ impl Rows {
             "SELECT w.at, e.column_name \
              FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS w(id, expected, at) \
              JOIN {table} AS t ON t.{key} = w.id::{key_type} \
-             CROSS JOIN LATERAL (SELECT to_jsonb(s) FROM (SELECT {columns}) AS s) AS n(found) \
+             CROSS JOIN LATERAL (SELECT to_jsonb(s.*) FROM (SELECT {columns}) AS s) AS n(found) \
              CROSS JOIN LATERAL jsonb_each(w.expected::jsonb) AS e(column_name, value) {typed} \
              WHERE n.found -> e.column_name IS DISTINCT FROM e.value {given} ORDER BY 1, 2"
         )
@@ -128,6 +138,38 @@ impl Rows {
              CROSS JOIN LATERAL {} WHERE t.{key} = w.id::{key_type} AND NOT EXISTS ({})",
             record(columns),
             unkept(columns)
+        )
+    }
+
+    /// Adds rows, except those that would not keep a value as it was approved. Only a rollback
+    /// supplies values for identity columns that are `GENERATED ALWAYS`.
+    /// `$1`: ids, `$2`: for each its values by column.
+    pub(super) fn insert(&self, columns: &[(&str, &str)], is_rollback: bool) -> String {
+        let Self { table, key, key_type } = self;
+        let overriding = if is_rollback { "OVERRIDING SYSTEM VALUE" } else { "" };
+        let given = "unnest($1::text[], $2::text[]) AS w(id, fields)";
+        if columns.is_empty() {
+            return format!(
+                "INSERT INTO {table} ({key}) {overriding} SELECT w.id::{key_type} FROM {given}"
+            );
+        }
+        let names: Vec<&str> = columns.iter().map(|(name, _)| *name).collect();
+        format!(
+            "INSERT INTO {table} ({key}, {}) {overriding} SELECT w.id::{key_type}, {} \
+             FROM {given} CROSS JOIN LATERAL {} WHERE NOT EXISTS ({})",
+            listed(&names, |column| column),
+            listed(&names, |column| format!("n.{column}")),
+            record(columns),
+            unkept(columns)
+        )
+    }
+
+    /// Removes rows. `$1`: ids.
+    pub(super) fn delete(&self) -> String {
+        let Self { table, key, key_type } = self;
+        format!(
+            "DELETE FROM {table} AS t USING unnest($1::text[]) AS w(id) \
+             WHERE t.{key} = w.id::{key_type}"
         )
     }
 }

@@ -14,9 +14,11 @@ use types::{Digest, PostgresTarget};
 use super::blame::FailedStatement;
 use super::pieces::Piece;
 use super::session::{Session, Value};
-use super::sql::{COLUMNS, Rows, misfit, name, quoted};
+use super::sql::{COLUMNS, Rows, STORED_COLUMNS, misfit, name, quoted};
 use super::{Differing, values};
 use crate::connectors::records::{Differences, Fault, Fields, Record, place, refused};
+
+const ROWS_SKIPPED: &str = "a trigger or a policy of the table left rows unchanged";
 
 /// A table, its key and the types of its columns.
 pub(super) struct Table<'t> {
@@ -60,38 +62,54 @@ impl<'t> Table<'t> {
         Ok(())
     }
 
-    /// Locks the rows of all records. Each record has one row, and no row has two records.
-    pub(super) async fn lock(&self, session: &Session, records: &[Record]) -> Result<(), Fault> {
+    /// Locks the rows of some records; returns the places of those that have none, in order. No
+    /// record has two rows, and no row has two records.
+    pub(super) async fn lock(
+        &self,
+        session: &Session,
+        records: &[(usize, &Record)],
+    ) -> Result<Vec<usize>, Fault> {
+        // Locking needs a privilege that a user who only inserts may lack.
+        if records.is_empty() {
+            return Ok(Vec::new());
+        }
         let table = &self.target.table;
-        let ids: Vec<&str> = records.iter().map(|record| record.id.as_str()).collect();
+        let ids: Vec<&str> = records.iter().map(|(_, record)| record.id.as_str()).collect();
         let mut found = vec![false; records.len()];
         let statement = self.rows.lock();
         let again = match locked(session, &statement, &ids, &mut found).await {
             Ok(again) => again,
             Err(error) => {
-                let placed: Vec<_> = records.iter().enumerate().collect();
-                let given =
-                    FailedStatement { statement: &statement, records: &placed, columns: None };
+                let given = FailedStatement { statement: &statement, records, columns: None };
                 return Err(given.blame(session, self.target, &error).await);
             }
         };
         if let Some((first, again)) = again {
-            let (one, other) = (place(first, &records[first]), place(again, &records[again]));
+            let [one, other] = [records[first], records[again]].map(|(at, one)| place(at, one));
             return Err(refused(if first == again {
                 format!("{one}: {table} has several such rows; its `key` has to be unique")
             } else {
                 format!("{one} and {other} are the same row of {table}")
             }));
         }
-        let missing = found.iter().filter(|found| !**found).count();
-        match found.iter().position(|found| !found) {
-            None => Ok(()),
-            Some(at) => {
-                let record = place(at, &records[at]);
-                let why = format!("{record}: {table} has no such row ({missing} are missing)");
-                Err(refused(why))
+        let missing = records.iter().zip(found).filter(|(_, found)| !found);
+        Ok(missing.map(|((at, _), _)| *at).collect())
+    }
+
+    /// The columns that a deleted row is restored from, apart from its key.
+    pub(super) async fn stored_columns(&self, session: &Session) -> Result<Vec<&str>, Fault> {
+        let rows = session.rows(STORED_COLUMNS, &[(&self.rows.table, Type::TEXT)]).await;
+        let mut columns = Vec::new();
+        for row in rows.map_err(|error| session.fault(&error))? {
+            let column: &str = row.try_get(0).map_err(|error| session.fault(&error))?;
+            let Some((column, _)) = self.types.get_key_value(column) else {
+                return Err(Fault::Later { why: "the table is being altered".into() });
+            };
+            if *column != self.target.key {
+                columns.push(column.as_str());
             }
         }
+        Ok(columns)
     }
 
     /// The current values of the columns that a piece touches, by place; missing rows are left out.
@@ -181,25 +199,59 @@ impl<'t> Table<'t> {
 
     /// Writes a piece, whose rows are locked.
     pub(super) async fn update(&self, session: &Session, piece: &Piece<'_>) -> Result<(), Fault> {
+        self.write(session, piece, &self.rows.update(&self.typed(piece))).await
+    }
+
+    /// Adds the rows of a piece.
+    pub(super) async fn insert(&self, session: &Session, piece: &Piece<'_>) -> Result<(), Fault> {
+        let is_rollback = piece.records.iter().all(|(_, record)| record.is_rollback);
+        self.write(session, piece, &self.rows.insert(&self.typed(piece), is_rollback)).await
+    }
+
+    /// Removes the rows of some records, which are locked.
+    pub(super) async fn delete(
+        &self,
+        session: &Session,
+        records: &[(usize, &Record)],
+    ) -> Result<(), Fault> {
+        let ids: Vec<&str> = records.iter().map(|(_, record)| record.id.as_str()).collect();
+        let statement = self.rows.delete();
+        match session.change(&statement, &[(&ids, Type::TEXT_ARRAY)]).await {
+            Ok(deleted) if deleted == records.len() as u64 => Ok(()),
+            Ok(_) => Err(refused(ROWS_SKIPPED)),
+            Err(error) => {
+                let given = FailedStatement { statement: &statement, records, columns: None };
+                Err(given.blame(session, self.target, &error).await)
+            }
+        }
+    }
+
+    /// Runs a statement that takes the ids and the values of a piece, and writes one row for each.
+    async fn write(
+        &self,
+        session: &Session,
+        piece: &Piece<'_>,
+        statement: &str,
+    ) -> Result<(), Fault> {
         let columns = self.typed(piece);
         let ids: Vec<&str> = piece.records.iter().map(|(_, record)| record.id.as_str()).collect();
         let fields: Vec<String> =
             piece.records.iter().map(|(_, record)| values::text(&record.set, &columns)).collect();
-        let statement = self.rows.update(&columns);
         let values: [Value<'_>; 2] = [(&ids, Type::TEXT_ARRAY), (&fields, Type::TEXT_ARRAY)];
-        match session.change(&statement, &values).await {
+        match session.change(statement, &values).await {
             Ok(changed) if changed == piece.records.len() as u64 => return Ok(()),
+            Ok(_) if columns.is_empty() => return Err(refused(ROWS_SKIPPED)),
             Ok(_) => {}
             Err(error) => {
                 let (records, columns) = (&piece.records, Some(columns.as_slice()));
-                let given = FailedStatement { statement: &statement, records, columns };
+                let given = FailedStatement { statement, records, columns };
                 return Err(given.blame(session, self.target, &error).await);
             }
         }
         let rounded = session.rows(&misfit(&columns), &[(&fields, Type::TEXT_ARRAY)]).await;
         let rounded = rounded.map_err(|error| session.fault(&error))?;
         let Some(row) = rounded.first() else {
-            return Err(refused("a trigger or a policy of the table left rows unchanged"));
+            return Err(refused(ROWS_SKIPPED));
         };
         let read = || Ok((row.try_get(0)?, row.try_get(1)?));
         let (at, field): (i64, String) = read().map_err(|error| session.fault(&error))?;
@@ -239,7 +291,7 @@ async fn locked(
 /// What is expected of the columns that a record touches.
 fn expected_of(record: &Record, columns: &[(&str, &str)]) -> String {
     let all = record.expected.iter().flat_map(|fields| &fields.0);
-    let touched = all.filter(|(column, _)| record.set.0.contains_key(*column));
+    let touched = all.filter(|(column, _)| columns.iter().any(|(name, _)| name == column));
     let touched = touched.map(|(column, value)| (column.clone(), value.clone()));
     values::text(&Fields(touched.collect()), columns)
 }

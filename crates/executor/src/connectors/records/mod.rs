@@ -2,6 +2,7 @@
 //!
 //! `{"records": [{"id": "…", "set": {"field": value}, "before": {…}}]}`. An agent's own `before` is
 //! shown to people and not read here. Values keep the text that was approved.
+//! With `"op": "insert"` a record is a new row, and with `"op": "delete"` it has no `set`.
 //! Invariant: nothing of a payload is ignored; unknown members are refused.
 
 use std::collections::BTreeMap;
@@ -11,8 +12,8 @@ use serde::de::{Deserializer, Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use templates::data::Payload;
-use types::Digest;
 use types::limits::RECORDS_MAX;
+use types::{Digest, Operation};
 
 pub use self::fault::{Difference, Differences, Fault, Refused};
 pub(crate) use self::fault::{refused, shows_a_secret};
@@ -29,6 +30,10 @@ const ID_SHOWN_CHARS_MAX: usize = 64;
 pub struct Record {
     /// Which: the text of its key.
     pub id: String,
+    /// What is done with it.
+    pub operation: Operation,
+    /// The gate made it, to undo a record of another intent.
+    pub is_rollback: bool,
     /// New values by field.
     pub set: Fields,
     /// Values that the same fields are expected to have now; nothing is expected of a field that is
@@ -59,7 +64,8 @@ struct Body<'a> {
 struct Item<'a> {
     #[serde(borrow)]
     id: &'a RawValue,
-    set: Fields,
+    op: Option<String>,
+    set: Option<Fields>,
     /// Only a rollback's is the gate's own.
     #[serde(default, borrow)]
     before: Option<&'a RawValue>,
@@ -88,7 +94,7 @@ pub fn records(payload: &Payload) -> Result<Vec<Record>, String> {
 
 /// Reads an object by its members. Serde would accept a list for one too, member by member, and
 /// policy counts the records of a list that holds no objects otherwise.
-fn object<'t, T: Deserialize<'t>>(text: &'t str) -> Result<T, String> {
+pub(crate) fn object<'t, T: Deserialize<'t>>(text: &'t str) -> Result<T, String> {
     if !text.trim_start().starts_with('{') {
         return Err("expected an object".into());
     }
@@ -106,13 +112,23 @@ fn record(raw: &RawValue) -> Result<Record, String> {
         }
         _ => return Err("id is neither text nor a number".into()),
     };
-    if item.set.0.is_empty() {
-        return Err(format!("set of {} is empty", shown(&id)));
-    }
+    let operation = item.op.as_deref().map_or(Some(Operation::Update), Operation::from_name);
+    let operation = operation.ok_or("op is not insert, update or delete")?;
+    let set = match (operation, item.set) {
+        (Operation::Delete, None) => Fields::default(),
+        (Operation::Delete, Some(_)) => return Err("a delete has no `set`".into()),
+        (_, None) => return Err("missing field `set`".into()),
+        (Operation::Update, Some(set)) if set.0.is_empty() => {
+            return Err(format!("set of {} is empty", shown(&id)));
+        }
+        (_, Some(set)) => set,
+    };
     let said_before = item.before.map(RawValue::to_owned);
     Ok(Record {
         id,
-        set: item.set,
+        operation,
+        is_rollback: false,
+        set,
         expected: None,
         was_missing: false,
         expected_whole: None,
@@ -127,6 +143,7 @@ fn record(raw: &RawValue) -> Result<Record, String> {
 pub(crate) fn expect(records: &mut [Record], expected: &Expected) -> Result<(), String> {
     match expected {
         Expected::Anything | Expected::Refused(_) => {}
+        Expected::AtMost(_) => return Err("it was approved as a statement".into()),
         Expected::Rows(rows) => {
             for (record, row) in records.iter_mut().zip(rows) {
                 record.expected_whole = row.whole;
@@ -143,10 +160,29 @@ pub(crate) fn expect(records: &mut [Record], expected: &Expected) -> Result<(), 
                 let fields =
                     fields.map_err(|why| format!("payload.records[{at}].before: {why}"))?;
                 record.expected = Some(fields);
+                record.is_rollback = true;
             }
         }
     }
     Ok(())
+}
+
+/// Checks that a destination allows the operation of every record.
+///
+/// # Errors
+/// The first record whose operation it does not allow.
+pub(crate) fn check_operations(
+    records: &[Record],
+    allows: impl Fn(&Record) -> bool,
+) -> Result<(), String> {
+    let Some((at, record)) = records.iter().enumerate().find(|(_, one)| !allows(one)) else {
+        return Ok(());
+    };
+    let operation = record.operation.name();
+    Err(format!(
+        "{}: the destination does not allow the operation `{operation}`",
+        place(at, record)
+    ))
 }
 
 /// An id as messages show it.
@@ -167,7 +203,8 @@ pub struct Current {
     pub id: String,
     /// The row exists.
     pub found: bool,
-    /// Values of exactly the fields that the record sets; empty if there is no row.
+    /// Values of exactly the fields that the record sets, or of all that a delete removes; empty if
+    /// there is no row.
     pub before: Fields,
     /// Over all that the target shows of it, where nothing of that may change.
     pub whole: Option<Digest>,
@@ -252,6 +289,9 @@ mod tests {
             (r#"{"records": [{"id": 1, "sett": {"a": 1}}]}"#,   "records[0]: unknown field `sett`"),
             (r#"{"records": [{"id": 1, "set": {"a": 1}}, {}]}"#, "records[1]: missing field `id`"),
             (r#"{"records": [{"id": null, "set": {"a": 1}}]}"#, "id is neither text nor a number"),
+            (r#"{"records": [{"id": 1}]}"#,                     "missing field `set`"),
+            (r#"{"records": [{"id": 1, "op": "upsert"}]}"#,     "op is not insert, update or"),
+            (r#"{"records": [{"id": 1, "op": "delete", "set": {}}]}"#, "a delete has no `set`"),
             (r#"{"records": [{"id": 1, "set": [1]}]}"#,         "an object of values by field"),
             (r#"{"records": [{"id": 1, "set": {"a": 1, "a": 2}}]}"#, "`a` occurs twice"),
         ];

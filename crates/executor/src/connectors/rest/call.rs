@@ -111,6 +111,7 @@ fn read(material: &TemplateData, expected: &Expected) -> Result<Vec<Record>, Str
         return Err(format!("the records could not be read: {why}"));
     }
     let mut records = records(&material.payload)?;
+    super::check_updates(&records)?;
     expect(&mut records, expected)?;
     let mut places = HashMap::with_capacity(records.len());
     for (at, record) in records.iter().enumerate() {

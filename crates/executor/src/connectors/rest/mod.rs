@@ -19,10 +19,10 @@ use std::future;
 
 use futures::future::BoxFuture;
 use outbound::{Client, SecretError, Secrets};
-use types::{IntentId, RestTarget};
+use types::{IntentId, Operation, RestTarget};
 
 use self::reading::Reading;
-use crate::connectors::records::{Fault, Record};
+use crate::connectors::records::{Fault, Record, check_operations, refused};
 use crate::connectors::retry::CallGuard;
 use crate::connectors::{Connector, Order, Outcome, Rows, request};
 use crate::context::Context;
@@ -77,11 +77,11 @@ impl Connector for RestTarget {
         &'a self,
         Context { client, secrets, .. }: &'a Context,
         (namespace, intent, material): (&'a str, IntentId, &'a TemplateData),
-        _: &'a [Record],
+        records: &'a [Record],
     ) -> BoxFuture<'a, Result<Box<dyn Rows + 'a>, Fault>> {
         let place = RestContext { client, secrets, target: self, namespace, intent, material };
         let reading: Box<dyn Rows + 'a> = Box::new(Reading::of_place(place));
-        Box::pin(future::ready(Ok(reading)))
+        Box::pin(future::ready(check_updates(records).map(|()| reading).map_err(refused)))
     }
 
     fn execute<'a>(
@@ -92,4 +92,9 @@ impl Connector for RestTarget {
     ) -> BoxFuture<'a, Outcome> {
         Box::pin(call::execute(self, context, order, wanted))
     }
+}
+
+/// A document has no requests that create or remove records.
+fn check_updates(records: &[Record]) -> Result<(), String> {
+    check_operations(records, |record| record.operation == Operation::Update)
 }

@@ -113,6 +113,8 @@ mod tests {
         for (now, expected, first, later) in cases {
             let record = Record {
                 id: "1".into(),
+                operation: types::Operation::Update,
+                is_rollback: false,
                 set: fields(r#"{"a":2}"#),
                 expected: expected.map(fields),
                 was_missing: false,

@@ -3,10 +3,12 @@
 
 mod differing;
 mod once;
+mod operations;
 #[path = "../../../../../tests/support/ports.rs"]
 mod ports;
 mod reach;
 #[path = "../../../../../tests/support/postgres.rs"]
 mod server;
+mod statements;
 pub(crate) mod support;
 mod writes;

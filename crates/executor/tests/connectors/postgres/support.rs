@@ -116,6 +116,8 @@ impl Scene {
             statement_timeout_ms: 20_000,
             lock_timeout_ms: 20_000,
             whole_rows: false,
+            operations: Vec::new(),
+            takes_statements: false,
         };
         let retries = RetryPolicy {
             tries_max: 1,
@@ -154,14 +156,23 @@ impl Scene {
 
     /// One attempt, as the executor makes it.
     pub(crate) async fn call(&self, attempt: u32, fence: u64, all: &Value) -> Outcome {
-        let payload = payload(all);
+        self.attempt((attempt, fence), payload(all), &Expected::Anything).await
+    }
+
+    /// The same for any payload, with what its target must hold.
+    pub(crate) async fn attempt(
+        &self,
+        (attempt, fence): (u32, u64),
+        payload: Payload,
+        expected: &Expected,
+    ) -> Outcome {
         let order = Order {
             namespace: "default",
             intent: INTENT,
             fence: LogIndex(fence),
             attempt,
             material: &TemplateData { payload, metadata: Value::Null, intent: Value::Null },
-            expected: &Expected::Anything,
+            expected,
             account: None,
         };
         call(&self.target, &self.context, &order, &|| true).await
@@ -173,6 +184,11 @@ impl Scene {
             format!("SELECT to_jsonb(s)::text FROM (SELECT {columns} FROM {from} ORDER BY 1) AS s");
         let rows = self.admin.query(&statement, &[]).await.unwrap();
         rows.iter().map(|row| serde_json::from_str(row.get(0)).unwrap()).collect()
+    }
+
+    /// Lets the next attempt run as that of another intent.
+    pub(crate) async fn forget_effects(&self) {
+        self.admin.batch_execute("DROP TABLE IF EXISTS quorum_gate_effects").await.unwrap();
     }
 
     /// Fence and state of the intent's effect.
@@ -198,5 +214,21 @@ pub(crate) fn refused<T: std::fmt::Debug>(result: Result<T, Fault>) -> String {
     match result {
         Err(Fault::Refused(refused)) => refused.why,
         other => panic!("not refused: {other:?}"),
+    }
+}
+
+/// An outcome in a few words, with its reason or its answer.
+pub(crate) fn described(outcome: &Outcome) -> String {
+    match outcome {
+        Outcome::Succeeded { answer, .. } => {
+            let (records, left) = (&answer["records"], &answer["left"]["count"]);
+            let when = if answer["written_before"] == true { "before" } else { "now" };
+            format!("{records} written {when}, {} left", left.as_u64().unwrap_or_default())
+        }
+        Outcome::Failed { why, .. } => format!("failed: {why}"),
+        Outcome::RuledOut { why, .. } => format!("ruled out: {why}"),
+        Outcome::Drifted { why } => format!("drifted: {why}"),
+        Outcome::OverCeiling { why, .. } => format!("over the ceiling: {why}"),
+        other => format!("{other:?}"),
     }
 }

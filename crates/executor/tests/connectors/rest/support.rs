@@ -207,7 +207,9 @@ pub(crate) fn told(outcome: Outcome) -> (String, String, Value) {
         }
         Outcome::Doubt { why, answer } => ("doubt".into(), why, answer.unwrap_or_default()),
         Outcome::Unreachable { why, .. } => ("unreachable".into(), why, Value::Null),
-        Outcome::Drifted { why } => ("drifted".into(), why, Value::Null),
+        Outcome::Drifted { why } | Outcome::OverCeiling { why, .. } => {
+            ("drifted".into(), why, Value::Null)
+        }
         Outcome::NotReady { why } => ("not ready".into(), why, Value::Null),
         Outcome::Interrupted { why, answer, .. } => ("interrupted".into(), why, answer),
         Outcome::Unavailable { why, .. } => ("over quota".into(), why, Value::Null),

@@ -41,6 +41,9 @@ pub(super) fn print(
     body.insert("total".into(), total.into());
     body.insert("rest_unfilled".into(), source.placeholders.find(&rest).into());
     body.insert("rest".into(), rest);
+    if let Some(statement) = source.statement()? {
+        body.insert("statement".into(), statement);
+    }
     if selection.wants_summary {
         body.insert("summary".into(), totals.print(true));
     }

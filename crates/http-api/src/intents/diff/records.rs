@@ -9,14 +9,14 @@ use std::sync::Arc;
 
 use ledger::{Content, Fault, Head, PreviewRow, Read, TargetRow, TargetRows, query, table};
 use policy::Payload;
-use policy::diff::put_back;
+use policy::diff::{needs_row, operation, record_changes};
 use policy::listing::{self, Listing, Placeholders};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use types::codec::{decode, encode};
 use types::limits::INLINE_BYTES_MAX;
-use types::{Digest, NamespaceId};
+use types::{Digest, NamespaceId, Operation};
 
 use super::cache::{Cached, DiffCache};
 
@@ -39,8 +39,13 @@ pub(crate) struct Source {
 #[cfg_attr(test, derive(Debug, PartialEq))]
 pub(super) struct Record {
     pub(super) id: Value,
+    /// `insert` or `delete`, at a destination that reads its target.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    op: Option<&'static str>,
     /// Unknown unless the target was read.
     pub(super) exists: Option<bool>,
+    #[serde(skip)]
+    needs_row: bool,
     pub(super) fields: Vec<Field>,
     /// Where policy found it, unless it is an update.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -141,6 +146,12 @@ impl Source {
         };
         let is_read = self.preview.is_some();
         let is_json_object = payload.trim_ascii_start().starts_with(b"{");
+        if is_read && records.is_empty() && self.statement()?.is_some() {
+            // Its rows are those of the preview, whatever policy reads in its text.
+            return Ok((0, serde_json::from_slice(payload).unwrap_or_default()));
+        }
+        // A payload that could not be previewed is shown as it was sent.
+        let is_read = is_read && !records.is_empty();
         let are_updates = is_json_object && (is_read || records.iter().any(has_set));
         let updates = if are_updates { records } else { Vec::new() };
         let rows = self.rows(&wanted)?;
@@ -159,6 +170,22 @@ impl Source {
             listing::visit(&others, wanted, &mut |at, record| each(first + at, self.listed(record)))
         };
         Ok((updates.len() + others.total, others.rest))
+    }
+
+    /// The rows that a SQL statement affects, once they were counted.
+    pub(super) fn statement(&self) -> Result<Option<Value>, Fault> {
+        let [bytes] = self.chunks.as_slice() else { return Ok(None) };
+        let chunk: TargetRows =
+            decode(bytes, "preview chunk").map_err(|error| Fault(error.to_string()))?;
+        let Some(rows) = chunk.affected() else { return Ok(None) };
+        let tables = chunk
+            .tables
+            .iter()
+            .map(|one| json!({ "table": one.name, "rows": one.rows, "measured": one.is_measured }));
+        let sample =
+            chunk.rows.iter().filter_map(|row| serde_json::from_str(row.before.as_ref()?).ok());
+        let (tables, sample): (Vec<Value>, Vec<Value>) = (tables.collect(), sample.collect());
+        Ok(Some(json!({ "rows": rows, "tables": tables, "sample": sample })))
     }
 
     /// The target's rows for some records.
@@ -200,18 +227,27 @@ impl Source {
             Field { name, before, after, clears, stays: false, unfilled }
         };
         let fields = record.fields.into_iter().map(field).collect();
-        Record { id: record.id, exists: None, fields, path: Some(record.path) }
+        Record {
+            id: record.id,
+            op: None,
+            exists: None,
+            needs_row: true,
+            fields,
+            path: Some(record.path),
+        }
     }
 
     fn update(&self, record: &Value, row: Option<&TargetRow>) -> Record {
         let observed: Option<Map<String, Value>> =
             row.and_then(|row| serde_json::from_str(row.before.as_deref()?).ok());
         let claimed = record["before"].as_object().filter(|_| row.is_none());
-        let set = record["set"].as_object();
+        let operation = if self.preview.is_some() { operation(record) } else { Operation::Update };
+        let (none, is_insert) = (Map::new(), operation == Operation::Insert);
+        let set = record["set"].as_object().unwrap_or(&none);
         let puts_back = self.content.proposal.undoes.is_some();
         let wrote = record["before"].as_object().filter(|_| puts_back && row.is_some());
-        let now = observed.as_ref().or(claimed);
-        let fields = set.into_iter().flat_map(|set| put_back(set, wrote, now));
+        let now = observed.as_ref().or(claimed.filter(|_| !is_insert));
+        let fields = record_changes(operation, set, wrote, now).into_iter();
         let fields = fields.map(|(change, stays)| Field {
             name: change.field.to_owned(),
             before: change.before.cloned(),
@@ -221,14 +257,23 @@ impl Source {
             unfilled: self.placeholders.find(change.after),
         });
         let exists = row.map(|row| row.before.is_some());
-        Record { id: record["id"].clone(), exists, fields: fields.collect(), path: None }
+        let needs_row = needs_row(operation, puts_back);
+        let op = (operation != Operation::Update).then_some(operation.name());
+        Record {
+            id: record["id"].clone(),
+            op,
+            exists,
+            needs_row,
+            fields: fields.collect(),
+            path: None,
+        }
     }
 }
 
 impl Record {
-    /// The target was read, and does not have it.
+    /// The target was read, and does not have it although it should.
     pub(super) fn is_missing(&self) -> bool {
-        self.exists == Some(false)
+        self.exists == Some(false) && self.needs_row
     }
 
     /// The fields that would get another value: none of a record that is missing.

@@ -355,6 +355,19 @@ async fn what_a_newer_feature_level_brought_waits_until_that_is_in_force() {
         let got = put_yaml(&api, "/v1/channels/b", "", keys).await.is(400);
         assert!(got.text("message").contains("needs feature level 7"), "{}", got.body);
     }
+    let server = "kind: postgres\nconnect: {host: a, database: b, user: c}\neffects: s.e\n";
+    for (name, keys) in [
+        ("operations", "table: s.t\nkey: id\noperations: [insert]"),
+        ("statements", "statements: [delete]"),
+    ] {
+        let (path, yaml) = (format!("/v1/destinations/{name}"), format!("{server}{keys}"));
+        in_force(8);
+        let got = put_yaml(&api, &path, "", &yaml).await.is(400);
+        let expected = format!("`{name}` needs feature level 9");
+        assert!(got.text("message").contains(&expected), "{}", got.body);
+        in_force(9);
+        put_yaml(&api, &path, "", &yaml).await.is(201);
+    }
 }
 
 #[tokio::test]

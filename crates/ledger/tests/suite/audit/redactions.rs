@@ -101,7 +101,7 @@ impl Scene {
         let reading = Reading { epoch: self.epoch, intent, revision, number: 1 };
         let before = Some(json!({ "phone": WORD }).to_string());
         let rows = vec![TargetRow { id: WORD.into(), before, whole: None }];
-        let rows = encode(&TargetRows { first: 0, rows });
+        let rows = encode(&TargetRows { first: 0, rows, tables: Vec::new() });
         let digest = Digest::of(&rows);
         let keep = KeepRows { reading, chunk: 0, rows };
         assert_eq!(self.node.send(None, Command::KeepRows(Box::new(keep))), Reply::Done);

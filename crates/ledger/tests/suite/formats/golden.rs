@@ -432,6 +432,7 @@ fn durable_forms_stay_as_they_are() {
         }
     }
     golden.add("destination.postgres", &postgres_destination("crm.*"));
+    golden.add("statement", &levels::statement());
     golden.add("attempt.ruled_out", &AttemptEnd::RuledOut);
     let ruled_out = LeafBody::Reported {
         execution: ExecutionId(7),

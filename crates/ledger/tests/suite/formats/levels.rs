@@ -1,11 +1,14 @@
 //! Logs with what each feature level has added.
 
-use ledger::{AttemptEnd, Command, RegisterWebhook, ReportOrder, SwitchBreaker};
+use ledger::{
+    AffectedTable, AttemptEnd, Command, PreviewRow, RegisterWebhook, ReportOrder, SwitchBreaker,
+    TargetRows,
+};
 use serde_json::json;
-use types::{Notice, Phase, Role, WebhookId};
+use types::{Connector, Destination, Notice, Operation, Phase, Role, WebhookId};
 
 use crate::support::phone::{Scene, issue};
-use crate::support::{ADMIN, Node, accepted, channel, http_destination};
+use crate::support::{ADMIN, Node, accepted, channel, http_destination, postgres_destination};
 
 /// One log for each level, with its name among the golden bytes.
 pub(crate) fn all(gates: &str) -> [(&'static str, Node); 7] {
@@ -18,6 +21,18 @@ pub(crate) fn all(gates: &str) -> [(&'static str, Node); 7] {
         ("together.", crate::people::golden_log()),
         ("budgeted.", crate::rules::golden_log()),
     ]
+}
+
+/// The additions of feature level 9 for SQL statements: a destination, and its preview.
+pub(crate) fn statement() -> (Destination, PreviewRow, TargetRows) {
+    let mut destination = postgres_destination("shop.sql");
+    if let Connector::Postgres(target) = &mut destination.connector {
+        (target.operations, target.takes_statements) = (Operation::ALL.to_vec(), true);
+    }
+    let measured = Some(json!({ "public.tickets": 500 }).to_string());
+    let table = AffectedTable { name: "public.tickets".into(), rows: 500, is_measured: true };
+    let rows = TargetRows { tables: vec![table], ..TargetRows::default() };
+    (destination, PreviewRow { measured, ..PreviewRow::default() }, rows)
 }
 
 /// The additions of feature level 3: a time that policy gives people, and a reminder before it

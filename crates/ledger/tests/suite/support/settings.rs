@@ -44,6 +44,8 @@ pub fn postgres_destination(name: &str) -> Destination {
         statement_timeout_ms: 30_000,
         lock_timeout_ms: 5_000,
         whole_rows: false,
+        operations: Vec::new(),
+        takes_statements: false,
     };
     let connector = Connector::Postgres(Box::new(target));
     Destination { connector, ..http_destination(name, false) }

@@ -17,6 +17,8 @@ const CHANGES: &[Column] = &[
     ("", &["note"]),
 ];
 
+const TABLES: &[Column] = &[("table", &["table"]), ("rows", &["rows"]), ("", &["note"])];
+
 const SUBMITTED: &[Column] = &[
     ("intent", &["intentId"]),
     ("status", &["status"]),
@@ -90,7 +92,10 @@ pub(crate) async fn diff(global: &Global, args: DiffArgs) -> Outcome {
     if answer.body["state"] == "redacted" {
         return Ok(Exit::Done);
     }
-    print(output, &answer.body);
+    match answer.body.get("statement") {
+        Some(statement) => print_statement(output, statement),
+        None => print(output, &answer.body),
+    }
     if let Some(next) = answer.body["next"].as_u64() {
         output
             .say(&format!("\nmore: qgate intent diff {id} --limit {} --after {next}", args.limit));
@@ -103,7 +108,10 @@ fn print(output: Output, body: &Value) {
     // A value that was not read is unknown; null would mean that it is empty.
     let is_known = |field: &Value| body["state"] == "observed" || !field["before"].is_null();
     for record in body["records"].as_array().into_iter().flatten() {
-        if record["exists"] == json!(false) {
+        if let Some(operation) = record["op"].as_str() {
+            rows.push(json!({ "record": record["id"], "note": operation }));
+        }
+        if record["exists"] == json!(false) && record["op"] != "insert" {
             rows.push(json!({ "record": record["id"], "note": "not found" }));
         }
         for field in record["fields"].as_array().into_iter().flatten() {
@@ -131,6 +139,24 @@ fn print(output: Output, body: &Value) {
     } else {
         output.say(&table_of(&rows, CHANGES));
     }
+}
+
+/// The rows that a SQL statement affects.
+fn print_statement(output: Output, statement: &Value) {
+    let row = |table: &Value| {
+        let note =
+            if table["measured"] == true { "measured in a run that was rolled back" } else { "" };
+        json!({ "table": table["table"], "rows": table["rows"], "note": note })
+    };
+    let tables: Vec<Value> =
+        statement["tables"].as_array().into_iter().flatten().map(row).collect();
+    output.say(&table_of(&tables, TABLES));
+    let sample = statement["sample"].as_array().into_iter().flatten();
+    let sample: Vec<Value> = sample.map(|row| json!({ "row": row.to_string() })).collect();
+    if !sample.is_empty() {
+        output.say(&format!("\n{}", table_of(&sample, &[("sample", &["row"])])));
+    }
+    output.say("\nthe statement is rolled back if it affects more rows, cascades included");
 }
 
 /// As JSON, so that null and "" are visible.

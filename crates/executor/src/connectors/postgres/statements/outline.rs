@@ -1,0 +1,287 @@
+//! The outline of an `INSERT`, `UPDATE` or `DELETE`: its table, the query for the rows that it
+//! addresses, and the functions that it names.
+//!
+//! The ceiling does not depend on how a text is split here: the server measures what a statement
+//! changes, refuses a second statement in a prepared one, and runs the query read-only.
+//! Invariant: a text that does not begin with one of the three verbs has no outline.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use types::Operation;
+
+use crate::connectors::postgres::lexer::{after_token, is_letter};
+
+const VERBS: &str = "only one INSERT, UPDATE or DELETE can be bounded, and it must begin with its \
+                     verb; write a leading WITH as a subquery";
+const UNREADABLE: &str = "the table of the statement cannot be found in its text";
+
+/// What is known of a statement without a server.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Outline {
+    pub(super) operation: Operation,
+    /// As it is spelled in the statement.
+    pub(super) table: String,
+    pub(super) rows: RowSource,
+    /// Names that may be calls of functions, as the catalogue spells them.
+    pub(super) calls: Vec<String>,
+    /// The highest `$n`.
+    pub(super) parameters: usize,
+}
+
+/// Where the rows come from that a statement addresses.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum RowSource {
+    /// The statement lists this many.
+    Listed(u64),
+    /// This query returns them.
+    Query(String),
+    /// They are rows of its table: what follows `FROM` in a query for them.
+    Table(String),
+}
+
+struct Token<'s> {
+    text: &'s str,
+    start: usize,
+    /// Brackets around it, not counting itself.
+    depth: usize,
+}
+
+/// The tokens of a statement, without comments and the semicolon at its end.
+struct Tokens<'s> {
+    sql: &'s str,
+    all: Vec<Token<'s>>,
+}
+
+impl Outline {
+    /// The error says why the text is not accepted.
+    pub(super) fn new(sql: &str) -> Result<Self, String> {
+        let tokens = Tokens::new(sql)?;
+        let (operation, first) = match () {
+            () if tokens.is(0, "insert") && tokens.is(1, "into") => (Operation::Insert, 2),
+            () if tokens.is(0, "delete") && tokens.is(1, "from") => (Operation::Delete, 2),
+            () if tokens.is(0, "update") => (Operation::Update, 1),
+            () => return Err(VERBS.into()),
+        };
+        let name = tokens.name(first + usize::from(tokens.is(first, "only"))).ok_or(UNREADABLE)?;
+        let end = tokens.find(name.end..tokens.all.len(), "returning").unwrap_or(tokens.all.len());
+        let rows = match operation {
+            Operation::Insert => tokens.inserted(name.end..end),
+            _ => tokens.addressed(operation, first..end).ok_or(UNREADABLE)?,
+        };
+        let numbers = tokens.all.windows(2).filter(|pair| pair[0].text == "$");
+        let numbers = numbers.filter_map(|pair| pair[1].text.parse().ok());
+        Ok(Self {
+            operation,
+            table: tokens.all[name.clone()].iter().map(|token| token.text).collect(),
+            rows,
+            calls: tokens.calls(name.end),
+            parameters: numbers.max().unwrap_or_default(),
+        })
+    }
+}
+
+impl<'s> Tokens<'s> {
+    fn new(sql: &'s str) -> Result<Self, String> {
+        if sql.contains('\0') {
+            return Err("the statement contains a NUL character".into());
+        }
+        let (mut all, mut rest) = (Vec::<Token<'s>>::new(), sql);
+        let (mut depth, mut has_ended) = (0_usize, false);
+        while let Some(first) = rest.chars().next() {
+            let start = sql.len() - rest.len();
+            let after = after_token(rest, first).or(rest.starts_with("--").then_some(""));
+            rest = after.ok_or("a quoted text or a comment of the statement is never closed")?;
+            let text = &sql[start..sql.len() - rest.len()];
+            let is_blank = first.is_ascii() && first.is_whitespace();
+            has_ended |= first == ';';
+            if is_blank || first == ';' || text.starts_with("--") || text.starts_with("/*") {
+                continue;
+            }
+            if has_ended {
+                return Err("the text has several statements; an intent runs one".into());
+            }
+            if let Some(last) = all.last_mut() {
+                let is_adjacent = last.start + last.text.len() == start;
+                // The server reads on with escapes in both, which could hide a function's name.
+                let is_continued = first == '\'' && matches!(last.text.get(..2), Some("e'" | "E'"));
+                let is_unicode = sql[..start].ends_with("u&") || sql[..start].ends_with("U&");
+                if is_continued || first == '"' && is_unicode {
+                    return Err("U&\"…\" names and continued E'…' texts are not accepted".into());
+                }
+                // A doubled quote is part of a name.
+                if first == '"' && is_adjacent && last.text.starts_with('"') {
+                    last.text = &sql[last.start..start + text.len()];
+                    continue;
+                }
+            }
+            depth = depth.saturating_sub(usize::from(matches!(first, ')' | ']')));
+            all.push(Token { text, start, depth });
+            depth += usize::from(matches!(first, '(' | '['));
+        }
+        Ok(Self { sql, all })
+    }
+
+    fn is(&self, at: usize, text: &str) -> bool {
+        self.all.get(at).is_some_and(|token| token.text.eq_ignore_ascii_case(text))
+    }
+
+    /// The text of some tokens, with the comments between them.
+    fn text(&self, tokens: Range<usize>) -> &'s str {
+        let tokens = self.all.get(tokens).unwrap_or_default();
+        let ends = tokens.first().zip(tokens.last());
+        ends.map_or("", |(first, last)| &self.sql[first.start..last.start + last.text.len()])
+    }
+
+    /// The first keyword of this spelling that begins a clause of the statement itself.
+    fn find(&self, mut within: Range<usize>, keyword: &str) -> Option<usize> {
+        within.find(|&at| {
+            let follows = |text| at > 0 && self.is(at - 1, text);
+            let is_inside = follows(".") || follows("as") || follows("distinct");
+            self.all[at].depth == 0 && self.is(at, keyword) && !is_inside
+        })
+    }
+
+    /// The tokens of a name, with its schema if it has one.
+    fn name(&self, first: usize) -> Option<Range<usize>> {
+        let mut last = first;
+        loop {
+            identifier(self.all.get(last)?.text)?;
+            if !self.is(last + 1, ".") {
+                return Some(first..last + 1);
+            }
+            last += 2;
+        }
+    }
+
+    /// The rows of an `UPDATE` or a `DELETE`, from the tokens after its verb.
+    fn addressed(
+        &self,
+        operation: Operation,
+        Range { start, end }: Range<usize>,
+    ) -> Option<RowSource> {
+        let filter = self.find(start..end, "where").unwrap_or(end);
+        let is_update = operation == Operation::Update;
+        let joined = self.find(start..filter, if is_update { "from" } else { "using" });
+        let table_end = match is_update {
+            true => self.find(start..filter, "set")?,
+            false => joined.unwrap_or(filter),
+        };
+        let (table, condition) = (self.text(start..table_end), self.text(filter..end));
+        Some(RowSource::Table(match joined {
+            None => format!("{table} {condition}"),
+            // A row is changed once, however many rows it is joined with.
+            Some(joined) => {
+                let others = self.text(joined + 1..filter);
+                format!("{table} WHERE EXISTS (SELECT FROM {others} {condition})")
+            }
+        }))
+    }
+
+    /// The rows of an `INSERT`, from the tokens after its table.
+    fn inserted(&self, Range { mut start, end }: Range<usize>) -> RowSource {
+        if self.is(start, "as") {
+            start += 2;
+        }
+        let begins_query = |at| ["select", "values", "with", "table", "("].map(|w| self.is(at, w));
+        if self.is(start, "(") && !begins_query(start + 1).contains(&true) {
+            start = self.find(start..end, ")").map_or(end, |close| close + 1);
+        }
+        if self.is(start, "overriding") {
+            start += 3;
+        }
+        let is_conflict = |&at: &usize| {
+            self.all[at].depth == 0 && self.is(at, "on") && self.is(at + 1, "conflict")
+        };
+        let end = (start..end).find(is_conflict).unwrap_or(end);
+        let after_keyword = self.all.get(start + 1..end).unwrap_or_default();
+        let outermost = || after_keyword.iter().filter(|token| token.depth == 0);
+        let is_list = outermost().all(|token| matches!(token.text, "(" | ")" | ","));
+        if self.is(start, "default") {
+            RowSource::Listed(1)
+        } else if self.is(start, "values") && is_list {
+            // A list may say DEFAULT, which no query can.
+            RowSource::Listed(outermost().filter(|token| token.text == "(").count() as u64)
+        } else {
+            RowSource::Query(self.text(start..end).to_owned())
+        }
+    }
+
+    /// Names before a bracket, and after a dot: `t.f` calls `f(t)` unless `f` is a column.
+    fn calls(&self, first: usize) -> Vec<String> {
+        let called =
+            (first..self.all.len()).filter(|at| self.is(at + 1, "(") || self.is(at - 1, "."));
+        let names: BTreeSet<String> =
+            called.filter_map(|at| identifier(self.all[at].text)).collect();
+        names.into_iter().collect()
+    }
+}
+
+/// The name that a token stands for, if it is one.
+fn identifier(token: &str) -> Option<String> {
+    if let Some(quoted) = token.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
+        return Some(quoted.replace("\"\"", "\""));
+    }
+    let is_word = token.starts_with(is_letter) && !token.ends_with('\'');
+    is_word.then(|| token.to_ascii_lowercase())
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    #[rustfmt::skip]
+    fn a_statement_gives_the_query_for_its_rows() {
+        let cases = [
+            ("DELETE FROM t", "t: t"),
+            ("/* a */ delete from ONLY s . t x where a = ';' returning *; -- b",
+             "s.t: ONLY s . t x where a = ';'"),
+            ("DELETE FROM t USING u JOIN v USING (id) WHERE t.a = u.a",
+             "t: t WHERE EXISTS (SELECT FROM u JOIN v USING (id) WHERE t.a = u.a)"),
+            ("UPDATE t SET a = b IS DISTINCT FROM c, d = (SELECT 1 FROM u WHERE e) WHERE t.from",
+             "t: t WHERE t.from"),
+            ("UPDATE \"a\"\"b\" AS x SET a = 1 FROM u",
+             "\"a\"\"b\": \"a\"\"b\" AS x WHERE EXISTS (SELECT FROM u )"),
+            ("INSERT INTO t DEFAULT VALUES", "t: 1"),
+            ("INSERT INTO t AS x (a) VALUES ((1)), (DEFAULT) ON CONFLICT (a) DO NOTHING", "t: 2"),
+            ("INSERT INTO t VALUES (1) UNION TABLE u", "t: VALUES (1) UNION TABLE u"),
+            ("INSERT INTO t (SELECT 1) RETURNING a", "t: (SELECT 1)"),
+            ("INSERT INTO t (a) OVERRIDING USER VALUE TABLE u", "t: TABLE u"),
+        ];
+        for (sql, expected) in cases {
+            let Outline { table, rows, .. } = Outline::new(sql).unwrap();
+            let rows = match rows {
+                RowSource::Listed(rows) => rows.to_string(),
+                RowSource::Query(text) | RowSource::Table(text) => text,
+            };
+            assert_eq!(format!("{table}: {}", rows.trim_end()), expected, "{sql}");
+        }
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn calls_are_found_outside_of_texts_and_comments() {
+        let cases = [
+            ("INSERT INTO s.t (a) SELECT F /* g() */ (1), 'h()', $x$i()$x$", "f"),
+            ("DELETE FROM t WHERE t.f AND s.\"G\"(E'\\'h()')",               "G f"),
+            ("DELETE FROM t WHERE a = $€$'$€$ || f() || $€$'$€$",            "f"),
+        ];
+        for (sql, expected) in cases {
+            assert_eq!(Outline::new(sql).unwrap().calls.join(" "), expected, "{sql}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn any_text_has_an_outline_or_a_reason(
+            verb in "(insert into|update|delete from|commit)",
+            rest in r#"( t| as| set| from| using| where| values| overriding|[-.;()'"$eé1 ]){0,12}"#,
+        ) {
+            let outline = Outline::new(&format!("{verb} {rest}"));
+            prop_assert!(verb != "commit" || outline.is_err());
+        }
+    }
+}

@@ -1,0 +1,210 @@
+//! The records of one transaction: locked, compared with what is expected, and then deleted,
+//! updated and inserted, in that order, so that a new row may take a unique value of an old one.
+//!
+//! Invariant: nothing is written before every record has been compared.
+
+use std::collections::BTreeSet;
+
+use types::limits::SQL_RECORDS_MAX;
+use types::{Operation, PostgresTarget};
+
+use super::changes::Cascades;
+use super::pieces::{Piece, pieces, pieces_of, placed};
+use super::session::Session;
+use super::table::Table;
+use super::{Differing, Write, taken_back};
+use crate::connectors::records::{Differences, Fault, Record, place, refused};
+use crate::connectors::retry::CallGuard;
+
+/// A record and its place among all.
+type Placed<'r> = (usize, &'r Record);
+
+struct Writer<'w> {
+    session: &'w Session,
+    target: &'w PostgresTarget,
+    table: &'w Table<'w>,
+    wanted: &'w dyn CallGuard,
+    differing: Differing,
+    /// Fields that are not as expected. The key stands for a row that has come or gone.
+    left: Differences,
+}
+
+/// Writes the records; returns the fields that were skipped.
+pub(super) async fn write(
+    session: &Session,
+    target: &PostgresTarget,
+    &Write { records, differing, .. }: &Write<'_>,
+    wanted: &dyn CallGuard,
+) -> Result<Differences, Fault> {
+    let table = &Table::of(session, target).await?;
+    table.check(records)?;
+    let left = Differences::default();
+    let mut writer = Writer { session, target, table, wanted, differing, left };
+    let (updates, deletes) = writer.lock(records).await?;
+    let updates = writer.compare_updates(pieces(&updates)).await?;
+    let deletes = writer.compare_deletes(deletes).await?;
+    let inserts = writer.compare_inserts(placed(records, Operation::Insert)).await?;
+    if differing == Differing::Refuse && writer.left.count > 0 {
+        return Err(Fault::Refused(writer.left.refusal()));
+    }
+    writer.delete(&deletes).await?;
+    for piece in &updates {
+        writer.check_wanted()?;
+        table.update(session, piece).await?;
+    }
+    for piece in &pieces(&inserts) {
+        writer.check_wanted()?;
+        table.insert(session, piece).await?;
+    }
+    Ok(writer.left)
+}
+
+impl Writer<'_> {
+    fn check_wanted(&self) -> Result<(), Fault> {
+        if self.wanted.still() { Ok(()) } else { Err(taken_back()) }
+    }
+
+    /// Locks the rows that must exist; returns the updates and the deletes.
+    async fn lock<'r>(
+        &mut self,
+        records: &'r [Record],
+    ) -> Result<(Vec<Placed<'r>>, Vec<Placed<'r>>), Fault> {
+        let mut existing: Vec<Placed<'r>> = records.iter().enumerate().collect();
+        existing.retain(|(_, record)| record.operation != Operation::Insert);
+        let missing = self.table.lock(self.session, &existing).await?;
+        let mut appeared = Differences::default();
+        for &at in &missing {
+            let record = &records[at];
+            if self.differing == Differing::Refuse || record.operation == Operation::Update {
+                let (record, table, all) = (place(at, record), &self.target.table, missing.len());
+                return Err(refused(format!(
+                    "{record}: {table} has no such row ({all} are missing)"
+                )));
+            }
+            self.left.add(&record.id, &self.target.key);
+        }
+        existing.retain(|(at, _)| missing.binary_search(at).is_err());
+        for (_, record) in existing.iter().filter(|(_, record)| record.was_missing) {
+            self.add_whole(&mut appeared, record);
+        }
+        if existing.iter().any(|(_, record)| record.expected_whole.is_some()) {
+            for piece in pieces(&existing) {
+                for (at, whole) in self.table.whole(self.session, &piece).await? {
+                    if records[at].expected_whole.is_some_and(|expected| expected != whole) {
+                        self.add_whole(&mut appeared, &records[at]);
+                    }
+                }
+            }
+        }
+        if appeared.count > 0 {
+            return Err(Fault::Refused(appeared.refusal()));
+        }
+        Ok(existing.into_iter().partition(|(_, record)| record.operation == Operation::Update))
+    }
+
+    /// Notes that a row differs as a whole.
+    fn add_whole(&self, differences: &mut Differences, record: &Record) {
+        if record.operation == Operation::Delete {
+            differences.add(&record.id, &self.target.key);
+        }
+        record.set.0.keys().for_each(|field| differences.add(&record.id, field));
+    }
+
+    /// Returns what is to be written where differing fields are skipped.
+    async fn compare_updates<'r>(&mut self, all: Vec<Piece<'r>>) -> Result<Vec<Piece<'r>>, Fault> {
+        let mut open = Vec::with_capacity(all.len());
+        for piece in all {
+            if piece.records.iter().all(|(_, record)| record.expected.is_none()) {
+                open.push(piece);
+                continue;
+            }
+            self.check_wanted()?;
+            let found = (&mut self.left, self.differing);
+            let differing = self.table.differing(self.session, &piece, found).await?;
+            if differing.is_empty() {
+                open.push(piece);
+                continue;
+            }
+            let others = piece.records.iter().enumerate().map(|(index, placed)| {
+                let differs = |column: &&str| {
+                    differing.get(&index).is_some_and(|fields| fields.iter().any(|f| f == column))
+                };
+                let columns = piece.columns.iter().copied().filter(|column| !differs(column));
+                (columns.collect::<Vec<_>>(), *placed)
+            });
+            open.extend(pieces_of(others.filter(|(columns, _)| !columns.is_empty())));
+        }
+        Ok(open)
+    }
+
+    /// Returns the deletes whose rows are as expected.
+    async fn compare_deletes<'r>(
+        &mut self,
+        mut deletes: Vec<Placed<'r>>,
+    ) -> Result<Vec<Placed<'r>>, Fault> {
+        if deletes.is_empty() {
+            return Ok(deletes);
+        }
+        let stored = self.table.stored_columns(self.session).await?;
+        let mut compared = Vec::with_capacity(deletes.len());
+        for &(at, record) in &deletes {
+            let Some(expected) = &record.expected else { continue };
+            let (known, added): (Vec<&str>, Vec<&str>) =
+                stored.iter().partition(|column| expected.0.contains_key(**column));
+            // Nobody has seen a column that was added since, and no rollback would restore it.
+            if self.differing == Differing::Refuse {
+                added.iter().for_each(|column| self.left.add(&record.id, column));
+            }
+            if !known.is_empty() {
+                compared.push((known, (at, record)));
+            }
+        }
+        let mut changed = BTreeSet::new();
+        for piece in pieces_of(compared.into_iter()) {
+            self.check_wanted()?;
+            let found = (&mut self.left, self.differing);
+            let differing = self.table.differing(self.session, &piece, found).await?;
+            changed.extend(differing.keys().map(|index| piece.records[*index].0));
+        }
+        deletes.retain(|(at, _)| !changed.contains(at));
+        Ok(deletes)
+    }
+
+    /// Returns the inserts whose keys are free. Against a row that is added meanwhile there is the
+    /// key's unique constraint.
+    async fn compare_inserts<'r>(
+        &mut self,
+        mut inserts: Vec<Placed<'r>>,
+    ) -> Result<Vec<Placed<'r>>, Fault> {
+        let mut taken = BTreeSet::new();
+        for piece in pieces_of(inserts.iter().map(|placed| (Vec::new(), *placed))) {
+            self.check_wanted()?;
+            let found = self.table.current(self.session, &piece, &mut 0).await?;
+            taken.extend(found.into_iter().map(|(at, _)| at));
+        }
+        for &(at, record) in inserts.iter().filter(|(at, _)| taken.contains(at)) {
+            if self.differing == Differing::Refuse {
+                let (record, table) = (place(at, record), &self.target.table);
+                return Err(refused(format!("{record}: {table} already has such a row")));
+            }
+            self.left.add(&record.id, &self.target.key);
+        }
+        inserts.retain(|(at, _)| !taken.contains(at));
+        Ok(inserts)
+    }
+
+    async fn delete(&self, deletes: &[Placed<'_>]) -> Result<(), Fault> {
+        if deletes.is_empty() {
+            return Ok(());
+        }
+        let cascades = Cascades::watch(self.session, &self.target.table).await?;
+        for some in deletes.chunks(SQL_RECORDS_MAX) {
+            self.check_wanted()?;
+            self.table.delete(self.session, some).await?;
+        }
+        match cascades {
+            Some(cascades) => cascades.check(self.session, deletes.len() as u64).await,
+            None => Ok(()),
+        }
+    }
+}

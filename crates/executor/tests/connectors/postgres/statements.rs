@@ -1,0 +1,208 @@
+//! SQL statements: a preview without side effects, the ceiling, and what cannot be bounded.
+
+use executor::connectors::Connector as _;
+use executor::connectors::records::Fault;
+use executor::{Expected, Outcome, Payload, TemplateData};
+use ledger::TargetRows;
+use serde_json::{Value, json};
+use types::{Operation, TableName};
+
+use super::support::{INTENT, Scene, described, refused};
+
+/// Contacts 1 to 10 are in the industry `old`.
+const SETUP: &str = "
+    UPDATE contacts SET industry = 'old' WHERE id <= 10;
+    GRANT INSERT, DELETE ON contacts TO gate;
+    CREATE TABLE log (id serial, text text);
+    GRANT ALL ON log, log_id_seq TO gate;
+";
+const DELETE_OLD: &str = "DELETE FROM @.contacts WHERE industry = 'old'";
+
+async fn contacts() -> Scene {
+    let mut scene = Scene::of(600).await;
+    scene.admin.batch_execute(SETUP).await.unwrap();
+    scene.target.takes_statements = true;
+    scene.target.operations = Operation::ALL.to_vec();
+    (scene.target.table, scene.target.key) = (TableName::default(), String::new());
+    scene
+}
+
+/// A trigger on deletes of contacts, which runs as the administrator.
+fn trigger(kind: &str, body: &str) -> String {
+    let (kind, when) = match kind {
+        "deferred" => ("CONSTRAINT", "INITIALLY DEFERRED"),
+        _ => ("", ""),
+    };
+    format!(
+        "CREATE FUNCTION react() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
+         SET search_path FROM CURRENT AS $$ BEGIN {body}; RETURN NULL; END $$;
+         CREATE {kind} TRIGGER react AFTER DELETE ON contacts {when}
+         FOR EACH ROW EXECUTE FUNCTION react()"
+    )
+}
+
+/// `@` stands for the schema of the test.
+fn payload(scene: &Scene, sql: &str, params: &Value) -> Payload {
+    let sql = sql.replace('@', &scene.target.effects.schema);
+    Payload::Json(json!({ "sql": sql, "params": params }).to_string())
+}
+
+async fn preview(
+    scene: &Scene,
+    payload: Payload,
+    measured: Option<&str>,
+) -> Result<TargetRows, Fault> {
+    let material = TemplateData { payload, metadata: Value::Null, intent: Value::Null };
+    let read = scene.target.preview_statement(&scene.context, ("default", &material), measured);
+    read.await.map(Option::unwrap)
+}
+
+fn tables(rows: &TargetRows) -> Vec<(&str, u64)> {
+    rows.tables.iter().map(|table| (table.name.split_once('.').unwrap().1, table.rows)).collect()
+}
+
+async fn count(scene: &Scene, from: &str) -> i64 {
+    scene.admin.query_one(&format!("SELECT count(*) FROM {from}"), &[]).await.unwrap().get(0)
+}
+
+#[tokio::test]
+#[rustfmt::skip]
+async fn the_preview_counts_the_rows_that_the_statement_then_changes() {
+    let cases = [
+        // statement, parameters, affected rows, rows in the sample
+        ("UPDATE @.contacts SET phone = $1 WHERE id <= $2;", json!([null, 25]), 25, 10),
+        ("UPDATE @.contacts c SET tags = $2 WHERE c.id = ANY($1)", json!([[1, 2], [3]]), 2, 2),
+        ("UPDATE @.contacts SET score = 1 WHERE phone = $1", json!(["' OR true --"]), 0, 0),
+        ("UPDATE @.contacts SET score = 1 WHERE industry = ANY($1)",
+         json!([["x\",\"old", "\\", null]]), 0, 0),
+        ("INSERT INTO @.log (id, text) VALUES (DEFAULT, $1), (DEFAULT, 'b')", json!(["a"]), 2, 0),
+        ("INSERT INTO @.log (text) SELECT email FROM @.contacts WHERE id < 4", json!([]), 3, 3),
+        ("DELETE FROM @.contacts AS c USING @.log l WHERE c.id <= l.id", json!([]), 5, 5),
+        ("delete from @.contacts where id > $1 returning id -- all", json!(["590"]), 10, 10),
+    ];
+    let scene = contacts().await;
+    for (sql, params, rows, sample) in cases {
+        let seen = preview(&scene, payload(&scene, sql, &params), None).await.unwrap();
+        assert_eq!((seen.affected(), seen.rows.len()), (Some(rows), sample), "{sql}");
+        let ceiling = Expected::AtMost(seen.tables);
+        for (attempt, when) in [(1, "now"), (2, "before")] {
+            let payload = payload(&scene, sql, &params);
+            let outcome = scene.attempt((attempt, attempt.into()), payload, &ceiling).await;
+            assert_eq!(described(&outcome), format!("{rows} written {when}, 0 left"), "{sql}");
+        }
+        scene.forget_effects().await;
+    }
+    assert_eq!((count(&scene, "log").await, count(&scene, "contacts").await), (5, 585));
+}
+
+#[tokio::test]
+async fn a_preview_fires_no_trigger_and_advances_no_sequence() {
+    let scene = contacts().await;
+    scene.admin.batch_execute(&trigger("", "PERFORM nextval('log_id_seq')")).await.unwrap();
+    let read = |sql| preview(&scene, payload(&scene, sql, &json!([])), None);
+    let seen = read("DELETE FROM @.contacts WHERE id = 7").await.unwrap();
+    let row: Value = serde_json::from_str(seen.rows[0].before.as_ref().unwrap()).unwrap();
+    // The user may not read `secret`.
+    assert_eq!((&row["phone"], row.get("secret")), (&json!("555-7"), None));
+    read("INSERT INTO @.log (text) VALUES ('a')").await.unwrap();
+    let why = refused(read("DELETE FROM @.contacts WHERE id = nextval('@.log_id_seq')").await);
+    assert!(why.contains("read-only transaction"), "{why}");
+    assert_eq!(count(&scene, "log_id_seq WHERE is_called").await, 0);
+}
+
+#[tokio::test]
+#[rustfmt::skip]
+async fn more_rows_than_approved_are_rolled_back_and_measured() {
+    let notes = |action: &str, partitions: &str| format!(
+        "CREATE TABLE notes (contact bigint REFERENCES contacts ON DELETE {action}) {partitions};
+         INSERT INTO notes SELECT n % 10 + 1 FROM generate_series(1, 490) AS n");
+    let partitions = "PARTITION BY LIST (contact); CREATE TABLE one PARTITION OF notes \
+                      FOR VALUES IN (1); CREATE TABLE others PARTITION OF notes DEFAULT";
+    let logs = "INSERT INTO log (text) SELECT 'gone' FROM generate_series(1, 49)";
+    let cases: [(String, &[(&str, u64)]); 6] = [
+        ("UPDATE contacts SET industry = 'old' WHERE id <= 500".into(), &[("contacts", 500)]),
+        (notes("CASCADE", ""),         &[("contacts", 10), ("notes", 490)]),
+        (notes("SET NULL", ""),        &[("contacts", 10), ("notes", 490)]),
+        (notes("CASCADE", partitions), &[("contacts", 10), ("notes", 490)]),
+        (trigger("", logs),            &[("contacts", 10), ("log", 490)]),
+        (trigger("deferred", logs),    &[("contacts", 10), ("log", 490)]),
+    ];
+    for (change, expected) in cases {
+        let scene = contacts().await;
+        let delete = || payload(&scene, DELETE_OLD, &json!([]));
+        let seen = preview(&scene, delete(), None).await.unwrap();
+        assert_eq!(tables(&seen), [("contacts", 10)]);
+        scene.admin.batch_execute(&change).await.unwrap();
+        let ceiling = Expected::AtMost(seen.tables);
+        let outcome = scene.attempt((1, 7), delete(), &ceiling).await;
+        let Outcome::OverCeiling { measured, .. } = outcome else { panic!("{outcome:?}") };
+        // After a doubt the intent ends instead, and its earlier attempts with it.
+        let outcome = described(&scene.attempt((2, 8), delete(), &ceiling).await);
+        assert!(outcome.starts_with("ruled out: the statement was rolled back"), "{outcome}");
+        assert_eq!((count(&scene, "contacts").await, count(&scene, "log").await), (600, 0));
+        let seen = preview(&scene, delete(), Some(&measured.to_string())).await.unwrap();
+        assert_eq!(tables(&seen), expected, "{change}");
+        let outcome = scene.attempt((1, 9), delete(), &Expected::AtMost(seen.tables)).await;
+        assert_eq!(described(&outcome), "500 written now, 0 left", "{change}");
+    }
+}
+
+#[tokio::test]
+#[rustfmt::skip]
+async fn what_cannot_be_bounded_is_neither_previewed_nor_run() {
+    let cases = [
+        ("COMMIT",                                          "only one INSERT, UPDATE or DELETE"),
+        ("TRUNCATE @.log",                                  "only one INSERT, UPDATE or DELETE"),
+        ("DROP TABLE @.log",                                "only one INSERT, UPDATE or DELETE"),
+        ("DO $$ BEGIN DELETE FROM @.contacts; END $$",      "only one INSERT, UPDATE or DELETE"),
+        ("WITH d AS (DELETE FROM @.contacts) SELECT 1",     "only one INSERT, UPDATE or DELETE"),
+        ("DELETE FROM @.contacts; COMMIT",                  "several statements"),
+        ("DELETE FROM @.contacts WHERE phone = 'a",         "never closed"),
+        ("DELETE FROM @.contacts WHERE phone = '\0'",       "NUL"),
+        ("DELETE FROM @.contacts WHERE phone = E'a'\n'b'",  "not accepted"),
+        ("DELETE FROM @.contacts WHERE U&\"id\" = 1",       "not accepted"),
+        ("DELETE FROM @.contacts WHERE id = $1",            "payload.params has 0 values"),
+        ("DELETE FROM @.contacts WHERE id = setval('@.log_id_seq', 5)", "`setval` is volatile"),
+        ("DELETE FROM @.contacts WHERE (id).pg_try_advisory_lock",      "is volatile"),
+        ("INSERT INTO @.log WITH d AS (DELETE FROM @.contacts RETURNING id) TABLE d", "top level"),
+        ("DELETE FROM @.far",                               "foreign table far"),
+        ("DELETE FROM @.nothing",                           "does not exist"),
+        ("UPDATE @.contacts SET score = 1",                 "not allow the operation `update`"),
+    ];
+    let mut scene = contacts().await;
+    scene.target.operations = vec![Operation::Insert, Operation::Delete];
+    // A wrapper without a handler reaches nothing.
+    let far = "CREATE FOREIGN DATA WRAPPER nowhere; CREATE SERVER nowhere FOREIGN DATA WRAPPER \
+               nowhere; CREATE FOREIGN TABLE far (id int) SERVER nowhere; GRANT ALL ON far TO gate";
+    scene.admin.batch_execute(far).await.unwrap();
+    for (sql, expected) in cases {
+        let why = refused(preview(&scene, payload(&scene, sql, &json!([])), None).await);
+        assert!(why.contains(expected), "{sql}: {why}");
+        let outcome = scene.attempt((1, 7), payload(&scene, sql, &json!([])), &Expected::Anything);
+        assert_eq!(described(&outcome.await), format!("failed: {why}"), "{sql}");
+    }
+    assert_eq!(count(&scene, "contacts").await, 600);
+}
+
+#[tokio::test]
+#[rustfmt::skip]
+async fn changes_that_no_ceiling_covers_fail_the_intent() {
+    let forget = format!("DELETE FROM quorum_gate_effects WHERE intent = '{INTENT}'");
+    let cases = [
+        ("TRUNCATE log",                 "changed the system catalogue"),
+        ("DROP TABLE IF EXISTS log",     "changed the system catalogue"),
+        ("COMMIT",                       "invalid transaction termination"),
+        ("SET track_counts = off",       "`track_counts` is off"),
+        (forget.as_str(),                "table of effects"),
+    ];
+    for (body, expected) in cases {
+        let scene = contacts().await;
+        scene.admin.batch_execute("INSERT INTO log DEFAULT VALUES").await.unwrap();
+        scene.admin.batch_execute(&trigger("", body)).await.unwrap();
+        let delete = || payload(&scene, DELETE_OLD, &json!([]));
+        let ceiling = Expected::AtMost(preview(&scene, delete(), None).await.unwrap().tables);
+        let outcome = described(&scene.attempt((1, 7), delete(), &ceiling).await);
+        assert!(outcome.starts_with("failed") && outcome.contains(expected), "{body}: {outcome}");
+        assert_eq!((count(&scene, "contacts").await, count(&scene, "log").await), (600, 1));
+    }
+}

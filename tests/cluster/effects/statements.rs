@@ -1,0 +1,224 @@
+//! Inserts, deletes and SQL statements from submit to rollback, against a real PostgreSQL.
+
+use std::fs;
+use std::path::Path;
+
+use client::{Client, Decision, Method, Request};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::effects::databases::succeeded;
+use crate::effects::previews::{approve, diff, undone};
+use crate::support::cluster::Cluster;
+use crate::support::node::eventually;
+use crate::support::ports::base_port;
+use crate::support::postgres::Postgres;
+use crate::support::turns;
+
+const GATES: &str = "
+gates:
+  - name: reviewed
+    resource: reviewed.*
+    policies:
+      - require_approval: always
+  - name: limited
+    resource: limited.sql
+    policies:
+      - require_approval_over: 10
+";
+
+/// Tickets 1 to 10 belong to `ann`, 11 to 20 to `bob`, and each of the latter has 49 comments.
+const TABLES: &str = "
+    CREATE TABLE tickets (
+        id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, owner text, price numeric(8,2),
+        opened timestamptz DEFAULT now(), twice numeric GENERATED ALWAYS AS (price * 2) STORED);
+    INSERT INTO tickets (owner, price)
+        SELECT CASE WHEN n <= 10 THEN 'ann' WHEN n <= 20 THEN 'bob' END, n / 4.0
+        FROM generate_series(1, 600) AS n;
+    CREATE TABLE comments (ticket int REFERENCES tickets ON DELETE CASCADE);
+    INSERT INTO comments SELECT n % 10 + 11 FROM generate_series(1, 490) AS n;
+    CREATE TABLE refunds (id text PRIMARY KEY, amount numeric(8,2), state text DEFAULT 'new');
+    CREATE ROLE open LOGIN;
+    GRANT USAGE, CREATE ON SCHEMA public TO open;
+    GRANT SELECT, INSERT, UPDATE, DELETE ON tickets, refunds TO open;
+";
+
+/// Destinations by name, without their `connect`.
+const DESTINATIONS: [(&str, &str); 3] = [
+    ("*.sql", "statements: [delete]\neffects: public.effects"),
+    ("reviewed.tickets", "table: public.tickets\nkey: id\noperations: [delete]"),
+    ("reviewed.refunds", "table: public.refunds\nkey: id\noperations: [insert]"),
+];
+
+struct Scene {
+    cluster: Cluster,
+    database: tokio_postgres::Client,
+    reviewers: [Client; 2],
+    _server: Postgres,
+    _home: [TempDir; 2],
+}
+
+impl Scene {
+    async fn new() -> Self {
+        let [home, policies] = [TempDir::new().unwrap(), TempDir::new().unwrap()];
+        fs::write(policies.path().join("gates.yaml"), GATES).unwrap();
+        let server = Postgres::start("", &[]);
+        let database = server.admin("postgres").await;
+        database.batch_execute(TABLES).await.unwrap();
+        let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
+        let cluster = Cluster::start(gate, home.path(), policies.path(), 1, base_port());
+        for (name, keys) in DESTINATIONS {
+            let document = format!(
+                "kind: postgres\nconnect: {{host: 127.0.0.1, port: {}, database: postgres, \
+                 user: open, tls: off}}\n{keys}\n",
+                server.port
+            );
+            let put = Request::new(Method::Put, &["v1", "destinations", name]);
+            cluster.client("/admin_key", 0).send(put.yaml(document.into_bytes())).await.unwrap();
+        }
+        let reviewers = ["/reviewer_keys/0", "/reviewer_keys/1"].map(|key| cluster.client(key, 0));
+        Self { cluster, database, reviewers, _server: server, _home: [home, policies] }
+    }
+
+    async fn submit(&self, resource: &str, payload: Value) -> String {
+        let intent = json!({ "resource": resource, "payload": payload });
+        self.cluster.client("/agent_key", 0).submit(&intent, None).await.unwrap().id
+    }
+
+    async fn rows(&self, table: &str) -> Vec<String> {
+        let statement = format!("SELECT t::text FROM {table} AS t ORDER BY 1");
+        self.database.query(&statement, &[]).await.unwrap().iter().map(|row| row.get(0)).collect()
+    }
+
+    /// The numbers of tickets and of comments.
+    async fn counts(&self) -> [usize; 2] {
+        [self.rows("tickets").await.len(), self.rows("comments").await.len()]
+    }
+
+    /// The diff of a revision, which is held without votes.
+    async fn asked(&self, id: &str, revision: u64) -> Value {
+        let seen = diff(&self.reviewers[0], id, revision).await;
+        let held = self.reviewers[0].intent(id).await.unwrap().body;
+        assert_eq!((&held["phase"], &held["votes"]), (&json!("held"), &json!([])), "{held}");
+        seen
+    }
+}
+
+fn table(name: &str, rows: u64, measured: bool) -> Value {
+    json!({ "table": format!("public.{name}"), "rows": rows, "measured": measured })
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_delete_approved_for_10_rows_that_hits_500_changes_nothing_and_asks_again() {
+    let _turn = turns::together();
+    let mut scene = Scene::new().await;
+    let reviewer = &scene.reviewers[0];
+    let cascade = json!([table("tickets", 10, true), table("comments", 490, true)]);
+    let cases = [
+        // owner, what happens after the preview, measured tables, tickets and comments at the end
+        ("bob", "", cascade, [590, 0]),
+        (
+            "ann",
+            "UPDATE tickets SET owner = 'ann' WHERE id > 110",
+            json!([table("tickets", 500, true)]),
+            [90, 0],
+        ),
+    ];
+    for (owner, change, measured, left) in cases {
+        let delete = json!({ "sql": "DELETE FROM tickets WHERE owner = $1", "params": [owner] });
+        let id = scene.submit("reviewed.sql", delete.clone()).await;
+        let seen = scene.asked(&id, 1).await;
+        assert_eq!(seen["statement"]["tables"], json!([table("tickets", 10, false)]));
+        assert_eq!(
+            (&seen["statement"]["sample"][9]["owner"], &seen["rest"]),
+            (&json!(owner), &delete)
+        );
+        scene.database.batch_execute(change).await.unwrap();
+        let before = scene.counts().await;
+        approve(reviewer, &id, &seen).await;
+
+        let again = scene.asked(&id, 2).await;
+        assert_eq!(
+            (&again["statement"]["tables"], &again["counts"]["records"]),
+            (&measured, &json!(500))
+        );
+        assert_eq!(scene.counts().await, before);
+        // A refresh cannot see cascades, and keeps what was measured.
+        reviewer.post(&["v1", "intents", &id, "preview"], &json!({})).await.unwrap();
+        assert_eq!(scene.asked(&id, 2).await["statement"], again["statement"]);
+        approve(reviewer, &id, &again).await;
+        let trail = succeeded(reviewer, &id).await;
+        assert_eq!(trail.last().unwrap()["metadata"]["result"]["records"], 500);
+        assert_eq!(scene.counts().await, left);
+        let undo = reviewer.post(&["v1", "intents", &id, "rollback"], &json!({})).await;
+        assert!(format!("{undo:?}").contains("no_rows"), "{undo:?}");
+    }
+    scene.cluster.stop(&[1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_ceiling_comes_only_from_rows_that_policy_or_people_have_seen() {
+    let _turn = turns::together();
+    let mut scene = Scene::new().await;
+    let reviewer = &scene.reviewers[0];
+    let delete = |sql: &str| json!({ "sql": sql });
+    // Policy allows one row, but not the 49 that follow it.
+    let id = scene.submit("limited.sql", delete("DELETE FROM tickets WHERE id = 1")).await;
+    succeeded(reviewer, &id).await;
+    let id = scene.submit("limited.sql", delete("DELETE FROM tickets WHERE id = 11")).await;
+    assert_eq!(scene.asked(&id, 2).await["statement"]["rows"], 50);
+
+    // The table appears only after a failed preview, so the approval covers none of its rows.
+    let id = scene.submit("reviewed.sql", delete("DELETE FROM later")).await;
+    eventually("the preview has failed", || async {
+        let diff = reviewer.get(&["v1", "intents", &id, "diff"]).await.ok()?.body;
+        (diff["state"] == "failed").then_some(())
+    })
+    .await;
+    let later = "CREATE TABLE later AS TABLE comments; GRANT ALL ON later TO open";
+    scene.database.batch_execute(later).await.unwrap();
+    reviewer.approve(&id, &Decision::default()).await.unwrap();
+    assert_eq!(scene.asked(&id, 2).await["statement"]["rows"], 490);
+    assert_eq!((scene.counts().await, scene.rows("later").await.len()), ([599, 490], 490));
+    scene.cluster.stop(&[1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn inserts_and_deletes_are_previewed_written_and_rolled_back() {
+    let _turn = turns::together();
+    let mut scene = Scene::new().await;
+    let reviewer = &scene.reviewers[0];
+    let cases = [
+        // table, record, whether its row exists, changed and cleared fields, rows afterwards
+        (
+            "refunds",
+            json!({ "op": "insert", "id": "r1", "set": { "amount": 12.5 } }),
+            false,
+            [1, 0],
+            1,
+        ),
+        ("tickets", json!({ "op": "delete", "id": 3 }), true, [3, 3], 599),
+    ];
+    for (table, record, exists, [changed, cleared], rows) in cases {
+        let before = scene.rows(table).await;
+        let id = scene.submit(&format!("reviewed.{table}"), json!({ "records": [record] })).await;
+        let seen = scene.asked(&id, 1).await;
+        let counts = json!({
+            "records": 1, "unknown_records": 0, "changed_records": 1, "changed_fields": changed,
+            "cleared_fields": cleared,
+        });
+        assert_eq!(seen["counts"], counts);
+        let shown = &seen["records"][0];
+        assert_eq!((&shown["op"], &shown["exists"]), (&record["op"], &json!(exists)));
+        approve(reviewer, &id, &seen).await;
+        succeeded(reviewer, &id).await;
+        let after = scene.rows(table).await;
+        assert_eq!(after.len(), rows);
+
+        let (undo, left) = undone(&scene.reviewers, &id).await;
+        assert_eq!((scene.rows(table).await, left), (before, Value::Null));
+        undone(&scene.reviewers, &undo).await;
+        assert_eq!(scene.rows(table).await, after);
+    }
+    scene.cluster.stop(&[1]);
+}
