@@ -77,7 +77,7 @@ fn a_variable_that_is_copied_too_often_makes_the_count_unknown() {
 fn statements_are_found_where_the_manual_says() {
     let rule = json!({"block_when": {"if": "sql.exists(s, !s.is_read)", "message": "No."}});
     let arguments = json!({"sql": "VACUUM"}).to_string();
-    let many = format!("SELECT 1{}", ",1".repeat(30_000));
+    let many = format!("SELECT 1{}", ",1".repeat(3_000));
     let cases = [
         (json!({"query": "SELECT 1", "database": "crm"}),             Allow, ""),
         (json!("VACUUM"),                                             Block, "No."),

@@ -12,12 +12,16 @@ pub const RULE_STEPS_BASE: u64 = 250_000;
 pub const RULE_STEPS_PER_BYTE: u64 = 32;
 /// Steps of one rule on the largest intent.
 pub const RULE_STEPS_MAX: u64 = 50_000_000;
+/// Bytes of one SQL text.
+pub const SQL_TEXT_BYTES_MAX: usize = 1024 * 1024;
 /// Tokens of one SQL text, and of all that the variable `sql` has.
-pub const SQL_TOKENS_MAX: usize = 100_000;
+pub const SQL_TOKENS_MAX: usize = 10_000;
 /// Statements of one SQL text, and of the variable `sql`.
-pub const SQL_STATEMENTS_MAX: usize = 10_000;
+pub const SQL_STATEMENTS_MAX: usize = 1_000;
 /// Nesting of a SQL statement.
 pub const SQL_DEPTH_MAX: usize = 32;
+/// Operators of one SQL statement that continue a chain, such as `AND` and `UNION`.
+pub const SQL_CHAIN_MAX: usize = 256;
 /// Bytes of one name in SQL.
 pub const SQL_TOKEN_NAME_BYTES_MAX: usize = 128;
 /// Bytes of a string of JSON in which the variable `sql` looks for statements.

@@ -6,23 +6,43 @@
 //! Invariant: a text that does anything else, or that is not fully understood, is not opened.
 
 mod calls;
-mod expressions;
-mod parser;
-mod queries;
-mod script;
+mod dialect;
+mod effects;
 mod tokens;
 mod words;
-mod writes;
+
+use std::collections::BTreeSet;
+use std::fmt;
 
 use serde_json::{Value, json};
-use types::limits::SQL_TOKENS_MAX;
+use types::limits::{SQL_STATEMENTS_MAX, SQL_TOKENS_MAX};
 
-use calls::Source;
 pub(super) use calls::{UNCERTAIN, restricts};
-pub(crate) use parser::Statement;
-use tokens::SqlError;
 
 use super::statement::is_statement;
+
+/// What conditions see of a statement.
+pub(crate) struct Statement {
+    pub(crate) verb: &'static str,
+    pub(crate) tables: BTreeSet<String>,
+    pub(crate) has_where: bool,
+    pub(crate) is_read: bool,
+}
+
+/// Why SQL was not parsed. It has nothing of the text, which may be sensitive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct SqlError {
+    what: &'static str,
+    offset: usize,
+}
+
+impl fmt::Display for SqlError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} at byte {}", self.what, self.offset)
+    }
+}
+
+const SYNTAX: &str = "invalid or unsupported syntax";
 
 #[rustfmt::skip]
 const FIRST_WORDS: [&str; 13] = [
@@ -44,12 +64,10 @@ pub(crate) fn opened(text: &str) -> Option<Value> {
     if !may_be(text) {
         return None;
     }
-    let parser = script::parse(text, SQL_TOKENS_MAX).ok().filter(|parser| parser.is_countable)?;
-    let source = Source { text, tokens: &parser.tokens };
-    let calls = parser.changes.iter().map(|change| source.call(change));
-    let mut calls: Vec<Value> = calls.collect::<Option<_>>()?;
+    let (statements, calls) = parse(text, &mut { SQL_TOKENS_MAX }).ok()?;
+    let mut calls: Vec<Value> = calls.into_iter().collect::<Option<_>>()?;
     match calls.len() {
-        0 => (!is_sentence(text, &parser.statements)).then(|| json!({ "read": true })),
+        0 => (!is_sentence(text, &statements)).then(|| json!({ "read": true })),
         1 => calls.pop(),
         _ => Some(Value::Array(calls)),
     }
@@ -57,9 +75,32 @@ pub(crate) fn opened(text: &str) -> Option<Value> {
 
 /// The statements of a text. Its tokens are subtracted from those that are left.
 pub(crate) fn statements(text: &str, tokens_left: &mut usize) -> Result<Vec<Statement>, SqlError> {
-    let parser = script::parse(text, *tokens_left)?;
-    *tokens_left -= parser.tokens.len();
-    Ok(parser.statements)
+    parse(text, tokens_left).map(|(statements, _)| statements)
+}
+
+/// The statements of a text, and the call of each one that is no read, if it has a call.
+fn parse(
+    text: &str,
+    tokens_left: &mut usize,
+) -> Result<(Vec<Statement>, Vec<Option<Value>>), SqlError> {
+    let pieces = tokens::split(text, *tokens_left)?;
+    *tokens_left -= pieces.len();
+    let (mut statements, mut calls) = (Vec::new(), Vec::new());
+    // Splitting here keeps one syntax tree in memory at a time, and lets none span a semicolon.
+    for pieces in pieces.split(|piece| piece.is(&[";"])).filter(|pieces| !pieces.is_empty()) {
+        let (found, call) = effects::read(pieces)?;
+        if !found.iter().all(|statement| statement.is_read) {
+            calls.push(call);
+        }
+        statements.extend(found);
+        if statements.len() > SQL_STATEMENTS_MAX {
+            return Err(SqlError { what: "too many statements", offset: pieces[0].offset });
+        }
+    }
+    if statements.is_empty() {
+        return Err(SqlError { what: "no statement", offset: 0 });
+    }
+    Ok((statements, calls))
 }
 
 /// "Select 2 items", "Show details" and "begin work" are valid SQL, but more likely English.

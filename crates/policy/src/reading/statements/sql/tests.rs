@@ -3,7 +3,7 @@
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
-use types::limits::SQL_DEPTH_MAX;
+use types::limits::{SQL_CHAIN_MAX, SQL_DEPTH_MAX, SQL_TEXT_BYTES_MAX};
 
 use super::*;
 
@@ -43,6 +43,10 @@ fn writes_are_opened_as_calls() {
          json!({"where": {"id": ":id"}, "set": {"phone": "$1"}})),
         ("UPDATE t SET a = ?, b = 'why?', c = now() WHERE id = ? RETURNING *",
          json!({"where": {"id": "$2"}, "set": {"a": "$1", "b": "why?", "c": "now()"}})),
+        ("UPDATE IGNORE t SET n=n+? WHERE id = CAST(:id AS int)",
+         json!({"where": {"id": ":id"}, "set": {"n": "n + $1"}})),
+        ("DELETE FROM t WHERE id IN %s",
+         json!({"delete": true, "where": {"condition": "id IN ($1)"}})),
         ("BEGIN; SELECT 1; DELETE FROM contacts; COMMIT", json!({"delete": true, "where": null})),
         ("insert into `t` (id, \"n\") values (1, -2.5), (2, null)",
          json!({"insert": [{"id": 1, "n": -2.5}, {"id": 2, "n": null}]})),
@@ -83,10 +87,11 @@ fn only_what_restricts_every_row_is_listed() {
         "NOT id = 5", "NOT (id = 5)", "(id = 5) IS NOT NULL", "(id = 5) = false", "id = 5 = false",
         "a BETWEEN 1 AND id = 5", "a BETWEEN 1 AND (id = 5)", "id NOT IN (5)", "id = 5 + a",
         "CASE WHEN a AND id = 5 AND b THEN true ELSE true END", "id IN (5) IS NOT NULL",
-        "(SELECT true FROM u WHERE a AND id = 5)", "((SELECT a) UNION SELECT b WHERE c AND id = 5)",
-        "id IN (SELECT 5)", "id IN (5, id)", "id IN (?)", "id = id", "id = \"id\"", "\"id\" = 'ID'",
-        "id = 0", "id = false", "id = NULL", "id = CAST('a' AS signed)", "other.id = 5",
-        "id = ANY('{1,2}')", "id IN (5) AND a IN (6) OR b", "id IN (1) IN (0)", "(id = 5)::int",
+        "(SELECT true FROM u WHERE a AND id = 5)", "(SELECT a UNION SELECT b WHERE c AND id = 5)",
+        "id IN (SELECT 5)", "id IN (5, id)", "id IN ($1)", "id = \"id\"", "\"id\" = 'ID'",
+        "id = 0", "id = false", "id = NULL", "id = CAST('a' AS SIGNED)", "other.id = 5",
+        "id = ANY('{1,2}')", "id IN (5) AND a IN (6) OR b", "id IN (1) IN (0)", "(id = 5)::INT",
+        "id = 5 AND a IS b OR c", "id = '56'::CHAR(1)", "id IN (@ids)", "@id = 5", "id = id",
     ];
     for condition in others {
         assert_eq!(filter(condition), json!({ "condition": condition }));
@@ -108,7 +113,7 @@ fn what_the_text_does_not_bound_is_not_opened() {
         "WITH d AS (DELETE FROM a RETURNING *) SELECT 1", "SELECT 1; DROP TABLE a",
         "SELECT * FROM a FOR UPDATE", "SELECT * INTO b FROM a", "SELECT purge()", "BEGIN; COMMIT",
         "Update your profile and set a password", "Select 2 items", "Show details",
-        "Delete account",
+        "Delete account", "UPDATE a SET b = 1 OUTPUT inserted.b INTO c WHERE id = 1",
     ];
     for text in texts {
         assert_eq!(opened(text), None, "{text}");
@@ -147,6 +152,10 @@ fn everyday_reads_are_reads() {
          "select(t) select()"),
         ("SHOW FULL COLUMNS FROM t; SHOW CREATE TABLE u; DESC v; PRAGMA table_info('w')",
          "show(t) show(u) describe(v) pragma(w)"),
+        ("SHOW INDEX FROM t; SHOW search_path; PRAGMA table_info(u); TABLE v",
+         "show(t) show() pragma(u) select(v)"),
+        ("SELECT CONVERT(varchar(10), a, 120), CONVERT(a USING utf8), @@version, interval, close, \
+          t.set, relname AS table FROM t WHERE a GLOB ? AND b IN %(ids)s", "select(t)?"),
         ("START TRANSACTION READ ONLY; ROLLBACK", "begin() rollback()"),
     ]);
 }
@@ -158,34 +167,36 @@ fn no_effect_hides() {
         ("WITH old AS (SELECT 1 WHERE a) DELETE FROM users", "delete(users)!"),
         ("WITH t AS (SELECT 1) UPDATE t SET a = (SELECT b FROM u WHERE c)", "update(t u)!"),
         ("WITH d AS (DELETE FROM t WHERE a RETURNING *) SELECT * FROM d", "select()! delete(t)?!"),
-        ("EXPLAIN ANALYZE DELETE FROM t; ANALYZE UPDATE u SET a = 1", "delete(t)! update(u)!"),
+        ("EXPLAIN ANALYZE DELETE FROM t; DELETE u FROM v", "delete(t)! delete(u v)!"),
         ("SELECT * INTO TEMP b FROM a", "select(a)! insert(b)!"),
-        ("SELECT * FROM a INTO OUTFILE '/x'", "select(a)! insert()!"),
         ("INSERT INTO t VALUES (1) ON CONFLICT (a) DO UPDATE SET a = 2", "insert(t)! update(t)?!"),
-        ("MERGE INTO t USING u ON a WHEN MATCHED THEN DELETE", "merge(t u)! delete(t u)!"),
+        ("MERGE INTO t USING u ON a WHEN MATCHED THEN DELETE", "merge(t u)! delete(t)!"),
         ("COPY (DELETE FROM t RETURNING a) TO STDOUT", "copy()! delete(t)!"),
         ("CREATE TABLE a AS WITH d AS (DELETE FROM t RETURNING *) SELECT * FROM u",
          "create(a u)! delete(t)!"),
-        ("SET NOCOUNT ON DELETE FROM t", "set()! delete(t)!"),
-        ("USE crm DROP TABLE t", "use()! drop(t)!"),
+        ("SET NOCOUNT ON; PREPARE a AS DELETE FROM t", "set()! prepare()! delete(t)!"),
+        ("ALTER TABLE t RENAME TO u; CREATE INDEX i ON v (a)", "alter(t u)! create(v)!"),
+        ("CREATE ROLE ann LOGIN; DECLARE @a int = 1", "create()! declare()!"),
         ("CREATE TABLE a (b int REFERENCES t ON DELETE CASCADE)", "create(a t)!"),
         ("DROP TABLE IF EXISTS a, s.b CASCADE; TRUNCATE c, d", "drop(a b)! truncate(c d)!"),
         ("GRANT SELECT, UPDATE (a), DELETE ON t TO ann", "grant(t)!"),
-        ("EXEC purge; COMMIT PREPARED 'a'; PRAGMA a = 1", "execute()! commit()! pragma()!"),
+        ("EXEC purge; BEGIN IMMEDIATE; PRAGMA a = 1", "execute()! begin()! pragma()!"),
         ("SELECT 1 FROM t ORDER BY lower(pg_sleep(9))", "select(t)!"),
         ("SELECT mine.lower(a); SELECT \"lower\"(a); SELECT * FROM f()",
          "select()! select()! select()!"),
         ("SELECT nextval('s'); SELECT s.NEXTVAL FROM dual", "select()! select(dual)!"),
-        ("SELECT * FROM (SELECT * FROM t FOR NO KEY UPDATE SKIP LOCKED) x", "select(t)!"),
-        ("SELECT * FROM t LOCK IN SHARE MODE; SELECT * FROM t WITH (UPDLOCK)",
-         "select(t)! select(t)!"),
+        ("SELECT * FROM (SELECT * FROM t FOR UPDATE SKIP LOCKED) x", "select(t)!"),
+        ("SELECT * FROM t a (UPDLOCK); SELECT * FROM t WITH (UPDLOCK)", "select(t)! select(t)!"),
+        ("SELECT CONVERT(int, purge()); SELECT (a).lower(b); SELECT a OPERATOR(mine.+) b",
+         "select()! select()! select()!"),
+        ("SELECT bytes(5) 'a'; SELECT * FROM log (UPDLOCK)", "select()! select()!"),
+        ("SHOW TABLES WHERE purge(); SELECT * FROM LATERAL purge() a", "show()! select()!"),
     ]);
 }
 
 #[test]
 #[rustfmt::skip]
 fn ambiguous_and_invalid_text_is_an_error() {
-    const SYNTAX: &str = "invalid or unsupported syntax";
     const COMMENT: &str = "a sign that starts a comment in some databases";
     assert_summaries(&[
         ("SELECT 'a\\'; DROP TABLE t; --'",      "a backslash before a quote"),
@@ -201,7 +212,7 @@ fn ambiguous_and_invalid_text_is_an_error() {
         ("SELECT $$; DROP TABLE t; $$",          "a dollar-quoted string"),
         ("SELECT q'[']'; DROP TABLE t; -- '",    "a string in alternative quotes"),
         ("SELECT '''a' '''; DROP TABLE t",       "triple quotes"),
-        ("SELECT `; DROP TABLE t; `",            "punctuation in backticks"),
+        ("SELECT `; DROP TABLE t; `",            "punctuation in backticks or square brackets"),
         ("SELECT a[']; DROP TABLE t; --']",      "ambiguous square brackets"),
         ("SELECT 1delete FROM t",                "a letter directly after a number"),
         ("DELETE FROM t -- \0\nWHERE id = 5",    "a NUL character"),
@@ -211,6 +222,12 @@ fn ambiguous_and_invalid_text_is_an_error() {
         ("SELECT 1 DELETE FROM t", SYNTAX), ("SELECT 1 SHUTDOWN", SYNTAX), ("SELEC 1", SYNTAX),
         ("SELECT * FORM t", SYNTAX), ("DELETE FROM t WHERE", SYNTAX), ("SELECT (1", SYNTAX),
         ("DROP TABLE (t", SYNTAX), ("SELECT NEXT VALUE FOR s", SYNTAX), ("SHOW a KILL", SYNTAX),
+        ("SELECT 1 LIMIT SHUTDOWN", SYNTAX), ("SELECT * FROM t HOLDLOCK", SYNTAX),
+        ("SHOW a DELETE FROM t", SYNTAX), ("SET NOCOUNT ON DELETE FROM t", SYNTAX),
+        ("USE crm DROP TABLE t", SYNTAX), ("ANALYZE UPDATE u SET a = 1", SYNTAX),
+        ("SELECT * FROM a INTO OUTFILE '/x'", SYNTAX), ("UPDATE TOP (5) t SET a = 1", SYNTAX),
+        ("SELECT * FROM t FOR NO KEY UPDATE", SYNTAX), ("SELECT 1 LOCK IN SHARE MODE", SYNTAX),
+        ("SELECT 1 END DROP TABLE t", SYNTAX), ("COMMIT PREPARED 'a'", SYNTAX),
     ]);
 }
 
@@ -219,19 +236,40 @@ fn long_and_deep_texts_end_at_a_limit() {
     let nested = |depth| format!("SELECT {}1{}", "(".repeat(depth), ")".repeat(depth));
     assert_eq!(summary(&nested(SQL_DEPTH_MAX)), "select()");
     assert_eq!(summary(&nested(SQL_DEPTH_MAX + 1)), "too many levels of nesting");
-    for unit in ["(", "CASE ", "f(", "a[", "INTERVAL (", "(SELECT ", "* FROM (SELECT "] {
-        let text = format!("SELECT {}", unit.repeat(9_000));
+    for unit in ["(", "- ", "f(", "a[", "INTERVAL (", "(SELECT ", "* FROM (SELECT "] {
+        let text = format!("SELECT {}", unit.repeat(2_000));
         assert_eq!(summary(&text), "too many levels of nesting", "{unit}");
     }
-    assert_eq!(summary(&"DROP TABLE t ".repeat(9_000)), "too many levels of nesting");
-    for unit in ["+1", "::int", " AND NOT 1", " UNION SELECT 1"] {
-        assert_eq!(summary(&format!("SELECT 1{}", unit.repeat(30_000))), "select()", "{unit}");
+    for unit in ["CASE ", "NOT ", "EXPLAIN ", "IF 1 THEN "] {
+        for start in ["", "SELECT "] {
+            assert!(!summary(&format!("{start}{}", unit.repeat(2_000))).contains('('), "{unit}");
+        }
     }
-    assert_eq!(summary(&"SELECT 1;".repeat(10_001)), "too many statements");
+    assert_eq!(summary(&"SELECT 1;".repeat(SQL_STATEMENTS_MAX + 1)), "too many statements");
+    assert_eq!(summary(&format!("SELECT '{}'", "a".repeat(SQL_TEXT_BYTES_MAX))), "too much text");
     assert_eq!(summary(&format!("SELECT {}", "a".repeat(129))), "a name that is too long");
     let rows = |count: usize| format!("INSERT INTO t (a) VALUES (1){}", ",(1)".repeat(count - 1));
-    assert_eq!(opened(&rows(20_000)).unwrap()["insert"].as_array().unwrap().len(), 20_000);
-    assert_eq!(summary(&rows(100_000)), "too many tokens");
+    assert_eq!(opened(&rows(2_000)).unwrap()["insert"].as_array().unwrap().len(), 2_000);
+    assert_eq!(summary(&rows(SQL_TOKENS_MAX)), "too many tokens");
+}
+
+/// The deepest trees within the limits are walked, printed and dropped on a stack of 2 MiB.
+#[test]
+fn chains_end_at_a_limit() {
+    let (open, close) = ("lower(".repeat(SQL_DEPTH_MAX - 4), ")".repeat(SQL_DEPTH_MAX - 4));
+    for unit in ["+1", "::int", "[]", " AND a", " IS NULL", " UNION SELECT 1"] {
+        let text =
+            |count| format!("UPDATE t SET a = {open}(SELECT 1::int{}){close}", unit.repeat(count));
+        assert!(opened(&text(SQL_CHAIN_MAX)).is_some(), "{unit}");
+        assert_eq!(summary(&text(3_000)), "too many operators", "{unit}");
+    }
+}
+
+/// The library reads each of these calls twice, first with a grammar of its own.
+#[test]
+fn backtracking_ends_at_a_limit() {
+    let text = format!("SELECT {}1{}", "substring(".repeat(30), ", 1, 1, 1)".repeat(30));
+    assert_eq!(summary(&text), "too many levels of nesting");
 }
 
 /// A condition, and for each of the rows with the ids 1 to 4 whether it is true.
@@ -262,8 +300,8 @@ fn conditions() -> impl Strategy<Value = (String, [bool; 4])> {
 #[rustfmt::skip]
 const PIECES: [&str; 36] = [
     "SELECT", "DELETE", "FROM", "t", "WHERE", "id", "=", "5", "(", ")", ",", ";", "'", "é", "[",
-    "]", "UPDATE", "SET", "INSERT INTO", "VALUES", "WITH", "AS", "IN", "?", "%(", "$", ".", "::", "--",
-    "/*", "*/", "`", "\"", "\\", "1e", "*",
+    "]", "UPDATE", "SET", "INSERT INTO", "VALUES", "WITH", "AS", "IN", "?", "%(", "$", ".", "::",
+    "--", "/*", "*/", "`", "\"", "\\", "1e", "*",
 ];
 
 proptest! {

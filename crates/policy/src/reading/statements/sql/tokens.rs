@@ -1,276 +1,187 @@
-//! Splits SQL into tokens, in one pass.
+//! Checks that every database splits a text in the same way, and makes the parser's tokens.
 //!
 //! Invariant: text that one database takes for a string, a name or a comment and another for code
-//! is an error. Otherwise a statement could hide in it.
+//! is an error. Otherwise a statement could hide in it. The parser gets exactly the pieces that
+//! were checked, so it cannot split the text in yet another way.
 
-use std::fmt;
+use std::sync::LazyLock;
 
-use types::limits::SQL_TOKEN_NAME_BYTES_MAX;
+use regex::Regex;
+use sqlparser::dialect::GenericDialect;
+use sqlparser::keywords::Keyword;
+use sqlparser::tokenizer::{Token, Tokenizer, Word};
+use types::limits::{SQL_TEXT_BYTES_MAX, SQL_TOKEN_NAME_BYTES_MAX};
 
-/// Why SQL was not parsed. It has nothing of the text, which may be sensitive.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct SqlError {
-    pub(super) what: &'static str,
-    pub(super) offset: usize,
-}
+use super::SqlError;
 
-impl fmt::Display for SqlError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at byte {}", self.what, self.offset)
-    }
-}
+/// Some databases do not know square brackets as quotes, so a name in them is harmless as code.
+const PIECES: &str = r#"(?xs)
+      --[^\n]* | /\*.*?\*/ | /\* | //
+    | [nN]?[qQ]' | [bBeEnNxX]?'(?:[^']|'')*' | "(?:[^"]|"")*" | `[^`]*`
+    | \[ [[:alpha:]_.\x20\-[:^ascii:]] [[:word:].\x20\-[:^ascii:]]* \]
+    | 0x[[:xdigit:]]* | (?:[0-9]+\.?[0-9]* | \.[0-9]+) (?:[eE][+-]?[0-9]+)?
+    | [?$][0-9]+ | %s(?-u:\b) | %\([[:word:]]+\)s | (?:@@?|:)? [[:word:][:^ascii:]]+
+    | ->>? | <=> | <-> | !?~\*? | :: | [<>!=]= | <[<>@] | [=>@]> | \|\| | && | @@
+    | [^\x20\t\n\r\x0C]"#;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
-    /// A keyword or a name.
-    Word,
-    /// A name that cannot be a keyword: it is quoted, or follows a dot.
-    Name,
-    String,
-    Number,
-    /// A parameter with a name or a number, such as `:id` or `$1`.
-    Parameter,
-    /// `?` or `%s`, with its position among them, from 1.
-    Positional(u32),
-    Symbol,
-}
+static PIECE: LazyLock<Regex> = LazyLock::new(|| Regex::new(PIECES).expect("a valid pattern"));
 
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Token<'t> {
-    pub(super) kind: Kind,
+/// A token, and where it is in the text.
+pub(super) struct Piece<'t> {
+    pub(super) token: Token,
     /// As it was written, with its quotes.
     pub(super) text: &'t str,
     pub(super) offset: usize,
 }
 
-impl Token<'_> {
-    /// Whether it is this keyword or symbol.
-    pub(super) fn is(&self, word: &str) -> bool {
-        matches!(self.kind, Kind::Word | Kind::Symbol) && self.text.eq_ignore_ascii_case(word)
-    }
-
-    /// Whether its text is in a sorted list of lower-case words.
-    pub(super) fn is_in(&self, words: &[&str]) -> bool {
-        let lower = || self.text.bytes().map(|byte| byte.to_ascii_lowercase());
-        words.binary_search_by(|word| word.bytes().cmp(lower())).is_ok()
-    }
-
-    /// A name or a string without its quotes.
-    pub(super) fn unquoted(&self) -> String {
-        let inner = || &self.text[1..self.text.len() - 1];
-        match self.text.as_bytes().first() {
-            Some(b'\'') => inner().replace("''", "'"),
-            Some(b'"') => inner().replace("\"\"", "\""),
-            Some(b'`' | b'[') => inner().into(),
-            _ => self.text.into(),
-        }
+impl Piece<'_> {
+    /// Whether it is one of these words or symbols, without quotes.
+    pub(super) fn is(&self, words: &[&str]) -> bool {
+        words.iter().any(|word| self.text.eq_ignore_ascii_case(word))
     }
 }
 
-/// Longer ones come before those that they start with.
-#[rustfmt::skip]
-const SYMBOLS: [&str; 40] = [
-    "(", ")", ",", ";", ".", "->>", "<=>", "<->", "!~*", "->", "::", "<=", ">=", "<>", "!=", "==",
-    "=>", "||", "&&", "@>", "<@", "@@", "!~", "~*", "<<", ">>", "=", "+", "-", "*", "/", "%", "<",
-    ">", "&", "|", "^", "~", "[", "]",
-];
-
-type Length = Result<usize, &'static str>;
-
-/// The tokens of a text, without its comments.
-pub(super) fn split(text: &str, tokens_max: usize) -> Result<Vec<Token<'_>>, SqlError> {
-    let mut tokens: Vec<Token<'_>> = Vec::new();
-    let (mut offset, mut positional, mut brackets) = (0, 0, 0_usize);
+/// The tokens of a text, without its comments. Parameters become `$1`, `:name` or `@name`.
+pub(super) fn split(text: &str, tokens_max: usize) -> Result<Vec<Piece<'_>>, SqlError> {
+    if text.len() > SQL_TEXT_BYTES_MAX {
+        return Err(SqlError { what: "too much text", offset: SQL_TEXT_BYTES_MAX });
+    }
     // Some drivers end the text there.
     if let Some(offset) = text.find('\0') {
         return Err(SqlError { what: "a NUL character", offset });
     }
-    loop {
-        offset = text.len() - text[offset..].trim_ascii_start().len();
-        let rest = &text[offset..];
-        if rest.is_empty() {
-            return Ok(tokens);
+    let mut pieces: Vec<Piece<'_>> = Vec::new();
+    let (mut end, mut positional, mut brackets) = (0, 0, 0_usize);
+    while let Some(found) = PIECE.find_at(text, end) {
+        let (offset, mut found) = (found.start(), found.as_str());
+        let error = |what| SqlError { what, offset };
+        let adjacent = pieces.last().filter(|last| last.offset + last.text.len() == offset);
+        let is_operand =
+            |last: &Piece<'_>| last.text.ends_with(|it| is_word(it) || ")]'\"`?".contains(it));
+        if found.starts_with('[') && adjacent.is_some_and(is_operand) {
+            found = "[";
         }
-        let error = move |what| SqlError { what, offset };
-        let (kind, length) = if rest.starts_with("--") || rest.starts_with("/*") {
-            (None, comment(rest).map_err(error)?)
-        } else {
-            let (kind, length) = next(rest, tokens.last(), offset).map_err(error)?;
-            (Some(kind), length)
-        };
-        let found = &rest[..length];
+        end = offset + found.len();
         // For SQL Server, square brackets quote a name, which ends at the first single `]`.
-        if brackets > 0 && (found != "]" && found.contains(']') || rest.starts_with("]]")) {
+        if brackets > 0 && found != "]" && found.contains(']')
+            || found.ends_with(']') && text[end..].starts_with(']')
+        {
             return Err(error("ambiguous square brackets"));
         }
-        match found {
-            "[" => brackets += 1,
-            "]" => brackets = brackets.saturating_sub(1),
-            _ => {}
+        brackets = (brackets + usize::from(found == "[")).saturating_sub(usize::from(found == "]"));
+        if found.starts_with("--") || found.starts_with("/*") {
+            check_comment(found).map_err(error)?;
+            continue;
         }
-        if let Some(mut kind) = kind {
-            if tokens.len() >= tokens_max {
-                return Err(error("too many tokens"));
-            }
-            if matches!(kind, Kind::Word | Kind::Name) && length > SQL_TOKEN_NAME_BYTES_MAX {
+        if pieces.len() >= tokens_max {
+            return Err(error("too many tokens"));
+        }
+        let mut token = token(found, &text[end..], &mut positional).map_err(error)?;
+        if let Token::Word(word) = &mut token {
+            if found.len() > SQL_TOKEN_NAME_BYTES_MAX {
                 return Err(error("a name that is too long"));
             }
-            if let Kind::Positional(position) = &mut kind {
-                positional += 1;
-                *position = positional;
+            if adjacent.is_some_and(|last| last.text == ".") {
+                word.keyword = Keyword::NoKeyword;
             }
-            tokens.push(Token { kind, text: found, offset });
         }
-        offset += length;
+        pieces.push(Piece { token, text: found, offset });
     }
+    Ok(pieces)
 }
 
-fn comment(rest: &str) -> Length {
-    let body = &rest[2..];
-    if rest.starts_with("--") {
-        let line = body.split('\n').next().unwrap_or_default();
+fn check_comment(comment: &str) -> Result<(), &'static str> {
+    let (start, body) = comment.split_at(2);
+    if start == "--" {
         // MySQL reads `--1` as two signs, and only PostgreSQL ends a line at a carriage return.
-        if line.starts_with(|first: char| !first.is_ascii_whitespace()) {
+        if body.starts_with(|first: char| !first.is_ascii_whitespace()) {
             return Err("`--` without a space after it");
         }
-        if line.trim_end_matches('\r').contains('\r') {
-            return Err("a carriage return in a comment");
-        }
-        return Ok(2 + line.len());
+        let has_return = body.trim_end_matches('\r').contains('\r');
+        return if has_return { Err("a carriage return in a comment") } else { Ok(()) };
     }
-    let end = body.find("*/").ok_or("a comment without an end")?;
-    if body[..=end].contains("/*") {
+    if body.is_empty() {
+        return Err("a comment without an end");
+    }
+    if body.contains("/*") {
         return Err("a nested comment");
     }
     // MySQL, MariaDB and TiDB run what is in these, and read quotes in a hint.
     let runs = ["!", "M!", "T!"].iter().any(|mark| body.starts_with(mark));
-    if runs || body.starts_with('+') && body[..end].contains(['\'', '"', '`']) {
+    if runs || body.starts_with('+') && body.contains(['\'', '"', '`']) {
         return Err("an executable comment");
     }
-    Ok(end + 4)
+    Ok(())
 }
 
-/// The kind and the length of the token that a text starts with.
-fn next(
-    rest: &str,
-    previous: Option<&Token<'_>>,
-    offset: usize,
-) -> Result<(Kind, usize), &'static str> {
-    let adjacent = previous.filter(|token| token.offset + token.text.len() == offset);
-    let follows_operand =
-        adjacent.is_some_and(|token| token.kind != Kind::Symbol || token.is(")") || token.is("]"));
-    let is_digit = |at: usize| rest.as_bytes().get(at).is_some_and(u8::is_ascii_digit);
-    if rest.starts_with('\'') {
-        if adjacent.is_some_and(|token| token.is("q") || token.is("nq")) {
+fn token(found: &str, rest: &str, positional: &mut usize) -> Result<Token, &'static str> {
+    let name = |value, quote| {
+        Token::Word(Word { value, quote_style: Some(quote), keyword: Keyword::NoKeyword })
+    };
+    Ok(match found.as_bytes() {
+        b"'" | b"\"" | b"`" => return Err("a quote without an end"),
+        b"#" | b"//" => return Err("a sign that starts a comment in some databases"),
+        b"$" => return Err("a dollar-quoted string"),
+        [b'\'', ..] => Token::SingleQuotedString(unquoted(found)?),
+        [b'"', ..] => name(unquoted(found)?, '"'),
+        [quote @ (b'`' | b'['), _, ..] => {
+            let inner = &found[1..found.len() - 1];
+            let is_plain = inner.chars().all(|it| is_word(it) || " -.".contains(it));
+            if !is_plain || inner.contains("--") || rest.starts_with('`') {
+                return Err("punctuation in backticks or square brackets");
+            }
+            name(inner.into(), char::from(*quote))
+        }
+        [b'q' | b'Q', b'\''] | [_, b'q' | b'Q', b'\''] => {
             return Err("a string in alternative quotes");
         }
-        return Ok((Kind::String, quoted(rest)?));
-    }
-    if rest.starts_with('"') {
-        return Ok((Kind::Name, quoted(rest)?));
-    }
-    if rest.starts_with('`') {
-        return Ok((Kind::Name, plain_name(rest, '`').ok_or("punctuation in backticks")?));
-    }
-    if rest.starts_with('[')
-        && !follows_operand
-        && !is_digit(1)
-        && let Some(length) = plain_name(rest, ']')
-    {
-        return Ok((Kind::Name, length));
-    }
-    if is_digit(0) || rest.starts_with('.') && is_digit(1) {
-        return Ok((Kind::Number, number(rest)?));
-    }
-    if let length @ 1.. = word(rest) {
-        let is_qualified = adjacent.is_some_and(|token| token.is("."));
-        return Ok((if is_qualified { Kind::Name } else { Kind::Word }, length));
-    }
-    if let Some(parameter) = parameter(rest) {
-        return Ok(parameter);
-    }
-    if rest.starts_with('#') || rest.starts_with("//") {
-        return Err("a sign that starts a comment in some databases");
-    }
-    if rest.starts_with('$') {
-        return Err("a dollar-quoted string");
-    }
-    let symbol = SYMBOLS.iter().find(|symbol| rest.starts_with(**symbol));
-    symbol.map(|symbol| (Kind::Symbol, symbol.len())).ok_or("an unexpected character")
+        [b'b' | b'B', b'\'', ..] => Token::SingleQuotedByteStringLiteral(unquoted(&found[1..])?),
+        [b'x' | b'X', b'\'', ..] => Token::HexStringLiteral(unquoted(&found[1..])?),
+        [_, b'\'', ..] => Token::SingleQuotedString(unquoted(&found[1..])?),
+        // `1delete` is a name for MySQL, and a number and a keyword for SQL Server.
+        [b'0'..=b'9', ..] | [b'.' | b'?' | b'$', _, ..] if rest.starts_with(is_word) => {
+            return Err("a letter directly after a number");
+        }
+        [b'0'..=b'9', ..] | [b'.', _, ..] => Token::Number(found.into(), false),
+        b"?" | b"%s" => {
+            *positional += 1;
+            Token::Placeholder(format!("${positional}"))
+        }
+        [b'?' | b'$', ..] => Token::Placeholder(format!("${}", &found[1..])),
+        [b'%', b'(', ..] => Token::Placeholder(format!(":{}", &found[2..found.len() - 2])),
+        b"<->" => Token::CustomBinaryOperator(found.into()),
+        b"@" | b":" | b"!" => return Err("an unexpected character"),
+        _ if found.trim_start_matches(['@', ':']).chars().all(is_word)
+            && found.ends_with(is_word) =>
+        {
+            if found.starts_with(':') {
+                Token::Placeholder(found.into())
+            } else {
+                Token::make_word(found, None)
+            }
+        }
+        _ if found.chars().all(|sign| "()[],;.:=<>!~+-*/%&|^@".contains(sign)) => {
+            let tokens = Tokenizer::new(&GenericDialect, found).tokenize().unwrap_or_default();
+            let [token] = tokens.try_into().map_err(|_| "an unexpected character")?;
+            token
+        }
+        _ => return Err("an unexpected character"),
+    })
 }
 
 /// A string or a name in which a doubled quote stands for a quote.
-fn quoted(rest: &str) -> Length {
-    let bytes = rest.as_bytes();
-    let quote = bytes[0];
-    if bytes.starts_with(&[quote; 3]) {
+fn unquoted(quoted: &str) -> Result<String, &'static str> {
+    let (quote, inner) = (&quoted[..1], &quoted[1..quoted.len() - 1]);
+    if inner.starts_with(quote) {
         return Err("triple quotes");
     }
-    let mut at = 1;
-    loop {
-        at += memchr::memchr(quote, &bytes[at..]).ok_or("a quote without an end")?;
-        // After an even number of backslashes, every database sees a quote here.
-        if bytes[..at].iter().rev().take_while(|byte| **byte == b'\\').count() % 2 == 1 {
-            return Err("a backslash before a quote");
-        }
-        if bytes.get(at + 1) != Some(&quote) {
-            return Ok(at + 1);
-        }
-        at += 2;
+    // After an even number of backslashes, every database sees a quote.
+    if inner.split(quote).any(|part| (part.len() - part.trim_end_matches('\\').len()) % 2 == 1) {
+        return Err("a backslash before a quote");
     }
+    Ok(inner.replace(&quote.repeat(2), quote))
 }
 
-/// A name in quotes that some databases do not know, so it must be harmless as code too.
-fn plain_name(rest: &str, close: char) -> Option<usize> {
-    let is_plain = |sign: char| sign.is_alphanumeric() || matches!(sign, '_' | ' ' | '-' | '.');
-    let end = 1 + rest[1..].find(|sign| !is_plain(sign))?;
-    let is_closed = rest[end..].starts_with(close) && !rest[end + 1..].starts_with(close);
-    (end > 1 && is_closed && !rest[..end].contains("--")).then_some(end + 1)
-}
-
-fn word(rest: &str) -> usize {
-    rest.find(|sign: char| !sign.is_alphanumeric() && sign != '_').unwrap_or(rest.len())
-}
-
-fn number(rest: &str) -> Length {
-    let bytes = rest.as_bytes();
-    let run = |from: usize, is_digit: fn(&u8) -> bool| {
-        from + bytes[from..].iter().take_while(|byte| is_digit(byte)).count()
-    };
-    let mut end = run(0, u8::is_ascii_digit);
-    if rest.starts_with("0x") {
-        end = run(2, u8::is_ascii_hexdigit);
-    } else {
-        if bytes.get(end) == Some(&b'.') {
-            end = run(end + 1, u8::is_ascii_digit);
-        }
-        match bytes[end..] {
-            [b'e' | b'E', b'0'..=b'9', ..] | [b'e' | b'E', b'+' | b'-', b'0'..=b'9', ..] => {
-                end = run(end + 2, u8::is_ascii_digit);
-            }
-            _ => {}
-        }
-    }
-    // `1delete` is a name for MySQL, and a number and a keyword for SQL Server.
-    if word(&rest[end..]) > 0 { Err("a letter directly after a number") } else { Ok(end) }
-}
-
-/// `?`, `%s`, `?1`, `$1`, `:id`, `@id`, `@@version` and `%(id)s`.
-fn parameter(rest: &str) -> Option<(Kind, usize)> {
-    let named = |from: usize| match word(&rest[from..]) {
-        0 => None,
-        length => Some((Kind::Parameter, from + length)),
-    };
-    match rest.as_bytes() {
-        [b'?' | b'$', b'0'..=b'9', ..] => Some((Kind::Parameter, 1 + number(&rest[1..]).ok()?)),
-        [b'?', ..] => Some((Kind::Positional(0), 1)),
-        [b'%', b's', ..] if word(&rest[2..]) == 0 => Some((Kind::Positional(0), 2)),
-        [b'%', b'(', ..] => {
-            let (kind, end) = named(2)?;
-            rest[end..].starts_with(")s").then_some((kind, end + 2))
-        }
-        [b'@', b'@', ..] => named(2),
-        [b':' | b'@', ..] => named(1),
-        _ => None,
-    }
+fn is_word(sign: char) -> bool {
+    sign.is_alphanumeric() || sign == '_'
 }

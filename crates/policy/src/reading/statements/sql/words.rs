@@ -1,51 +1,49 @@
-//! The keywords and functions that the SQL parser knows. Each list is sorted and in lower case.
+//! The keywords and functions that the gate knows. Each list is sorted and in lower case.
 
-/// Keywords that are no name unless they are quoted.
+/// Whether a word is in a list, in any case.
+pub(super) fn has(list: &[&str], word: &str) -> bool {
+    let lower = || word.bytes().map(|byte| byte.to_ascii_lowercase());
+    list.binary_search_by(|known| known.bytes().cmp(lower())).is_ok()
+}
+
+/// Keywords that are a name only in quotes, after a dot or after `AS`.
 #[rustfmt::skip]
 pub(super) const RESERVED: &[&str] = &[
-    "all", "alter", "and", "as", "asc", "between", "case", "create", "cross", "default", "delete",
-    "desc", "distinct", "drop", "else", "end", "except", "exec", "execute", "false", "fetch", "for",
-    "from", "full", "grant", "group", "having", "in", "inner", "insert", "intersect", "into", "is",
-    "join", "lateral", "left", "like", "limit", "natural", "not", "null", "on", "or", "order",
-    "outer", "returning", "right", "select", "set", "table", "then", "true", "union", "update",
-    "using", "values", "when", "where", "with",
+    "alter", "case", "create", "dbcc", "delete", "deny", "drop", "exec", "execute", "for", "from",
+    "grant", "insert", "into", "kill", "merge", "not", "reconfigure", "restore", "revert", "revoke",
+    "select", "set", "setuser", "shutdown", "table", "update", "updatetext", "use", "waitfor",
+    "where", "writetext",
 ];
 
-/// Names that are an alias only after `AS`: they start a clause or a statement.
+/// Names that are an alias only after `AS`: they start a clause, a hint or a statement.
 #[rustfmt::skip]
 pub(super) const NO_ALIASES: &[&str] = &[
-    "backup", "begin", "break", "checkpoint", "close", "commit", "continue", "dbcc", "deallocate",
-    "declare", "deny", "do", "go", "goto", "if", "kill", "lock", "merge", "offset", "open",
-    "output", "print", "qualify", "raiserror", "reconfigure", "refresh", "replace", "restore",
-    "return", "revert", "revoke", "rollback", "save", "setuser", "shutdown", "throw", "truncate",
-    "use", "waitfor", "while", "window",
+    "backup", "begin", "break", "checkpoint", "close", "commit", "continue", "deallocate",
+    "declare", "do", "for", "force", "go", "goto", "holdlock", "if", "ignore", "lock", "on", "open",
+    "print", "raiserror", "refresh", "replace", "return", "rollback", "save", "throw", "truncate",
+    "use", "while",
 ];
 
-/// The first words of the statements whose grammar is not checked.
+/// The first words of the statements that are neither queries nor writes of rows.
 #[rustfmt::skip]
 pub(super) const VERBS: &[&str] = &[
-    "alter", "analyze", "attach", "backup", "begin", "call", "checkpoint", "close", "cluster",
-    "comment", "commit", "copy", "create", "dbcc", "deallocate", "declare", "deny", "detach",
-    "discard", "do", "drop", "end", "exec", "execute", "fetch", "flush", "grant", "kill", "listen",
-    "load", "lock", "merge", "notify", "optimize", "pragma", "prepare", "reassign", "reconfigure",
-    "refresh", "reindex", "release", "rename", "repair", "reset", "restore", "revoke", "rollback",
-    "savepoint", "set", "shutdown", "start", "truncate", "unlock", "use", "vacuum", "waitfor",
+    "alter", "analyze", "attach", "begin", "call", "close", "comment", "commit", "copy", "create",
+    "deallocate", "declare", "deny", "discard", "drop", "end", "exec", "execute", "fetch", "flush",
+    "grant", "kill", "listen", "lock", "notify", "pragma", "prepare", "refresh", "release",
+    "rename", "reset", "revoke", "rollback", "savepoint", "set", "start", "truncate", "use",
+    "vacuum", "waitfor",
 ];
 
-/// What stands between two operands, besides `AND`, `OR` and `IS`.
+/// Words that name no table after `ON` or `TABLE`, as in `ON DELETE CASCADE`.
 #[rustfmt::skip]
-pub(super) const OPERATORS: &[&str] = &[
-    "!=", "!~", "!~*", "%", "&", "&&", "*", "+", "-", "->", "->>", "/", "<", "<->", "<<", "<=",
-    "<=>", "<>", "<@", "=", "==", ">", ">=", ">>", "@>", "@@", "^", "between", "collate", "div",
-    "escape", "glob", "ilike", "in", "like", "mod", "regexp", "rlike", "similar", "|", "~", "~*",
+pub(super) const NO_TABLES: &[&str] = &[
+    "all", "column", "commit", "conflict", "database", "delete", "function", "in", "schema",
+    "sequence", "update",
 ];
 
-/// What may follow the value of an `INTERVAL`.
-#[rustfmt::skip]
-pub(super) const TIME_UNITS: &[&str] = &[
-    "day", "days", "hour", "hours", "microsecond", "minute", "minutes", "month", "months",
-    "quarter", "second", "seconds", "to", "week", "weeks", "year", "years",
-];
+/// SQLite's pragmas that describe a table.
+pub(super) const PRAGMAS: &[&str] =
+    &["foreign_key_list", "index_list", "table_info", "table_xinfo"];
 
 /// Harmless built-in functions that return any number of rows.
 #[rustfmt::skip]
@@ -110,8 +108,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_list_is_sorted() {
-        for list in [RESERVED, NO_ALIASES, VERBS, OPERATORS, TIME_UNITS, ROW_FUNCTIONS, FUNCTIONS] {
+    fn searched_lists_are_sorted() {
+        for list in [NO_ALIASES, ROW_FUNCTIONS, FUNCTIONS] {
             assert!(list.is_sorted(), "{list:?}");
         }
     }

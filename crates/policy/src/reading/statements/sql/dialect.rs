@@ -1,0 +1,236 @@
+//! Runs `sqlparser` on one statement, with the common syntax of all databases and with limits.
+//!
+//! Invariant: the parser's time is linear in the text, and its tree is shallow enough to be walked,
+//! printed and dropped by recursion.
+
+use std::any::TypeId;
+use std::cell::Cell;
+
+use sqlparser::ast::{Expr, Statement};
+use sqlparser::dialect::{Dialect, GenericDialect, MsSqlDialect, MySqlDialect, PostgreSqlDialect};
+use sqlparser::keywords::Keyword;
+use sqlparser::parser::{Parser, ParserError};
+use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Word};
+use types::limits::{SQL_CHAIN_MAX, SQL_DEPTH_MAX};
+
+use super::tokens::Piece;
+use super::{SYNTAX, SqlError, words};
+
+const TOO_DEEP: &str = "too many levels of nesting";
+
+/// How often the parser may come back to one token. Its backtracking is otherwise exponential.
+const ATTEMPTS_MAX: u8 = 16;
+
+/// Parses the tokens between two semicolons. In the tree, [`position`] finds them again.
+pub(super) fn parse(pieces: &[Piece<'_>]) -> Result<Statement, SqlError> {
+    let is_at = |at: usize, words: &[&str]| pieces.get(at).is_some_and(|piece| piece.is(words));
+    let base = if is_at(0, &["delete"]) && !is_at(1, &["from"]) && is_at(2, &["from", ","]) {
+        TypeId::of::<MySqlDialect>()
+    } else if is_at(0, &["alter", "create"]) && is_at(1, &["role"]) {
+        TypeId::of::<PostgreSqlDialect>()
+    } else if is_at(0, &["declare"]) {
+        TypeId::of::<MsSqlDialect>()
+    } else {
+        TypeId::of::<GenericDialect>()
+    };
+    let dialect = Common {
+        base,
+        has_insert_alias: is_at(0, &["insert"]) && (is_at(3, &["as"]) || is_at(5, &["as"])),
+        attempts: vec![Cell::new(0); pieces.len()],
+        links: Cell::new(0),
+        exceeded: Cell::new(None),
+    };
+    let mut depth = 0_usize;
+    // The library neither limits every recursion nor counts these chains.
+    for (at, piece) in pieces.iter().enumerate() {
+        depth = (depth + usize::from(piece.is(&["("]))).saturating_sub(piece.is(&[")"]).into());
+        if depth > SQL_DEPTH_MAX {
+            return Err(SqlError { what: TOO_DEEP, offset: piece.offset });
+        }
+        if piece.is(&["union", "except", "intersect", "minus", "pivot", "unpivot"])
+            || piece.is(&["]"]) && is_at(at + 1, &["["])
+        {
+            dialect.link();
+        }
+    }
+    // The statement, its query, the outermost expression and a type in it take four levels.
+    let parser = Parser::new(&dialect).with_recursion_limit(SQL_DEPTH_MAX + 4);
+    let mut parser = parser.with_tokens_with_locations(adapted(pieces));
+    let parsed = if is_at(0, &["table"]) {
+        parser.parse_query().map(Statement::Query)
+    } else {
+        parser.parse_statement()
+    };
+    let what = match (dialect.exceeded.get(), parsed) {
+        (Some(what), _) => what,
+        (None, Ok(statement)) if parser.peek_token_ref().token == Token::EOF => {
+            return Ok(statement);
+        }
+        (None, Err(ParserError::RecursionLimitExceeded)) => TOO_DEEP,
+        (None, _) => SYNTAX,
+    };
+    let piece = pieces.get(parser.index()).or(pieces.last());
+    Err(SqlError { what, offset: piece.map_or(0, |piece| piece.offset) })
+}
+
+/// The tokens with their positions, and with the common syntax that the library lacks rewritten.
+fn adapted(pieces: &[Piece<'_>]) -> Vec<TokenWithSpan> {
+    let is_value = |next: &Piece<'_>| {
+        matches!(next.token, Token::Number(..) | Token::Placeholder(_))
+            || next.text.starts_with(['\'', '(', '-', '@'])
+    };
+    let has_using = |rest: &[Piece<'_>]| {
+        let end = rest.iter().find(|it| it.is(&["using", ",", "convert", "try_convert"]));
+        end.is_some_and(|end| end.is(&["using"]))
+    };
+    let mut tokens = Vec::new();
+    for (at, piece) in pieces.iter().enumerate() {
+        let follows = |words| pieces[..at].last().is_some_and(|previous| previous.is(words));
+        let location = Location::new(1, at as u64 + 1);
+        let mut push =
+            |token| tokens.push(TokenWithSpan::new(token, Span::new(location, location)));
+        let word =
+            |keyword| Token::Word(Word { value: piece.text.into(), quote_style: None, keyword });
+        match piece.token {
+            // The library would take these for the name of the table.
+            _ if piece.is(&["low_priority", "ignore"])
+                && follows(&["update", "delete", "low_priority"]) => {}
+            // These have the grammar of a keyword that the library knows.
+            _ if piece.is(&["glob"]) && !follows(&["."]) => push(word(Keyword::LIKE)),
+            _ if piece.is(&["index", "indexes", "keys"]) && follows(&["show"]) => {
+                push(word(Keyword::COLUMNS));
+            }
+            // This is also a common name of a column.
+            _ if piece.is(&["interval"]) && !pieces.get(at + 1).is_some_and(is_value) => {
+                push(word(Keyword::NoKeyword));
+            }
+            // The library would take the value in SQL Server's `CONVERT(int, f())` for a type.
+            _ if piece.is(&["convert", "try_convert"]) && !has_using(&pieces[at + 1..]) => {
+                push(word(Keyword::NoKeyword));
+            }
+            // In `IN %s`, the driver writes the parentheses.
+            Token::Placeholder(_) if follows(&["in"]) => {
+                [Token::LParen, piece.token.clone(), Token::RParen].into_iter().for_each(push);
+            }
+            _ => push(piece.token.clone()),
+        }
+    }
+    tokens
+}
+
+/// The position among the statement's tokens of the one that has this span.
+pub(super) fn position(span: Span) -> Option<usize> {
+    usize::try_from(span.start.column).ok()?.checked_sub(1)
+}
+
+/// One dialect for PostgreSQL, MySQL, SQLite and SQL Server.
+#[derive(Debug)]
+struct Common {
+    /// The library has some syntax only for its own dialects, such as `DELETE a FROM a JOIN b`.
+    base: TypeId,
+    /// `INSERT INTO t AS a`. If it were always allowed, `SET` and `OUTPUT` would be aliases.
+    has_insert_alias: bool,
+    /// For each token, how often an expression or a table was tried there.
+    attempts: Vec<Cell<u8>>,
+    /// Operators that continue a chain. Each makes the tree one level deeper.
+    links: Cell<usize>,
+    /// The limit that was exceeded. The library may drop an error and try something else.
+    exceeded: Cell<Option<&'static str>>,
+}
+
+impl Common {
+    fn link(&self) {
+        self.links.set(self.links.get() + 1);
+        if self.links.get() > SQL_CHAIN_MAX {
+            self.exceeded.set(Some("too many operators"));
+        }
+    }
+
+    fn attempt(&self, parser: &Parser<'_>) {
+        match self.attempts.get(parser.index()) {
+            Some(attempts) if attempts.get() < ATTEMPTS_MAX => attempts.set(attempts.get() + 1),
+            Some(_) => self.exceeded.set(Some(TOO_DEEP)),
+            None => {}
+        }
+    }
+
+    fn stop(&self) -> Option<Result<Expr, ParserError>> {
+        self.exceeded.get().map(|_| Err(ParserError::RecursionLimitExceeded))
+    }
+}
+
+/// SQL Server needs no semicolon between statements, so without `AS` no verb is an alias.
+fn may_be_alias(parser: &Parser<'_>) -> bool {
+    let Token::Word(word) = &parser.get_current_token().token else { return false };
+    word.quote_style.is_some() || !words::has(words::NO_ALIASES, &word.value)
+}
+
+macro_rules! enable {
+    ($($feature:ident)*) => { $(fn $feature(&self) -> bool { true })* };
+}
+
+impl Dialect for Common {
+    fn dialect(&self) -> TypeId {
+        self.base
+    }
+
+    // The parser gets tokens, so it never asks these two.
+    fn is_identifier_start(&self, _: char) -> bool {
+        false
+    }
+
+    fn is_identifier_part(&self, _: char) -> bool {
+        false
+    }
+
+    fn parse_prefix(&self, parser: &mut Parser<'_>) -> Option<Result<Expr, ParserError>> {
+        self.attempt(parser);
+        self.stop()
+    }
+
+    fn parse_infix(
+        &self,
+        _: &mut Parser<'_>,
+        left: &Expr,
+        _: u8,
+    ) -> Option<Result<Expr, ParserError>> {
+        if !matches!(left, Expr::Value(_) | Expr::Identifier(_) | Expr::CompoundIdentifier(_)) {
+            self.link();
+        }
+        self.stop()
+    }
+
+    fn is_table_factor(&self, keyword: &Keyword, parser: &mut Parser<'_>) -> bool {
+        self.attempt(parser);
+        // In `UPDATE TOP (5) t`, the library would take the table for an alias.
+        let is_top = *keyword == Keyword::TOP && parser.peek_token_ref().token == Token::LParen;
+        !is_top && self.stop().is_none() && GenericDialect.is_table_factor(keyword, parser)
+    }
+
+    fn is_column_alias(&self, keyword: &Keyword, parser: &mut Parser<'_>) -> bool {
+        may_be_alias(parser) && GenericDialect.is_column_alias(keyword, parser)
+    }
+
+    fn is_table_alias(&self, keyword: &Keyword, parser: &mut Parser<'_>) -> bool {
+        may_be_alias(parser) && GenericDialect.is_table_alias(keyword, parser)
+    }
+
+    fn supports_insert_table_alias(&self) -> bool {
+        self.has_insert_alias
+    }
+
+    enable! {
+        allow_extract_custom allow_extract_single_quotes supports_add_column_if_not_exists
+        supports_alter_column_position supports_alter_column_type_using
+        supports_array_typedef_with_brackets supports_bitwise_shift_operators
+        supports_comma_separated_set_assignments supports_comma_separated_trim supports_comment_on
+        supports_create_index_with_clause supports_create_table_select supports_cte_materialization
+        supports_data_type_signed_suffix supports_explain_with_utility_options
+        supports_filter_during_aggregation supports_group_by_expr supports_group_by_with_modifier
+        supports_insert_set supports_is_operator supports_limit_comma supports_listen_notify
+        supports_order_by_all supports_parens_around_table_factor supports_set_names
+        supports_set_stmt_without_operator supports_singular_value_keyword
+        supports_start_transaction_modifier supports_table_hints supports_table_inheritance_markers
+        supports_update_order_by
+    }
+}
