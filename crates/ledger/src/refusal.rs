@@ -469,7 +469,7 @@ pub enum Refusal {
     Retention(#[n(0)] RetentionRefusal),
     /// Its target has no rows to read.
     #[n(49)]
-    #[error("{id} has a target without rows, so there is no preview")]
+    #[error("{id} has no records that can be read at its target, to preview or to roll back")]
     NoRows {
         /// Which.
         #[n(0)]

@@ -49,6 +49,42 @@ pub struct GateCondition {
     pub message: Option<String>,
 }
 
+/// What a gate says about the records of its payloads, so that nothing is left to the reader.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct RecordDeclaration {
+    /// Line, from 1.
+    #[n(0)]
+    pub line: u32,
+    /// `records`: the items or members at this dot path are the records, and nothing else is.
+    #[n(1)]
+    pub path: Option<String>,
+    /// `one_record`: every payload is one record.
+    #[n(2)]
+    pub is_one: bool,
+    /// `parts`: nothing at these dot paths is a record.
+    #[n(3)]
+    pub parts: Vec<String>,
+    /// `keys`: columns besides `id` of which one value identifies one row.
+    #[n(4)]
+    pub keys: Vec<String>,
+}
+
+impl RecordDeclaration {
+    /// The keys of a gate that declare records.
+    pub const KEYS: [&str; 4] = ["records", "one_record", "parts", "keys"];
+
+    /// Declares nothing.
+    pub const NONE: &Self =
+        &Self { line: 0, path: None, is_one: false, parts: Vec::new(), keys: Vec::new() };
+
+    /// The first of its keys that the document has.
+    #[must_use]
+    pub fn key(&self) -> &'static str {
+        let has = [self.path.is_some(), self.is_one, !self.parts.is_empty()];
+        Self::KEYS[has.iter().position(|has| *has).unwrap_or(3)]
+    }
+}
+
 /// An entry of `lists`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct NamedList {

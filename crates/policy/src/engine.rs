@@ -12,6 +12,7 @@ use types::{Digest, Proposal, codec};
 
 use crate::conditions::{Declarations, Evaluator, Expression};
 use crate::coverage::{Coverage, coverage};
+use crate::declared::RecordDeclaration;
 use crate::expressions::{RuleExpressions, Watchers};
 use crate::facts::{Applies, Evidence, Facts, Finding, ScopeFacts, ScopeRef};
 use crate::near::{self, NearMatch, WatchedNames};
@@ -129,17 +130,24 @@ impl Engine {
         let sent = subject.metadata.and_then(|metadata| metadata.get("environment"));
         let sent = sent.and_then(Value::as_str);
         let environment = declared.or(sent);
+        let declared =
+            |scope: &ScopeRef| Some((*scope, view.as_declared(self.set.records(*scope)?)));
+        let declared: Vec<_> = coverage.scopes.iter().filter_map(declared).collect();
         let evaluator = Evaluator::new(&self.declarations, &view, subject.inputs);
         let scopes = coverage.scopes.len() + near.len();
         let (mut findings, mut digests) = (Vec::with_capacity(scopes), Vec::with_capacity(scopes));
         let (mut needs_evidence, mut uses_before) = (false, false);
         for scope in &coverage.scopes {
             let Some(in_force) = self.in_force(*scope, environment) else { continue };
-            findings.push(self.scope_facts(*scope, &in_force, &view, &evaluator));
+            let own = declared.iter().find(|(gate, _)| gate == scope).map_or(&view, |(_, own)| own);
+            evaluator.use_view(own);
+            findings.push(self.scope_facts(*scope, &in_force, own, &evaluator));
             digests.push(in_force.ready.digest);
             needs_evidence |= in_force.ready.needs_evidence;
             uses_before |= in_force.ready.wants_rows;
         }
+        evaluator.use_view(&view);
+        let counting = self.counting_view(&view, &declared, &findings);
         let evidence = self.evidence(evaluator, &proposal.destination, needs_evidence);
         let required = self.required_profiles(&findings);
         let wants_rows = !subject.has_rows && (uses_before || self.wants_rows(&findings));
@@ -165,14 +173,14 @@ impl Engine {
             policy_version: self.version,
             set_digest: self.set.digest,
             rules_digest,
-            record_count: view.count,
+            record_count: counting.count,
             claimed_count: proposal.record_count_claim,
             covered: is_covered,
             peer_uncovered: proposal.peer_spelling && proposal.policy.is_none() && !is_covered,
             trigger_unmatched: coverage.trigger_unmatched,
             policy_missing,
-            risk: risk::score(proposal, &view),
-            payload_fault: view.fault,
+            risk: risk::score(proposal, counting),
+            payload_fault: view.texts.fault.clone(),
             profile_fault: profiles::fault(proposal, subject.metadata, &required),
             wants_rows,
             findings,
@@ -181,7 +189,25 @@ impl Engine {
             shape: None,
             environment: sent.filter(|name| name.len() <= ENVIRONMENT_CHARS_MAX).map(Into::into),
             evidence,
+            counted: counting.counted(),
         }
+    }
+
+    /// The view whose count is that of the intent: the highest among the gates that apply and
+    /// declare their records, and among the scopes that limit the count without a declaration.
+    fn counting_view<'v>(
+        &self,
+        plain: &'v View<'v>,
+        declared: &'v [(ScopeRef, View<'v>)],
+        scopes: &[ScopeFacts],
+    ) -> &'v View<'v> {
+        let applying = scopes.iter().filter(|scope| scope.applies != Some(Applies::No));
+        let views = applying.filter(|_| !declared.is_empty()).filter_map(|scope| {
+            let own = declared.iter().find(|(gate, _)| *gate == scope.scope).map(|(_, own)| own);
+            let mut rules = self.rules(std::slice::from_ref(scope));
+            own.or_else(|| rules.any(|rule| rule.kind.count_path() == Some(None)).then_some(plain))
+        });
+        views.max_by_key(|view| view.count.unwrap_or(u64::MAX)).unwrap_or(plain)
     }
 
     /// What expressions have seen, and the marks that the intent leaves for order rules.
@@ -350,8 +376,8 @@ impl ListContext<'_> {
         }
     }
 
-    /// Covers all that decides: the rules, the gate's `when`, and the lists and look-ups that they
-    /// name. A message decides nothing.
+    /// Covers all that decides: the rules, the gate's `when` and its declaration of records, and
+    /// the lists and look-ups that they name. A message decides nothing.
     fn digest(
         &self,
         rules: &[Rule],
@@ -373,6 +399,9 @@ impl ListContext<'_> {
         parts.push(environment.unwrap_or_default().as_bytes());
         parts.extend(encoded.iter().map(Vec::as_slice));
         parts.extend(self.set.when(self.scope).map(|when| when.source.as_bytes()));
+        let declared = self.set.records(self.scope).cloned();
+        let declared = declared.map(|one| codec::encode(&RecordDeclaration { line: 0, ..one }));
+        parts.extend(declared.as_deref());
         let definitions = expressions.iter().flat_map(|one| self.declarations.definitions_of(one));
         parts.extend(definitions.collect::<BTreeSet<_>>());
         Digest::of_parts(&parts)

@@ -76,6 +76,9 @@ pub struct Facts {
     /// What expressions saw besides the payload; `None` unless a rule of feature level 8 applies.
     #[n(18)]
     pub evidence: Option<Box<Evidence>>,
+    /// How [`Facts::record_count`] came about, unless the payload is simply one record.
+    #[n(19)]
+    pub counted: Option<String>,
 }
 
 /// What the rules of an intent depend on, besides its payload and the ledger.

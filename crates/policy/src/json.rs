@@ -10,13 +10,15 @@
 mod numbers;
 pub(crate) mod place;
 mod read;
+mod size;
 
 use core::fmt::{self, Write as _};
 
 use serde_json::{Map, Value};
 
-pub use numbers::{plain_number, text_with_plain_numbers, with_plain_numbers};
+pub use numbers::{digest_with_plain_numbers, plain_number, text_with_plain_numbers};
 pub use read::{parse, parse_str};
+pub(crate) use size::Size;
 
 /// Why a text is not JSON that the gate judges.
 #[derive(Debug, Clone, PartialEq, Eq)]

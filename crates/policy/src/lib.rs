@@ -63,6 +63,8 @@ pub mod profiles;
 #[cfg(feature = "parse")]
 mod reading;
 #[cfg(feature = "parse")]
+mod recipients;
+#[cfg(feature = "parse")]
 mod risk;
 #[cfg(feature = "parse")]
 mod shell;

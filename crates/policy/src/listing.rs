@@ -2,6 +2,7 @@
 //!
 //! Promise: records are in the order of the payload, so pages of one payload fit together. Prose
 //! and other texts within a field are shown as they were sent.
+//! Bound: what is too large to be shown value by value is shown in the text of the whole payload.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -9,18 +10,29 @@ use std::ops::Range;
 
 use serde_json::{Map, Value};
 use types::Reason;
-use types::limits::HITS_MAX;
+use types::limits::{HITS_MAX, RECORDS_MAX};
 
+use crate::declared::RecordDeclaration;
 use crate::diff::is_same;
+use crate::json::Size;
 use crate::payload::Payload;
 use crate::reading::names::Name;
 use crate::reading::sent::Originals;
-use crate::reading::{Reading, fields, frames, records};
+use crate::reading::{Reading, Tally, fields, frames, records};
 use crate::rules::RuleKind;
 use crate::set::PolicySet;
 use crate::text::path::{Path, is_missing};
 use crate::text::tokens::{Pattern, Scanner};
 use crate::text::walk;
+
+/// The values and the members of a record that is listed.
+const RECORD_VALUES_MAX: usize = 10_000;
+const RECORD_MEMBERS_MAX: usize = 2_500;
+/// The names of its fields may be this long together, plus a multiple of its own size.
+const NAMES_BYTES_BASE: usize = 1024;
+const NAMES_BYTES_PER_BYTE: usize = 4;
+/// The values around the records that are shown as JSON.
+const REST_VALUES_MAX: usize = 20_000;
 
 /// Some records of a payload.
 #[derive(Debug, Default, PartialEq)]
@@ -30,6 +42,7 @@ pub struct Listing {
     /// Those that were asked for.
     pub records: Vec<Record>,
     /// The payload without its listed records, with encoded data decoded; null if nothing is left.
+    /// If that or a record is too large, it is the whole payload as a text.
     pub rest: Value,
 }
 
@@ -127,13 +140,20 @@ pub fn visit(
     let (value, opened) = (&*reading.value, &reading.texts.opened);
     let originals = Originals::of(value, opened.iter().filter(|opened| opened.is_lossy));
     let (mut listing, mut listed) = (Listing::default(), BTreeSet::new());
-    records::visit(value, &originals, &mut |record, path| {
-        if reading.records.listed > 0 {
+    let tally = Tally::new(value, &reading.texts, RecordDeclaration::NONE);
+    let mut is_complete = true;
+    records::visit(value, (&originals, RecordDeclaration::NONE), &mut |record, path| {
+        if listing.total as u64 >= RECORDS_MAX || !is_listable(record) {
+            // A payload that is one thing is shown in the rest anyway.
+            is_complete &= tally.found.is_none();
+            return;
+        }
+        if tally.found.is_some() {
             listed.insert(core::ptr::from_ref(record));
         } else {
             let tells = |field: &Field| field.clears || field.before.is_some();
             let is_change = || Record::of(record, path, &originals).fields.iter().any(tells);
-            if reading.gap().is_some() || !record.is_object() || !is_change() {
+            if tally.gap.is_some() || !record.is_object() || !is_change() {
                 return;
             }
         }
@@ -142,8 +162,32 @@ pub fn visit(
         }
         listing.total += 1;
     });
-    listing.rest = without(value, &listed, &originals).0.unwrap_or_default();
+    listing.rest = if is_complete && unlisted_values(value, &listed) <= REST_VALUES_MAX {
+        without(value, &listed, &originals).0.unwrap_or_default()
+    } else {
+        match payload {
+            Payload::Text(text) => text.as_str().into(),
+            Payload::Json(sent) => sent.to_string().into(),
+            Payload::Absent | Payload::Reference(_) => Value::Null,
+        }
+    };
     listing
+}
+
+fn is_listable(record: &Value) -> bool {
+    let size = Size::new(record);
+    size.values <= RECORD_VALUES_MAX
+        && size.members <= RECORD_MEMBERS_MAX
+        && size.path_bytes <= NAMES_BYTES_BASE + NAMES_BYTES_PER_BYTE * size.bytes
+}
+
+fn unlisted_values(value: &Value, listed: &BTreeSet<*const Value>) -> usize {
+    if listed.contains(&core::ptr::from_ref(value)) {
+        return 0;
+    }
+    let mut count = 1;
+    walk::children(value, &Path::Root, &mut |child, _| count += unlisted_values(child, listed));
+    count
 }
 
 impl Record {
@@ -290,5 +334,20 @@ mod tests {
         let page = list(&Payload::Json(json!({"ids": [101, 102, 103]})), 1..2);
         assert_eq!((page.total, shown(&page).as_str()), (3, "102"));
         assert_eq!(page.records[0].path, "$.ids[1]");
+    }
+
+    #[test]
+    fn oversized_parts_are_shown_as_the_text_of_the_payload() {
+        let fields = |count| (1..=count).map(|at| ("f".repeat(at), json!(""))).collect::<Value>();
+        let cases = [
+            (json!({ "records": [{ "id": 1 }, { "id": 2, "k".repeat(999): fields(20) }] }), 1),
+            (json!({ "ids": vec![1; 100_001] }), 100_000),
+            (json!({ "id": vec![1; REST_VALUES_MAX], "n": vec![2; REST_VALUES_MAX] }), 20_000),
+        ];
+        for (payload, total) in cases {
+            let listing = list(&Payload::Json(payload.clone()), 0..1);
+            assert_eq!(listing.total, total);
+            assert_eq!(listing.rest.as_str(), Some(payload.to_string().as_str()));
+        }
     }
 }

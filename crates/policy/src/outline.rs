@@ -11,11 +11,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use types::Digest;
 
+use crate::declared::RecordDeclaration;
 use crate::facts::Shape;
+use crate::json;
 use crate::listing::Placeholders;
 use crate::payload::Payload;
 use crate::reading::sent::Originals;
-use crate::reading::{Reading, records};
+use crate::reading::{Reading, Tally, records};
+use crate::text::path::Path;
 
 /// The path of the metadata.
 const METADATA: &str = "(metadata)";
@@ -26,6 +29,8 @@ const FURTHER: &str = "(further fields)";
 const LARGE: &str = "(large payload)";
 /// Characters of a path or a value that are shown.
 const CHARS_SHOWN: usize = 80;
+/// A payload with more different paths has a shape of its own: each path may take a kilobyte.
+const PATHS_MAX: usize = 5_000;
 
 /// What a payload looks like.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -99,6 +104,13 @@ struct Values<'v> {
     largest: Option<(u64, &'v Value)>,
 }
 
+/// What was added to an outline so far.
+#[derive(Default)]
+struct Added {
+    values: usize,
+    paths: usize,
+}
+
 type Records = BTreeSet<*const Value>;
 
 impl Outline {
@@ -112,6 +124,13 @@ impl Outline {
             outline.list(fields, "");
             outline
         })
+        .unwrap_or_else(|| Self::oversized(payload, metadata))
+    }
+
+    fn oversized(payload: &Payload, metadata: Option<&Value>) -> Self {
+        let bytes = payload.canonical_bytes().unwrap_or_default();
+        let metadata = metadata.map(json::canonical).unwrap_or_default();
+        Self::unread(Digest::of_parts(&[&bytes, metadata.as_bytes()]), bytes.len())
     }
 
     /// The outline of a payload that is too large to be read for a list. Its shape is its own:
@@ -132,14 +151,16 @@ impl Outline {
     #[must_use]
     pub fn shape_of(payload: &Payload, metadata: Option<&Value>) -> Shape {
         Self::read(payload, metadata, |shape, _, _| shape)
+            .unwrap_or_else(|| Self::oversized(payload, metadata).shape)
     }
 
-    /// Gives `make` the shape, the number of unfilled placeholders and the fields.
+    /// Gives `make` the shape, the number of unfilled placeholders and the fields. Returns `None`
+    /// if there are too many fields.
     fn read<T>(
         payload: &Payload,
         metadata: Option<&Value>,
         make: impl FnOnce(Shape, usize, &Fields<'_>) -> T,
-    ) -> T {
+    ) -> Option<T> {
         let reading = Reading::of(match payload {
             Payload::Absent => Cow::Owned(Value::Null),
             Payload::Text(text) | Payload::Reference(text) => Cow::Owned(text.as_str().into()),
@@ -148,22 +169,26 @@ impl Outline {
         let (value, mut listed) = (&*reading.value, Records::new());
         let originals =
             Originals::of(value, reading.texts.opened.iter().filter(|text| text.is_lossy));
-        records::visit(value, &originals, &mut |record, _| {
-            listed.insert(core::ptr::from_ref(record));
+        let tally = Tally::new(value, &reading.texts, RecordDeclaration::NONE);
+        records::visit(value, (&originals, RecordDeclaration::NONE), &mut |record, path| {
+            // Only members are looked up.
+            if matches!(path, Path::Key(..)) {
+                listed.insert(core::ptr::from_ref(record));
+            }
         });
-        let (mut fields, mut place) = (Fields::default(), 0);
-        fields.add(value, &listed, &mut place);
+        let (mut fields, mut added) = (Fields::default(), Added::default());
+        fields.add(value, &listed, &mut added)?;
         if let Some(metadata) = metadata {
-            fields.within.entry(Step::Metadata).or_default().add(metadata, &listed, &mut place);
+            fields.within.entry(Step::Metadata).or_default().add(metadata, &listed, &mut added)?;
         }
-        let is_counted = reading.gap().is_none()
-            && reading.records.unnamed.any.is_none()
+        let is_counted = tally.gap.is_none()
+            && tally.unnamed.any.is_none()
             && !matches!(payload, Payload::Reference(_) | Payload::Absent);
         // A broken mail is not decided with the good ones, nor covered by their standing approval.
         let placeholders = Placeholders::default().find(value).len();
         let digest = fields.digest();
         let digest = if placeholders == 0 { digest } else { Digest::of_parts(&[b"?", &digest.0]) };
-        make(Shape { fields: digest, is_counted }, placeholders, &fields)
+        Some(make(Shape { fields: digest, is_counted }, placeholders, &fields))
     }
 
     fn list(&mut self, fields: &Fields<'_>, path: &str) {
@@ -230,17 +255,21 @@ fn size(value: &Value) -> Option<u64> {
 }
 
 impl<'v> Fields<'v> {
-    fn add(&mut self, value: &'v Value, listed: &Records, place: &mut usize) {
+    fn add(&mut self, value: &'v Value, listed: &Records, added: &mut Added) -> Option<()> {
+        added.paths += usize::from(self.within.is_empty() && self.values.is_none());
+        if added.paths > PATHS_MAX {
+            return None;
+        }
         let mut has_fields = false;
         for (step, within) in steps(value, listed) {
             has_fields = true;
-            self.within.entry(step).or_default().add(within, listed, place);
+            self.within.entry(step).or_default().add(within, listed, added)?;
         }
         if has_fields {
-            return;
+            return Some(());
         }
-        *place += 1;
-        let new = Values { place: *place, first: value, other: None, largest: None };
+        added.values += 1;
+        let new = Values { place: added.values, first: value, other: None, largest: None };
         let values = self.values.get_or_insert(new);
         if values.other.is_none() && values.first != value {
             values.other = Some(value);
@@ -249,6 +278,7 @@ impl<'v> Fields<'v> {
         if size > values.largest.map(|(size, _)| size) {
             values.largest = size.map(|size| (size, value));
         }
+        Some(())
     }
 
     fn visit(&self, path: &str, each: &mut impl FnMut(&str, Values<'v>)) {
@@ -359,6 +389,15 @@ mod tests {
         for (payload, is_counted) in cases {
             assert_eq!(of(payload.clone()).shape.is_counted, is_counted, "{payload}");
         }
+    }
+
+    #[test]
+    fn payload_with_too_many_paths_has_its_own_shape() {
+        let wide = |n: u8| (0..PATHS_MAX).map(|at| (format!("f{at}"), json!([[n]]))).collect();
+        let outline = of(wide(1));
+        assert!(outline.fields.is_empty() && !outline.shape.is_counted);
+        assert_eq!(outline.shape, Outline::shape_of(&Payload::Json(wide(1)), None));
+        assert_ne!(outline.shape, of(wide(2)).shape);
     }
 
     #[test]

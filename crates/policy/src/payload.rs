@@ -6,16 +6,18 @@
 //! Invariant: what cannot be read is never treated as harmless: it has no count and no text.
 
 use std::borrow::Cow;
+use std::rc::Rc;
 
 use serde_json::Value;
 use types::{AgentId, Digest, LogTime, LookupAnswer, NamespaceId, PayloadKind, Proposal};
 
+use crate::declared::RecordDeclaration;
 use crate::json;
 use crate::reading::encoded::{DataUri, Decoded};
 use crate::reading::files::data_file;
 use crate::reading::frames::Unnamed;
-use crate::reading::sent::{Opened, Originals};
-use crate::reading::{Gap, Reading, fields};
+use crate::reading::sent::Originals;
+use crate::reading::{Gap, Reading, Tally, Texts, fields};
 use crate::text::path::{KeptPath, canonical_key, is_missing, lookup};
 
 /// An intent as the edge knows it.
@@ -185,13 +187,13 @@ pub(crate) struct View<'a> {
     pub(crate) now: LogTime,
     /// The agent's own count.
     pub(crate) claim: Option<u64>,
-    /// Records counted: at least so many if there is a gap; `None` if there is nothing to count.
+    /// What its gate declares about records.
+    pub(crate) declared: &'a RecordDeclaration,
+    /// See [`Tally::count`].
     pub(crate) count: Option<u64>,
-    /// What was counted, and where.
+    /// See [`Tally::found`].
     pub(crate) found: Option<String>,
-    /// The place of the list that has all records, if one has.
-    pub(crate) only_list: Option<String>,
-    /// What leaves the count open.
+    /// See [`Tally::gap`].
     pub(crate) gap: Option<Gap>,
     /// Where fields cannot be read.
     pub(crate) unread: Option<Gap>,
@@ -199,10 +201,8 @@ pub(crate) struct View<'a> {
     pub(crate) unnamed: Unnamed,
     /// The payload as it was sent.
     pub(crate) sent: &'a Payload,
-    /// Its texts that were replaced by what they hold.
-    pub(crate) opened: Vec<Opened>,
-    /// Why a text that looks like JSON must not be judged as plain text.
-    pub(crate) fault: Option<String>,
+    /// What was found in its texts.
+    pub(crate) texts: Rc<Texts>,
     /// Whether a text or a name in it is about something sensitive, where its reading found out.
     pub(crate) is_sensitive: Option<bool>,
 }
@@ -229,15 +229,14 @@ impl<'a> View<'a> {
             has_rows: subject.has_rows,
             now: subject.inputs.now,
             claim: subject.proposal.record_count_claim,
+            declared: RecordDeclaration::NONE,
             count: None,
             found: None,
-            only_list: None,
             gap: None,
             unread: None,
             unnamed: Unnamed::default(),
             sent: subject.payload,
-            opened: Vec::new(),
-            fault: None,
+            texts: Rc::default(),
             is_sensitive: None,
         };
         match subject.payload {
@@ -247,6 +246,52 @@ impl<'a> View<'a> {
             Payload::Json(value) => view.take(Reading::of(Cow::Borrowed(value))),
         }
         view
+    }
+
+    /// The same payload, counted as a gate declares.
+    pub(crate) fn as_declared<'v>(&'v self, declared: &'v RecordDeclaration) -> View<'v> {
+        let (content, tally) = match &self.content {
+            Content::Json(value) => {
+                (Content::Json(Cow::Borrowed(&**value)), Tally::new(value, &self.texts, declared))
+            }
+            Content::Text(text) => {
+                let tally = Tally::new(&text.as_ref().into(), &self.texts, declared);
+                (Content::Text(Cow::Borrowed(&**text)), tally)
+            }
+            Content::Opaque(name) => (Content::Opaque(name), Tally::default()),
+            Content::Absent => (Content::Absent, Tally::default()),
+        };
+        View {
+            content,
+            declared,
+            count: tally.count.or(declared.is_one.then_some(1)),
+            found: tally.found,
+            gap: tally.gap,
+            // A declaration says how many records there are, not that their fields can be read.
+            unread: self.unread.clone().or(tally.unread),
+            unnamed: if declared.is_one { tally.unnamed } else { self.unnamed.clone() },
+            payload_type: self.payload_type.clone(),
+            media_type: self.media_type.clone(),
+            texts: self.texts.clone(),
+            ..*self
+        }
+    }
+
+    /// How the count came about, for people; `None` for one record that nobody has declared.
+    pub(crate) fn counted(&self) -> Option<String> {
+        let found = match (&self.found, &self.gap, self.count) {
+            (Some(found), Some(gap), _) => format!("at least {found}; {gap}"),
+            (None, Some(gap), _) => format!("unknown: {gap}"),
+            (Some(found), None, _) => found.clone(),
+            (None, None, None) => "unknown: there is nothing to count".into(),
+            (None, None, Some(0)) => "no records: the payload only reads".into(),
+            (None, None, Some(_)) if self.declared == RecordDeclaration::NONE => return None,
+            (None, None, Some(_)) => "one record".into(),
+        };
+        Some(match self.declared == RecordDeclaration::NONE {
+            true => found,
+            false => format!("{found} (the gate declares `{}`)", self.declared.key()),
+        })
     }
 
     /// The value at a dot path of the payload, else of metadata; null and "" are no values.
@@ -285,14 +330,14 @@ impl<'a> View<'a> {
     /// The texts that values of the payload were opened from.
     pub(crate) fn originals(&self) -> Originals<'_> {
         match &self.content {
-            Content::Json(value) => Originals::of(value, &self.opened),
+            Content::Json(value) => Originals::of(value, &self.texts.opened),
             _ => Originals::default(),
         }
     }
 
     /// Texts as they were sent, where opening them moved words apart.
     pub(crate) fn whole_texts(&self) -> impl Iterator<Item = (&KeptPath, &str)> {
-        let lossy = self.opened.iter().filter(|opened| opened.is_lossy);
+        let lossy = self.texts.opened.iter().filter(|opened| opened.is_lossy);
         lossy.map(|opened| (&opened.place, opened.text.as_str()))
     }
 
@@ -308,16 +353,16 @@ impl<'a> View<'a> {
     }
 
     fn take(&mut self, reading: Reading<'a>) {
-        self.gap = reading.gap().cloned();
-        self.found = reading.found();
-        let Reading { value, texts, records, is_sensitive } = reading;
-        self.count = (records.listed > 0 || self.gap.is_none()).then_some(records.listed.max(1));
-        self.only_list = records.longest.filter(|_| records.lists == 1).map(|(place, _)| place);
-        self.is_sensitive = is_sensitive;
-        self.unread = texts.unread.or(records.hidden);
-        self.unnamed = records.unnamed;
-        self.opened = texts.opened;
-        self.fault = texts.fault;
+        let Reading { value, texts, is_sensitive } = reading;
+        let tally = Tally::new(&value, &texts, self.declared);
+        Tally {
+            count: self.count,
+            found: self.found,
+            gap: self.gap,
+            unread: self.unread,
+            unnamed: self.unnamed,
+        } = tally;
+        (self.texts, self.is_sensitive) = (Rc::new(texts), is_sensitive);
         self.content = match value {
             Cow::Owned(Value::String(text)) => Content::Text(Cow::Owned(text)),
             value => Content::Json(value),
@@ -348,6 +393,26 @@ mod tests {
             assert_eq!(payload.kind(), kind, "{text:?}");
             assert_eq!(payload.payload_type().as_deref(), payload_type, "{text:?}");
         }
+    }
+
+    #[test]
+    fn payload_is_copied_only_within_the_budget() {
+        let read = |items: Value| {
+            let payload = serde_json::json!({ "items": items, "form": "a=1&b=2" });
+            let Reading { value, texts, .. } = Reading::of(Cow::Borrowed(&payload));
+            let tally = Tally::new(&value, &texts, RecordDeclaration::NONE);
+            (matches!(value, Cow::Owned(_)), tally.unread.is_some(), texts.fault.is_some())
+        };
+        let record = serde_json::json!({ "id": 12345, "name": "Ann", "email": "ann@x.example" });
+        assert_eq!(read(vec![record; 100_000].into()), (true, false, false));
+        assert_eq!(read(vec![0; 900_000].into()), (false, true, true));
+    }
+
+    #[test]
+    fn text_beyond_the_budget_is_not_parsed() {
+        let lines = |count| Payload::Text("{}\n".repeat(count));
+        assert!(crate::reading::sent::literal(&lines(10_000)).is_some());
+        assert!(crate::reading::sent::literal(&lines(100_000)).is_none());
     }
 
     #[test]

@@ -11,7 +11,7 @@ use minicbor::{Decode, Encode};
 use types::{Digest, Quota, RuleSource, SourceLocation};
 
 use crate::budgets::{AccountGroup, Budget, Window};
-use crate::declared::{GateCondition, Lookup, NamedList};
+use crate::declared::{GateCondition, Lookup, NamedList, RecordDeclaration};
 use crate::facts::ScopeRef;
 use crate::rules::RuleKind;
 
@@ -120,6 +120,9 @@ pub struct GateRules {
     /// Its rules apply only if this is true; from feature level 8 on.
     #[n(4)]
     pub when: Option<GateCondition>,
+    /// What it declares about records; from feature level 9 on.
+    #[n(5)]
+    pub records: Option<RecordDeclaration>,
 }
 
 /// One entry below `gate.resources`.
@@ -305,6 +308,13 @@ impl PolicySet {
     pub fn when(&self, scope: ScopeRef) -> Option<&GateCondition> {
         let ScopeRef::Gate(index) = scope else { return None };
         self.gates.get(index as usize)?.when.as_ref()
+    }
+
+    /// What a scope that is a gate declares about records.
+    #[must_use]
+    pub fn records(&self, scope: ScopeRef) -> Option<&RecordDeclaration> {
+        let ScopeRef::Gate(index) = scope else { return None };
+        self.gates.get(index as usize)?.records.as_ref()
     }
 
     /// The message of a rule in a scope: its own, or that of its gate's `when`.

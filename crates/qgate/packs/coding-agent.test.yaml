@@ -293,6 +293,15 @@ tests:
       - submit: { resource: claude.Bash, payload: { command: "echo 'export A=1' >> ~/.bashrc" } }
         expect: allow
 
+  - name: a subcommand must be written out
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'S=reset; git $S --hard' } }
+        expect: { decision: hold, message: not written out }
+      - submit: { resource: claude.Bash, payload: { command: 'git push {-f,origin}' } }
+        expect: { decision: hold, message: not written out }
+      - submit: { resource: claude.Bash, payload: { command: 'git -C "$DIR" push origin "$BRANCH"' } }
+        expect: allow
+
   - name: files of the project may be written, and those that control it may not
     steps:
       - submit: { resource: claude.Write, payload: { file_path: /home/ann/api/src/app.ts } }

@@ -44,6 +44,12 @@ gates:
               [\w\s.=-]* \)$"""))
 
       - require_approval_when:
+          message: The subcommand or an option is not written out, so nobody can say what this does.
+          if: |-
+            shell.exists(c, !c.literal && c.program in ["aws", "docker", "gcloud", "git", "helm", "kubectl", "terraform"]
+              && (c.subcommand.matches(r"^[$`{]") || c.args.exists(a, a.matches(r"^\{(\S*,)?-"))))
+
+      - require_approval_when:
           message: This runs code from the network. Download it, and read it first.
           if: |-
             shell.exists(d, d.program in ["curl", "wget", "base64"] && shell.exists(c,

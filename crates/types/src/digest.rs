@@ -18,6 +18,12 @@ impl Digest {
         Self(Sha256::digest(bytes).into())
     }
 
+    /// SHA-256 of the pieces as if they were one text.
+    #[must_use]
+    pub fn of_joined(pieces: impl Iterator<Item = impl AsRef<[u8]>>) -> Self {
+        Self(pieces.fold(Sha256::new(), Sha256::chain_update).finalize().into())
+    }
+
     /// SHA-256 over parts, each preceded by its length (8 bytes, big-endian), so that no two
     /// different lists of parts give the same input.
     #[must_use]

@@ -25,6 +25,11 @@ gates:
     resource: limited.sql
     policies:
       - require_approval_over: 10
+  - name: declared
+    resource: declared.sql
+    one_record: true
+    policies:
+      - require_approval_over: 10
 ";
 
 /// Tickets 1 to 10 belong to `ann`, 11 to 20 to `bob`, and each of the latter has 49 comments.
@@ -180,6 +185,32 @@ async fn a_ceiling_comes_only_from_rows_that_policy_or_people_have_seen() {
     reviewer.approve(&id, &Decision::default()).await.unwrap();
     assert_eq!(scene.asked(&id, 2).await["statement"]["rows"], 490);
     assert_eq!((scene.counts().await, scene.rows("later").await.len()), ([599, 490], 490));
+    scene.cluster.stop(&[1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_statement_with_a_filter_stays_held_or_is_judged_by_its_counted_rows() {
+    let _turn = turns::together();
+    let mut scene = Scene::new().await;
+    let reviewer = &scene.reviewers[0];
+    let delete = |filter: &str| json!({ "sql": format!("DELETE FROM tickets WHERE {filter}") });
+    let cases = [
+        // resource, filter, counted rows, reason
+        ("limited.sql", "owner = 'ann'", 10, "Record count is unknown"),
+        ("limited.sql", "owner = 'nobody'", 0, "Record count is unknown"),
+        ("declared.sql", "owner IS NULL", 580, "Record count 580 exceeds"),
+    ];
+    for (resource, filter, rows, reason) in cases {
+        let id = scene.submit(resource, delete(filter)).await;
+        assert_eq!(scene.asked(&id, 1).await["statement"]["rows"], rows, "{filter}");
+        let held = reviewer.intent(&id).await.unwrap().body;
+        assert!(held["reason_detail"].as_str().unwrap().starts_with(reason), "{held}");
+    }
+    assert_eq!(scene.counts().await, [600, 490]);
+
+    let id = scene.submit("declared.sql", delete("owner = 'ann'")).await;
+    succeeded(reviewer, &id).await;
+    assert_eq!(scene.counts().await, [590, 490]);
     scene.cluster.stop(&[1]);
 }
 

@@ -1,7 +1,7 @@
 //! When two intents are equal: an agent that retries while people decide submits several, and
 //! approving each of them would write the same several times.
 
-use policy::json::text_with_plain_numbers;
+use policy::json::{digest_with_plain_numbers, text_with_plain_numbers};
 use types::codec::encode;
 use types::{AgentId, Digest, PayloadKind, Proposal};
 
@@ -29,8 +29,8 @@ impl Sameness {
             Proposal { expires_in_ms: 0, metadata: metadata.map(plain), ..proposal.clone() };
         let as_sent = Digest::of(&encode(&(agent, &alike)));
         let json = payload.filter(|bytes| is_json(proposal, bytes));
-        let by_value = json.and_then(text_with_plain_numbers).map_or(as_sent, |plain| {
-            alike.payload_digest = Some(Digest::of(&plain));
+        let by_value = json.and_then(digest_with_plain_numbers).map_or(as_sent, |plain| {
+            alike.payload_digest = Some(plain);
             Digest::of(&encode(&(agent, &alike)))
         });
         Self { as_sent, by_value }

@@ -213,6 +213,7 @@ fn judged(
         "required_approvals": required,
         "covered": facts.covered,
         "record_count": facts.record_count,
+        "counted": facts.counted,
         "carried_out": trial.carried_out,
         "policy_version": rules.version,
         "policy_digest": set.digest.to_string(),

@@ -190,6 +190,9 @@ pub(crate) struct Row<'a> {
     resource: &'a str,
     trigger: Option<&'a str>,
     record_count: Option<u64>,
+    /// How that count came about.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    counted: Option<&'a str>,
     approval_digest: String,
     policy_version: u64,
     reason_code: &'a str,
@@ -253,6 +256,7 @@ impl<'a> Row<'a> {
             resource: &proposal.destination,
             trigger: proposal.trigger.as_deref(),
             record_count: content.record_count,
+            counted: content.counted.as_deref(),
             approval_digest: head.approval.digest.to_string(),
             policy_version: content.decision.policy_version,
             reason_code: reason_code(&content.decision),

@@ -86,16 +86,24 @@ pub(crate) fn submit_key(
         return Ok((None, None));
     };
     let digest = digest(scope, route, sent);
-    let mut plain = policy::json::with_plain_numbers(&body.value);
-    if plain.is_none() && body.value.get(CONTEXT).is_some() {
-        plain = Some(body.value.clone());
+    let with_context = body.value.get(CONTEXT).map(|_| plain_digest(&body.value).0);
+    let context = body.take(CONTEXT);
+    let (plain, as_sent) = plain_digest(&body.value);
+    if let Some(context) = context {
+        body.value[CONTEXT] = context;
     }
-    let Some(mut plain) = plain.map(|plain| JsonBody::of(plain, body.bytes)) else {
-        return Ok((Some(RequestKey { digest, body: body.digest() }), None));
-    };
-    let older = if plain.value.get(CONTEXT).is_some() { plain.digest() } else { body.digest() };
-    plain.take(CONTEXT);
-    Ok((Some(RequestKey { digest, body: plain.digest() }), Some(older)))
+    Ok((Some(RequestKey { digest, body: plain }), with_context.or(as_sent)))
+}
+
+/// The digest of a body with plain numbers, and that of the body as it was sent if it differs.
+fn plain_digest(body: &Value) -> (Digest, Option<Digest>) {
+    // A copy of the text takes a fraction of the memory of a copy of the values.
+    let text = policy::json::canonical(body);
+    let as_sent = Digest::of(text.as_bytes());
+    match policy::json::digest_with_plain_numbers(text.as_bytes()) {
+        Some(plain) => (plain, Some(as_sent)),
+        None => (as_sent, None),
+    }
 }
 
 /// Refuses an invalid key.

@@ -252,7 +252,8 @@ fn policy_routes() -> Vec<Route> {
             .answers(&[(200, "BudgetList")]),
         post("/v1/policies/simulate", simulate::simulate, "Evaluate policy without storing")
             .who(Access::Key("agent, reviewer, auditor or admin"))
-            .body("Propose"),
+            .body("Propose")
+            .answers(&[(200, "Simulation")]),
     ]
 }
 

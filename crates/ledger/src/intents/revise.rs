@@ -20,6 +20,7 @@ use crate::intents::approve::check_digest;
 use crate::intents::expired::too_late;
 use crate::intents::judge::{Judged, approval_digest, judge_revision, policy_in_force};
 use crate::intents::preview;
+use crate::intents::submit::how_counted;
 use crate::query::state;
 use crate::read::Read;
 use crate::reply::{Effect, OpenIntent, Refusal, Reply};
@@ -87,6 +88,7 @@ pub(crate) fn revise(
         },
         risk: facts.risk.clone(),
         record_count: facts.record_count,
+        counted: how_counted(ledger, facts)?,
         environment: facts.environment.clone(),
         ..before
     };

@@ -5,9 +5,10 @@
 
 use alloc::boxed::Box;
 use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
-use policy::ApprovalRule;
+use policy::{ApprovalRule, Facts};
 use types::codec::decode;
 use types::{
     AgentId, Destination, Digest, NamespaceId, Outcome, Phase, Reason, Role, RuleSource,
@@ -31,7 +32,7 @@ use crate::people::standing_use::{self, Cover};
 use crate::query::state;
 use crate::quota;
 use crate::quota::forms::QuotaEvent;
-use crate::read::Read;
+use crate::read::{Fault, Read};
 use crate::reply::{Duplicate, Effect, Refusal, Reply};
 use crate::rows::preview::RowsWanted;
 use crate::rows::{AgentRow, ApprovalState, Content, Decision, Head, IdempotencyKeyRow, KeyRow};
@@ -128,6 +129,9 @@ fn admitted(
         Cover::By(used) => Some(used).inspect(|used| used.allow(&mut content.decision)),
         Cover::None => None,
     };
+    if content.decision.outcome == Outcome::Hold {
+        content.counted = how_counted(ledger, facts)?;
+    }
     let runs_by = serving.filter(|found| found.runs_on_approval()).map(|found| found.digest);
     let standing = used.as_ref().map(|used| used.row.id);
     let new = NewIntent { content, reads_rows, bound_key, runs_by, standing };
@@ -143,6 +147,12 @@ fn admitted(
         done.events.push(Event::RollbackBegan { intent: first, rollback, by, name });
     }
     Ok(done)
+}
+
+/// How the count of some facts came about, if the cluster stores that.
+pub(super) fn how_counted(ledger: &impl Read, facts: &Facts) -> Result<Option<String>, Fault> {
+    let Some(counted) = &facts.counted else { return Ok(None) };
+    Ok((state::feature_level(ledger)? >= 9).then(|| counted.clone()))
 }
 
 /// The event that commits to the look-ups and the context of a submit, if it has any.
@@ -276,7 +286,7 @@ fn refused(command: &Submit, agent: &AgentRow, duplicate: Duplicate, by: Refused
 /// What the agent's own row forbids: a recorded block.
 fn scope_reasons(agent: &AgentRow, command: &Submit) -> Vec<Reason> {
     let mut reasons = Vec::new();
-    let mut block = |rule: &str, message: alloc::string::String| {
+    let mut block = |rule: &str, message: String| {
         reasons.push(Reason {
             source: RuleSource::System,
             rule: rule.into(),
@@ -347,6 +357,7 @@ fn content(
         decision,
         redacted: None,
         context: command.context.clone(),
+        counted: None,
     };
     (content, reads_rows)
 }

@@ -168,8 +168,18 @@ pub(crate) fn content_without_words(content: Content, redaction: Redaction) -> C
         ..proposal
     };
     let (salt, redacted) = (next(&salt), Some(redaction));
-    let (environment, context) = (None, None);
-    Content { proposal, salt, decision, risk, record_count, environment, redacted, context }
+    let (environment, context, counted) = (None, None, None);
+    Content {
+        proposal,
+        salt,
+        decision,
+        risk,
+        record_count,
+        environment,
+        redacted,
+        context,
+        counted,
+    }
 }
 
 /// The salt of later leaves about the intent. It reveals nothing of the one before.

@@ -317,6 +317,9 @@ pub struct Content {
     /// does not make the call another one.
     #[n(7)]
     pub context: Option<String>,
+    /// See [`policy::Facts::counted`]. Kept for held intents, from feature level 9 on.
+    #[n(8)]
+    pub counted: Option<String>,
 }
 
 /// The decision of policy.

@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use super::Problem;
 use super::together::unmet_together;
 use crate::approvals::ApprovalRule;
+use crate::conditions::{Declarations, Expression};
+use crate::expressions::RuleExpressions;
 use crate::rules::RuleKind;
 use crate::set::{PolicySet, Rule, RuleList};
 
@@ -65,12 +67,45 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
         .gates
         .iter()
         .filter_map(|gate| Some(("when", 8, gate.rules.document, gate.when.as_ref()?.line)));
+    let declarations = set.gates.iter().filter_map(|gate| {
+        let declared = gate.records.as_ref()?;
+        Some((declared.key(), 9, gate.rules.document, declared.line))
+    });
+    let variables = newer_variables(set).into_iter().map(|(name, at, line)| (name, 9, at, line));
     let others = quotas.chain(lists).chain(lookups).chain(conditions);
+    let others = others.chain(declarations).chain(variables);
     for (word, needed, document, line) in others.filter(|(_, needed, ..)| *needed > level) {
         let (file, message) = (set.place(document, line).file, needs_level(word, needed, level));
         problems.push(Problem { file, line, column: 1, message, nearest: None });
     }
     problems
+}
+
+/// Each use of the variables of feature level 9, with its document and line.
+fn newer_variables(set: &PolicySet) -> BTreeSet<(&'static str, u32, u32)> {
+    let declarations = Declarations::new(&set.named_lists, &set.lookups);
+    let mut found = BTreeSet::new();
+    let mut look = |expression: &Expression, document, line| {
+        let used = ["shell", "sql"].into_iter().filter(|name| expression.uses(name));
+        found.extend(used.map(|name| (name, document, line)));
+    };
+    for list in set.lists() {
+        for rule in list.all() {
+            let compiled = RuleExpressions::new(&rule.kind, &set.digest, &declarations);
+            let expressions = compiled.iter().flat_map(RuleExpressions::all);
+            expressions.for_each(|expression| look(expression, list.document, rule.line));
+            if let RuleKind::Order(order) = &rule.kind {
+                let earlier = order.same_as.iter().map(|source| declarations.compile(source));
+                earlier.for_each(|expression| look(&expression, list.document, rule.line));
+            }
+        }
+    }
+    for gate in &set.gates {
+        if let Some(when) = &gate.when {
+            look(&declarations.compile(&when.source), gate.rules.document, when.line);
+        }
+    }
+    found
 }
 
 /// The message for a key of a document that needs a higher feature level.

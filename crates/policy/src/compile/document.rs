@@ -6,9 +6,9 @@ use types::limits::{APPROVALS_MAX, QUOTA_MAX, RETAIN_PAYLOAD_DAYS_MAX};
 use super::declarations::{LISTS, LOOKUPS, read_lists, read_lookups};
 use super::expressions::read_condition;
 use super::node::Node;
-use super::report::{Report, Site};
+use super::report::{Fields, Report, Site};
 use super::rules::read_list;
-use crate::declared::{GateCondition, Lookup, NamedList, WHEN};
+use crate::declared::{GateCondition, Lookup, NamedList, RecordDeclaration, WHEN};
 use crate::set::{DocumentKind, GateRules, NamedPolicy, Quotas, ResourceEntry, RuleList};
 
 /// The contents of one document, with the positions of its names.
@@ -119,8 +119,12 @@ fn read_gates(node: &Node, document: u32, contents: &mut Contents, report: &mut 
     }
 }
 
+/// The keys of a gate.
+const GATE: &[&str] =
+    &["name", "trigger", "resource", "policies", WHEN, "records", "one_record", "parts", "keys"];
+
 fn read_gate(node: &Node, document: u32, report: &mut Report<'_>) -> Option<(GateRules, Node)> {
-    let fields = report.fields(node, &["name", "trigger", "resource", "policies", WHEN])?;
+    let fields = report.fields(node, GATE)?;
     let name_node = report.required(node, &fields, "name")?;
     let name = report.name(name_node, "the gate's name")?;
     let trigger = match fields.get("trigger") {
@@ -143,7 +147,39 @@ fn read_gate(node: &Node, document: u32, report: &mut Report<'_>) -> Option<(Gat
         }
         None => None,
     };
-    Some((GateRules { name, trigger, resource, rules, when }, name_node.clone()))
+    let records = read_declaration(&fields, report)?;
+    let records = Some(records).filter(|declared| declared != RecordDeclaration::NONE);
+    Some((GateRules { name, trigger, resource, rules, when, records }, name_node.clone()))
+}
+
+fn read_declaration(fields: &Fields<'_>, report: &mut Report<'_>) -> Option<RecordDeclaration> {
+    let mut declared = RecordDeclaration::default();
+    let nodes = RecordDeclaration::KEYS.map(|key| fields.get(key));
+    let [path, is_one, parts, keys] = nodes;
+    if let Some(node) = path {
+        declared.path = Some(report.path(node)?);
+    }
+    if let Some(node) = is_one {
+        declared.is_one = report.flag(node)?;
+    }
+    if let Some(node) = parts {
+        declared.parts = report.paths(node)?;
+    }
+    if let Some(node) = keys {
+        declared.keys = report.field_names(node)?;
+    }
+    let mut given = nodes.into_iter().flatten();
+    let first = given.next().filter(|_| declared != *RecordDeclaration::NONE);
+    declared.line = first.map_or(0, |node| node.line);
+    if let Some(other) = given.next().filter(|_| declared.path.is_some() || declared.is_one) {
+        let key = declared.key();
+        report.error(
+            other,
+            &format!("`{key}` already says what the records are; remove one of the two"),
+        );
+        return None;
+    }
+    Some(declared)
 }
 
 fn read_rules(policies: &Node, document: u32, place: &Node, report: &mut Report<'_>) -> RuleList {

@@ -80,6 +80,15 @@ impl<'a> Evaluator<'a> {
         }
     }
 
+    /// From now on `record` and `count` are those of this view of the same payload.
+    pub(crate) fn use_view(&self, view: &'a View<'a>) {
+        let other = self.variables.view.replace(view);
+        if !std::ptr::eq(other, view) {
+            // The keys of a look-up may depend on `count`.
+            self.constant.borrow_mut().clear();
+        }
+    }
+
     /// What a condition finds. One record for which it is true suffices.
     pub(crate) fn condition(&self, condition: &Expression) -> Finding {
         let (mut hits, mut is_true) = (Hits::default(), false);
@@ -135,9 +144,11 @@ impl<'a> Evaluator<'a> {
     ) -> Option<String> {
         let mut steps = Steps::new(self.variables.steps());
         let result = match fields {
-            Some(fields) => records::visit(self.variables.view, fields, &mut |record, path| {
-                run(Position { record: Some(record), item: None }, path, &mut steps)
-            }),
+            Some(fields) => {
+                records::visit(self.variables.view.get(), fields, &mut |record, path| {
+                    run(Position { record: Some(record), item: None }, path, &mut steps)
+                })
+            }
             None => run(Position::default(), &Path::Root, &mut steps),
         };
         let error = result.err();

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::payload::{Content, View};
+use crate::reading::records;
 use crate::reading::sent::Originals;
-use crate::reading::{is_bulk_header, records};
 use crate::text::path::Path;
 
 /// Sees a record, and returns why it could not be evaluated.
@@ -44,11 +44,8 @@ pub(super) fn visit(
         }
     };
     let mut visited = u64::from(!is_list);
-    if let Some((list, items)) = plain_list(view, payload) {
-        visited = items.len() as u64;
-        items.iter().enumerate().for_each(|(at, record)| show(record, &list.item(at)));
-    } else if is_list {
-        records::visit(payload, &originals, &mut |record, path| {
+    if is_list {
+        records::visit(payload, (&originals, view.declared), &mut |record, path| {
             visited += 1;
             show(record, path);
         });
@@ -61,22 +58,10 @@ pub(super) fn visit(
     }
     // The header of a table is counted, and is no record.
     let counted = view.count.unwrap_or(0);
-    if visited == 0 || visited + 1 < counted {
+    if visited == 0 && counted > 0 || visited + 1 < counted {
         return Err(format!("the payload stands for {counted} records, but lists {visited}"));
     }
     first.map_or(Ok(()), Err)
-}
-
-/// The records of the usual payload, which has them in one list of objects at its top. Each rule
-/// would otherwise search the payload for them again.
-fn plain_list<'v>(view: &View<'_>, payload: &'v Value) -> Option<(Path<'v>, &'v [Value])> {
-    let place = view.only_list.as_deref()?.strip_prefix("$.")?;
-    let (name, list) = payload.as_object()?.get_key_value(place)?;
-    let items = list.as_array().filter(|items| Some(items.len() as u64) == view.count)?;
-    // A name such as `a.b` could also be the place of a list further down.
-    let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
-        && items.iter().all(|item| item.is_object() && !is_bulk_header(item));
-    is_plain.then(|| (Path::Root.key(name), items.as_slice()))
 }
 
 /// Refuses a record that lacks a field and has it further down. `has(record.amount)` is false for

@@ -1,7 +1,7 @@
 //! The values of an expression's variables for one intent, each computed when it is first used.
 
 use std::borrow::Cow;
-use std::cell::{OnceCell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 
 use expression::{EvalError, Value as Operand};
 use serde_json::{Map, Value, json};
@@ -10,12 +10,13 @@ use types::{LookupAnswer, LookupResult};
 
 use super::amount;
 use crate::payload::{AgentView, Inputs, Payload, View};
-use crate::reading::{recipients, sent};
-use crate::{shell, sql};
+use crate::reading::sent;
+use crate::{recipients, shell, sql};
 
 /// The variables that are the same for every record of an intent.
 pub(super) struct Variables<'a> {
-    pub(super) view: &'a View<'a>,
+    /// Gates that declare their records each have a view of their own.
+    pub(super) view: Cell<&'a View<'a>>,
     pub(super) inputs: Inputs<'a>,
     payload: OnceCell<Cow<'a, Value>>,
     agent: OnceCell<Option<Value>>,
@@ -30,7 +31,7 @@ pub(super) struct Variables<'a> {
 impl<'a> Variables<'a> {
     pub(super) fn new(view: &'a View<'a>, inputs: Inputs<'a>) -> Self {
         Self {
-            view,
+            view: Cell::new(view),
             inputs,
             payload: OnceCell::new(),
             agent: OnceCell::new(),
@@ -49,7 +50,7 @@ impl<'a> Variables<'a> {
         let empty = || self.empty.get_or_init(|| Value::Object(Map::new()));
         let value = match name {
             "payload" => self.payload(),
-            "metadata" => self.view.metadata.unwrap_or_else(empty),
+            "metadata" => self.view.get().metadata.unwrap_or_else(empty),
             "context" => self.inputs.context.unwrap_or_else(empty),
             "count" => return self.count().map(Operand::from_u64).map_err(EvalError::new),
             "now" => {
@@ -60,8 +61,8 @@ impl<'a> Variables<'a> {
                 let agent = self.agent.get_or_init(|| self.inputs.agent.map(agent_value));
                 agent.as_ref().ok_or_else(|| EvalError::new("`agent` is not known here"))?
             }
-            "recipients" => known(self.recipients.get_or_init(|| recipients::of(self.view)))?,
-            "sql" => known(self.sql.get_or_init(|| sql::variable(self.view)))?,
+            "recipients" => known(self.recipients.get_or_init(|| recipients::of(self.view.get())))?,
+            "sql" => known(self.sql.get_or_init(|| sql::variable(self.view.get())))?,
             "shell" => known(self.shell.get_or_init(|| shell::variable(self.payload())))?,
             _ => return Err(EvalError::new(format!("`{name}` is not available"))),
         };
@@ -71,7 +72,7 @@ impl<'a> Variables<'a> {
     /// The payload as it was sent. A text that is JSON as a whole is that JSON.
     pub(super) fn payload(&self) -> &Value {
         self.payload.get_or_init(|| {
-            sent::literal(self.view.sent).unwrap_or_else(|| match self.view.sent {
+            sent::literal(self.view.get().sent).unwrap_or_else(|| match self.view.get().sent {
                 Payload::Absent => Cow::Owned(Value::Null),
                 Payload::Json(value) => Cow::Borrowed(value),
                 Payload::Text(text) | Payload::Reference(text) => Cow::Owned(text.as_str().into()),
@@ -104,7 +105,7 @@ impl<'a> Variables<'a> {
 
     /// The record count that `require_approval_over` sees.
     fn count(&self) -> Result<u64, String> {
-        let view = self.view;
+        let view = self.view.get();
         match &view.gap {
             Some(gap) if !gap.is_file() || view.claim.is_none() => {
                 Err(format!("`count` is unknown: {gap}"))

@@ -3,7 +3,11 @@
 //! Programs write one number in several ways: data frames `5.0` for 5, others `1e2` for 100. Where
 //! two requests are compared, and where a count is read, those are the same.
 
-use serde_json::Value;
+use std::borrow::Cow;
+use std::ops::Range;
+use std::{iter, mem};
+
+use types::Digest;
 
 use crate::text::decimal::Decimal;
 
@@ -14,18 +18,36 @@ pub fn plain_number(text: &str) -> Option<String> {
     Decimal::parse(text).map(|number| number.text())
 }
 
-/// The value with every number in its canonical spelling; `None` if all of them are.
-#[must_use]
-pub fn with_plain_numbers(value: &Value) -> Option<Value> {
-    (!is_plain(value)).then(|| plain(value))
-}
-
 /// A text of JSON with every number in its canonical spelling; `None` if all of them are. It parses
 /// nothing, so white space and the order of members stay.
 #[must_use]
 pub fn text_with_plain_numbers(text: &[u8]) -> Option<Vec<u8>> {
-    let (mut plain, mut copied) = (Vec::new(), 0);
-    let (mut at, mut in_string) = (0, false);
+    Some(plain_pieces(text)?.flat_map(Cow::into_owned).collect())
+}
+
+/// The digest of [`text_with_plain_numbers`]. It does not keep that text, in which a number such as
+/// `1e63` is many times as long.
+#[must_use]
+pub fn digest_with_plain_numbers(text: &[u8]) -> Option<Digest> {
+    plain_pieces(text).map(Digest::of_joined)
+}
+
+/// The pieces of a text with plain numbers; `None` if no number changes.
+fn plain_pieces(text: &[u8]) -> Option<impl Iterator<Item = Cow<'_, [u8]>>> {
+    let first = next_respelled(text, 0)?;
+    let numbers = iter::successors(Some(first), |(last, _)| next_respelled(text, last.end));
+    let end = (text.len()..text.len(), String::new());
+    let mut copied = 0;
+    Some(numbers.chain([end]).flat_map(move |(range, number)| {
+        let before = &text[mem::replace(&mut copied, range.end)..range.start];
+        [Cow::Borrowed(before), Cow::Owned(number.into_bytes())]
+    }))
+}
+
+/// The position and the canonical spelling of the next number that has another spelling. `at` must
+/// be outside of strings.
+fn next_respelled(text: &[u8], mut at: usize) -> Option<(Range<usize>, String)> {
+    let mut in_string = false;
     while let Some(byte) = text.get(at) {
         if in_string || !matches!(byte, b'0'..=b'9' | b'-') {
             at += if in_string && *byte == b'\\' { 2 } else { 1 };
@@ -35,25 +57,11 @@ pub fn text_with_plain_numbers(text: &[u8]) -> Option<Vec<u8>> {
         let end =
             at + text[at..].iter().take_while(|byte| b"0123456789+-.eE".contains(byte)).count();
         if let Some(number) = str::from_utf8(&text[at..end]).ok().and_then(respelled) {
-            plain.extend_from_slice(&text[copied..at]);
-            plain.extend_from_slice(number.as_bytes());
-            copied = end;
+            return Some((at..end, number));
         }
         at = end;
     }
-    (copied > 0).then(|| {
-        plain.extend_from_slice(&text[copied..]);
-        plain
-    })
-}
-
-fn is_plain(value: &Value) -> bool {
-    match value {
-        Value::Number(number) => respelled(number.as_str()).is_none(),
-        Value::Array(items) => items.iter().all(is_plain),
-        Value::Object(members) => members.values().all(is_plain),
-        Value::Null | Value::Bool(_) | Value::String(_) => true,
-    }
+    None
 }
 
 /// The canonical spelling of a number that has another. Most are digits alone, and need none.
@@ -63,20 +71,6 @@ fn respelled(text: &str) -> Option<String> {
         return None;
     }
     plain_number(text).filter(|plain| plain != text)
-}
-
-fn plain(value: &Value) -> Value {
-    match value {
-        Value::Number(number) => {
-            let plain = plain_number(number.as_str()).and_then(|plain| plain.parse().ok());
-            Value::Number(plain.unwrap_or_else(|| number.clone()))
-        }
-        Value::Array(items) => items.iter().map(plain).collect(),
-        Value::Object(members) => {
-            members.iter().map(|(name, value)| (name.clone(), plain(value))).collect()
-        }
-        other => other.clone(),
-    }
 }
 
 #[cfg(test)]
@@ -98,6 +92,8 @@ mod tests {
         for (text, expected) in cases {
             let found = text_with_plain_numbers(text.as_bytes());
             assert_eq!(found.as_deref(), expected.map(str::as_bytes), "{text}");
+            let digest = found.map(|plain| Digest::of(&plain));
+            assert_eq!(digest_with_plain_numbers(text.as_bytes()), digest, "{text}");
         }
     }
 
@@ -110,8 +106,8 @@ mod tests {
             (r#""5.0""#, None),
         ];
         for (text, expected) in cases {
-            let found = with_plain_numbers(&parse_str(text).unwrap());
-            assert_eq!(found.as_ref().map(canonical).as_deref(), expected, "{text}");
+            let found = text_with_plain_numbers(canonical(&parse_str(text).unwrap()).as_bytes());
+            assert_eq!(found.as_deref(), expected.map(str::as_bytes), "{text}");
         }
     }
 }

@@ -7,6 +7,7 @@
 use core::fmt;
 
 use serde::de::{self, DeserializeSeed, MapAccess, SeqAccess, Visitor};
+use serde_json::map::Entry;
 use serde_json::{Map, Number, Value};
 use types::limits::{JSON_DEPTH_MAX, JSON_KEY_BYTES_MAX, JSON_VALUES_MAX};
 
@@ -43,7 +44,8 @@ pub fn parse(bytes: &[u8]) -> Result<Value, JsonError> {
 /// # Errors
 /// [`JsonError`] names the place.
 pub fn parse_str(text: &str) -> Result<Value, JsonError> {
-    let mut state = State { steps: Vec::new(), values: 0, strictness: false };
+    let lengths = lengths(text.as_bytes()).into_iter();
+    let mut state = State { steps: Vec::new(), lengths, values: 0, strictness: false };
     let mut deserializer = serde_json::Deserializer::from_str(text);
     let value = Strict { state: &mut state }.deserialize(&mut deserializer);
     let value = value.and_then(|value| deserializer.end().map(|()| value));
@@ -54,6 +56,53 @@ pub fn parse_str(text: &str) -> Result<Value, JsonError> {
         column: error.column().max(1),
         strictness: state.strictness,
     })
+}
+
+/// The number of entries of each list and object, in the order in which they begin.
+///
+/// A list that grows by doubling takes up to four times the memory of its items, so each is
+/// allocated once. For a text that is refused the numbers may be wrong, but their sum is bounded.
+fn lengths(text: &[u8]) -> Vec<u32> {
+    let mut lengths: Vec<u32> = Vec::with_capacity((text.len() / 16).min(128));
+    let (mut open, mut depth) = ([0; JSON_DEPTH_MAX], 0);
+    let (mut at, mut entries, mut is_first) = (0, 0, false);
+    while let Some(&byte) = text.get(at) {
+        at += 1;
+        if byte <= b' ' {
+            continue;
+        }
+        if core::mem::take(&mut is_first) && !matches!(byte, b']' | b'}') || byte == b',' {
+            entries += 1;
+            if depth == 0 || entries > JSON_VALUES_MAX {
+                break;
+            }
+            lengths[open[depth - 1]] += 1;
+        }
+        match byte {
+            b'"' => at = string_end(text, at),
+            b'[' | b'{' if depth == JSON_DEPTH_MAX || lengths.len() > entries => break,
+            b'[' | b'{' => {
+                open[depth] = lengths.len();
+                lengths.push(0);
+                (depth, is_first) = (depth + 1, true);
+            }
+            b']' | b'}' if depth <= 1 => break,
+            b']' | b'}' => depth -= 1,
+            _ => {}
+        }
+    }
+    lengths
+}
+
+/// The position after the string whose content begins at `at`.
+fn string_end(text: &[u8], mut at: usize) -> usize {
+    while let Some(step) = text.get(at..).and_then(|rest| memchr::memchr2(b'"', b'\\', rest)) {
+        if text[at + step] == b'"' {
+            return at + step + 1;
+        }
+        at += step + 2;
+    }
+    text.len()
 }
 
 /// The library's message without its own position.
@@ -73,6 +122,8 @@ enum Step {
 /// The path of the value being read; after an error it stays there.
 struct State {
     steps: Vec<Step>,
+    /// The [`lengths`] of the lists and objects that have not begun yet.
+    lengths: std::vec::IntoIter<u32>,
     /// Values begun so far.
     values: usize,
     strictness: bool,
@@ -133,11 +184,12 @@ impl<'de> DeserializeSeed<'de> for Strict<'_> {
 }
 
 impl Strict<'_> {
-    fn enter<E: de::Error>(&mut self) -> Result<(), E> {
+    /// Begins a list or an object, and returns its length.
+    fn enter<E: de::Error>(&mut self) -> Result<usize, E> {
         if self.state.steps.len() >= JSON_DEPTH_MAX {
             return Err(self.state.refuse(format!("nested deeper than {JSON_DEPTH_MAX}")));
         }
-        Ok(())
+        Ok(self.state.lengths.next().unwrap_or(0) as usize)
     }
 }
 
@@ -175,8 +227,7 @@ impl<'de> Visitor<'de> for Strict<'_> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(mut self, mut items: A) -> Result<Value, A::Error> {
-        self.enter()?;
-        let mut list = Vec::new();
+        let mut list = Vec::with_capacity(self.enter()?);
         self.state.steps.push(Step::Item(0));
         while let Some(item) = items.next_element_seed(Strict { state: &mut *self.state })? {
             list.push(item);
@@ -198,7 +249,7 @@ impl<'de> Visitor<'de> for Strict<'_> {
                 {
                     return Ok(Value::Number(number));
                 }
-                self.enter()?;
+                object = Map::with_capacity(self.enter()?);
                 first = false;
             }
             self.state.key(&key)?;
@@ -207,11 +258,13 @@ impl<'de> Visitor<'de> for Strict<'_> {
             let Some(Step::Key(key)) = self.state.steps.pop() else {
                 unreachable!("the step pushed above");
             };
-            if object.contains_key(&key) {
-                self.state.steps.push(Step::Key(key));
-                return Err(self.state.refuse("the same key twice in one object"));
-            }
-            object.insert(key, value);
+            match object.entry(key) {
+                Entry::Vacant(entry) => entry.insert(value),
+                Entry::Occupied(entry) => {
+                    self.state.steps.push(Step::Key(entry.key().clone()));
+                    return Err(self.state.refuse("the same key twice in one object"));
+                }
+            };
         }
         if first {
             self.enter()?;
@@ -246,5 +299,28 @@ impl Visitor<'_> for WrittenVisitor {
 
     fn visit_str<E: de::Error>(self, _: &str) -> Result<Written, E> {
         Ok(Written(None))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_have_no_spare_capacity() {
+        let text = r#"[ 1.5, {"a,[\"": [ ], "b\\": { }}, [[0]], "]", [1, 2, 3, 4, 5] ]"#;
+        assert_eq!(lengths(text.as_bytes()), [5, 2, 0, 0, 1, 1, 5]);
+        let value = parse_str(text).unwrap();
+        let capacities = [&value, &value[2], &value[4]].map(|it| it.as_array().unwrap().capacity());
+        assert_eq!(capacities, [5, 1, 5]);
+    }
+
+    #[test]
+    fn invalid_text_reserves_no_more_than_valid_text() {
+        for unit in [",", "[", "[]", "]", "\"\\"] {
+            let lengths = lengths(format!("[{}", unit.repeat(JSON_VALUES_MAX + 9)).as_bytes());
+            assert!(lengths.len() <= JSON_DEPTH_MAX, "{unit}");
+            assert!(lengths.iter().sum::<u32>() as usize <= JSON_VALUES_MAX, "{unit}");
+        }
     }
 }

@@ -1,17 +1,18 @@
 //! Encoded text: `data:` URIs, base64, hexadecimal digits, and character encodings.
 
-use std::borrow::Cow;
-
 use base64::Engine as _;
 use base64::alphabet::STANDARD;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use percent_encoding::percent_decode_str;
 
 /// Bytes of a media type: two names of 127 characters and the slash.
 pub(crate) const MEDIA_TYPE_BYTES_MAX: usize = 255;
 /// Shorter words are words: nothing of interest fits into them.
 const BASE64_BYTES_MIN: usize = 16;
 const LINE_BYTES_MIN: usize = 48;
+/// Encoded data of this length may hold many records. Keys, digests and signatures are shorter.
+const BLOB_BYTES_MIN: usize = 512;
 
 /// `data:[<media type>][;<name>=<value>][;base64],<data>`, however it is spaced.
 pub(crate) struct DataUri<'a> {
@@ -24,7 +25,7 @@ pub(crate) struct DataUri<'a> {
 /// What bytes turned out to be.
 pub(crate) enum Decoded {
     Text(String),
-    /// An image, audio, or a document for people: it holds no records.
+    /// An image, or a PDF document: it has no fields.
     Media,
     /// A spreadsheet, an archive or anything else whose contents are not read here.
     File,
@@ -75,27 +76,13 @@ impl<'a> DataUri<'a> {
 
     /// The media type says that lines are rows, also where there is one column.
     pub(crate) fn is_table(&self) -> bool {
-        matches!(
-            self.media_type.as_str(),
-            "text/csv"
-                | "text/x-csv"
-                | "application/csv"
-                | "text/tab-separated-values"
-                | "text/comma-separated-values"
-                | "application/vnd.ms-excel"
-        )
+        ["csv", "-separated-values", "ms-excel"].iter().any(|end| self.media_type.ends_with(end))
     }
 
     /// `None` where the data is not what the URI says.
     pub(crate) fn decode(&self) -> Option<Decoded> {
-        let bytes = percent_decoded(self.data)?;
+        let bytes: Vec<u8> = percent_decode_str(self.data).collect();
         let bytes = if self.base64 { from_base64(&bytes)? } else { bytes };
-        let family = self.media_type.split('/').next().unwrap_or_default();
-        if matches!(family, "image" | "audio" | "video" | "font")
-            && self.media_type != "image/svg+xml"
-        {
-            return Some(Decoded::Media);
-        }
         let charset =
             self.charset.as_deref().and_then(|label| Encoding::for_label(label.as_bytes()));
         Some(decoded(&bytes, charset))
@@ -106,11 +93,7 @@ impl<'a> DataUri<'a> {
 /// so it is none that a rule allows by its name.
 fn shortened(mut media_type: String) -> String {
     if media_type.len() > MEDIA_TYPE_BYTES_MAX {
-        let mut end = MEDIA_TYPE_BYTES_MAX;
-        while !media_type.is_char_boundary(end) {
-            end -= 1;
-        }
-        media_type.truncate(end);
+        media_type.truncate(media_type.floor_char_boundary(MEDIA_TYPE_BYTES_MAX));
         media_type.push('…');
     }
     media_type
@@ -125,8 +108,6 @@ pub(crate) fn is_blank(character: char) -> bool {
 /// chance decode to no text, and stay what they are.
 pub(crate) fn in_base64(word: &str) -> Option<Decoded> {
     let word = word.trim();
-    let is_digit =
-        |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/' | b'-' | b'_');
     let digits = word.trim_end_matches('=');
     // Mails break it into lines; short ones are a list.
     if digits.find('\n').is_some_and(|first| first < LINE_BYTES_MIN) {
@@ -138,21 +119,57 @@ pub(crate) fn in_base64(word: &str) -> Option<Decoded> {
         return None;
     }
     let bytes = from_base64(digits.as_bytes())?;
-    if is_packed(&bytes) {
-        return Some(Decoded::File);
+    // Short random data passes for text in a code page, but half of its bytes are above ASCII.
+    let foreign = bytes.iter().filter(|byte| !byte.is_ascii()).count();
+    let may_be_text = core::str::from_utf8(&bytes).is_ok()
+        || Encoding::for_bom(&bytes).is_some()
+        || bytes.len() >= 96
+        || bytes.len() >= 24 && 10 * foreign <= bytes.len();
+    match decoded(&bytes, wide(&bytes)) {
+        Decoded::Text(_) if !may_be_text => None,
+        Decoded::File if !is_packed(&bytes) && !is_blob(digits) => None,
+        found => Some(found),
     }
-    let text = if bytes.starts_with(&[0xff, 0xfe]) || bytes.starts_with(&[0xfe, 0xff]) {
-        Encoding::for_bom(&bytes)?.0.decode(&bytes).0.into_owned()
-    } else if let Some(encoding) = wide(&bytes) {
-        encoding.decode_without_bom_handling(&bytes).0.into_owned()
-    } else {
-        match String::from_utf8(bytes) {
-            Ok(text) => text,
-            Err(error) => in_code_page(error.as_bytes())?,
-        }
-    };
-    let is_text = !text.is_empty() && !text.chars().any(is_control);
-    is_text.then_some(Decoded::Text(text))
+}
+
+fn is_digit(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/' | b'-' | b'_')
+}
+
+/// Whether digits of base64 or the like are long and varied enough to be encoded data.
+fn is_blob(digits: &str) -> bool {
+    let kinds = digits.bytes().fold(0_u128, |kinds, byte| kinds | 1 << (byte & 127));
+    digits.len() >= BLOB_BYTES_MIN && kinds.count_ones() >= 12
+}
+
+/// Whether a text has encoded data anywhere in it, other than images and the parts of a URL.
+pub(super) fn has_blob(text: &str) -> bool {
+    const URL_BYTES_MAX: usize = 4_096;
+    let is_url = |word: &&str| word.len() <= URL_BYTES_MAX && word.contains("://");
+    let words = text.split_ascii_whitespace().filter(|word| !is_url(word));
+    let mut pieces = words.flat_map(|word| word.split(|it| !u8::try_from(it).is_ok_and(is_digit)));
+    text.len() >= BLOB_BYTES_MIN && pieces.any(|piece| is_blob(piece) && !is_image(piece))
+}
+
+/// Whether a text is nothing but an image in base64, by its signature.
+pub(super) fn is_image(text: &str) -> bool {
+    text.len() >= BLOB_BYTES_MIN
+        && text.bytes().all(|byte| is_digit(byte) || matches!(byte, b'=' | b'\r' | b'\n'))
+        && from_base64(&text.as_bytes()[..32]).is_some_and(|start| is_picture(&start))
+}
+
+pub(super) fn is_picture(bytes: &[u8]) -> bool {
+    const MARKS: [&[u8]; 5] = [b"\x89PNG", b"\xff\xd8\xff", b"GIF8", b"II*\0", b"MM\0*"];
+    let kind = bytes.get(8..12).unwrap_or_default();
+    let has_signature = MARKS.iter().any(|mark| bytes.starts_with(mark))
+        || [b"WEBP", b"avif", b"heic"].iter().any(|it| kind == *it);
+    // Some signatures are letters, with which a table may begin too.
+    let is_text = |byte: &u8| byte.is_ascii_graphic() || byte.is_ascii_whitespace();
+    has_signature && !bytes.iter().take(24).all(is_text)
+}
+
+fn is_media(bytes: &[u8]) -> bool {
+    is_picture(bytes) || bytes.starts_with(b"%PDF")
 }
 
 /// The text in hexadecimal digits, as databases print bytes: `\\x69642c…`. A digest has none.
@@ -166,11 +183,6 @@ pub(crate) fn in_hexadecimal(word: &str) -> Option<String> {
     String::from_utf8(bytes).ok().filter(|text| !text.chars().any(is_control))
 }
 
-/// Decodes bytes without a declared type or encoding.
-pub(crate) fn of_bytes(bytes: &[u8]) -> Decoded {
-    decoded(bytes, None)
-}
-
 /// UTF-16 without a byte-order mark: of most letters every second byte is zero.
 fn wide(bytes: &[u8]) -> Option<&'static Encoding> {
     let zeros = |from: usize| bytes.iter().skip(from).step_by(2).filter(|byte| **byte == 0).count();
@@ -179,14 +191,6 @@ fn wide(bytes: &[u8]) -> Option<&'static Encoding> {
         return Some(UTF_16LE);
     }
     most(zeros(0)).then_some(UTF_16BE)
-}
-
-/// Text in Windows-1252: a few bytes are above ASCII, of random data half of them.
-fn in_code_page(bytes: &[u8]) -> Option<String> {
-    const BYTES_MIN: usize = 24;
-    let foreign = bytes.iter().filter(|byte| !byte.is_ascii()).count();
-    let is_text = bytes.len() >= BYTES_MIN && 10 * foreign <= bytes.len();
-    is_text.then(|| WINDOWS_1252.decode_without_bom_handling(bytes).0.into_owned())
 }
 
 /// The standard and the URL-safe alphabet, with or without padding, in lines of any length.
@@ -205,8 +209,8 @@ fn from_base64(digits: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Bytes as text: by their byte-order mark, else as declared, else UTF-8, else Windows-1252.
-fn decoded(bytes: &[u8], charset: Option<&'static Encoding>) -> Decoded {
-    if bytes.starts_with(b"%PDF") {
+pub(super) fn decoded(bytes: &[u8], charset: Option<&'static Encoding>) -> Decoded {
+    if is_media(bytes) {
         return Decoded::Media;
     }
     if is_packed(bytes) {
@@ -227,46 +231,20 @@ fn decoded(bytes: &[u8], charset: Option<&'static Encoding>) -> Decoded {
 }
 
 fn is_control(character: char) -> bool {
-    character.is_control()
-        && !matches!(character, '\n' | '\r' | '\t' | '\u{c}' | '\u{1e}' | '\u{1f}')
+    character.is_control() && !"\n\r\t\u{1}\u{c}\u{1a}\u{1e}\u{1f}".contains(character)
 }
 
 /// Starts like an archive, a spreadsheet or a database file.
 fn is_packed(bytes: &[u8]) -> bool {
+    #[rustfmt::skip]
     const MARKS: [&[u8]; 11] = [
-        b"PK\x03\x04",
-        b"\x1f\x8b",
-        b"\x78\x9c",
-        b"\x78\xda",
-        b"\xd0\xcf\x11\xe0",
-        b"PAR1",
-        b"BZh",
-        b"7z\xbc\xaf",
-        b"\xfd7zXZ",
-        b"\x28\xb5\x2f\xfd",
-        b"SQLite format 3",
+        b"PK\x03\x04", b"\x1f\x8b", b"\x78\x9c", b"\x78\xda", b"\xd0\xcf\x11\xe0", b"PAR1", b"BZh",
+        b"7z\xbc\xaf", b"\xfd7zXZ", b"\x28\xb5\x2f\xfd", b"SQLite format 3",
     ];
     MARKS.iter().any(|mark| bytes.starts_with(mark))
 }
 
-pub(crate) fn percent_decoded(data: &str) -> Option<Vec<u8>> {
-    let mut decoded = Vec::with_capacity(data.len());
-    let mut bytes = data.bytes();
-    while let Some(byte) = bytes.next() {
-        if byte != b'%' {
-            decoded.push(byte);
-            continue;
-        }
-        let high = char::from(bytes.next()?).to_digit(16)?;
-        let low = char::from(bytes.next()?).to_digit(16)?;
-        decoded.push(u8::try_from(high * 16 + low).ok()?);
-    }
-    Some(decoded)
-}
-
-/// Decodes a URL-encoded value of a form: `+` is a space there.
-pub(crate) fn form_decoded(value: &str) -> Option<String> {
-    let spaced: Cow<'_, str> =
-        if value.contains('+') { value.replace('+', " ").into() } else { value.into() };
-    String::from_utf8(percent_decoded(&spaced)?).ok()
+/// Decodes a value of a URL or a form, where `+` is a space.
+pub(crate) fn form_decoded(value: &str) -> String {
+    percent_decode_str(&value.replace('+', " ")).decode_utf8_lossy().into_owned()
 }

@@ -9,7 +9,7 @@ pub(crate) use lookup::{FieldValue, everywhere, first, is_wrapper, only, select}
 
 use crate::reading::names::{Name, is_same};
 use crate::reading::statements::graphql::CALLS;
-use crate::reading::{frames, keyed, names, parts};
+use crate::reading::{frames, names, shapes};
 use crate::text::path::Path;
 use crate::text::walk;
 
@@ -18,19 +18,10 @@ use crate::text::walk;
 pub(crate) type SeesField<'f> = dyn FnMut(&str, &Path<'_>, &Value, Option<&Value>) + 'f;
 
 /// Members that say what was, or which records are meant.
+#[rustfmt::skip]
 const NOT_WRITTEN: [&str; 12] = [
-    "before",
-    "criteria",
-    "filter",
-    "filters",
-    "headers",
-    "old",
-    "oldvalues",
-    "original",
-    "previous",
-    "query",
-    "selector",
-    "where",
+    "before", "criteria", "filter", "filters", "headers", "old", "oldvalues", "original",
+    "previous", "query", "selector", "where",
 ];
 
 /// Visits the values that are to be set in the fields that a rule names, else in all. Where a
@@ -117,7 +108,7 @@ impl Walk<'_, '_> {
         for name in emptied(members) {
             self.show(name, &path.key(name), &Value::Null, was(name));
         }
-        if keyed::columns(members).is_some() {
+        if shapes::columns(members).is_some() {
             for (name, column) in members {
                 for (row, cell) in frames::column_cells(column).enumerate() {
                     self.show(name, &path.key(name).item(row), cell, None);
@@ -139,7 +130,7 @@ impl Walk<'_, '_> {
             })
         };
         let skips_values = self.wanted.is_none() && role == Role::Any && is_envelope(members);
-        let are_records = members.values().any(Value::is_object) && keyed::is_keyed(members, None);
+        let are_records = members.values().any(Value::is_object) && shapes::is_keyed(members, "");
         for (name, member) in members {
             let is_skipped = is_said(member) && !self.is_named(name)
                 || role != Role::Set && !is_written(name, member)
@@ -215,7 +206,7 @@ fn is_envelope(members: &Map<String, Value>) -> bool {
 
 /// Whether a member is a list of records, and not of parts of its holder.
 fn lists_records(name: &str, member: &Value, holder: &Map<String, Value>) -> bool {
-    let is_part = |items: &Vec<Value>| parts::is_part(items, Some(&Name::of(name)), holder);
+    let is_part = |items: &Vec<Value>| shapes::are_parts(items, name, holder);
     holds_records(member) && is_written(name, member) && !member.as_array().is_some_and(is_part)
 }
 
@@ -238,15 +229,10 @@ fn old_and_new(value: &Value) -> Option<(&Value, &Value)> {
 }
 
 /// Members with the names of fields that become empty.
+#[rustfmt::skip]
 const EMPTIED: [&str; 8] = [
-    "$unset",
-    "clearfields",
-    "fieldstoclear",
-    "fieldstonull",
-    "fieldstoremove",
-    "removefields",
-    "unset",
-    "unsetfields",
+    "$unset", "clearfields", "fieldstoclear", "fieldstonull", "fieldstoremove", "removefields",
+    "unset", "unsetfields",
 ];
 
 /// The field that an object names, its new value, and its old one where that is said:
@@ -292,31 +278,20 @@ fn member_of<'v>(members: &'v Map<String, Value>, name: &str) -> Option<&'v Valu
     members.get(name).or_else(same)
 }
 
-/// Whether a member is the field that a rule names: `phone`, and `contact.phone` for it.
+/// Whether a member is the field that a rule names: `phone`, `contact.phone` or `contact[phone]`.
 fn is_field(wanted: &str, name: &str) -> bool {
-    let last = || name.rsplit(['.', '/']).next().unwrap_or(name);
+    let last = || name.trim_end_matches(']').rsplit(['.', '/', '[']).next().unwrap_or(name);
     is_same(wanted, name)
-        || name.bytes().any(|byte| matches!(byte, b'.' | b'/')) && is_same(wanted, last())
+        || name.bytes().any(|byte| matches!(byte, b'.' | b'/' | b'[')) && is_same(wanted, last())
 }
 
 /// The value that only its kind, its currency or its place in a list wraps:
 /// `{"value": "70.00", "currency": "EUR"}`, `[{"value": ""}]`, `{"NULL": true}`.
 pub(crate) fn plain(value: &Value) -> &Value {
+    #[rustfmt::skip]
     const VALUES: [&str; 14] = [
-        "$numberdecimal",
-        "$numberlong",
-        "amount",
-        "emailaddress",
-        "n",
-        "null",
-        "nullvalue",
-        "number",
-        "phonenumber",
-        "s",
-        "set",
-        "stringvalue",
-        "text",
-        "value",
+        "$numberdecimal", "$numberlong", "amount", "emailaddress", "n", "null", "nullvalue",
+        "number", "phonenumber", "s", "set", "stringvalue", "text", "value",
     ];
     const SIBLINGS: [&str; 8] =
         ["currency", "currencycode", "currencyid", "label", "primary", "type", "unit", "valuetype"];
@@ -330,15 +305,8 @@ pub(crate) fn plain(value: &Value) -> &Value {
     let mut inside = members.iter().filter(|(name, _)| !Name::of(name).is_in(&SIBLINGS));
     match (inside.next(), inside.next()) {
         (Some((name, inner)), None) if Name::of(name).is_in(&VALUES) => {
-            let is_null = name.eq_ignore_ascii_case("null");
-            let is_plain = !inner.is_object() && !inner.is_array();
-            if is_null {
-                &Value::Null
-            } else if is_plain {
-                inner
-            } else {
-                value
-            }
+            let inner = if name.eq_ignore_ascii_case("null") { &Value::Null } else { inner };
+            if is_container(inner) { value } else { inner }
         }
         _ => value,
     }
@@ -357,9 +325,7 @@ fn is_written(name: &str, member: &Value) -> bool {
 }
 
 fn holds_records(value: &Value) -> bool {
-    value
-        .as_array()
-        .is_some_and(|items| items.iter().any(|item| item.is_object() || item.is_array()))
+    value.as_array().is_some_and(|items| items.iter().any(is_container))
 }
 
 #[cfg(test)]

@@ -9,15 +9,14 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
+use crate::reading::budget::Budget;
 use crate::reading::gap::Gap;
 use crate::reading::names::Name;
 use crate::reading::records::SeesRecord;
 use crate::reading::sent::Originals;
+use crate::reading::shapes::is_plain;
 use crate::reading::{names, table};
 use crate::text::path::{Path, is_blank, is_missing};
-
-/// A larger table stays a list of lists: it is counted, and rules that ask for fields hold.
-const CELLS_MAX: usize = 250_000;
 
 /// Bounds of a header: its names are copied into every row.
 const COLUMNS_MAX: usize = 1_000;
@@ -26,52 +25,19 @@ const NAME_BYTES_MAX: usize = 128;
 /// Titles and dates precede a header, not whole paragraphs.
 const ABOVE_HEADER_MAX: usize = 8;
 
-/// `{"majorDimension": "COLUMNS", "values": […]}` of a sheet: its columns become rows.
-pub(crate) fn turn(members: &mut Map<String, Value>) {
-    if members.get("majorDimension").and_then(Value::as_str) != Some("COLUMNS") {
-        return;
-    }
-    let Some(Value::Array(columns)) = members.get_mut("values") else { return };
-    let longest = columns.iter().filter_map(Value::as_array).map(Vec::len).max().unwrap_or(0);
-    if columns.len().saturating_mul(longest) > CELLS_MAX {
-        return;
-    }
-    let cells = |column: Value| match column {
-        Value::Array(cells) => cells,
-        cell => vec![cell],
-    };
-    let mut rows: Vec<Value> = Vec::new();
-    for (at, column) in core::mem::take(columns).into_iter().enumerate() {
-        for (row, cell) in cells(column).into_iter().enumerate() {
-            if rows.len() <= row {
-                rows.push(Value::Array(vec![Value::Null; at]));
-            }
-            if let Value::Array(cells) = &mut rows[row] {
-                cells.resize(at, Value::Null);
-                cells.push(cell);
-            }
-        }
-    }
-    *columns = rows;
-    members.insert("majorDimension".into(), "ROWS".into());
-}
-
 /// Names the cells of rows by the header among them, if there is no doubt about it.
-pub(crate) fn of_rows(rows: &mut [Value]) {
+pub(crate) fn of_rows(rows: &mut [Value], budget: &mut Budget) {
     if !are_rows(rows) {
         return;
     }
     let Some(at) = header_at(rows) else { return };
     let (above, below) = rows.split_at_mut(at + 1);
-    name_cells(below, cells(&above[at]));
+    name_cells(below, cells(&above[at]), budget);
 }
 
 /// Whether a value is a list of lists of plain values.
 pub(crate) fn are_rows(items: &[Value]) -> bool {
-    let is_row = |item: &Value| {
-        item.as_array()
-            .is_some_and(|row| !row.iter().any(|cell| cell.is_array() || cell.is_object()))
-    };
+    let is_row = |item: &Value| item.as_array().is_some_and(|row| row.iter().all(is_plain));
     items.len() >= 2 && items.iter().all(is_row)
 }
 
@@ -134,22 +100,26 @@ fn are_alike((one, other): (&Value, &Value)) -> bool {
 
 /// Leaves all rows as they are if one is wider than the header: a separator within a cell has
 /// shifted the others.
-fn name_cells(rows: &mut [Value], header: &[Value]) {
+fn name_cells(rows: &mut [Value], header: &[Value], budget: &mut Budget) {
     let width = header.len();
     // A separator may end every row.
     let ends_blank = |row: &Value| cells(row).len() == width + 1 && is_missing(&cells(row)[width]);
     let fits = rows.iter().all(|row| cells(row).len() <= width)
         || rows.len() > 1 && rows.iter().all(|row| ends_blank(row) && filled(row) == width);
-    if !fits || rows.len().saturating_mul(width) > CELLS_MAX {
+    let names = distinct_names(header);
+    let name_bytes: usize = names.iter().map(String::len).sum();
+    // A larger table stays a list of lists: it is counted, and rules that ask for fields hold.
+    if !fits || !budget.take(rows.len() * width.div_ceil(2), rows.len() * name_bytes) {
         return;
     }
-    let names = distinct_names(header);
     for row in rows {
         let Value::Array(cells) = core::mem::take(row) else { continue };
         // Under a blank name an empty cell is padding.
         let named = names.iter().zip(header).zip(cells);
         let named = named.filter(|((_, title), cell)| !is_missing(title) || !is_missing(cell));
-        *row = named.map(|((name, _), cell)| (name.clone(), cell)).collect();
+        let mut record = Map::with_capacity(named.size_hint().1.unwrap_or(0));
+        record.extend(named.map(|((name, _), cell)| (name.clone(), cell)));
+        *row = Value::Object(record);
     }
 }
 
@@ -179,7 +149,7 @@ pub(crate) fn names_header(name: &str) -> bool {
 }
 
 /// `{"columns": ["id", …], "data": [["c1", …], …]}`: the header is separate from the rows.
-pub(crate) fn of_members(members: &mut Map<String, Value>) {
+pub(crate) fn of_members(members: &mut Map<String, Value>, budget: &mut Budget) {
     let header = members.iter().find_map(|(name, value)| {
         let cells = value.as_array().filter(|cells| cells.len() <= COLUMNS_MAX)?;
         let is_name = |cell: &Value| cell.as_str().is_some_and(|name| name.len() <= NAME_BYTES_MAX);
@@ -190,7 +160,7 @@ pub(crate) fn of_members(members: &mut Map<String, Value>) {
         let is_table = !rows.is_empty() && rows.iter().all(Value::is_array);
         if is_table && rows.iter().any(|row| cells(row).len() == header.len()) {
             let is_repeated = rows.len() > 1 && cells(&rows[0]) == header;
-            name_cells(&mut rows[usize::from(is_repeated)..], &header);
+            name_cells(&mut rows[usize::from(is_repeated)..], &header, budget);
         }
     }
 }
@@ -220,7 +190,7 @@ pub(crate) fn column_cells(column: &Value) -> impl Iterator<Item = &Value> {
 
 /// Rows that count as records and whose cells have no names: where the first table is that has a
 /// cell of each kind.
-#[derive(Default)]
+#[derive(Default, Clone)]
 pub(crate) struct Unnamed {
     pub(crate) any: Option<Gap>,
     pub(crate) blank: Option<Gap>,
@@ -228,20 +198,16 @@ pub(crate) struct Unnamed {
 }
 
 impl Unnamed {
-    pub(super) fn note(&mut self, rows: &[Value], path: &Path<'_>) {
-        let is_plain = |cell: &&Value| !cell.is_array() && !cell.is_object();
-        let all = || rows.iter().flat_map(cells).filter(is_plain);
-        let has_digit = |cell: &Value| {
-            let is_digit = |sign: char| sign.is_ascii_digit();
-            cell.is_number() || cell.as_str().is_some_and(|text| text.contains(is_digit))
-        };
-        let note = |kept: &mut Option<Gap>, is_of_kind: &dyn Fn(&Value) -> bool| {
-            if kept.is_none() && all().any(is_of_kind) {
-                Gap::note(kept, path, "a table whose columns have no names");
-            }
-        };
-        note(&mut self.any, &|_| true);
-        note(&mut self.blank, &|cell| is_missing(cell) || *cell == Value::Bool(false));
-        note(&mut self.digit, &has_digit);
+    /// Notes the text of a table, or the JSON of one cell.
+    pub(super) fn note(&mut self, text: &str, path: &Path<'_>) {
+        const BLANKS: [&str; 9] = [",,", ";;", "\"\"", "''", ",\n", ";\n", ",\r", "null", "false"];
+        let text = text.replace(|sign| sign != '\n' && sign != '\r' && is_blank(sign), "");
+        let has_blank = BLANKS.iter().any(|blank| text.contains(blank));
+        let has_digit = text.contains(|sign: char| sign.is_ascii_digit());
+        let kinds =
+            [(&mut self.any, true), (&mut self.blank, has_blank), (&mut self.digit, has_digit)];
+        for (kept, _) in kinds.into_iter().filter(|(_, is_of_kind)| *is_of_kind) {
+            Gap::note(kept, path, "a table whose columns have no names");
+        }
     }
 }

@@ -13,6 +13,7 @@ pub(crate) struct Gap {
 
 impl Gap {
     pub(super) const FILE: &'static str = "a file";
+    pub(super) const STATEMENT: &'static str = "a statement";
 
     /// Keeps the first gap, but any other in place of a file.
     pub(super) fn note(kept: &mut Option<Self>, path: &Path<'_>, what: &'static str) {

@@ -1,17 +1,28 @@
 //! Mails in their wire format (MIME), which some APIs accept: `{"raw": "RnJvbTog…"}`.
 //! Rules find their recipients, subject, words and files as in a mail written in JSON.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use mail_parser::{Address, Message, MessageParser, MimeHeaders as _, PartType};
 use serde_json::{Map, Value, json};
 
-use crate::reading::encoded::{Decoded, of_bytes};
+use crate::reading::encoded::{Decoded, decoded};
 
 /// Headers by which a text is known as a mail; two of them are needed.
 const HEADERS: [&str; 9] =
     ["bcc", "cc", "content-type", "date", "from", "message-id", "mime-version", "subject", "to"];
 
+/// The parser takes up to a kilobyte for each header and part.
+const HEADERS_AND_PARTS_MAX: usize = 20_000;
+
+/// Whether a text is a mail or a multipart body with too many headers and parts to be parsed.
+pub(super) fn is_too_large(text: &str) -> bool {
+    let mut lines = text.lines().filter(|line| line.contains(':') || line.contains("--"));
+    (text.starts_with("--") || is_mail(text)) && lines.nth(HEADERS_AND_PARTS_MAX).is_some()
+}
+
 /// The mail that a text is.
-pub(super) fn opened(text: &str) -> Option<Value> {
+pub(crate) fn opened(text: &str) -> Option<Value> {
     if !is_mail(text) {
         return upload(text);
     }
@@ -29,10 +40,7 @@ fn upload(text: &str) -> Option<Value> {
     for (at, part) in form.parts.iter().enumerate().filter(|(_, part)| !part.is_multipart()) {
         let name = part.content_disposition().and_then(|header| header.attribute("name"));
         let name = name.filter(|name| !fields.contains_key(*name));
-        let value = match of_bytes(part.contents()) {
-            Decoded::Text(text) => text.into(),
-            Decoded::Media | Decoded::File => json!({ "file": part.attachment_name() }),
-        };
+        let value = file_content(part.contents());
         fields.insert(name.map_or_else(|| format!("part {at}"), str::to_owned), value);
     }
     (!fields.is_empty()).then_some(Value::Object(fields))
@@ -99,10 +107,7 @@ fn members(mail: &Message<'_>) -> Map<String, Value> {
             }
             PartType::Html(html) => html.as_ref().into(),
             PartType::Message(inner) => Value::Object(self::members(inner)),
-            PartType::Binary(bytes) | PartType::InlineBinary(bytes) => match of_bytes(bytes) {
-                Decoded::Text(text) => text.into(),
-                Decoded::Media | Decoded::File => Value::Null,
-            },
+            PartType::Binary(bytes) | PartType::InlineBinary(bytes) => file_content(bytes),
             PartType::Multipart(_) => continue,
         };
         // No part takes the place of another.
@@ -116,6 +121,14 @@ fn members(mail: &Message<'_>) -> Map<String, Value> {
         members.insert("attachments".into(), files.into());
     }
     members
+}
+
+/// The text of a file. Other contents are encoded again, and then judged like any encoded file.
+fn file_content(bytes: &[u8]) -> Value {
+    match decoded(bytes, None) {
+        Decoded::Text(text) => text.into(),
+        Decoded::Media | Decoded::File => STANDARD.encode(bytes).into(),
+    }
 }
 
 /// One address as a text, more as a list.

@@ -4,68 +4,39 @@ use serde_json::{Map, Value};
 
 use crate::reading::encoded::is_blank;
 use crate::reading::names::Name;
-use crate::reading::prose;
 
-/// Elements of HTML; XML with others is data.
-const PAGE_ELEMENTS: [&str; 26] = [
-    "!doctype",
-    "a",
-    "article",
-    "b",
-    "blockquote",
-    "body",
-    "br",
-    "center",
-    "div",
-    "em",
-    "font",
-    "h1",
-    "h2",
-    "h3",
-    "head",
-    "html",
-    "i",
-    "img",
-    "li",
-    "ol",
-    "p",
-    "section",
-    "span",
-    "style",
-    "table",
-    "ul",
-];
+/// The YAML parser takes far more memory for an entry than any other.
+const YAML_ENTRIES_MAX: usize = 50_000;
+const YAML_BRACKETS_MAX: usize = 1_000;
 
-/// The contents of fenced code blocks (three backticks), as models write code. They may be nested.
-pub(crate) fn fenced(text: &str) -> Vec<&str> {
-    let mut blocks = Vec::new();
+/// The contents of fenced code blocks (three backticks), and the text around them. Blocks may be
+/// nested, and one without an end goes to the end of the text.
+pub(crate) fn fenced(text: &str) -> Option<(Vec<&str>, String)> {
+    text.find("```")?;
+    let (mut blocks, mut around) = (Vec::new(), String::new());
     let (mut depth, mut start, mut at) = (0_usize, 0, 0);
-    if !text.as_bytes().contains(&b'`') {
-        return blocks;
-    }
     for line in text.split_inclusive('\n') {
         let after = at + line.len();
-        if let Some(info) = line.trim().strip_prefix("```") {
-            if info.is_empty() && depth > 0 {
+        match line.trim().strip_prefix("```") {
+            Some("") if depth > 0 => {
                 depth -= 1;
-                if depth == 0 {
-                    blocks.push(&text[start..at]);
-                }
-            } else {
-                depth += 1;
-                if depth == 1 {
-                    start = after;
-                }
+                blocks.extend((depth == 0).then(|| &text[start..at]));
             }
+            // A name of a language has no blanks or separators.
+            Some(info)
+                if info.bytes().all(|it| it.is_ascii_alphanumeric() || b"+#-".contains(&it)) =>
+            {
+                depth += 1;
+                start = if depth == 1 { after } else { start };
+            }
+            _ if depth == 0 => around.push_str(line),
+            _ => {}
         }
         at = after;
     }
-    if depth > 0 {
-        // Its end is missing: whatever is there counts.
-        blocks.push(&text[start..]);
-    }
+    blocks.extend((depth > 0).then(|| &text[start..]));
     blocks.retain(|block| !block.trim_matches(is_blank).is_empty());
-    blocks
+    (!blocks.is_empty()).then_some((blocks, around))
 }
 
 /// A text that starts as JSON does and has a key, a text or an inner list right after: not `[Note]`
@@ -96,103 +67,67 @@ pub(crate) fn is_nearly_json(text: &str) -> bool {
     })
 }
 
-/// XML that is no HTML, and lists of TOML.
+/// XML that is no HTML and repeats an element, and TOML with a list of tables.
 pub(crate) fn data_language(text: &str) -> Option<&'static str> {
-    let is_entry = |line: &str| line.starts_with("[[") && line.trim_end().ends_with("]]");
-    if text.starts_with("[[")
-        && text.contains('=')
-        && text.lines().filter(|line| is_entry(line)).count() > 1
-    {
+    #[rustfmt::skip]
+    const PAGE: [&str; 14] = [
+        "a", "b", "body", "br", "div", "h1", "h2", "html", "li", "p", "span", "style", "svg", "tr",
+    ];
+    let is_entry = |line: &&str| line.starts_with("[[") && line.trim_end().ends_with("]]");
+    if text.contains(" = ") && text.lines().filter(is_entry).nth(1).is_some() {
         return Some("TOML");
     }
-    let inner = text.strip_prefix('<')?;
-    let element =
-        inner.split(|character: char| !character.is_alphanumeric() && character != '!').next()?;
-    let is_page = PAGE_ELEMENTS.iter().any(|page| element.eq_ignore_ascii_case(page));
-    let closes = text.ends_with('>') && text.contains("</");
-    let is_xml = inner.starts_with("?xml") && !text.contains("<svg") && !text.contains("<html");
-    let is_data = is_xml || closes && !element.is_empty() && !is_page && element != "svg";
-    (is_data && !is_one_record(text)).then_some("XML")
-}
-
-/// No element comes twice, so there is no list.
-fn is_one_record(xml: &str) -> bool {
-    let mut names: Vec<&str> = xml
-        .split('<')
-        .skip(1)
-        .filter(|tag| tag.starts_with(|first: char| first.is_alphabetic()))
-        .filter_map(|tag| tag.split([' ', '>', '/', '\n']).next())
-        .collect();
-    let count = names.len();
-    names.sort_unstable();
-    names.dedup();
-    names.len() == count
-}
-
-/// Mappings in YAML, listed or keyed: every line is a part of them. `Some(None)` where the text
-/// does not parse.
-pub(crate) fn yaml(text: &str) -> Option<Option<Value>> {
-    let (mut items, mut first_names) = (0, Vec::new());
-    let (mut keys, mut fields) = (0, 0);
-    for line in text.lines().filter(|line| !line.trim().is_empty()) {
-        let body = line.trim_start();
-        let is_indented = body.len() < line.len();
-        let (body, is_item) = match body.strip_prefix("- ") {
-            Some(rest) => (rest.trim_start(), true),
-            None => (body, body == "-"),
-        };
-        let name_end = body.find(':')?;
-        let (name, rest) = (body[..name_end].trim_matches(['"', '\'']), &body[name_end + 1..]);
-        let is_name = !name.is_empty()
-            && name.chars().all(|sign| sign.is_alphanumeric() || "_-.@+".contains(sign));
-        if !is_name || !(rest.is_empty() || rest.starts_with(' ')) {
-            return None;
-        }
-        if is_item {
-            items += 1;
-            first_names.push(name);
-        } else if is_indented {
-            fields += 1;
-        } else if rest.trim().is_empty() {
-            keys += 1;
-        }
-    }
-    // Items that begin differently are the lines of one text: a price, a size, a colour.
-    if first_names.windows(2).any(|pair| pair[0] != pair[1]) {
+    if !text.starts_with('<') || !text.ends_with('>') {
         return None;
     }
-    let is_keyed = items == 0 && keys >= 2 && fields >= keys;
-    (items >= 2 || is_keyed).then(|| serde_yaml::from_str::<Value>(text).ok())
-}
-
-/// Lists and mappings of YAML below keys: `delete:\n  - c1\n  - c2`.
-pub(crate) fn outline(text: &str) -> Option<Value> {
-    let (mut keys, mut below) = (0, 0);
-    for line in text.lines().map(str::trim_end).filter(|line| !line.is_empty()) {
-        let body = line.trim_start();
-        if body.starts_with('#') || body == "---" {
-            continue;
-        }
-        if body == "-" || body.starts_with("- ") {
-            below += 1;
-            continue;
-        }
-        let (name, rest) = body.split_once(':')?;
-        if name.is_empty() || !(rest.is_empty() || rest.starts_with(' ')) {
+    let tags = text.split('<').filter(|tag| tag.starts_with(char::is_alphabetic));
+    let mut names = std::collections::BTreeSet::new();
+    let mut repeats = false;
+    for name in tags.filter_map(|tag| tag.split([' ', '>', '/', '\n']).next()) {
+        if PAGE.iter().any(|page| name.eq_ignore_ascii_case(page)) {
             return None;
         }
-        keys += usize::from(rest.trim().is_empty());
-        below += usize::from(body.len() < line.len());
+        repeats = repeats || names.len() > 1_000 || !names.insert(name);
     }
-    let is_outline = keys >= 1 && below >= 2;
-    let outline = is_outline.then(|| serde_yaml::from_str::<Value>(text).ok()).flatten()?;
-    let Value::Object(members) = outline else { return Some(outline) };
-    // `Please delete the following contacts:` is a list of contacts.
-    let named = |(name, value): (String, Value)| {
-        let last = name.rsplit(' ').next().filter(|_| prose::requests(&name));
-        (last.map_or_else(|| name.clone(), str::to_owned), value)
+    (repeats && text.contains("</")).then_some("XML")
+}
+
+/// The value of a text whose lines are all keys, items or their continuations. `Some(None)` where
+/// it lists mappings and cannot be parsed.
+pub(crate) fn yaml(text: &str) -> Option<Option<Value>> {
+    let has_key = |line: &str| {
+        let key = line.split_once(": ").map(|(key, _)| key).or(line.strip_suffix(':'));
+        key.is_some_and(|key| key.split(' ').count() <= 3 && !key.contains([',', ';']))
     };
-    Some(Value::Object(members.into_iter().map(named).collect()))
+    let (mut keys, mut mappings) = (0, 0);
+    for line in text.lines().map(str::trim_end) {
+        match line.strip_prefix("- ") {
+            Some(item) if has_key(item) => mappings += 1,
+            // A list in words is prose.
+            Some(item) if item.contains(' ') => return None,
+            None if has_key(line) => keys += 1,
+            None if !line.is_empty() && !line.starts_with([' ', '#']) && line != "---" => {
+                return None;
+            }
+            _ => {}
+        }
+    }
+    if keys + mappings == 0 || text.trim().lines().nth(1).is_none() {
+        return None;
+    }
+    let count = |signs: &[u8]| text.bytes().filter(|byte| signs.contains(byte)).count();
+    // An alias copies a value any number of times.
+    let has_alias = text.contains('&') && text.contains('*');
+    let is_bounded = count(b"\n,") <= YAML_ENTRIES_MAX && count(b"[{") <= YAML_BRACKETS_MAX;
+    let parse = || serde_yaml::from_multiple::<Value>(text).ok();
+    match (is_bounded && !has_alias).then(parse).flatten() {
+        Some::<Vec<Value>>(mut all) if all.len() == 1 => {
+            Some(all.pop().filter(|it| !it.is_string()))
+        }
+        Some(all) => Some(Some(Value::Array(all))),
+        None => (mappings > 1).then_some(None),
+    }
+    .filter(|value| value.is_some() || mappings > 1)
 }
 
 /// Whether an object is a file for people or programmers, such as `{"path": "README.md"}`.
@@ -212,6 +147,16 @@ pub(crate) fn is_source_file(members: &Map<String, Value>) -> bool {
         };
         ending.is_some_and(is_known) && Name::of(name).is_in(&NAMES)
     })
+}
+
+/// Members with the text of such a file.
+pub(crate) fn holds_source(name: &str) -> bool {
+    #[rustfmt::skip]
+    const SOURCES: [&str; 13] = [
+        "body", "code", "content", "contents", "diff", "filetext", "newstr", "newstring", "oldstr",
+        "oldstring", "patch", "source", "text",
+    ];
+    Name::of(name).is_in(&SOURCES)
 }
 
 /// A patch, a style sheet or the source of a program: its lines are no rows.
@@ -275,17 +220,15 @@ mod tests {
     }
 
     #[test]
-    fn data_between_words_is_found() {
-        assert_eq!(fenced("Here:\n```json\n[1]\n```\nor\n```\n[2]\n```\nok"), ["[1]\n", "[2]\n"]);
-        assert_eq!(fenced("```\na\n```json\n1\n```\n```"), ["a\n```json\n1\n```\n"]);
-        assert_eq!(fenced("```json\n[1"), ["[1"]);
-        let list = yaml("- id: c1\n  phone:\n- id: c2\n  phone:\n").unwrap().unwrap();
-        assert_eq!(list.as_array().unwrap().len(), 2);
-        let keyed = yaml("c1:\n  phone:\nc2:\n  phone:\n").unwrap().unwrap();
-        assert_eq!(keyed.as_object().unwrap().len(), 2);
-        let below = outline("delete:\n  - c1\n  - c2\n");
-        assert_eq!(below, Some(serde_json::json!({"delete": ["c1", "c2"]})));
-        assert_eq!(outline("Dear Ann,\n- one\n- two"), None);
+    fn code_blocks_and_yaml_are_found() {
+        let blocks = |text| fenced(text).unwrap();
+        let two = blocks("Here:\n```json\n[1]\n```\nor\n```\n[2]\n```\nok");
+        assert_eq!(two, (vec!["[1]\n", "[2]\n"], "Here:\nor\nok".into()));
+        assert_eq!(blocks("```\na\n```json\n1\n```\n```").0, ["a\n```json\n1\n```\n"]);
+        assert_eq!(blocks("```json\n[1").0, ["[1"]);
+        let listed = yaml("delete:\n  - c1\n  - c2\n").flatten();
+        assert_eq!(listed, Some(serde_json::json!({"delete": ["c1", "c2"]})));
+        assert_eq!(yaml("- id: 1\n  id: 2\n- id: 3"), Some(None));
         for program in
             ["a {\n  color: red;\n}\n", "const a = [\n  {id: 1},\n];\n", "--- a/x\n+++ b/x"]
         {

@@ -5,26 +5,22 @@
 //! decision.
 //! What cannot be read is never treated as harmless.
 
-pub(crate) mod commands;
+mod budget;
+mod embedded;
 pub(crate) mod encoded;
+mod entries;
 pub(crate) mod fields;
 pub(crate) mod files;
 pub(crate) mod frames;
 mod gap;
-mod instructions;
-mod keyed;
-mod kinds;
-mod mail;
-mod marked;
+pub(crate) mod mail;
 mod markup;
 pub(crate) mod names;
 mod open;
-mod parts;
-mod plain;
-mod prose;
-pub(crate) mod recipients;
 pub(crate) mod records;
+pub(crate) mod selections;
 pub(crate) mod sent;
+mod shapes;
 mod shell;
 pub(crate) mod statements;
 mod survey;
@@ -35,11 +31,11 @@ use std::borrow::Cow;
 use serde_json::Value;
 
 pub(crate) use gap::Gap;
-pub(crate) use keyed::is_bulk_header;
 pub(crate) use open::Texts;
-pub(crate) use records::Records;
 use survey::Survey;
 
+use crate::declared::RecordDeclaration;
+use crate::reading::frames::Unnamed;
 use crate::text::path::Path;
 
 /// A payload as rules see it.
@@ -47,9 +43,23 @@ pub(crate) struct Reading<'a> {
     /// With every text opened that holds data.
     pub(crate) value: Cow<'a, Value>,
     pub(crate) texts: Texts,
-    pub(crate) records: Records,
     /// Whether a text or a name is about something sensitive; unknown if texts were opened.
     pub(crate) is_sensitive: Option<bool>,
+}
+
+/// The records of a payload, with or without a gate's declaration.
+#[derive(Default)]
+pub(crate) struct Tally {
+    /// At least so many if there is a gap; `None` if there is nothing to count.
+    pub(crate) count: Option<u64>,
+    /// What was counted and where, for people; `None` if the payload lists no records.
+    pub(crate) found: Option<String>,
+    /// What leaves the count open; a file only if nothing else does.
+    pub(crate) gap: Option<Gap>,
+    /// Where fields cannot be read.
+    pub(crate) unread: Option<Gap>,
+    /// Rows whose cells have no names.
+    pub(crate) unnamed: Unnamed,
 }
 
 impl<'a> Reading<'a> {
@@ -57,36 +67,55 @@ impl<'a> Reading<'a> {
         let (mut value, mut texts) = (payload, Texts::default());
         let survey = Survey::of(&value);
         if survey.opens {
-            texts.open(value.to_mut(), &Path::Root, 0);
+            texts.open_payload(&mut value);
         }
-        let records = records::count(&value, survey.asks);
-        Self { value, texts, records, is_sensitive: survey.is_sensitive }
+        Self { value, texts, is_sensitive: survey.is_sensitive }
     }
+}
 
-    /// What leaves the number of records open; a file only if nothing else does.
-    pub(crate) fn gap(&self) -> Option<&Gap> {
-        let gaps = [&self.texts.unread, &self.records.unknown];
-        gaps.into_iter().flatten().min_by_key(|gap| gap.is_file())
-    }
-
-    /// What was counted and where, for people.
-    pub(crate) fn found(&self) -> Option<String> {
-        let (place, longest) = self.records.longest.as_ref()?;
-        let (listed, lists) = (self.records.listed, self.records.lists);
-        let mut found = match lists {
-            1 => format!("{listed} records in `{place}`"),
-            _ => format!("{listed} records in {lists} lists, the longest ({longest}) in `{place}`"),
-        };
-        let mut is_from_text = false;
-        for opened in &self.texts.opened {
-            opened.place.with(&mut |path| is_from_text = place.starts_with(&path.shown()));
-            if is_from_text {
-                break;
+impl Tally {
+    /// Counts an opened payload.
+    pub(crate) fn new(value: &Value, texts: &Texts, declared: &RecordDeclaration) -> Self {
+        let records = records::count(value, declared);
+        let (mut unread, mut gap) = (None, None);
+        for (place, what) in &texts.unread {
+            place.with(&mut |path| {
+                Gap::note(&mut unread, path, what);
+                if may_hold_records(path, declared) {
+                    Gap::note(&mut gap, path, what);
+                }
+            });
+        }
+        let gap = [gap, records.unknown].into_iter().flatten().min_by_key(Gap::is_file);
+        let found = records.longest.map(|(place, longest)| {
+            let listed = records.listed;
+            let mut found = match records.lists {
+                1 if listed == 1 => format!("1 record in `{place}`"),
+                1 => format!("{listed} records in `{place}`"),
+                lists => format!(
+                    "{listed} records in {lists} lists, the longest ({longest}) in `{place}`"
+                ),
+            };
+            if !records.remark.is_empty() {
+                found = format!("{found}: {}", records.remark);
+            } else if texts.opened.iter().any(|text| place.starts_with(&text.place.shown())) {
+                found.push_str(", read from text");
             }
-        }
-        if is_from_text {
-            found.push_str(", read from text");
-        }
-        Some(found)
+            found
+        });
+        // A payload that lists nothing is one record, unless it only reads.
+        let least = u64::from(declared.path.is_none() && !statements::statement::only_reads(value));
+        let count = (records.listed > 0 || gap.is_none()).then_some(records.listed.max(least));
+        Self { count, found, gap, unread: unread.or(records.hidden), unnamed: records.unnamed }
     }
+}
+
+/// Whether a declaration leaves it open that a text in this place has records.
+fn may_hold_records(path: &Path<'_>, declared: &RecordDeclaration) -> bool {
+    let is_inside = |parts: &String| path.is_within(parts);
+    matches!(path, Path::Root) && !declared.is_one
+        || match &declared.path {
+            Some(records) => path.is_at(records),
+            None => !declared.is_one && !declared.parts.iter().any(is_inside),
+        }
 }

@@ -3,21 +3,25 @@
 //!
 //! Tool calls carry their arguments as text, batch interfaces their bodies, people paste from
 //! spreadsheets. Every rule looks at the opened payload, so the shape is no way around.
-//! Bounds: a text is opened at most [`LEVELS_MAX`] deep; each way of reading is linear in it.
+//! Bounds: a text is opened at most [`LEVELS_MAX`] deep, each way of reading is linear in it, and
+//! all texts share one [`Budget`].
+//! Invariant: where only a part of a text is opened, the text around that part is kept with it.
 
-use serde_json::{Map, Value, json};
+use std::borrow::Cow;
+
+use serde_json::{Map, Value};
 
 use crate::json;
+use crate::reading::budget::Budget;
+use crate::reading::embedded::EmbeddedData;
 use crate::reading::encoded::{
-    DataUri, Decoded, form_decoded, in_base64, in_hexadecimal, is_blank, of_bytes,
+    DataUri, Decoded, form_decoded, in_base64, in_hexadecimal, is_blank,
 };
 use crate::reading::gap::Gap;
-use crate::reading::kinds::Kinds;
-use crate::reading::prose::EmbeddedData;
 use crate::reading::sent::Opened;
-use crate::reading::statements::{bound, graphql, sql};
-use crate::reading::{frames, mail, marked, markup, names, prose, survey, table};
-use crate::text::path::Path;
+use crate::reading::statements::{bound, graphql, sql, statement};
+use crate::reading::{embedded, frames, mail, markup, survey, table};
+use crate::text::path::{KeptPath, Path};
 
 /// Levels of text encoded within text: nobody writes more.
 const LEVELS_MAX: usize = 8;
@@ -25,17 +29,22 @@ const LEVELS_MAX: usize = 8;
 /// Keys of a form such as `contacts[0][phone]` nest no deeper.
 const FORM_DEPTH_MAX: usize = 8;
 
+const TOO_LARGE: &str = "more data than the gate reads";
+
 /// What was found in the texts of a payload.
 #[derive(Default)]
 pub(crate) struct Texts {
     /// The texts that were opened, outer ones before those within them.
     pub(crate) opened: Vec<Opened>,
-    /// Where a text looks like data and cannot be read.
-    pub(crate) unread: Option<Gap>,
-    /// Why a text that another parser would take for JSON must not be judged.
+    /// Where a text looks like data and cannot be read, and what it is.
+    pub(crate) unread: Vec<(KeptPath, &'static str)>,
+    /// Why no rule may allow the payload: it has ambiguous JSON, or exceeds the budget.
     pub(crate) fault: Option<String>,
     /// A statement was read: its parameters may be next to it.
     has_calls: bool,
+    /// The texts that are being opened are values that a statement stores.
+    is_stored: bool,
+    budget: Budget,
 }
 
 /// What a text means.
@@ -55,80 +64,123 @@ enum Meaning {
 }
 
 impl Texts {
+    /// Opens the texts of a payload, in a copy if it is borrowed.
+    pub(super) fn open_payload(&mut self, payload: &mut Cow<'_, Value>) {
+        let size = json::Size::new(payload);
+        let Some(budget) = Budget::after_copy(size) else {
+            return self.note_unread(&Path::Root, TOO_LARGE);
+        };
+        self.budget = budget;
+        if let Cow::Borrowed(sent) = *payload {
+            *payload = Cow::Owned(size.copy(sent));
+        }
+        self.open(payload.to_mut(), &Path::Root, 0);
+    }
+
     /// Opens every text at or below a value, in place.
-    pub(crate) fn open(&mut self, value: &mut Value, path: &Path<'_>, level: usize) {
+    fn open(&mut self, value: &mut Value, path: &Path<'_>, level: usize) {
         match value {
-            Value::String(text) => {
-                let kinds = Kinds::of(text);
-                let is_list = kinds.has(Kinds::OF_LISTS) && path.names_records();
-                if !is_list && !survey::may_hold_data(text, kinds) {
-                    return;
-                }
-                let mut meaning = meaning_of(text, path.names_records());
-                if level >= LEVELS_MAX && !matches!(meaning, Meaning::Text) {
-                    meaning = Meaning::Unread("text within text, too deep");
-                }
-                self.has_calls |= matches!(meaning, Meaning::Calls(_));
-                match meaning {
-                    Meaning::Text => {}
-                    Meaning::Value(opened) => self.replace(value, opened, path, level, false),
-                    Meaning::Part(opened) | Meaning::Calls(opened) => {
-                        self.replace(value, opened, path, level, true);
-                    }
-                    Meaning::Unread(what) => Gap::note(&mut self.unread, path, what),
-                    Meaning::Fault(error) => {
-                        self.fault.get_or_insert_with(|| error.to_string());
-                    }
-                }
-            }
+            Value::String(_) => self.open_text(value, path, level),
             Value::Array(items) => {
                 // Cells get their names first: opened, a cell is no plain value any more.
-                frames::of_rows(items);
+                frames::of_rows(items, &mut self.budget);
                 let has_texts = items.iter().any(Value::is_string);
                 for (index, item) in items.iter_mut().enumerate() {
                     self.open(item, &path.item(index), level);
                 }
                 if has_texts {
-                    frames::of_rows(items);
+                    frames::of_rows(items, &mut self.budget);
                 }
             }
             Value::Object(members) => {
-                if let Some(text) = of_buffer(members).filter(|_| level < LEVELS_MAX) {
-                    self.replace(value, text, path, level, false);
-                    return;
+                // This is how Node writes bytes.
+                if members.get("type").is_some_and(|kind| kind == "Buffer") {
+                    self.note_unread(path, Gap::FILE);
                 }
-                unfold(members);
-                frames::turn(members);
-                frames::of_members(members);
+                if members.get("majorDimension").is_some_and(|major| major == "COLUMNS") {
+                    return self.note_unread(path, "a sheet that is written by columns");
+                }
+                frames::of_members(members, &mut self.budget);
+                // What a program or a manual says of data is no data. Its long lists still count.
                 let is_source = markup::is_source_file(members);
+                let (stored, is_stored) = (statement::stored_member(members), self.is_stored);
                 for (name, member) in members.iter_mut() {
-                    // What a program or a manual says of data is no data.
-                    if is_source && names::holds_source(name) {
-                        continue;
+                    self.is_stored = is_stored || stored == Some(name);
+                    if !(is_source && member.is_string() && markup::holds_source(name)) {
+                        self.open(member, &path.key(name), level);
                     }
-                    self.open(member, &path.key(name), level);
                 }
-                frames::of_members(members);
-                if self.has_calls && bound::fill(members).is_none() {
-                    Gap::note(&mut self.unread, path, "a statement with too many parameters");
+                self.is_stored = is_stored;
+                frames::of_members(members, &mut self.budget);
+                if self.has_calls {
+                    self.bind(members, path);
                 }
             }
             _ => {}
         }
     }
 
-    fn replace(
-        &mut self,
-        value: &mut Value,
-        opened: Value,
-        path: &Path<'_>,
-        level: usize,
-        is_lossy: bool,
-    ) {
+    /// Binds the parameters of a statement. Once the budget is spent, nothing more is bound.
+    fn bind(&mut self, members: &mut Map<String, Value>, path: &Path<'_>) {
+        let is_bound = bound::fill(members).is_some_and(|bytes| self.budget.take(0, bytes));
+        if !is_bound {
+            self.has_calls = false;
+            self.note_unread(path, "a statement with too many parameters");
+        }
+    }
+
+    fn open_text(&mut self, value: &mut Value, path: &Path<'_>, level: usize) {
+        let Value::String(text) = value else { return };
+        let is_list = !survey::is_word(text) && path.names_records();
+        if !is_list && !survey::may_hold_data(text) {
+            return;
+        }
+        if level == 0 {
+            self.budget.grant(text);
+        }
+        if !self.budget.covers(text) {
+            return self.note_unread(path, TOO_LARGE);
+        }
+        let meaning = meaning_of(text, is_list);
+        self.has_calls |= matches!(meaning, Meaning::Calls(_));
+        let (opened, is_lossy) = match meaning {
+            Meaning::Text => return,
+            Meaning::Calls(_) if self.is_stored => return,
+            _ if level >= LEVELS_MAX => {
+                return self.note_unread(path, "text within text, too deep");
+            }
+            Meaning::Value(opened) => (opened, false),
+            Meaning::Part(opened) | Meaning::Calls(opened) => (opened, true),
+            Meaning::Unread(what) => return self.note_unread(path, what),
+            Meaning::Fault(error) => {
+                self.fault.get_or_insert_with(|| error.to_string());
+                return;
+            }
+        };
+        if !self.budget.take_value(&opened) || !self.take_path(path) {
+            return self.note_unread(path, TOO_LARGE);
+        }
         if let Value::String(text) = core::mem::replace(value, opened) {
             self.opened.push(Opened { place: path.to_kept(), text, is_lossy });
         }
         self.open(value, path, level + 1);
+    }
+
+    /// Without a budget for its place, the whole payload counts as unread.
+    fn note_unread(&mut self, path: &Path<'_>, what: &'static str) {
+        if what == TOO_LARGE {
+            self.fault.get_or_insert_with(|| format!("it has {TOO_LARGE}"));
+        }
+        if self.take_path(path) {
+            self.unread.push((path.to_kept(), what));
+        } else if self.unread.last().is_none_or(|(place, _)| !place.is_root()) {
+            self.unread.push((Path::Root.to_kept(), TOO_LARGE));
+        }
+    }
+
+    fn take_path(&mut self, path: &Path<'_>) -> bool {
+        let (steps, bytes) = path.size();
+        self.budget.take(1 + steps / 2, bytes)
     }
 }
 
@@ -147,14 +199,16 @@ fn meaning_of(text: &str, is_list: bool) -> Meaning {
     if let Some(calls) = sql::opened(body).or_else(|| graphql::opened(body)) {
         return Meaning::Calls(calls);
     }
-    let blocks = markup::fenced(body);
-    if !blocks.is_empty() {
-        // Each is opened in turn.
+    // A fence within a quoted cell is a part of that cell.
+    let is_fence = |row: &Vec<&str>| row[0].trim_start().starts_with("```");
+    let is_table = || table::rows(body).is_some_and(|rows| !rows.iter().any(is_fence));
+    if let Some((blocks, around)) = markup::fenced(body).filter(|_| !is_table()) {
         let named = |(at, block): (usize, &str)| (format!("code block {}", at + 1), block.into());
-        return Meaning::Part(match blocks.as_slice() {
+        let blocks = match blocks.as_slice() {
             [only] => Value::from(*only),
             _ => Value::Object(blocks.into_iter().enumerate().map(named).collect()),
-        });
+        };
+        return with_text_around(blocks, around);
     }
     if let Some(kind) = markup::data_language(body) {
         return Meaning::Unread(kind);
@@ -164,6 +218,9 @@ fn meaning_of(text: &str, is_list: bool) -> Meaning {
     }
     if let Some(decoded) = in_base64(body) {
         return of_decoded(Some(decoded), false);
+    }
+    if mail::is_too_large(body) {
+        return Meaning::Unread(TOO_LARGE);
     }
     if let Some(mail) = mail::opened(body) {
         return Meaning::Part(mail);
@@ -175,42 +232,37 @@ fn meaning_of(text: &str, is_list: bool) -> Meaning {
         return Meaning::Text;
     }
     // Where most of a text is JSON, its commas make no table.
-    let between = prose::data(body);
-    if let EmbeddedData::Values(value, taken) = &between
-        && 2 * taken >= body.len()
-    {
-        return Meaning::Part(value.clone());
-    }
+    let between = match embedded::data(body) {
+        EmbeddedData::Values(value, around) if 2 * around.len() <= body.len() => {
+            return with_text_around(value, around);
+        }
+        between => between,
+    };
     // Whitespace at the end may be empty cells.
     let lines = text.trim_matches('\u{feff}');
     if !lines.contains('\n') && lines.matches("\\n").count() > 1 {
         // Escaped once more than was needed.
         return Meaning::Value(lines.replace("\\r", "").replace("\\n", "\n").into());
     }
-    let marked = || marked::records(lines).map(|records| Meaning::Part(Value::Array(records)));
-    let within = || table::within(lines).map(|rows| Meaning::Part(list(rows)));
-    let found = of_form(body).or_else(|| of_lines(lines)).or_else(marked).or_else(within);
-    let by_name = || table::listed_by_name(body).filter(|_| is_list).map(as_list);
-    found.or_else(by_name).unwrap_or_else(|| of_sentence(body, between))
-}
-
-/// Words, and the data between them.
-fn of_sentence(body: &str, between: EmbeddedData) -> Meaning {
-    match between {
-        EmbeddedData::Values(value, _) => Meaning::Part(value),
+    let by_name = || is_list.then(|| table::listed(body, true)).flatten().map(as_list);
+    let found = of_form(body).or_else(|| of_lines(lines)).or_else(by_name);
+    found.unwrap_or_else(|| match between {
+        EmbeddedData::Values(value, around) => with_text_around(value, around),
         EmbeddedData::Broken => Meaning::Unread("JSON with a mistake"),
         EmbeddedData::Fault(error) => Meaning::Fault(error),
-        EmbeddedData::Nothing => {
-            let calls = || {
-                let called = prose::calls(body)?;
-                // The arguments of a call are no record of their own.
-                Some(Meaning::Part(called.iter().map(|call| json!({ "call": call })).collect()))
-            };
-            let card = marked::card(body).map(Meaning::Part);
-            let ids = || prose::ids(body).map(as_list);
-            card.or_else(calls).or_else(ids).unwrap_or(Meaning::Text)
-        }
-    }
+        EmbeddedData::Nothing => Meaning::Text,
+    })
+}
+
+/// A document that was found in a text, and the rest of that text, which is opened in turn.
+fn with_text_around(document: Value, around: String) -> Meaning {
+    Meaning::Part(match around.contains(char::is_alphanumeric) {
+        true => Value::Object(Map::from_iter([
+            ("data".into(), document),
+            ("text".into(), around.into()),
+        ])),
+        false => document,
+    })
 }
 
 /// Decoded text replaces its encoded form, and is opened in turn.
@@ -251,7 +303,7 @@ fn of_json(body: &str) -> Option<Meaning> {
             Ok(row @ (Value::Object(_) | Value::Array(_))) => rows.push(row),
             Err(error) if error.strictness => return Some(Meaning::Fault(error)),
             Ok(_) | Err(_) => {
-                return marked::printed(body).map(Meaning::Value).or_else(|| {
+                return embedded::printed(body).map(Meaning::Value).or_else(|| {
                     markup::is_nearly_json(body).then_some(Meaning::Unread("JSON with a mistake"))
                 });
             }
@@ -267,16 +319,12 @@ fn encoded_json(body: &str) -> Option<String> {
             body.get(..sign.len()).is_some_and(|start| start.eq_ignore_ascii_case(sign))
         })
     };
-    if starts(&["%7b", "%5b"]) {
-        return form_decoded(body);
-    }
-    // A sentence or a statement, as the query of a URL has it.
-    let is_encoded = |body: &str| {
-        let codes = ["%20", "%22", "%2C", "%2c", "%0A", "%0a", "%3D", "%3d"];
-        !body.contains([' ', '=', '&', '/', '"']) && codes.iter().any(|code| body.contains(code))
-    };
-    if is_encoded(body) {
-        return form_decoded(body);
+    // JSON, a sentence or a statement, as the query of a URL has it.
+    let codes = ["%20", "%22", "%2C", "%2c", "%0A", "%0a", "%3D", "%3d"];
+    let is_encoded =
+        !body.contains([' ', '=', '&', '/', '"']) && codes.iter().any(|it| body.contains(it));
+    if is_encoded || starts(&["%7b", "%5b"]) {
+        return Some(form_decoded(body));
     }
     let is_escaped = starts(&["{&quot;", "[{&quot;", "[&quot;", "{&#34;", "[{&#34;"]);
     is_escaped.then(|| html_escape::decode_html_entities(body).into_owned())
@@ -297,7 +345,7 @@ fn of_form(body: &str) -> Option<Meaning> {
         if !is_name(name) {
             return None;
         }
-        let name = form_decoded(name)?;
+        let name = form_decoded(name);
         let names: Vec<&str> = name
             .split(['[', ']'])
             .enumerate()
@@ -305,35 +353,10 @@ fn of_form(body: &str) -> Option<Meaning> {
             .map(|(_, part)| part)
             .take(FORM_DEPTH_MAX)
             .collect();
-        insert(&mut form, &names, Value::String(form_decoded(value)?));
+        insert(&mut form, &names, Value::String(form_decoded(value)));
     }
     with_lists(&mut form);
     Some(Meaning::Value(form))
-}
-
-const PATH_SIGNS: [char; 4] = ['[', ']', '.', '/'];
-
-/// Members whose names are paths into a list: `contacts[0].phone`, `InstanceId.1`,
-/// `users/1/active`.
-fn unfold(members: &mut Map<String, Value>) {
-    let is_index = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
-    let is_path = |name: &String| {
-        name.contains(['[', '.', '/']) && name.split(PATH_SIGNS).skip(1).any(is_index)
-    };
-    if !members.keys().any(is_path) {
-        return;
-    }
-    let mut unfolded = Value::Object(Map::new());
-    for (name, value) in core::mem::take(members) {
-        let parts = name.split(PATH_SIGNS).filter(|part| !part.is_empty());
-        let names: Vec<&str> =
-            if is_path(&name) { parts.take(FORM_DEPTH_MAX).collect() } else { vec![name.as_str()] };
-        insert(&mut unfolded, &names, value);
-    }
-    with_lists(&mut unfolded);
-    if let Value::Object(unfolded) = unfolded {
-        *members = unfolded;
-    }
 }
 
 /// Members that are called 0, 1, 2 are the items of a list.
@@ -347,29 +370,14 @@ fn with_lists(value: &mut Value) {
     }
 }
 
-/// The text in `{"type": "Buffer", "data": [105, 100, …]}`, as Node writes bytes.
-fn of_buffer(members: &Map<String, Value>) -> Option<Value> {
-    let is_buffer = members.len() == 2 && members.get("type")?.as_str() == Some("Buffer");
-    let bytes = members.get("data")?.as_array().filter(|_| is_buffer)?;
-    let byte = |value: &Value| value.as_u64().and_then(|byte| u8::try_from(byte).ok());
-    match of_bytes(&bytes.iter().map(byte).collect::<Option<Vec<u8>>>()?) {
-        Decoded::Text(text) => Some(text.into()),
-        Decoded::Media | Decoded::File => None,
-    }
-}
-
 /// A name that comes again makes a list.
 fn insert(at: &mut Value, names: &[&str], value: Value) {
     let Some((name, rest)) = names.split_first() else {
-        *at = match core::mem::take(at) {
-            Value::Null => value,
-            Value::Array(mut items) => {
-                items.push(value);
-                Value::Array(items)
-            }
-            other => Value::Array(vec![other, value]),
+        return match at {
+            Value::Null => *at = value,
+            Value::Array(items) => items.push(value),
+            other => *other = Value::Array(vec![other.take(), value]),
         };
-        return;
     };
     if !at.is_object() {
         let before = core::mem::replace(at, Value::Object(Map::new()));
@@ -386,17 +394,14 @@ fn insert(at: &mut Value, names: &[&str], value: Value) {
 fn of_lines(body: &str) -> Option<Meaning> {
     if let Some(meaning) = markup::yaml(body) {
         return Some(match meaning {
-            Some(value) => Meaning::Value(value),
-            None => Meaning::Unread("YAML with a mistake"),
+            Some(value) => Meaning::Part(value),
+            None => Meaning::Unread("YAML that cannot be parsed"),
         });
-    }
-    if let Some(outline) = markup::outline(body) {
-        return Some(Meaning::Part(outline));
     }
     if let Some(rows) = table::rows(body) {
         return Some(Meaning::Part(list(rows)));
     }
-    let items = table::listed(body)?;
+    let items = table::listed(body, false)?;
     let has_header = !table::is_id(items[0]) && !table::is_mailbox(items[0]);
     if has_header {
         return Some(Meaning::Part(list(items.into_iter().map(|cell| vec![cell]).collect())));

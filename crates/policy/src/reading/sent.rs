@@ -1,8 +1,8 @@
 //! A payload as it was sent, for what is about its exact text: lengths, patterns and dedup keys.
 //!
-//! [`Originals`] finds the text that an opened value stands for. [`literal`] and [`longest_list`]
-//! read a payload as the first release did; windows that it opened depend on them, so they never
-//! change.
+//! [`Originals`] finds the text that an opened value stands for. [`literal`] reads a payload as
+//! the first release did. Windows that it opened depend on that, so it never changes for a payload
+//! within the budget. Any other payload is held.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -11,10 +11,9 @@ use serde_json::Value;
 
 use crate::json;
 use crate::payload::Payload;
+use crate::reading::budget::Budget;
 use crate::reading::encoded::{DataUri, Decoded, is_blank};
-use crate::reading::records::SeesRecord;
-use crate::text::path::{KeptPath, Path};
-use crate::text::walk;
+use crate::text::path::KeptPath;
 
 /// A text that was replaced by what it holds.
 pub(crate) struct Opened {
@@ -69,8 +68,8 @@ pub(crate) fn literal(payload: &Payload) -> Option<Cow<'_, Value>> {
         Payload::Absent | Payload::Reference(_) => None,
         Payload::Text(text) | Payload::Json(Value::String(text)) => {
             let value = match DataUri::of(text).map(|uri| uri.decode()) {
-                None => of_text(text),
-                Some(Some(Decoded::Text(text))) => of_text(&text),
+                None => of_text(text, text),
+                Some(Some(Decoded::Text(decoded))) => of_text(&decoded, text),
                 Some(_) => None,
             };
             value.map(Cow::Owned)
@@ -79,44 +78,13 @@ pub(crate) fn literal(payload: &Payload) -> Option<Cow<'_, Value>> {
     }
 }
 
-fn of_text(text: &str) -> Option<Value> {
+fn of_text(text: &str, sent: &str) -> Option<Value> {
     let body = text.trim_start_matches(is_blank);
-    if !body.starts_with(['{', '[']) {
+    if !body.starts_with(['{', '[']) || !Budget::default().grant(sent).covers(text) {
         return None;
     }
     json::parse_str(body).ok().or_else(|| {
         let lines = body.lines().filter(|line| !line.trim().is_empty());
         lines.map(|line| json::parse_str(line).ok().filter(Value::is_object)).collect()
     })
-}
-
-/// The first of the longest lists that hold an object.
-pub(crate) fn longest_list(value: &Value) -> Option<&[Value]> {
-    let items = value.as_array().map(Vec::as_slice);
-    let mut longest = items.filter(|items| items.iter().any(Value::is_object));
-    walk::children(value, &Path::Root, &mut |child, _| {
-        let found = longest_list(child);
-        if found.map_or(0, <[Value]>::len) > longest.map_or(0, <[Value]>::len) {
-            longest = found;
-        }
-    });
-    longest
-}
-
-/// Visits the items of a list that is at or below a value; false if it is not there.
-pub(crate) fn visit_list(
-    value: &Value,
-    list: &[Value],
-    path: &Path<'_>,
-    see: &mut SeesRecord<'_>,
-) -> bool {
-    let mut is_found = value.as_array().is_some_and(|items| core::ptr::eq(&items[..], list));
-    if is_found {
-        walk::children(value, path, &mut |item, path| see(item, path));
-        return true;
-    }
-    walk::children(value, path, &mut |child, path| {
-        is_found = is_found || visit_list(child, list, path, see);
-    });
-    is_found
 }

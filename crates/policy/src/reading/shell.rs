@@ -4,7 +4,10 @@
 //! of things if it is repeated, has a wildcard, or has an option such as `--all`.
 //! Invariant: a message or a here-document is data, and never makes a command a bulk command.
 
-use crate::reading::commands::Selection;
+use serde_json::Value;
+
+use crate::reading::names::Name;
+use crate::reading::selections::Selection;
 use crate::reading::statements::statement::is_statement;
 use crate::reading::table;
 use crate::shell::{self, Command, Unreadable};
@@ -72,6 +75,14 @@ pub(super) fn asked(text: &str) -> Option<Selection> {
         Err(_) => (!mentions_verb(text)).then_some(0),
     };
     count.map_or(Some(BULK), |count| (count > 1).then_some(Selection::Records(count)))
+}
+
+/// What a command line asks for that is given as a list of words.
+pub(super) fn in_arguments(items: &[Value], name: &str) -> Option<Selection> {
+    if !Name::of(name).is_in(&["args", "argv", "cmd", "command"]) {
+        return None;
+    }
+    asked(&items.iter().map(Value::as_str).collect::<Option<Vec<_>>>()?.join(" "))
 }
 
 /// How many things a command changes, as in `kubectl delete pod web-1 web-2`; `None` if unknown.

@@ -1,11 +1,10 @@
-//! A quick check of all texts and names of a payload: most hold no data and ask for nothing.
+//! A quick check of all texts and names of a payload: most hold no data.
 
 use serde_json::Value;
 
 use crate::reading::encoded::DataUri;
-use crate::reading::kinds::Kinds;
 use crate::reading::statements::{graphql, sql};
-use crate::reading::{commands, frames, names, prose};
+use crate::reading::{embedded, frames, names};
 use crate::text::sensitive;
 use crate::text::walk;
 
@@ -13,26 +12,22 @@ use crate::text::walk;
 pub(super) struct Survey {
     /// A text might be opened, or a list turned into records.
     pub(super) opens: bool,
-    /// A text may ask for something ([`commands::may_ask`]).
-    pub(super) asks: bool,
     /// A text or a name is about something sensitive; unknown if the check ended early.
     pub(super) is_sensitive: Option<bool>,
 }
 
 impl Survey {
     pub(super) fn of(payload: &Value) -> Self {
-        let mut survey = Self { opens: false, asks: false, is_sensitive: Some(false) };
+        let mut survey = Self { opens: false, is_sensitive: Some(false) };
         survey.opens = survey.finds_data(payload, None);
         survey.is_sensitive = survey.is_sensitive.filter(|_| !survey.opens);
-        // The check ended there, so what the others ask for is unknown.
-        survey.asks |= survey.opens;
         survey
     }
 
     /// Records of a list have the same names: those of the item before are known.
     fn finds_data(&mut self, value: &Value, before: Option<&Value>) -> bool {
         match value {
-            Value::String(text) => self.finds_in(text, Kinds::of(text)),
+            Value::String(text) => self.finds_in(text),
             Value::Array(items) => {
                 let mut before = None;
                 frames::are_rows(items)
@@ -41,27 +36,23 @@ impl Survey {
             Value::Object(members) => {
                 let before = before.and_then(Value::as_object);
                 walk::paired(members, before).any(|(name, member, before)| {
-                    before.is_none() && self.finds_in_name(name)
-                        || match member {
-                            _ if walk::is_text_of(before, member) => false,
-                            Value::String(text) => {
-                                let kinds = Kinds::of(text);
-                                self.finds_in(text, kinds)
-                                    || kinds.has(Kinds::OF_LISTS) && names::is_of_records(name)
-                                    || matches!(text.as_str(), "Buffer" | "COLUMNS")
-                            }
-                            Value::Array(_) if frames::names_header(name) => true,
-                            other => self.finds_data(other, before),
+                    if before.is_none() {
+                        self.note_sensitive(name);
+                    }
+                    match member {
+                        _ if walk::is_text_of(before, member) => false,
+                        Value::String(text) => {
+                            self.finds_in(text)
+                                || !is_word(text) && names::is_of_records(name)
+                                || matches!(text.as_str(), "Buffer" | "COLUMNS")
                         }
+                        Value::Array(_) if frames::names_header(name) => true,
+                        other => self.finds_data(other, before),
+                    }
                 })
             }
             _ => false,
         }
-    }
-
-    fn finds_in_name(&mut self, name: &str) -> bool {
-        self.note_sensitive(name);
-        is_path(name)
     }
 
     fn note_sensitive(&mut self, text: &str) {
@@ -70,45 +61,30 @@ impl Survey {
         }
     }
 
-    fn finds_in(&mut self, text: &str, kinds: Kinds) -> bool {
+    fn finds_in(&mut self, text: &str) -> bool {
         self.note_sensitive(text);
-        self.asks = self.asks || commands::may_ask(text, kinds);
-        may_hold_data(text, kinds)
+        may_hold_data(text)
     }
 }
 
-/// `contacts[0].phone`, `users/1/active`
-fn is_path(name: &str) -> bool {
-    name.bytes().any(|byte| matches!(byte, b'[' | b'.' | b'/'))
+/// One word or address, as most texts of records are.
+pub(super) fn is_word(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.@+".contains(&byte))
 }
 
-/// Checks the first characters: this runs for every text of every payload.
-pub(super) fn may_hold_data(text: &str, kinds: Kinds) -> bool {
-    if kinds.is_word(text) {
-        return false;
+/// Whether a text may be in a format that is opened. This runs for every text of every payload.
+pub(super) fn may_hold_data(text: &str) -> bool {
+    let Some(first) = text.trim_ascii_start().bytes().next() else { return false };
+    if is_word(text) {
+        return text.len() >= 16 && !text.contains(['@', '.']);
     }
-    let bytes = text.as_bytes();
-    let Some(first) = bytes.iter().find(|byte| !byte.is_ascii_whitespace()) else {
-        return false;
-    };
-    if matches!(first, b'{' | b'[' | b'(' | b'%' | b'"' | b'<' | 0xef) || kinds.has(Kinds::LINE_END)
-    {
-        return true;
-    }
-    if matches!(first, b'd' | b'D') && DataUri::of(text).is_some() {
-        return true;
-    }
-    if sql::may_be(text) || graphql::may_be(text) {
-        return true;
-    }
-    let is_address =
-        || kinds.has(Kinds::AT) && !(kinds.has(Kinds::OF_LISTS) && bytes.contains(&b'\\'));
     // A URI, base64, a form, or a list has no space within the first word.
-    if !kinds.has(Kinds::AFTER_WORDS) {
-        return bytes.len() >= 16 && !is_address();
-    }
-    let ends = |byte: &u8| matches!(byte, b' ' | b',' | b';' | b'=' | b'\t' | b'|' | b'\r');
-    bytes.iter().find(|byte| ends(byte)) != Some(&b' ')
-        || kinds.has(Kinds::AT)
-        || kinds.has(Kinds::OF_DATA) && prose::may_hold(text, kinds)
+    let ends_word = |byte: &u8| matches!(byte, b' ' | b',' | b';' | b'=' | b'\t' | b'|');
+    matches!(first, b'{' | b'[' | b'(' | b'%' | b'"' | b'<' | 0xef)
+        || memchr::memchr3(b'\n', b'\r', b'@', text.as_bytes()).is_some()
+        || text.bytes().find(ends_word).map_or(text.len() >= 16, |byte| byte != b' ')
+        || DataUri::of(text).is_some()
+        || sql::may_be(text)
+        || graphql::may_be(text)
+        || embedded::may_hold(text)
 }

@@ -31,7 +31,7 @@ mod parse {
     use crate::compile::report::Report;
     use crate::facts::{Finding, Objection};
     use crate::payload::View;
-    use crate::reading::recipients::{self, Recipient, Recipients};
+    use crate::recipients::{self, Recipient, Recipients};
     use crate::text::excerpt;
     use crate::text::mailbox::{Address, is_domain};
 

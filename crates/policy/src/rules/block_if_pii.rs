@@ -95,7 +95,7 @@ mod parse {
                 Content::Json(value) => search.value(value, &Path::Root),
             }
             // Opening a text moves words apart, and digits may decode as hexadecimal by chance.
-            for opened in &view.opened {
+            for opened in &view.texts.opened {
                 if search.message.is_none() {
                     opened.place.with(&mut |path| _ = search.text(&opened.text, path));
                 }
@@ -124,7 +124,7 @@ mod parse {
                     Detector::ApiKey => pii::api_key(&text),
                 })
             };
-            let in_url = || text.contains(['%', '+']).then(|| form_decoded(text)).flatten();
+            let in_url = || text.contains(['%', '+']).then(|| form_decoded(text));
             let unescaped = || text.contains("\\n").then(|| text.replace("\\n", "\n"));
             in_text(text)
                 .or_else(|| in_text(&html::read(text)?))

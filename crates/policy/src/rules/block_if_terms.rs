@@ -30,7 +30,6 @@ mod parse {
     use crate::compile::report::Report;
     use crate::facts::Finding;
     use crate::payload::{Content, View};
-    use crate::reading::encoded::percent_decoded;
     use crate::text::fold::{self, Folder};
     use crate::text::html;
     use crate::text::path::Path;
@@ -98,7 +97,9 @@ mod parse {
     /// The words in a URL (`wire%20transfer`), or in a text that was escaped twice.
     fn unescaped(text: &str) -> Option<String> {
         if text.contains("%20") {
-            return String::from_utf8(percent_decoded(text)?).ok();
+            return Some(
+                percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned(),
+            );
         }
         text.contains("\\n").then(|| text.replace("\\r", "").replace("\\n", "\n"))
     }

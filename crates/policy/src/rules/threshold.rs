@@ -65,9 +65,9 @@ impl Threshold {
         facts: &Facts,
         finding: &Finding,
     ) -> Result<Option<u64>, RuleResult> {
-        let (Some(path), Finding::Count(count)) = (&self.count, finding) else {
-            return Ok(facts.count());
-        };
+        let Finding::Count(count) = finding else { return Ok(facts.count()) };
+        // Without a path, it is the count of a gate that declares its records.
+        let Some(path) = &self.count else { return Ok(facts.claimed_count.max(Some(*count))) };
         match facts.claimed_count {
             Some(claim) if claim < *count => {
                 let message = format!("Record count {claim} is below the {count} at '{path}'");
@@ -85,6 +85,7 @@ mod parse {
     use super::Threshold;
     use crate::compile::node::Node;
     use crate::compile::report::{Report, Site};
+    use crate::declared::RecordDeclaration;
     use crate::facts::Finding;
     use crate::payload::View;
     use crate::reading::fields::plain;
@@ -163,7 +164,7 @@ mod parse {
         }
 
         fn of_records(&self, value: &Value, path: &str) -> Option<Finding> {
-            let found = records::count(value, true);
+            let found = records::count(value, RecordDeclaration::NONE);
             if let Some(gap) = found.unknown {
                 let what = gap.what();
                 return Some(Finding::Failed(format!(
@@ -172,7 +173,7 @@ mod parse {
             }
             let listed = match value {
                 Value::Array(items) => found.listed.max(items.len() as u64),
-                Value::Object(_) => found.listed.max(1),
+                Value::Object(members) => found.listed.max(records::in_map(members)),
                 _ => found.listed,
             };
             (listed > 0 || value.is_array()).then_some(Finding::Count(listed))
@@ -190,7 +191,12 @@ mod parse {
                 (Some(gap), None) if gap.is_file() => Finding::Failed(format!(
                     "Record count is unknown: {gap}, and no count was sent"
                 )),
-                _ => Self::uncountable(view).unwrap_or(Finding::Silent),
+                _ => {
+                    let declared = view.count.filter(|_| view.declared != RecordDeclaration::NONE);
+                    Self::uncountable(view)
+                        .or(declared.map(Finding::Count))
+                        .unwrap_or(Finding::Silent)
+                }
             }
         }
 
@@ -209,8 +215,8 @@ mod tests {
     use crate::common::{Ask, gate, named, refused, says_of_counts, verdict};
     use crate::facts::Finding;
 
-    const TWO: &str = "{\"a\":{\"items\":[{},{}]},\"b\":[1,2,3,4]}";
-    const THREE: &str = "{\"a\":{\"items\":[{},{},{}]},\"b\":[1,2,3,4]}";
+    const TWO: &str = "{\"a\":{\"items\":[{},{}]},\"b\":[\"x\",\"y\"]}";
+    const THREE: &str = "{\"a\":{\"items\":[{},{},{}]},\"b\":[\"x\",\"y\"]}";
     const EXCEEDS: &str = "Record count 3 exceeds auto-approve threshold (2)";
     const OWN: &str = "'n' is 3 and exceeds auto-approve threshold (2)";
     const UNKNOWN: &str = "Record count is unknown: nothing to count and no count was sent";

@@ -82,6 +82,24 @@ impl<'a> Path<'a> {
         names
     }
 
+    /// Whether the names along this path, without list positions, are those of a dot path.
+    pub(crate) fn is_at(&self, dot_path: &str) -> bool {
+        self.names().into_iter().eq(dot_path.split('.'))
+    }
+
+    /// The same, or this path leads further down from there.
+    pub(crate) fn is_within(&self, dot_path: &str) -> bool {
+        self.names().starts_with(&dot_path.split('.').collect::<Vec<_>>())
+    }
+
+    /// The number of its steps, and the bytes of their names.
+    pub(crate) fn size(&self) -> (usize, usize) {
+        self.upwards().fold((0, 0), |(steps, bytes), step| match step {
+            Step::Key(name) => (steps + 1, bytes + name.len()),
+            Step::Item(_) => (steps + 1, bytes),
+        })
+    }
+
     /// The steps, the last one first.
     fn upwards(&self) -> impl Iterator<Item = Step<'a>> {
         let mut next = self.last();
@@ -115,6 +133,17 @@ impl KeptPath {
             KeptStep::Key(name) => value.get(name),
             KeptStep::Item(index) => value.get(index),
         })
+    }
+
+    pub(crate) fn is_root(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// See [`Path::shown`].
+    pub(crate) fn shown(&self) -> String {
+        let mut shown = String::new();
+        self.with(&mut |path| shown = path.shown());
+        shown
     }
 
     /// Hands the path to `see`.

@@ -99,7 +99,7 @@ fn no_other_gate_excuses_an_unknown_trigger() {
 
 /// The rule on triggers for the reference evaluator, whose gates watch `r`, `*` and `r*` in turn.
 pub(crate) fn is_unmatched<'t>(
-    watched: impl Iterator<Item = Option<&'t str>> + Clone,
+    watched: &(impl Iterator<Item = Option<&'t str>> + Clone),
     sent: Option<&str>,
 ) -> bool {
     let of_resource = |first| watched.clone().skip(first).step_by(3).flatten().collect::<Vec<_>>();

@@ -5,7 +5,8 @@ use policy::{SourceFile, compile};
 use crate::common;
 
 const PAGE: &str = include_str!("../../../../docs/policies.md");
-const GUIDE: [(&str, &str); 3] = [
+const GUIDE: [(&str, &str); 4] = [
+    ("records.md", include_str!("../../../../docs/rules/records.md")),
     ("conditions.md", include_str!("../../../../docs/rules/conditions.md")),
     ("lookups.md", include_str!("../../../../docs/rules/lookups.md")),
     ("budgets.md", include_str!("../../../../docs/rules/budgets.md")),

@@ -273,7 +273,7 @@ impl Case {
             self.default.iter().for_each(|scope| hear(scope, false));
         }
         self.named.iter().for_each(|scope| hear(scope, true));
-        if is_unmatched(self.gates.iter().map(|gate| gate.1.filter(|_| gate.0)), self.trigger) {
+        if is_unmatched(&self.gates.iter().map(|gate| gate.1.filter(|_| gate.0)), self.trigger) {
             said.insert((Hold, "trigger_unmatched".into()));
         } else if heard.is_empty() && self.named.is_none() && self.default.is_none() {
             said.insert((Hold, "no_policy".into()));

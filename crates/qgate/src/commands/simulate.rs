@@ -45,6 +45,7 @@ const DECISION: &[Column] = &[
     ("status", &["status"]),
     ("approvals", &["required_approvals"]),
     ("records", &["record_count"]),
+    ("counted", &["counted"]),
 ];
 
 /// Show what policy would say about an intent; nothing is stored.
@@ -156,6 +157,7 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
         "status": status,
         "required_approvals": if is_held { judgement.approvals.count.max(1) } else { 0 },
         "record_count": facts.count(),
+        "counted": facts.counted,
         "covered": facts.covered,
         "reasons": judgement.reasons.iter().map(reason).collect::<Vec<_>>(),
         "not_consulted": not_consulted,

@@ -61,15 +61,16 @@ fn rules(definition: &Value) -> Vec<(&'static str, &'static str)> {
     let about_query = [&definition["description"], &properties["query"]["description"]];
     let names_sql = about_query.iter().any(|text| text.as_str().is_some_and(|t| t.contains("SQL")));
     let mut rules = Vec::new();
-    if has("sql") || has("query") && names_sql {
+    if ["sql", "statement", "statements"].into_iter().any(has) || has("query") && names_sql {
         rules.push(("require_approval_when: sql.exists(s, !s.is_read)", "It takes SQL."));
     }
     if !is_read {
         rules.push(("require_approval_over: 50", "The server says that it only adds data."));
     }
     if !is_read && has("amount") {
-        let rule = "require_approval_when: decimal(payload.amount) > 0";
-        rules.push((rule, "Replace 0 with the amount that needs no approval."));
+        let rule =
+            "require_approval_when: decimal(payload.amount) < 0 || decimal(payload.amount) > 0";
+        rules.push((rule, "Replace the last 0 with the amount that needs no approval."));
     }
     if rules.is_empty() {
         rules.push(("require_approval_when: \"false\"", "The server says that it only reads."));

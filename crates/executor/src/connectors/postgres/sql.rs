@@ -164,6 +164,33 @@ impl Rows {
         )
     }
 
+    /// The first row with a value that does not return from JSON as it is, and that column. A
+    /// `json` column may return in another spelling. `$1`: ids.
+    pub(super) fn unrestorable(&self, columns: &[(&str, &str)]) -> String {
+        let Self { table, key, key_type } = self;
+        let names: Vec<&str> = columns.iter().map(|(name, _)| *name).collect();
+        let differs = |&(column, kind): &(&str, &str)| {
+            let cast = match kind {
+                "json" => "::jsonb::text",
+                "json[]" => "::jsonb[]::text",
+                _ => "::text",
+            };
+            let column = name(column);
+            format!("t.{column}{cast} IS DISTINCT FROM n.{column}{cast}")
+        };
+        format!(
+            "SELECT w.at, c.at FROM unnest($1::text[]) WITH ORDINALITY AS w(id, at) \
+             JOIN {table} AS t ON t.{key} = w.id::{key_type} \
+             CROSS JOIN LATERAL (SELECT to_jsonb(s.*) FROM (SELECT {}) AS s) AS j(stored) \
+             CROSS JOIN LATERAL jsonb_to_record(j.stored) AS n({}) \
+             CROSS JOIN LATERAL unnest(ARRAY[{}]) WITH ORDINALITY AS c(differs, at) \
+             WHERE c.differs ORDER BY 1, 2 LIMIT 1",
+            listed(&names, |column| format!("t.{column}")),
+            typed_names(columns),
+            columns.iter().map(differs).collect::<Vec<_>>().join(", ")
+        )
+    }
+
     /// Removes rows. `$1`: ids.
     pub(super) fn delete(&self) -> String {
         let Self { table, key, key_type } = self;

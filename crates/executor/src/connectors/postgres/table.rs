@@ -208,6 +208,35 @@ impl<'t> Table<'t> {
         self.write(session, piece, &self.rows.insert(&self.typed(piece), is_rollback)).await
     }
 
+    /// Refuses to delete a row that a rollback, which has it as JSON, would not restore as it is.
+    /// For example, it could not tell the JSON value `null` from SQL's `NULL`.
+    pub(super) async fn check_restorable(
+        &self,
+        session: &Session,
+        piece: &Piece<'_>,
+    ) -> Result<(), Fault> {
+        if piece.columns.is_empty() {
+            return Ok(());
+        }
+        let ids: Vec<&str> = piece.records.iter().map(|(_, record)| record.id.as_str()).collect();
+        let statement = self.rows.unrestorable(&self.typed(piece));
+        let read = async {
+            let rows = session.rows(&statement, &[(&ids, Type::TEXT_ARRAY)]).await?;
+            let positions = |row: &tokio_postgres::Row| Ok((row.try_get(0)?, row.try_get(1)?));
+            rows.first().map(positions).transpose()
+        };
+        let Some((row, column)) = read.await.map_err(|error| session.fault(&error))? else {
+            return Ok(());
+        };
+        let (at, record) = piece.records[position(row)];
+        Err(refused(format!(
+            "{}, `{}`: a rollback could not restore this value exactly; change it first, or delete \
+             the row with a SQL statement",
+            place(at, record),
+            piece.columns[position(column)]
+        )))
+    }
+
     /// Removes the rows of some records, which are locked.
     pub(super) async fn delete(
         &self,

@@ -197,6 +197,12 @@ impl Writer<'_> {
         if deletes.is_empty() {
             return Ok(());
         }
+        let stored = self.table.stored_columns(self.session).await?;
+        let undoable = deletes.iter().filter(|(_, record)| !record.is_rollback);
+        for piece in pieces_of(undoable.map(|placed| (stored.clone(), *placed))) {
+            self.check_wanted()?;
+            self.table.check_restorable(self.session, &piece).await?;
+        }
         let cascades = Cascades::watch(self.session, &self.target.table).await?;
         for some in deletes.chunks(SQL_RECORDS_MAX) {
             self.check_wanted()?;

@@ -129,6 +129,40 @@ async fn a_delete_that_cascades_is_refused() {
     }
 }
 
+#[tokio::test]
+#[rustfmt::skip]
+async fn a_delete_that_a_rollback_would_not_restore_is_refused() {
+    let cases = [
+        ("jsonb",       "'null'",                  false),
+        ("json",        "'null'",                  false),
+        ("int[]",       "'[0:1]={1,2}'",           false),
+        ("jsonb",       "NULL",                    true),
+        ("jsonb",       r#"'{"a": null}'"#,        true),
+        ("json",        r#"'{"b":1,  "a":2}'"#,    true),
+        ("int[]",       "'{{1,2},{3,NULL}}'",      true),
+        ("numeric",     "1.50",                    true),
+        ("float8",      "'NaN'",                   true),
+        ("bytea",       r"'\x00ff'",               true),
+        ("timestamptz", "'2026-03-01 10:00+02'",   true),
+    ];
+    let scene = contacts(&[Delete]).await;
+    for (kind, value, is_deleted) in cases {
+        let schema = format!(
+            "ALTER TABLE contacts DROP IF EXISTS extra; ALTER TABLE contacts ADD extra {kind};
+             DELETE FROM contacts WHERE id = 9;
+             INSERT INTO contacts (id, extra) VALUES (9, {value})");
+        scene.admin.batch_execute(&schema).await.unwrap();
+        let outcome = described(&scene.call(1, 7, &json!([{ "op": "delete", "id": 9 }])).await);
+        let (expected, left) = match is_deleted {
+            true => ("1 written now", json!([1, 2, 3])),
+            false => ("`extra`: a rollback could not restore", json!([1, 2, 3, 9])),
+        };
+        assert!(outcome.contains(expected), "{kind} {value}: {outcome}");
+        assert_eq!(ids(&scene).await, left, "{kind} {value}");
+        scene.forget_effects().await;
+    }
+}
+
 /// The destination allows neither deletes nor `secret`, but its rollbacks need both.
 #[tokio::test]
 #[rustfmt::skip]

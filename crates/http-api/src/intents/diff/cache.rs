@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use ledger::Fault;
 use parking_lot::Mutex;
@@ -23,8 +23,9 @@ const RECORD_OVERHEAD_BYTES: usize = 32;
 /// Hands every record to a function, and returns their number and the rest of the payload.
 type Reader<'r> = dyn Fn(&mut dyn FnMut(usize, Record)) -> Result<(usize, Value), Fault> + 'r;
 
-/// A record's id, `exists`, path and fields. `before` is a list, because it may be absent or null.
-type Stored = (Value, Option<bool>, Option<String>, Vec<StoredField>);
+/// The members of a [`Record`], in their order.
+type Stored = (Value, Option<String>, Option<bool>, bool, Vec<StoredField>, Option<String>);
+/// `before` is a list, because it may be absent or null.
 type StoredField = (String, Vec<Value>, Value, u8, Vec<String>);
 
 /// The entries, the most recently used one last. `None` marks a diff that cannot be kept.
@@ -36,6 +37,8 @@ pub(crate) struct DiffCache(Mutex<VecDeque<(Digest, Option<Arc<Cached>>)>>);
 pub(super) struct Cached {
     records: Vec<Box<[u8]>>,
     rest: Box<[u8]>,
+    /// The placeholders in the rest, which take seconds to find in a large text.
+    pub(super) rest_unfilled: OnceLock<Vec<String>>,
     bytes: usize,
 }
 
@@ -107,19 +110,19 @@ where
     (!is_nested || is_same()).then(|| json.as_slice().into())
 }
 
-fn stored(Record { id, exists, fields, path }: Record) -> Stored {
+fn stored(Record { id, op, exists, needs_row, fields, path }: Record) -> Stored {
     let field = |Field { name, before, after, clears, stays, unfilled }| {
         (name, Vec::from_iter(before), after, u8::from(clears) | (u8::from(stays) << 1), unfilled)
     };
-    (id, exists, path, fields.into_iter().map(field).collect())
+    (id, op, exists, needs_row, fields.into_iter().map(field).collect(), path)
 }
 
-fn restored((id, exists, path, fields): Stored) -> Record {
+fn restored((id, op, exists, needs_row, fields, path): Stored) -> Record {
     let field = |(name, mut before, after, flags, unfilled): StoredField| {
         let (clears, stays) = (flags & 1 != 0, flags & 2 != 0);
         Field { name, before: before.pop(), after, clears, stays, unfilled }
     };
-    Record { id, exists, fields: fields.into_iter().map(field).collect(), path }
+    Record { id, op, exists, needs_row, fields: fields.into_iter().map(field).collect(), path }
 }
 
 #[cfg(test)]
@@ -134,7 +137,8 @@ mod tests {
         let before = (at > 0).then_some(Value::Null);
         let (clears, stays, unfilled) = (at == 1, at == 2, vec!["{{x}}".into()]);
         let fields = vec![Field { name: "note".into(), before, after, clears, stays, unfilled }];
-        Record { id: at.into(), exists: Some(true), fields, path: Some(format!("$[{at}]")) }
+        let (op, path) = ((at == 1).then(|| "insert".into()), Some(format!("$[{at}]")));
+        Record { id: at.into(), op, exists: Some(true), needs_row: at != 1, fields, path }
     }
 
     fn three(after: &Value, each: &mut dyn FnMut(usize, Record)) -> (usize, Value) {

@@ -27,7 +27,7 @@ use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
-use crate::response::answer::{Success, json_bytes};
+use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
@@ -53,8 +53,7 @@ pub(crate) async fn diff(call: Authed) -> Result<Success, Problem> {
     let (bytes, app) = (source.bytes(), call.app.clone());
     let print = move || {
         source.use_cache(&app.diffs, namespace)?;
-        let mut body = summary(source.preview.as_ref());
-        page::print(&source, &selection, &mut body).map(|()| json_bytes(&body, 0))
+        page::print(&source, &selection, summary(source.preview.as_ref()))
     };
     let body = call.app.gate.pool().run(bytes, print).await??;
     Ok(Success::bytes(StatusCode::OK, body).at(point))

@@ -21,13 +21,15 @@ use types::{Digest, NamespaceId, Operation};
 use super::cache::{Cached, DiffCache};
 
 const TEMPLATE_RULE: &str = "require_approval_if_template_error";
+/// An update with more commas and brackets is left to [`listing`], which bounds what it shows.
+const UPDATE_SIGNS_MAX: usize = 10_000;
 
 /// What a diff is made of, from one view of the state.
 pub(crate) struct Source {
     pub(crate) head: Head,
     pub(crate) content: Content,
     pub(crate) preview: Option<PreviewRow>,
-    pub(super) placeholders: Placeholders,
+    placeholders: Placeholders,
     payload: Option<Vec<u8>>,
     /// The encoded rows of the target, from the newest reading.
     chunks: Vec<Vec<u8>>,
@@ -41,11 +43,11 @@ pub(super) struct Record {
     pub(super) id: Value,
     /// `insert` or `delete`, at a destination that reads its target.
     #[serde(skip_serializing_if = "Option::is_none")]
-    op: Option<&'static str>,
+    pub(super) op: Option<String>,
     /// Unknown unless the target was read.
     pub(super) exists: Option<bool>,
     #[serde(skip)]
-    needs_row: bool,
+    pub(super) needs_row: bool,
     pub(super) fields: Vec<Field>,
     /// Where policy found it, unless it is an update.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -139,20 +141,25 @@ impl Source {
             return cached.visit(wanted, each);
         }
         let payload = self.payload.as_deref().unwrap_or_default();
-        let Records { records } = serde_json::from_slice(payload).unwrap_or_default();
+        let is_json_object = payload.trim_ascii_start().starts_with(b"{");
+        let records = is_json_object.then(|| serde_json::from_slice(payload).ok());
+        let Records { records } = records.flatten().unwrap_or_default();
         let has_set = |record: &&RawValue| {
             let update = serde_json::from_str::<Update<'_>>(record.get());
             record.get().starts_with('{') && update.is_ok_and(|update| update.set.is_some())
         };
+        let is_small = |record: &&RawValue| {
+            let signs = record.get().bytes().filter(|byte| matches!(byte, b',' | b'[' | b'{'));
+            signs.count() <= UPDATE_SIGNS_MAX
+        };
         let is_read = self.preview.is_some();
-        let is_json_object = payload.trim_ascii_start().starts_with(b"{");
         if is_read && records.is_empty() && self.statement()?.is_some() {
             // Its rows are those of the preview, whatever policy reads in its text.
             return Ok((0, serde_json::from_slice(payload).unwrap_or_default()));
         }
         // A payload that could not be previewed is shown as it was sent.
         let is_read = is_read && !records.is_empty();
-        let are_updates = is_json_object && (is_read || records.iter().any(has_set));
+        let are_updates = is_read || records.iter().any(has_set) && records.iter().all(is_small);
         let updates = if are_updates { records } else { Vec::new() };
         let rows = self.rows(&wanted)?;
         let shown = updates.iter().enumerate().skip(wanted.start).take(wanted.len());
@@ -170,6 +177,15 @@ impl Source {
             listing::visit(&others, wanted, &mut |at, record| each(first + at, self.listed(record)))
         };
         Ok((updates.len() + others.total, others.rest))
+    }
+
+    /// The placeholders in the rest that a visit returned.
+    pub(super) fn rest_unfilled(&self, rest: &Value) -> Vec<String> {
+        let find = || self.placeholders.find(rest);
+        match &self.cached {
+            Some(cached) => cached.rest_unfilled.get_or_init(find).clone(),
+            None => find(),
+        }
     }
 
     /// The rows that a SQL statement affects, once they were counted.
@@ -215,7 +231,7 @@ impl Source {
             serde_json::from_slice(bytes).unwrap_or_default();
         let others = members.into_iter().filter(|(name, _)| name != "records");
         let others: Map<String, Value> = others
-            .map(|(name, value)| (name, serde_json::from_str(value.get()).unwrap_or_default()))
+            .map(|(name, value)| (name, policy::json::parse_str(value.get()).unwrap_or_default()))
             .collect();
         if others.is_empty() { Payload::Absent } else { Payload::Json(others.into()) }
     }
@@ -258,7 +274,7 @@ impl Source {
         });
         let exists = row.map(|row| row.before.is_some());
         let needs_row = needs_row(operation, puts_back);
-        let op = (operation != Operation::Update).then_some(operation.name());
+        let op = (operation != Operation::Update).then(|| operation.name().into());
         Record {
             id: record["id"].clone(),
             op,

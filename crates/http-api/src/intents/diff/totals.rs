@@ -12,8 +12,10 @@ use serde_json::{Value, json};
 
 use super::records::Record;
 
-/// Fields that a summary names; `fields_total` counts all.
+/// Fields that a summary names; `fields_total` counts all that are tallied.
 const SUMMARY_FIELDS_MAX: usize = 100;
+/// Different fields that are tallied by name. Further ones count only in the sums.
+const TALLIED_FIELDS_MAX: usize = 50_000;
 
 /// Counts of the records so far.
 #[derive(Default, Serialize)]
@@ -43,6 +45,9 @@ impl Totals {
         for field in record.changes() {
             changed += 1;
             cleared += usize::from(field.clears);
+            if self.fields.len() >= TALLIED_FIELDS_MAX && !self.fields.contains_key(&field.name) {
+                continue;
+            }
             let totals = self.fields.entry(field.name.clone()).or_default();
             totals.changed += 1;
             totals.cleared += usize::from(field.clears);

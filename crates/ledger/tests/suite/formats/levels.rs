@@ -2,16 +2,16 @@
 
 use ledger::{
     AffectedTable, AttemptEnd, Command, PreviewRow, RegisterWebhook, ReportOrder, SwitchBreaker,
-    TargetRows,
+    TargetRows, query,
 };
 use serde_json::json;
 use types::{Connector, Destination, Notice, Operation, Phase, Role, WebhookId};
 
 use crate::support::phone::{Scene, issue};
-use crate::support::{ADMIN, Node, accepted, channel, http_destination, postgres_destination};
+use crate::support::{ADMIN, NS, Node, accepted, channel, http_destination, postgres_destination};
 
 /// One log for each level, with its name among the golden bytes.
-pub(crate) fn all(gates: &str) -> [(&'static str, Node); 7] {
+pub(crate) fn all(gates: &str) -> [(&'static str, Node); 8] {
     [
         ("reminded.", reminded(gates)),
         ("interrupted.", interrupted()),
@@ -20,6 +20,7 @@ pub(crate) fn all(gates: &str) -> [(&'static str, Node); 7] {
         ("limited.", crate::admin::quotas::limited()),
         ("together.", crate::people::golden_log()),
         ("budgeted.", crate::rules::golden_log()),
+        ("counted.", counted(gates, 9).0),
     ]
 }
 
@@ -33,6 +34,27 @@ pub(crate) fn statement() -> (Destination, PreviewRow, TargetRows) {
     let table = AffectedTable { name: "public.tickets".into(), rows: 500, is_measured: true };
     let rows = TargetRows { tables: vec![table], ..TargetRows::default() };
     (destination, PreviewRow { measured, ..PreviewRow::default() }, rows)
+}
+
+/// A held intent whose facts explain its count, and the explanation that was stored at this level.
+fn counted(gates: &str, level: u32) -> (Node, Option<String>) {
+    let mut node = Node::with_policies(&[("gates.yaml", gates)]);
+    node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
+    let agent = node.register("bot", Role::Agent, None);
+    let records = json!({ "records": [{ "id": 1 }, { "id": 2 }] });
+    let request = json!({ "resource": "crm.contacts", "trigger": "write", "payload": records });
+    let mut submit = node.submission(&request);
+    submit.facts.counted = Some("2 records".into());
+    let intent = accepted(&node.send(Some(agent), Command::Submit(Box::new(submit))));
+    let stored = query::content(&node.state, NS, intent, 1).unwrap().counted;
+    (node, stored)
+}
+
+#[test]
+fn the_explanation_of_a_count_is_stored_from_feature_level_9() {
+    let gates = "gates: [{name: crm, resource: crm.*, policies: [{require_approval_over: 1}]}]";
+    assert_eq!(counted(gates, 8).1, None);
+    assert_eq!(counted(gates, 9).1.as_deref(), Some("2 records"));
 }
 
 /// The additions of feature level 3: a time that policy gives people, and a reminder before it

@@ -272,6 +272,8 @@ impl Node {
                 .push(LookupAnswer { request, result: result.unwrap_or(LookupResult::NotFound) });
         };
         facts.destinations_version = version;
+        // Older nodes did not explain the count, and the golden logs have their facts.
+        facts.counted = None;
         // In the facts of older nodes, judgement describes what exceeds a limit.
         for finding in facts.findings.iter_mut().flat_map(|scope| &mut scope.findings) {
             if matches!(finding, Finding::Failed(message) if message.starts_with("Record count ")) {

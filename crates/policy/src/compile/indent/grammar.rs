@@ -16,6 +16,7 @@ use crate::compile::rules::{THRESHOLDS, stands_among_rules};
 use crate::declared::{BLOCK_WHEN, REQUIRE_APPROVAL_WHEN, WHEN};
 use crate::rules::{RULE_KEYS, environments, options_of};
 
+// Without the declarations of records, since `records` is also an option of two rules.
 const GATE: &[&str] = &["name", "trigger", "resource", "policies", "when"];
 const CHECK: &[&str] = &["path", "required", "min", "max", "max_length", "pattern", "message"];
 const FREEZE: &[&str] = &["persons_to_unfreeze"];

@@ -6,7 +6,7 @@ use super::{change, holds_records, is_field, is_written, lists_records, plain};
 use crate::json;
 use crate::reading::names::Name;
 use crate::reading::sent::Originals;
-use crate::reading::{keyed, names};
+use crate::reading::{names, shapes};
 use crate::text::amount::{Amount, Currencies};
 use crate::text::path;
 use crate::text::selector::Selector;
@@ -139,7 +139,7 @@ fn own<'v>(
     let named = members.iter().filter(|(name, _)| is_field(dot_path, name));
     let changed = change(members).filter(|(field, ..)| is_field(dot_path, field));
     let values = nested.into_iter().chain(named.map(|(_, value)| value));
-    let is_column = nested.is_none() && keyed::columns(members).is_some();
+    let is_column = nested.is_none() && shapes::columns(members).is_some();
     let values = values.chain(changed.map(|(_, value, _)| value));
     found.extend(values.map(|value| FieldValue { value, is_column, siblings: Some(members) }));
     found[start..].iter().any(|own| !path::is_missing(plain(own.value)))
@@ -153,7 +153,7 @@ fn inside<'v>(
     found: &mut Vec<FieldValue<'v>>,
 ) -> bool {
     let is_keyed = members.values().any(Value::is_object)
-        && keyed::is_keyed(members, name.map(Name::of).as_ref());
+        && shapes::is_keyed(members, name.unwrap_or_default());
     let (mut some_have, mut records_have) = (false, true);
     for (name, member) in members {
         let holds_fields = || Name::of(name).is_in(&names::FIELDS);
@@ -198,27 +198,11 @@ pub(crate) fn is_wrapper(name: &str) -> bool {
 }
 
 /// Members that hold what is meant, under no name of its own.
+#[rustfmt::skip]
 pub(super) const WRAPPERS: [&str; 20] = [
-    "$set",
-    "args",
-    "arguments",
-    "attributes",
-    "body",
-    "changes",
-    "data",
-    "fields",
-    "function",
-    "input",
-    "item",
-    "kwargs",
-    "message",
-    "parameters",
-    "params",
-    "payload",
-    "properties",
-    "record",
-    "set",
-    "values",
+    "$set", "args", "arguments", "attributes", "body", "changes", "data", "fields", "function",
+    "input", "item", "kwargs", "message", "parameters", "params", "payload", "properties", "record",
+    "set", "values",
 ];
 
 #[cfg(test)]

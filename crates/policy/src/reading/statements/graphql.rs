@@ -9,23 +9,9 @@ use apollo_parser::{Parser, cst};
 use serde_json::{Map, Value, json};
 use types::limits::GRAPHQL_TOKENS_MAX;
 
-use crate::reading::names::Name;
+use crate::reading::names::{Name, QUERIES};
 
 const DEPTH_MAX: usize = 64;
-
-/// Arguments that say which records are meant, and not how many they are.
-#[rustfmt::skip]
-const FILTERS: [&str; 13] = [
-    "condition", "conditions", "criteria", "filter", "filterby", "filters", "match", "predicate",
-    "q", "query", "search", "selector", "where",
-];
-
-/// Arguments that name one thing, besides those that end in `id`.
-#[rustfmt::skip]
-const IDENTITIES: [&str; 11] = [
-    "email", "emailaddress", "externalid", "guid", "key", "mail", "number", "phone", "pk", "sku",
-    "uuid",
-];
 
 /// The member that holds the calls of a mutation.
 pub(crate) const CALLS: &str = "calls";
@@ -33,22 +19,6 @@ pub(crate) const CALLS: &str = "calls";
 /// Quick check whether a text may be a mutation.
 pub(crate) fn may_be(text: &str) -> bool {
     text.strip_prefix("mutation").is_some_and(|rest| rest.contains('{'))
-}
-
-/// Whether a text only asks for data.
-pub(crate) fn is_read(text: &str) -> bool {
-    let text = text.trim();
-    if !(text.starts_with("query") || text.starts_with('{')) || !text.ends_with('}') {
-        return false;
-    }
-    let reads = |definition| match definition {
-        Definition::OperationDefinition(operation) => {
-            operation.operation_type().is_none_or(|kind| kind.query_token().is_some())
-        }
-        Definition::FragmentDefinition(_) => true,
-        _ => false,
-    };
-    parse(text).is_some_and(|document| document.definitions().all(reads))
 }
 
 /// The calls of a text that is a mutation.
@@ -82,8 +52,8 @@ fn call(field: &cst::Field) -> Option<Value> {
         let filled = match &given {
             // What is a filter here has another name among the variables.
             cst::Value::Variable(variable)
-                if Name::of(&name).is_in(&FILTERS)
-                    && !Name::of(&variable.text()).is_in(&FILTERS) =>
+                if Name::of(&name).is_in(&QUERIES)
+                    && !Name::of(&variable.text()).is_in(&QUERIES) =>
             {
                 json!({ "condition": format!("${}", variable.text()) })
             }
@@ -113,17 +83,9 @@ fn names_thing(name: &str, value: &Value) -> bool {
         }
         _ => {
             let wraps = ["data", "filter", "input", "object", "where"];
-            is_id(name) || letters.is_in(&IDENTITIES) || letters.is_in(&wraps)
+            letters.is_id() || letters.is_ids() || letters.is_in(&wraps)
         }
     }
-}
-
-/// `id`, `contactId`, `contact_ids` and `issueNumbers`, but not `paid`.
-fn is_id(name: &str) -> bool {
-    const ENDINGS: [&str; 5] = ["Id", "ID", "_id", "IdList", "Numbers"];
-    let singular = name.strip_suffix('s').unwrap_or(name);
-    Name::of(singular).is_in(&["id", "idlist", "nodeid", "number", "userid"])
-        || ENDINGS.iter().any(|ending| name.ends_with(ending) || singular.ends_with(ending))
 }
 
 fn value(value: &cst::Value) -> Option<Value> {
@@ -189,17 +151,6 @@ mod tests {
     }
 
     #[test]
-    fn queries_are_told_from_mutations() {
-        let reads = ["{ user(id: 5) { id name } }", "query($id: ID!) { user(id: $id) { name } }"];
-        for text in reads {
-            assert!(is_read(text), "{text}");
-        }
-        for text in ["mutation { purge { n } }", "{\"id\": 5}", "query terms"] {
-            assert!(!is_read(text), "{text}");
-        }
-    }
-
-    #[test]
     fn hostile_mutations_are_refused() {
         let nested = format!("mutation {{ a(id: {}1{}) }}", "[".repeat(9_000), "]".repeat(9_000));
         assert_eq!(opened(&nested), None);
@@ -208,7 +159,6 @@ mod tests {
             for start in ["mutation { a(id: ", "mutation { a(id: 1) ", "mutation($a: "] {
                 assert_eq!(opened(&format!("{start}{} }}", open.repeat(100_000))), None);
             }
-            assert!(!is_read(&format!("{{ {} }}", open.repeat(100_000))));
         }
         assert_eq!(opened(r#"mutation { a(id: "\ud800") }"#), None);
     }

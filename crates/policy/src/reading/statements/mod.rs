@@ -1,6 +1,5 @@
 //! Statements of databases and calls of interfaces, as data.
 
-pub(crate) mod all;
 pub(crate) mod bound;
 pub(crate) mod graphql;
 pub(crate) mod sql;

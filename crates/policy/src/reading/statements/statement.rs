@@ -5,6 +5,7 @@ use memchr::memchr2;
 use serde_json::{Map, Value};
 
 use super::graphql::CALLS;
+use crate::reading::names::Name;
 
 /// Whether an object is what [`super::sql`] or [`super::graphql`] makes of a statement, or the same
 /// call written as JSON.
@@ -14,9 +15,29 @@ pub(crate) fn is_statement_read(members: &Map<String, Value>) -> bool {
         || !members.is_empty() && members.keys().all(|name| MEMBERS.contains(&name.as_str()))
 }
 
+/// The member of an opened statement that has the values which it stores. They are never run.
+pub(crate) fn stored_member(members: &Map<String, Value>) -> Option<&'static str> {
+    let has_values = |name: &&str| match members.get(*name) {
+        Some(Value::Array(rows)) => !rows.iter().any(Value::is_string),
+        values => values.is_some_and(Value::is_object),
+    };
+    is_statement_read(members).then(|| ["insert", "set"].into_iter().find(has_values)).flatten()
+}
+
 /// Whether an object is what [`super::sql`] makes of a text that only reads.
 pub(crate) fn is_harmless_read(members: &Map<String, Value>) -> bool {
     members.len() == 1 && members.get("read") == Some(&Value::Bool(true))
+}
+
+/// Whether a payload is nothing but SQL that reads, with its parameters and its database.
+pub(crate) fn only_reads(payload: &Value) -> bool {
+    const COMPANIONS: [&str; 8] =
+        ["args", "database", "db", "limit", "parameters", "params", "projectid", "schema"];
+    let Value::Object(members) = payload else { return false };
+    let mut others = members.iter().filter(|(name, _)| !Name::of(name).is_in(&COMPANIONS));
+    let is_read = |value: &Value| value.as_object().is_some_and(is_harmless_read);
+    is_read(payload)
+        || others.next().is_some_and(|(_, one)| is_read(one)) && others.next().is_none()
 }
 
 /// SQL and its relatives, GraphQL mutations, and calls of a database's shell.
@@ -172,7 +193,11 @@ fn starts_statement(line: &str) -> bool {
                 && (from == 1 || line.contains([',', '(', '*', '=']))
         }),
         "mutation" => line.contains('{'),
-        "call" => line.trim_end().ends_with(')'),
+        // Only the name of a procedure stands before the parenthesis.
+        "call" => {
+            line.trim_end().ends_with(')')
+                && line.split('(').next().is_some_and(|start| start.split_whitespace().count() == 2)
+        }
         "with" => {
             line.contains('(')
                 && ["delete", "insert", "update"].iter().any(|verb| at(verb).is_some())

@@ -74,7 +74,7 @@ fn a_named_policy_leaves_other_types_alone() {
     ]);
     let length = named("field_checks: [{path: a, max_length: 2}]\nauto_approve_under: 1");
     says_of_counts(&length, &[
-        ("{\"a\":[1,2]}", Some(1), Allow, within),
+        ("{\"a\":[\"x\",\"y\"],\"b\":0}", Some(1), Allow, within),
         ("{\"a\":[1,2,3]}", Some(1), Block, "Field 'a' length 3 exceeds max 2"),
         ("{\"a\":123}", Some(1), Allow, within),
         ("{\"a\":{}}", Some(1), Allow, within),

@@ -19,7 +19,7 @@ use crate::payload::{Content, View};
 use crate::reading::{fields, records, sent};
 use crate::rules::prepared::RuleScope;
 use crate::text::path::Path;
-use crate::text::{excerpt, key, path};
+use crate::text::{excerpt, key, path, walk};
 
 /// The value of each path of the rule.
 type Lookup<'l, 'v> = &'l dyn Fn(&str) -> Option<Cow<'v, Value>>;
@@ -94,7 +94,7 @@ impl IdempotencyKey {
         }
         let originals = view.originals();
         let mut current = Keys::default();
-        records::visit(value, &originals, &mut |record, path| {
+        records::visit(value, (&originals, view.declared), &mut |record, path| {
             let lookup = |name: &str| Some(originals.restored(fields::first(record, name)?));
             current.add(self.key(path, &lookup, false), path);
         });
@@ -120,10 +120,10 @@ impl IdempotencyKey {
             let lookup = |name: &str| path::lookup(record, name).map(Cow::Borrowed);
             keys.add(self.key(path, &lookup, is_former), path);
         };
-        match sent::longest_list(literal) {
+        match longest_list(literal) {
             None => see(literal, &Path::Root),
             Some(list) if list.len() > WINDOWS_PER_INTENT_MAX => {}
-            Some(list) => _ = sent::visit_list(literal, list, &Path::Root, &mut see),
+            Some(list) => _ = visit_list(literal, list, &Path::Root, &mut see),
         }
         keys
     }
@@ -185,4 +185,35 @@ fn fingerprint(view: &View<'_>, scope: RuleScope<'_>, key_parts: &[String]) -> D
     let parts: Vec<&[u8]> =
         fixed.into_iter().chain(key_parts.iter().map(|part| part.as_bytes())).collect();
     Digest::of_parts(&parts)
+}
+
+/// The first of the longest lists that hold an object. Windows of the first release depend on it.
+fn longest_list(value: &Value) -> Option<&[Value]> {
+    let items = value.as_array().map(Vec::as_slice);
+    let mut longest = items.filter(|items| items.iter().any(Value::is_object));
+    walk::children(value, &Path::Root, &mut |child, _| {
+        let found = longest_list(child);
+        if found.map_or(0, <[Value]>::len) > longest.map_or(0, <[Value]>::len) {
+            longest = found;
+        }
+    });
+    longest
+}
+
+/// Visits the items of a list that is at or below a value; false if it is not there.
+fn visit_list(
+    value: &Value,
+    list: &[Value],
+    path: &Path<'_>,
+    see: &mut records::SeesRecord<'_>,
+) -> bool {
+    let mut is_found = value.as_array().is_some_and(|items| core::ptr::eq(&items[..], list));
+    if is_found {
+        walk::children(value, path, &mut |item, path| see(item, path));
+        return true;
+    }
+    walk::children(value, path, &mut |child, path| {
+        is_found = is_found || visit_list(child, list, path, see);
+    });
+    is_found
 }

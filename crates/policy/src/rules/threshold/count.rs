@@ -3,7 +3,7 @@
 //! Invariant: every value at the path is compared with the limit, so a small one never hides a
 //! large one. Those besides the payload's own are also added up.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 
 use expression::Number;
 use serde_json::Value;
@@ -79,7 +79,7 @@ fn values<'v>(
     }
     let mut others: Vec<&Value> = found.into_iter().map(|found| found.value).collect();
     // `{"amount": {"amount": 5, "currency": "EUR"}}` has one amount, which is found twice.
-    let mut seen = HashSet::new();
+    let mut seen = BTreeSet::new();
     seen.extend(own.map(|own| core::ptr::from_ref(plain(own))));
     others.retain(|value| seen.insert(core::ptr::from_ref(plain(value))));
     Ok((own, others))

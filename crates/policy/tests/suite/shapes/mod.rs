@@ -12,9 +12,11 @@ use types::Outcome;
 
 use crate::common::{Ask, gate, named, shown};
 
+mod declared;
 mod fields;
 mod one_thing;
 mod rules;
+mod size;
 
 const PAYLOADS: usize = 100_000;
 const LIMIT: usize = 5;

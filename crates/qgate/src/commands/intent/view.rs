@@ -26,6 +26,7 @@ const ONE: &[Column] = &[
     ("policy", &["policy_id"]),
     ("agent", &["sender_agent_id"]),
     ("records", &["estimated_records", "record_count"]),
+    ("counted", &["counted"]),
     ("changes", &["/shown/changes"]),
     ("reason", &["block_reason"]),
     ("payload hash", &["payload_hash"]),

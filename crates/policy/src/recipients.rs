@@ -68,7 +68,7 @@ pub(crate) fn find(view: &View<'_>) -> Recipients {
             return unknown("the payload is neither JSON nor a mail");
         }
     };
-    let mails = view.opened.iter().filter(|opened| opened.is_lossy).filter_map(|opened| {
+    let mails = view.texts.opened.iter().filter(|opened| opened.is_lossy).filter_map(|opened| {
         let text = opened.text.trim_matches(is_blank);
         // The reader also opens multipart forms as mails, but those have no headers.
         mail::opened(text).filter(|_| !text.starts_with("--"))?;
@@ -84,7 +84,7 @@ pub(crate) fn find(view: &View<'_>) -> Recipients {
     // An attached file has no say in where a mail goes.
     let unread = view.unread.as_ref().filter(|gap| !gap.is_file()).map(ToString::to_string);
     let none = || "the payload has no recipient in a field such as `to`, `cc` or `bcc`".to_owned();
-    let fault = fault.or(unread).or_else(|| view.fault.clone());
+    let fault = fault.or(unread).or_else(|| view.texts.fault.clone());
     Recipients { fault: fault.or_else(|| list.is_empty().then(none)), list }
 }
 
