@@ -164,3 +164,23 @@ test("records of any shape are a table, and mails of any shape are mails", async
     }
     await checkScreen(page, "intent-mail");
 });
+
+test("the details say how the records were counted, as text", async (t) => {
+    const gate = await startGate(t, { policy: HOLD_ALL });
+    const submit = (payload, recordCount) => gate.submit({ resource: "crm", payload, recordCount });
+    const list = Array.from({ length: 300 }, (_, id) => ({ id }));
+    const page = await openIntent(t, gate, await submit({ contacts: list }));
+    const details = page.getByRole("region", { name: "Details" });
+    await reads(details, "Records 300 In the payload 300 records in $.contacts");
+    await checkScreen(page, "counted");
+    const cases = [
+        [{ contacts: list }, 400, "Records 400, as reported by the agent In the payload 300 records"],
+        [{ filter: { status: "lost" } }, undefined, "In the payload unknown: $.filter holds a filter"],
+        [{ "<b>x</b>": list }, undefined, /In the payload 300 records in \S*<b>x<\/b>/],
+        [{ id: 7, owner: "ann" }, undefined, "Records 1 Asked"],
+    ];
+    for (const [payload, recordCount, words] of cases) {
+        await visit(page, await submit(payload, recordCount));
+        await reads(details, words);
+    }
+});

@@ -32,6 +32,11 @@ def test_a_parameter_is_a_dedup_key(real):
     assert calls == ["L-1"]
 
 
+def test_a_simulation_explains_its_count(real):
+    simulation = real.agent.simulate("allow.notes", {"notes": [{"id": 1}, {"id": 2}]})
+    assert (simulation.record_count, simulation.counted) == (2, "2 records in `$.notes`")
+
+
 def test_a_frozen_call_runs_when_it_is_repeated_after_the_freeze(real):
     body = {"scope": "resource", "match": "allow.frozen", "reason": "vendor outage"}
     freeze = real.reviewer.request("PUT", "/v1/freezes", body)

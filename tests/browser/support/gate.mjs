@@ -234,7 +234,7 @@ function signal(pid, name = "SIGKILL") {
 }
 
 /** The first of a row of free ports, below those that the system hands out. */
-function freePorts(count) {
+export function freePorts(count) {
     const isFree = async (port) => {
         const server = net.createServer().listen(port, "127.0.0.1");
         const listens = await once(server, "listening").then(() => true, () => false);

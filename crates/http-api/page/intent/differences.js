@@ -18,7 +18,7 @@ const value = (one) => code(exact(one));
 /** The notice; null if nothing has. */
 export function whatChanged(old, now) {
     const values = [...ofRecords(old.diff, now.diff), ...ofRest(old.diff.rest, now.diff.rest),
-        ...ofRest(answersOf(old), answersOf(now))];
+        ...ofTables(old.diff.statement, now.diff.statement), ...ofRest(answersOf(old), answersOf(now))];
     const fields = ofFields(old.diff.summary, now.diff.summary);
     const [was, is] = [old.intent, now.intent];
     const isUnnamed = values.length + fields.length === 0 && now.diff.state !== "pending";
@@ -29,7 +29,8 @@ export function whatChanged(old, now) {
         values.length > VALUES_SHOWN && `and at least ${count(values.length - VALUES_SHOWN)} more values`,
         isUnnamed && was.payload_hash !== is.payload_hash && "The payload was revised.",
         isUnnamed && was.payload_hash === is.payload_hash && was.revision !== is.revision
-            && "The target was read again; the fields that are listed here have the same values.",
+            && (now.diff.statement ? "The rows of the statement were read again."
+                : "The target was read again; the fields that are listed here have the same values."),
         ...ofIntent(old, now),
     ].filter(Boolean);
     return lines.length === 0 ? null : el("div", { class: "notice warn", id: "changed" },
@@ -59,6 +60,14 @@ function ofRecords(old, now) {
         return keys(before, after).filter((field) => exact(before.get(field)) !== exact(after.get(field)))
             .map((field) => () => [code(field), " of ", code(name), ofField(before.get(field), after.get(field))]);
     });
+}
+
+/** The same for the rows that a statement affects in each table. */
+function ofTables(old, now) {
+    if (!old || !now) return [];
+    const [was, is] = [old, now].map(({ tables }) => new Map(tables.map(({ table, rows }) => [table, rows])));
+    return keys(was, is).filter((name) => was.get(name) !== is.get(name))
+        .map((name) => () => ["Rows of ", code(name), `: ${count(was.get(name) ?? 0)} → ${count(is.get(name) ?? 0)}`]);
 }
 
 function ofField(was, is) {

@@ -7,7 +7,7 @@ import { ask } from "../api.js";
 import { el, fill, notice, problem, prose } from "../dom.js";
 import { PHASES, counted, mark, when } from "../words.js";
 import { approve, mainButtons, reject } from "./decisions.js";
-import { atStake, fieldTable, missing, source, tense, tiles } from "./summary.js";
+import { atStake, fieldTable, inShort, isStatement, missing, source, tense, tiles } from "./summary.js";
 
 /** The token is stored in this tab once it is read, until the tab is closed. */
 const TOKEN = "quorum-gate.link";
@@ -52,8 +52,17 @@ function head({ resource, id }, phase) {
     return el("div", { class: "head" }, el("h1", { tabindex: "-1" }, resource), phase, el("code", null, id));
 }
 
+function withoutRecords({ intent: { estimated_records: claimed }, diff }) {
+    if (isStatement(diff)) {
+        return [inShort(diff), ", by a SQL statement that has no rollback. A link does not show the statement. ",
+            source(diff)];
+    }
+    return [claimed > 1 && `The agent reports ${counted(claimed, "record")}. `,
+        "The gate finds no list of changes in its payload, and a link does not show the payload."];
+}
+
 function view(shown, me, trouble, act) {
-    const { intent, diff } = shown, { phase, expiresAt: expires, estimated_records: claimed } = intent;
+    const { intent, diff } = shown, { phase, expiresAt: expires } = intent;
     const words = tense(intent), isHeld = phase === "held";
     const messages = new Set(intent.reasons.map(({ message }) => message));
     return el("div", { class: "linked" },
@@ -69,8 +78,7 @@ function view(shown, me, trouble, act) {
             el("h2", { id: "changes" }, words.title),
             diff.summary.records > 0
                 ? [el("p", { class: "quiet" }, source(diff)), tiles(diff, words), fieldTable(diff, words)]
-                : el("p", null, claimed > 1 && `The agent reports ${counted(claimed, "record")}. `,
-                    "The gate finds no list of changes in its payload, and a link does not show the payload."),
+                : el("p", null, withoutRecords(shown)),
             el("p", { class: "quiet" }, "To see the values, ",
                 el("a", { href: `#/intent/${intent.id}` }, me ? "open the intent" : "sign in"), ".")),
         isHeld ? el("section", { class: "sheet", id: "decision", "aria-label": "Decision" },

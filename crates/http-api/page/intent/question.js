@@ -71,8 +71,8 @@ function reason(alike, place) {
 /** Payload and metadata, as people read them and as they were sent. */
 export function asked({ intent, diff }) {
     const { payload, metadata } = intent, { total } = diff;
-    // Its records are shown above, field by field.
-    const shown = readable(diff, intent.carried_out_by?.from);
+    // Its records or its statement are shown above.
+    const shown = !diff.statement && readable(diff, intent.carried_out_by?.from);
     const title = intent.undoes ? "The rollback’s payload"
         : intent.revised ? "The revised payload" : "What the agent sent";
     return el("section", { "aria-labelledby": "asked-for" },
@@ -102,8 +102,15 @@ function cut(text) {
     return [shown, el("strong", null, `\n… ${count(rest)} more characters: qgate intent show ID --output json`)];
 }
 
+/** The number of records, with its source unless that is the payload. */
+function recordCount({ estimated_records: estimated, record_count: own }, { statement }) {
+    if (statement) return `at most ${count(statement.rows)}, by the target`;
+    if (estimated === null) return null;
+    return estimated === own ? count(estimated) : `${count(estimated)}, as reported by the agent`;
+}
+
 /** All other properties of the intent. */
-export function facing({ intent }, me) {
+export function facing({ intent, diff }, me) {
     const { sender_agent_id: agent, sensitivity_tags: tags } = intent;
     const id = el("code", null, agent);
     return el("section", { class: "sheet", "aria-labelledby": "known" },
@@ -114,7 +121,8 @@ export function facing({ intent }, me) {
             ["Agent", me.reads ? el("a", { href: `#/intents?agent=${encodeURIComponent(agent)}` }, id) : id],
             ["For", intent.on_behalf_of],
             ["Policy named", intent.policy_id],
-            ["Records", intent.estimated_records !== null && count(intent.estimated_records)],
+            ["Records", recordCount(intent, diff)],
+            ["In the payload", intent.counted && prose(intent.counted)],
             ["Value", intent.estimated_value_usd !== null && `${exact(intent.estimated_value_usd)} USD`],
             ["Tags", tags !== "[]" && tags],
             ["Asked", utc(intent.created_at)],

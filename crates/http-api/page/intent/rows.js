@@ -38,7 +38,7 @@ function group(record, look, most) {
     const isGone = exists === false && op !== "insert", { mark, isDone } = look.outcome(place);
     const own = isDone ? { ...look, words: tense({ phase: "succeeded" }) } : look;
     const wide = (content) => [el("td", { role: "cell", colspan: 3, class: "quiet" }, content)];
-    const lines = isGone ? [] : fields.slice(0, most).map((field) => [tone(field), values(field, own)]);
+    const lines = isGone ? [] : fields.slice(0, most).map((field) => [tone(field), values(field, op, own)]);
     if (lines.length === 0) {
         lines.push([null, wide(isGone ? "The target has no such record."
             : op ? "no other fields" : path === undefined ? "nothing changes" : "listed without new values")]);
@@ -62,18 +62,21 @@ function group(record, look, most) {
 
 const tone = ({ clears, stays }) => (clears ? "clears" : stays ? "stays" : null);
 
-function values({ field, before, after, clears, stays, unfilled }, { words, isRead }) {
+function values({ field, before, after, clears, stays, unfilled }, op, { words, isRead }) {
     // A value that was not read is unknown; null would mean that it is empty.
     const isKnown = isRead || before !== null;
     const [was, is] = isKnown ? differing(exact(before), exact(after)) : [null, long(exact(after), VALUE_CHARS)];
     const word = stays ? "changed since: stays as it is"
         : clears ? (isKnown ? words.cleared : words.empty) : unfilled && "not filled in";
+    // A row that does not exist has no values, not even null.
+    const [isNew, isDeleted] = [op === "insert" && isRead && before === null, op === "delete" && !stays];
+    const quiet = (text) => el("span", { class: "quiet" }, text);
     return [
         el("td", { role: "cell", class: "field" }, long(field, NAME_CHARS)),
         el("td", { role: "cell", class: "before" },
-            isKnown ? el("code", null, was) : el("span", { class: "quiet" }, "unknown")),
-        el("td", { role: "cell", class: "after" }, el("code", null, is),
-            word && [" ", el("span", { class: `mark ${stays ? "warn" : "bad"}` }, word)]),
+            isNew ? quiet("no row") : isKnown ? el("code", null, was) : quiet("unknown")),
+        el("td", { role: "cell", class: "after" }, isDeleted ? "no row" : el("code", null, is),
+            word && !isDeleted && [" ", el("span", { class: `mark ${stays ? "warn" : "bad"}` }, word)]),
     ];
 }
 

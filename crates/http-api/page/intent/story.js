@@ -181,10 +181,12 @@ export function judgedAgain({ intent, events }) {
 }
 
 /** For a held intent: that it was about to be written, and why it was not. */
-export function drifted({ intent, events }) {
+export function drifted({ intent, diff, events }) {
     const drift = events.findLast((event) => event.event_type === "execution_drifted");
+    // A cascade exceeds the ceiling of a statement although nobody has changed the target.
+    const cause = diff.statement ? "it affected more rows than were approved" : "the target had changed by then";
     return intent.phase === "held" && drift && el("div", { class: "notice warn" },
-        el("p", null, "It was allowed once, but the target had changed by then (", when(drift.created_at),
+        el("p", null, `It was allowed once, but ${cause} (`, when(drift.created_at),
             "). Nothing was written, and it needs new approvals."),
         drift.metadata.reason && el("p", null, prose(drift.metadata.reason)));
 }

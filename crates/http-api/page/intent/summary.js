@@ -41,6 +41,14 @@ export function tense({ phase, effect }) {
 /** Whether the present values of a diff are the target's; they stay while it is read again. */
 export const isRead = ({ counts }) => counts !== null;
 
+/** Whether it is the diff of a SQL statement. A link lacks `statement`, and has only the count of rows. */
+export function isStatement({ statement, summary, counts }) {
+    return Boolean(statement) || summary.records === 0 && counts?.changed_records > 0 && counts.changed_fields === 0;
+}
+
+/** How many of the records that the page has read have this operation. */
+const withOperation = ({ records = [] }, name) => records.filter(({ op }) => op === name).length;
+
 /** The source of the numbers. */
 export function source({ state, read_at: at, error }) {
     switch (state) {
@@ -56,13 +64,18 @@ export function inShort(diff) {
     const { summary } = diff;
     if (diff.statement) {
         const { rows, tables } = diff.statement;
-        return `at most ${counted(rows, "row")} in ${counted(tables.length, "table")}`;
+        return `At most ${counted(rows, "row")} in ${counted(tables.length, "table")}`;
     }
+    if (isStatement(diff)) return `At most ${counted(diff.counts.records, "row")}`;
     if (summary.records === 0) return null;
     const strong = (number, text) => number > 0 && [", ", el("strong", { class: "cleared" }, text)];
     const { cleared_fields: cleared, unfilled_records: unfilled, changed_fields: changed } = summary;
+    const [inserts, deletes] = [withOperation(diff, "insert"), withOperation(diff, "delete")];
+    const least = diff.next === null ? "" : "at least ";
     return [
         counted(summary.records, "record"),
+        inserts > 0 && `, ${least}${counted(inserts, "insert")}`,
+        strong(deletes, `${least}${counted(deletes, "delete")}`),
         isRead(diff) && `, ${counted(changed, "field changes", "fields change")}`,
         strong(cleared, `${counted(cleared, "field")} ${isRead(diff) ? "cleared" : "would be empty"}`),
         strong(unfilled, `${count(unfilled)} with unfilled placeholders`),
@@ -72,7 +85,7 @@ export function inShort(diff) {
 /** What is at stake, for the top of a page: on a phone the numbers are far below. */
 export function atStake({ intent, diff }) {
     const { cleared_fields: cleared, unfilled_records: unfilled } = diff.summary;
-    return intent.phase === "held" && (cleared + unfilled > 0 || Boolean(diff.statement))
+    return intent.phase === "held" && (cleared + unfilled + withOperation(diff, "delete") > 0 || isStatement(diff))
         && el("span", { class: "said" }, inShort(diff), ".");
 }
 

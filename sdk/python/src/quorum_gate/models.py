@@ -103,6 +103,8 @@ class Simulation:
     record_count: int | None
     reasons: tuple[Reason, ...]
     raw: Mapping[str, Any] = field(repr=False, compare=False)
+    counted: str | None = None
+    """How the gate arrived at `record_count`, as text for people."""
 
     @property
     def for_model(self) -> str:
@@ -167,7 +169,8 @@ def read_order(body: Any) -> Order:
 
 def read_simulation(body: Any) -> Simulation:
     outcome = member(body, "outcome", str)
-    return Simulation(outcome, body.get("record_count"), _read_reasons(body), body)
+    reasons = _read_reasons(body)
+    return Simulation(outcome, body.get("record_count"), reasons, body, body.get("counted"))
 
 
 def _messages(reasons: Iterable[Reason]) -> str:
