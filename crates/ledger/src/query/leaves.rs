@@ -323,8 +323,12 @@ impl List {
                     leaves.extend(leaves_of(key, row));
                     go_on(rows < ROWS_AT_A_TIME)
                 })?;
-                // Rows are found by their last leaf, and so beyond the bounds of the search too.
-                rows < ROWS_AT_A_TIME || leaves.iter().any(|leaf| *leaf < from || *leaf >= to)
+                // A row may reach over either bound of the search. Only the far one ends the list.
+                let is_past_end = |leaf: &u64| match order {
+                    Direction::Ascending => *leaf >= to,
+                    Direction::Descending => *leaf < from,
+                };
+                rows < ROWS_AT_A_TIME || leaves.iter().any(is_past_end)
             }
             Source::Trail(namespace, intent) => {
                 let rows = [low, high].map(|leaf| table::intent_leaf(namespace, intent, leaf));

@@ -2,7 +2,7 @@
 //! and page by page, with a cost that depends on the matches.
 
 use ledger::query::{self, LeafSearch};
-use ledger::{AttemptEnd, Direction, LeafBody, Reply, Term};
+use ledger::{AttemptEnd, Command, Direction, LeafBody, Reply, Term};
 use proptest::prelude::*;
 use serde_json::json;
 use types::limits::PAGE_LOOKS_MAX;
@@ -186,6 +186,28 @@ proptest! {
             prop_assert!(LeafBody::KINDS.contains(&leaf.body.kind()), "{}", leaf.body.kind());
         }
     }
+}
+
+/// The leaves of one log entry share a row of the index, and rows are read a few at a time.
+#[test]
+fn a_search_that_begins_within_a_log_entry_continues_to_the_end() {
+    let mut node = Node::with_policies(&[("gates.yaml", GATES)]);
+    let agent = node.register("a", Role::Agent, None);
+    let request = json!({"resource": RESOURCES[0], "recordCount": 1, "payload": {}});
+    let first = query::tree_size(&node.state).unwrap();
+    for submits in [vec![3], vec![1; 40], vec![3]].concat() {
+        let envelope = |_| {
+            let submit = Command::Submit(Box::new(node.submission(&request)));
+            node.envelope(Some(agent), submit)
+        };
+        let envelopes: Vec<_> = (0..submits).map(envelope).collect();
+        node.commit(&envelopes);
+    }
+    let (from, to) = (first + 1, query::tree_size(&node.state).unwrap() - 1);
+    let asked = SearchTerms { agent: Some(AgentId(agent.0)), ..SearchTerms::default() };
+    let search = |order| found(&node, &asked, (from, to), order, 50);
+    assert_eq!(search(Direction::Ascending), (from..to).collect::<Vec<_>>());
+    assert_eq!(search(Direction::Descending), (from..to).rev().collect::<Vec<_>>());
 }
 
 #[test]
