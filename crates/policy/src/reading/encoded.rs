@@ -146,7 +146,8 @@ fn is_blob(digits: &str) -> bool {
 pub(super) fn has_blob(text: &str) -> bool {
     const URL_BYTES_MAX: usize = 4_096;
     let is_url = |word: &&str| word.len() <= URL_BYTES_MAX && word.contains("://");
-    let words = text.split_ascii_whitespace().filter(|word| !is_url(word));
+    let words = text.split_ascii_whitespace().filter(|word| word.len() >= BLOB_BYTES_MIN);
+    let words = words.filter(|word| !is_url(word));
     let mut pieces = words.flat_map(|word| word.split(|it| !u8::try_from(it).is_ok_and(is_digit)));
     text.len() >= BLOB_BYTES_MIN && pieces.any(|piece| is_blob(piece) && !is_image(piece))
 }

@@ -27,33 +27,38 @@ pub(super) struct Entries {
 impl Entries {
     /// `None` unless the text has a long table or list.
     pub(super) fn find(text: &str) -> Option<Self> {
-        let has_many = |is_wanted: fn(u8) -> bool| {
-            text.bytes().filter(|byte| is_wanted(*byte)).count() >= SHORT_MAX
-        };
         if text.len() <= 2 * SHORT_MAX {
             return None;
         }
+        // One pass rules out most texts: a long list repeats some byte between its entries.
+        let mut occurrences = [0_usize; 256];
+        text.bytes().for_each(|byte| occurrences[usize::from(byte)] += 1);
+        let has_many = |bytes: &[u8]| {
+            bytes.iter().map(|byte| occurrences[usize::from(*byte)]).sum::<usize>() >= SHORT_MAX
+        };
         let (mut count, mut blocks, mut alike) = (0, 1, 0);
-        if has_many(|byte| matches!(byte, b'\n' | b'\r')) {
+        if has_many(b"\n\r") {
             let text = text.replace("\r\n", "\n").replace('\r', "\n");
             (blocks, alike) = (text.split("\n\n").count(), paragraphs(&text));
             count = lines(&text).max(alike);
         }
-        if has_many(|byte| !byte.is_ascii_alphanumeric() && byte != b' ') {
-            count = SEPARATORS.iter().map(|sign| items(text, *sign)).fold(count, usize::max);
+        let repeats = |sign: &&char| has_many(&sign.encode_utf8(&mut [0; 4]).as_bytes()[..1]);
+        let separators = SEPARATORS.iter().filter(repeats);
+        count = separators.map(|sign| items(text, *sign)).fold(count, usize::max);
+        if has_many(b"{(") {
             let between = ["},{", "}, {", "}{", "),(", "), ("];
             count = count.max(1 + between.iter().map(|it| text.matches(it).count()).sum::<usize>());
         }
-        if has_many(|byte| byte.is_ascii_digit()) {
+        if has_many(b"0123456789") {
             let words = without_drawings(text).flat_map(str::split_whitespace);
             let joins = |word: &str| ["and", "or"].iter().any(|it| word.eq_ignore_ascii_case(it));
             count = count.max(longest_run(words.filter(|word| !joins(word)).map(is_id)));
         }
-        if has_many(|byte| byte == b'@') {
+        if has_many(b"@") {
             let words = text.split(|sign: char| sign.is_whitespace() || ",;<>\"'()".contains(sign));
             count = count.max(words.filter(|word| is_mailbox(word)).count());
         }
-        let elements = if has_many(|byte| byte == b'<') { elements(text) } else { 0 };
+        let elements = if has_many(b"<") { elements(text) } else { 0 };
         let is_table = elements == 0 && blocks <= alike + 2;
         Some(Self { count: count.max(elements), is_table }).filter(|it| it.count > SHORT_MAX)
     }
@@ -126,9 +131,6 @@ fn paragraphs(text: &str) -> usize {
 /// The most short items in a row between one kind of separator. Only a list with commas continues
 /// on the next line, because the other signs also end the statements of a program.
 fn items(text: &str, separator: char) -> usize {
-    if text.matches(separator).nth(SHORT_MAX - 1).is_none() {
-        return 0;
-    }
     let pieces = without_drawings(text).flat_map(|line| {
         let ends = separator != ',' || !line.trim_end().ends_with(',');
         let pieces = line.split(separator).filter(|piece| piece.contains(char::is_alphanumeric));

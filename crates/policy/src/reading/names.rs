@@ -1,5 +1,5 @@
 //! What the names of members say of their contents. Case and separators do not count:
-//! `lineItems`, `line_items` and `Line Items` are one name. Each list is sorted, for binary search.
+//! `lineItems`, `line_items` and `Line Items` are one name. Each list must be sorted.
 //!
 //! Only [`PARTS`] and [`COORDINATES`] can lower a count, and only within their bounds.
 
@@ -104,10 +104,14 @@ impl Name {
         &self.letters[..self.length]
     }
 
+    #[inline]
     pub(crate) fn is_in(&self, list: &[&str]) -> bool {
-        // The first letters decide nearly every step, sooner than a call of `memcmp` would.
-        let order = |name: &&str| name.as_bytes().iter().cmp(self.letters());
-        self.length > 0 && list.binary_search_by(order).is_ok()
+        // This runs for every name of a payload. The first letter and the length rule out most.
+        let (first, letters) = (self.letters[0], self.letters());
+        let start = |name: &&str| name.as_bytes()[0];
+        let from = if list.len() > 16 { list.partition_point(|it| start(it) < first) } else { 0 };
+        let mut near = list[from..].iter().take_while(|name| start(name) <= first);
+        near.any(|name| start(name) == first && name.as_bytes() == letters)
     }
 
     /// The new values of a record are below it.

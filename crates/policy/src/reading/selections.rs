@@ -30,7 +30,10 @@ const FILTER: Selection = Selection::Unknown("a filter");
 pub(super) fn in_text(text: &str, name: &str) -> Option<Selection> {
     let (is_whole, name, text) = (name.is_empty(), Name::of(name), text.trim());
     // A statement further down in a longer text is quoted, not sent.
-    let first_paragraph = text.split("\n\n").next().unwrap_or_default();
+    let first_paragraph = match text.contains('\n') {
+        true => text.split("\n\n").next().unwrap_or_default(),
+        false => text,
+    };
     if name.is_in(&["soql", "sql"]) && !text.is_empty() || is_statement(first_paragraph) {
         return Some(Selection::Unknown(Gap::STATEMENT));
     }
@@ -166,7 +169,9 @@ fn in_call(text: &str) -> Option<Selection> {
         "updateMany", "update_all",
     ];
     let is_code = (10..=REQUEST_BYTES_MAX).contains(&text.len()) && !text.contains(['\n', '/']);
-    (is_code && CALLS.iter().any(|call| text.contains(call)))
+    // Each call has one of these, and most texts have none.
+    let may_call = || memchr::memchr3(b'(', b'M', b'_', text.as_bytes()).is_some();
+    (is_code && may_call() && CALLS.iter().any(|call| text.contains(call)))
         .then_some(Selection::Unknown("a bulk call"))
 }
 
