@@ -16,6 +16,9 @@ use serde_json::Value;
 use super::node::eventually;
 use super::{DEADLINE, Process, log_file, pid, until};
 
+/// Lines of each node's log that a failed test shows.
+const LOG_LINES_SHOWN: usize = 8;
+
 /// The launcher, and its nodes.
 pub struct Cluster {
     gate: PathBuf,
@@ -315,6 +318,19 @@ impl Cluster {
             (trees.len() == 1).then(|| trees.into_keys().next()).flatten()
         })
         .await
+    }
+}
+
+impl Drop for Cluster {
+    /// Shows the last lines of each restarted node when a test fails, since its files are deleted.
+    #[allow(clippy::print_stderr, reason = "the test harness shows it with the failure")]
+    fn drop(&mut self) {
+        for (node, path) in self.logs.iter().filter(|_| std::thread::panicking()) {
+            let log = fs::read_to_string(path).unwrap_or_default();
+            let lines: Vec<&str> = log.lines().collect();
+            let last = lines[lines.len().saturating_sub(LOG_LINES_SHOWN)..].join("\n");
+            eprintln!("the log of node {node} ends with:\n{last}");
+        }
     }
 }
 

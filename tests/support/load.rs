@@ -28,6 +28,7 @@ pub struct Load {
 
 struct Shared {
     stop: AtomicBool,
+    is_paused: AtomicBool,
     /// Keys that have their answer.
     answers: AtomicUsize,
     leads: AtomicU64,
@@ -43,6 +44,7 @@ impl Load {
         let (success, first_success) = watch::channel(None);
         let shared = Arc::new(Shared {
             stop: AtomicBool::new(false),
+            is_paused: AtomicBool::new(false),
             answers: AtomicUsize::new(0),
             leads: AtomicU64::new(0),
             since: Mutex::new(None),
@@ -51,6 +53,11 @@ impl Load {
         let start = |pair| tokio::spawn(work(shared.clone(), pair, every));
         let workers = pairs.into_iter().map(start).collect();
         Self { shared, first_success, workers }
+    }
+
+    /// Pauses the load, or resumes it. Keys that were already sent still get their answers.
+    pub fn pause(&self, is_paused: bool) {
+        self.shared.is_paused.store(is_paused, Ordering::SeqCst);
     }
 
     /// Waits until this many more keys have their answer.
@@ -106,6 +113,9 @@ async fn work(shared: Arc<Shared>, pair: [Client; 2], every: Duration) -> Vec<Ke
     let [first, second] = &pair;
     while !shared.stop.load(Ordering::SeqCst) {
         pace.tick().await;
+        if shared.is_paused.load(Ordering::SeqCst) {
+            continue;
+        }
         let lead = shared.leads.fetch_add(1, Ordering::SeqCst);
         let ask = async |client: &Client, second: bool| {
             let sent = Instant::now();

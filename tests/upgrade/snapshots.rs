@@ -13,6 +13,11 @@ use crate::support::turns;
 /// The least that nodes accept, for entries between snapshots and entries kept behind one.
 const ENTRIES: u32 = 100;
 
+/// The node that is left behind. It is not the one that created the cluster, which the released
+/// build stops if it has not caught up ten seconds after its start.
+const LATE: u64 = 3;
+const OTHERS: [u64; 2] = [1, 2];
+
 #[tokio::test(flavor = "multi_thread")]
 async fn each_build_installs_a_snapshot_of_the_other() {
     let _turn = turns::alone();
@@ -24,22 +29,20 @@ async fn each_build_installs_a_snapshot_of_the_other() {
     let load = Load::start(cluster.pairs(2), Duration::from_millis(5));
 
     // Both other nodes have the other build, so whichever leads sends the snapshot.
-    let node = cluster.follower().await;
-    return_late(&mut cluster, node, Build::Current).await;
-    for other in cluster.ids().into_iter().filter(|other| *other != node) {
+    return_late(&mut cluster, &load, Build::Current).await;
+    for other in OTHERS {
         cluster.stop(&[other]);
         start_as(&mut cluster, other, Build::Current).await;
     }
-    return_late(&mut cluster, node, Build::Released).await;
+    return_late(&mut cluster, &load, Build::Released).await;
 
     check(&cluster, &mut load.stop().await, &[]).await;
     cluster.stop(&cluster.ids());
 }
 
 /// Stops a node until the others have purged what it lacks.
-async fn return_late(cluster: &mut Cluster, node: u64, build: Build) {
-    cluster.stop(&[node]);
-    let others: Vec<u64> = cluster.ids().into_iter().filter(|other| *other != node).collect();
+async fn return_late(cluster: &mut Cluster, load: &Load, build: Build) {
+    cluster.stop(&[LATE]);
     let status =
         eventually("the leader answers", || async { cluster.status(cluster.leader().await).await })
             .await;
@@ -47,12 +50,17 @@ async fn return_late(cluster: &mut Cluster, node: u64, build: Build) {
     let beyond = status["committed_index"].as_f64().unwrap() + f64::from(ENTRIES / 2);
     eventually("the log is purged", || async {
         let is_beyond = |other: &u64| cluster.metric(*other, "gate_purged_index") > beyond;
-        others.iter().all(is_beyond).then_some(())
+        OTHERS.iter().all(is_beyond).then_some(())
     })
     .await;
-    start_as(cluster, node, build).await;
+    // On a slow disk, the load would purge the short log faster than snapshots are installed.
+    load.pause(true);
+    start_as(cluster, LATE, build).await;
     eventually("the snapshot is counted", || async {
-        (cluster.metric(node, "gate_snapshot_install_seconds_count") >= 1.0).then_some(())
+        (cluster.metric(LATE, "gate_snapshot_install_seconds_count") >= 1.0).then_some(())
     })
     .await;
+    // The node must also apply the entries that follow the snapshot.
+    load.pause(false);
+    load.answers(20).await;
 }
