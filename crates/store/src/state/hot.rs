@@ -9,8 +9,9 @@ use hashbrown::HashMap;
 use ledger::table::{self, Table};
 use parking_lot::Mutex;
 
-/// Tables with few rows that are read all the time, and accounts, which a submit reads twice.
-const TABLES: [Table; 13] = [
+/// Tables with few rows that are read all the time; accounts, which a submit reads twice; and their
+/// chunks, the oldest of which is read whenever one is added.
+const TABLES: [Table; 14] = [
     Table::Meta,
     Table::Namespaces,
     Table::Keys,
@@ -24,6 +25,7 @@ const TABLES: [Table; 13] = [
     Table::QuotaUse,
     Table::Freezes,
     Table::Accounts,
+    Table::AccountChunks,
 ];
 /// Bytes of the namespace and the table, with which a key begins.
 const PREFIX: usize = 5;
