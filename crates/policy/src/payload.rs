@@ -16,6 +16,7 @@ use crate::json;
 use crate::reading::encoded::{DataUri, Decoded};
 use crate::reading::files::data_file;
 use crate::reading::frames::Unnamed;
+use crate::reading::records::{self, SeesRecord};
 use crate::reading::sent::Originals;
 use crate::reading::{Gap, Reading, Tally, Texts, fields};
 use crate::text::path::{KeptPath, canonical_key, is_missing, lookup};
@@ -193,6 +194,8 @@ pub(crate) struct View<'a> {
     pub(crate) count: Option<u64>,
     /// See [`Tally::found`].
     pub(crate) found: Option<String>,
+    /// See [`Tally::only_list`].
+    pub(crate) only_list: Option<KeptPath>,
     /// See [`Tally::gap`].
     pub(crate) gap: Option<Gap>,
     /// Where fields cannot be read.
@@ -232,6 +235,7 @@ impl<'a> View<'a> {
             declared: RecordDeclaration::NONE,
             count: None,
             found: None,
+            only_list: None,
             gap: None,
             unread: None,
             unnamed: Unnamed::default(),
@@ -266,6 +270,7 @@ impl<'a> View<'a> {
             declared,
             count: tally.count.or(declared.is_one.then_some(1)),
             found: tally.found,
+            only_list: tally.only_list,
             gap: tally.gap,
             // A declaration says how many records there are, not that their fields can be read.
             unread: self.unread.clone().or(tally.unread),
@@ -335,6 +340,20 @@ impl<'a> View<'a> {
         }
     }
 
+    /// Visits the records of this view's payload. A plain list of them is not searched for again.
+    pub(crate) fn visit_records(
+        &self,
+        (payload, originals): (&Value, &Originals<'_>),
+        see: &mut SeesRecord<'_>,
+    ) {
+        match self.only_list.as_ref().map(|place| (place, place.find(payload))) {
+            Some((place, Some(Value::Array(items)))) => place.with(&mut |path| {
+                items.iter().enumerate().for_each(|(at, item)| see(item, &path.item(at)));
+            }),
+            _ => records::visit(payload, (originals, self.declared), see),
+        }
+    }
+
     /// Texts as they were sent, where opening them moved words apart.
     pub(crate) fn whole_texts(&self) -> impl Iterator<Item = (&KeptPath, &str)> {
         let lossy = self.texts.opened.iter().filter(|opened| opened.is_lossy);
@@ -358,6 +377,7 @@ impl<'a> View<'a> {
         Tally {
             count: self.count,
             found: self.found,
+            only_list: self.only_list,
             gap: self.gap,
             unread: self.unread,
             unnamed: self.unnamed,
@@ -406,6 +426,29 @@ mod tests {
         let record = serde_json::json!({ "id": 12345, "name": "Ann", "email": "ann@x.example" });
         assert_eq!(read(vec![record; 100_000].into()), (true, false, false));
         assert_eq!(read(vec![0; 900_000].into()), (false, true, true));
+    }
+
+    #[test]
+    fn the_only_list_has_the_records_that_a_search_finds() {
+        let cases = [
+            (r#"{"records":[{"id":1},{"id":2,"tags":["a"]}]}"#, Some("$.records")),
+            (r#"{"body":{"ids":[7,8,9]},"note":"x"}"#, Some("$.body.ids")),
+            (r#"[["a",1],["b",2]]"#, Some("$")),
+            (r#"{"users":[{"id":1},{"id":2}],"ids":[3,4]}"#, None),
+            (r#"{"batches":[{"ids":[1,2]},{"id":3}]}"#, None),
+            (r#"[["id","name"],{"id":1,"name":"Ann"}]"#, None),
+            (r#"{"id":[1,2,3],"name":["a","b","c"]}"#, None),
+            (r#"{"ids":[1,2],"to":"a@x.example","cc":"b@x.example"}"#, None),
+        ];
+        for (text, expected) in cases {
+            let payload = json::parse_str(text).expect("JSON");
+            let place = Tally::new(&payload, &Texts::default(), RecordDeclaration::NONE).only_list;
+            assert_eq!(place.as_ref().map(KeptPath::shown).as_deref(), expected, "{text}");
+            let Some(list) = place.and_then(|place| place.find(&payload)) else { continue };
+            let (mut found, how) = (Vec::new(), (&Originals::default(), RecordDeclaration::NONE));
+            records::visit(&payload, how, &mut |record, _| found.push(record.clone()));
+            assert_eq!(Value::Array(found), *list, "{text}");
+        }
     }
 
     #[test]

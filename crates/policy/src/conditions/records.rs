@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::payload::{Content, View};
-use crate::reading::records;
 use crate::reading::sent::Originals;
 use crate::text::path::Path;
 
@@ -45,7 +44,7 @@ pub(super) fn visit(
     };
     let mut visited = u64::from(!is_list);
     if is_list {
-        records::visit(payload, (&originals, view.declared), &mut |record, path| {
+        view.visit_records((payload, &originals), &mut |record, path| {
             visited += 1;
             show(record, path);
         });

@@ -36,7 +36,7 @@ use survey::Survey;
 
 use crate::declared::RecordDeclaration;
 use crate::reading::frames::Unnamed;
-use crate::text::path::Path;
+use crate::text::path::{KeptPath, Path};
 
 /// A payload as rules see it.
 pub(crate) struct Reading<'a> {
@@ -54,6 +54,8 @@ pub(crate) struct Tally {
     pub(crate) count: Option<u64>,
     /// What was counted and where, for people; `None` if the payload lists no records.
     pub(crate) found: Option<String>,
+    /// The place of the only list or map, if its entries are all the records.
+    pub(crate) only_list: Option<KeptPath>,
     /// What leaves the count open; a file only if nothing else does.
     pub(crate) gap: Option<Gap>,
     /// Where fields cannot be read.
@@ -87,8 +89,8 @@ impl Tally {
             });
         }
         let gap = [gap, records.unknown].into_iter().flatten().min_by_key(Gap::is_file);
-        let found = records.longest.map(|(place, longest)| {
-            let listed = records.listed;
+        let found = records.longest.as_ref().map(|(place, longest)| {
+            let (place, listed) = (place.shown(), records.listed);
             let mut found = match records.lists {
                 1 if listed == 1 => format!("1 record in `{place}`"),
                 1 => format!("{listed} records in `{place}`"),
@@ -106,7 +108,10 @@ impl Tally {
         // A payload that lists nothing is one record, unless it only reads.
         let least = u64::from(declared.path.is_none() && !statements::statement::only_reads(value));
         let count = (records.listed > 0 || gap.is_none()).then_some(records.listed.max(least));
-        Self { count, found, gap, unread: unread.or(records.hidden), unnamed: records.unnamed }
+        let is_only = records.lists == 1 && records.is_flat;
+        let only_list = records.longest.filter(|_| is_only).map(|(place, _)| place);
+        let (unread, unnamed) = (unread.or(records.hidden), records.unnamed);
+        Self { count, found, only_list, gap, unread, unnamed }
     }
 }
 

@@ -104,14 +104,16 @@ impl Name {
         &self.letters[..self.length]
     }
 
-    #[inline]
+    #[allow(clippy::inline_always, reason = "a short list then becomes a switch on the length")]
+    #[inline(always)]
     pub(crate) fn is_in(&self, list: &[&str]) -> bool {
-        // This runs for every name of a payload. The first letter and the length rule out most.
         let (first, letters) = (self.letters[0], self.letters());
-        let start = |name: &&str| name.as_bytes()[0];
-        let from = if list.len() > 16 { list.partition_point(|it| start(it) < first) } else { 0 };
-        let mut near = list[from..].iter().take_while(|name| start(name) <= first);
-        near.any(|name| start(name) == first && name.as_bytes() == letters)
+        if list.len() <= 16 {
+            return list.iter().any(|name| name.as_bytes() == letters);
+        }
+        let from = list.partition_point(|name| name.as_bytes()[0] < first);
+        let mut near = list[from..].iter().take_while(|name| name.as_bytes()[0] == first);
+        near.any(|name| name.as_bytes() == letters)
     }
 
     /// The new values of a record are below it.

@@ -16,7 +16,7 @@ use crate::reading::selections::Selection;
 use crate::reading::sent::Originals;
 use crate::reading::statements::statement;
 use crate::reading::{encoded, frames, markup, names, selections, shapes, shell, table};
-use crate::text::path::{self, Path};
+use crate::text::path::{self, KeptPath, Path};
 
 /// Remarks on what was counted.
 const OF_FIELDS: &str = "the fields of a large object";
@@ -36,7 +36,9 @@ pub(crate) struct Records {
     /// How many lists hold them.
     pub(crate) lists: u64,
     /// Where the longest is, and its length.
-    pub(crate) longest: Option<(String, u64)>,
+    pub(crate) longest: Option<(KeptPath, u64)>,
+    /// The items of the last list are records themselves: none holds others, and none is a header.
+    pub(crate) is_flat: bool,
     /// Why the longest counts, unless it is a plain list.
     pub(crate) remark: &'static str,
     /// What leaves their number open.
@@ -144,7 +146,7 @@ impl<'f, 's> Count<'f, 's> {
             other => visit(other, path),
         };
         self.records.lists = 1;
-        self.records.longest = Some((path.shown(), count));
+        self.records.longest = Some((path.to_kept(), count));
         count
     }
 
@@ -203,7 +205,7 @@ impl<'f, 's> Count<'f, 's> {
     fn group(&mut self, count: u64, path: &Path<'_>, remark: &'static str) -> u64 {
         self.records.lists += 1;
         if self.records.longest.as_ref().is_none_or(|(_, longest)| count > *longest) {
-            (self.records.longest, self.records.remark) = (Some((path.shown(), count)), remark);
+            (self.records.longest, self.records.remark) = (Some((path.to_kept(), count)), remark);
         }
         count
     }
@@ -350,6 +352,7 @@ impl<'f, 's> Count<'f, 's> {
                 }
             }
         }
+        self.records.is_flat = own > 0 && inner == 0 && !has_header;
         match (widest as u64).checked_sub(inner) {
             Some(fields) if fields > own => inner + self.group(fields, path, OF_FIELDS),
             _ if own > 0 => inner + self.group(own, path, remark),

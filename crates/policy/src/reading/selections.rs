@@ -30,10 +30,9 @@ const FILTER: Selection = Selection::Unknown("a filter");
 pub(super) fn in_text(text: &str, name: &str) -> Option<Selection> {
     let (is_whole, name, text) = (name.is_empty(), Name::of(name), text.trim());
     // A statement further down in a longer text is quoted, not sent.
-    let first_paragraph = match text.contains('\n') {
-        true => text.split("\n\n").next().unwrap_or_default(),
-        false => text,
-    };
+    let mut breaks = memchr::memchr_iter(b'\n', text.as_bytes());
+    let blank_line = breaks.find(|at| text[at + 1..].starts_with('\n'));
+    let first_paragraph = &text[..blank_line.unwrap_or(text.len())];
     if name.is_in(&["soql", "sql"]) && !text.is_empty() || is_statement(first_paragraph) {
         return Some(Selection::Unknown(Gap::STATEMENT));
     }
@@ -154,7 +153,8 @@ pub(super) fn in_object(members: &Map<String, Value>, name: &str) -> Option<Sele
 
 /// `/tickets/update_many.json?ids=1001,1002`
 fn in_address(text: &str) -> Option<Selection> {
-    let pairs = text.split_once('?')?.1.split('&').filter_map(|pair| pair.split_once('='));
+    let query = &text[memchr::memchr(b'?', text.as_bytes())? + 1..];
+    let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
     let lists =
         pairs.filter(|(name, _)| Name::of(name.trim_end_matches(['s', '[', ']'])).is_any_id());
     let count: usize = lists.map(|(_, list)| list.replace("%2C", ",").split(',').count()).sum();

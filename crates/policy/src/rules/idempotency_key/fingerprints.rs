@@ -94,7 +94,7 @@ impl IdempotencyKey {
         }
         let originals = view.originals();
         let mut current = Keys::default();
-        records::visit(value, (&originals, view.declared), &mut |record, path| {
+        view.visit_records((value, &originals), &mut |record, path| {
             let lookup = |name: &str| Some(originals.restored(fields::first(record, name)?));
             current.add(self.key(path, &lookup, false), path);
         });
