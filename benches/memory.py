@@ -8,8 +8,10 @@ Each shape gets a new node. The goal is 64 MiB plus 20 times the size of the req
 import argparse
 import base64
 import contextlib
+import functools
 import http.client
 import json
+import math
 import subprocess
 import sys
 import tempfile
@@ -26,6 +28,16 @@ WAIT_SECONDS = 600
 VALUES = 999_000
 # A text that holds data, so the gate opens the payload that contains it.
 OPENS = '"a=1&b=2"'
+BODY_BYTES_MAX = 16 * MIB
+# What the gate says of a payload beyond its budget.
+TOO_LARGE = "it has more data than the gate reads"
+REQUEST = '{{"resource":"crm.contacts","context":{{"n":1.0}},"payload":{}}}'.format
+
+# Writes a payload of about the given size.
+Writer = Callable[[int], str]
+Largest = Callable[[Writer], str]
+# A name, and a function that writes the payload as JSON.
+Shape = tuple[str, Callable[[], str]]
 
 POLICY = """
 gates:
@@ -85,20 +97,21 @@ def mail(part: str, count: int) -> str:
 
 
 # JSON texts with about the given number of values.
-DOCUMENTS: dict[str, Callable[[int], str]] = {
+DOCUMENTS: dict[str, Writer] = {
     "numbers": lambda values: repeated("0", values),
     "texts": lambda values: repeated('"a"', values),
     "objects": lambda values: repeated(repeated('{"a":0}', 9), values // 19),
     "lists": lambda values: repeated(repeated("[0]", 9), values // 19),
     "deep-lists": lambda values: repeated("[" * 50 + "]" * 50, values // 50),
     "deep-objects": lambda values: repeated('{"a":' * 49 + "0" + "}" * 49, values // 50),
+    "unsorted": lambda values: repeated('{"b":0,"a":' * 49 + "0" + "}" * 49, values // 99),
     "one-object": lambda values: "{" + numbered('"#":0', values, ",") + "}",
     "one-record": lambda values: '[{"id":1,"a":' + "{" + numbered('"k#":""', values, ",") + "}}]",
     "updates": lambda values: '{"records":[{"id":1,"set":{"a":' + repeated("0", values) + "}}]}",
 }
 
 # Texts with about the given number of entries.
-TEXTS: dict[str, Callable[[int], str]] = {
+TEXTS: dict[str, Writer] = {
     "csv-narrow": lambda entries: table(2, entries // 2),
     "csv-wide": lambda entries: table(140, entries // 140, "1"),
     "csv-column": lambda entries: "id\n" + "1\n" * entries,
@@ -114,19 +127,18 @@ TEXTS: dict[str, Callable[[int], str]] = {
 }
 
 
-def shapes() -> Iterator[tuple[str, Callable[[], str]]]:
-    """Yields the name of each shape and a function that writes its payload as JSON."""
+def shapes(largest: Largest) -> Iterator[Shape]:
     yield "records", lambda: "[" + numbered('{"id":#,"name":"Ann","n":5}', 100_000, ",") + "]"
     yield "csv", lambda: member("csv", table(8, 20_000, "some text"))
     yield "csv-15mb", lambda: member("csv", table(140, 99_000))
     yield "graphql-variable", mutation
     for name, write in DOCUMENTS.items():
-        yield from document_shapes(name, write)
+        yield from document_shapes(name, write, largest)
     for name, write in TEXTS.items():
-        yield name, lambda w=write: member("query", w(190_000))
+        yield name, functools.partial(largest, lambda n, w=write: member("query", w(n)))
     yield "dense-text", lambda: json.dumps(repeated("0", VALUES))
     yield "dense-opened", lambda: f'{{"a":{repeated("0", VALUES)},"b":{OPENS}}}'
-    yield "exponents", lambda: repeated("1e63", VALUES)
+    yield "exponents", lambda: largest(lambda n: repeated("1e63", n))
     yield "many-names", many_names
     yield "many-paths", lambda: "{" + numbered('"k#":' + "[" * 50 + "]" * 50, 9_000, ",") + "}"
     yield "many-texts", lambda: repeated(OPENS, 99_000)
@@ -147,16 +159,26 @@ def shapes() -> Iterator[tuple[str, Callable[[], str]]]:
     yield "shell-words", lambda: member("command", "rm" + " a" * 1_000_000)
 
 
-def document_shapes(
-    name: str, write: Callable[[int], str]
-) -> Iterator[tuple[str, Callable[[], str]]]:
+def document_shapes(name: str, write: Writer, largest: Largest) -> Iterator[Shape]:
     yield name, lambda: write(VALUES)
-    # The ratio is worst just below the sizes at which the gate stops copying and opening.
-    for values in (180_000, 380_000):
-        yield f"{name}/opened/{values}", lambda n=values: f'{{"a":{write(n)},"b":{OPENS}}}'
-    for values in (60_000, 190_000):
-        yield f"{name}/text/{values}", lambda n=values: json.dumps(write(n))
-    yield f"{name}/base64", lambda: member("data", encoded(write(190_000), 2))
+    yield f"{name}/parsed", lambda: largest(write)
+    yield f"{name}/opened", lambda: largest(lambda n: f'{{"a":{write(n)},"b":{OPENS}}}')
+    yield f"{name}/text", lambda: largest(lambda n: json.dumps(write(n)))
+    yield f"{name}/base64", lambda: largest(lambda n: member("data", encoded(write(n), 2)))
+
+
+def largest_read(dev: dict[str, Any], port: int, write: Writer) -> str:
+    """Returns the largest payload of a shape that the gate still reads: that one costs most."""
+    low, high = 10_000, VALUES
+    while high - low > low // 50:
+        middle = math.isqrt(low * high)
+        # No gate covers this resource, so no time is spent on rules.
+        body = f'{{"resource":"other","payload":{write(middle)}}}'
+        is_read = len(body) <= BODY_BYTES_MAX and TOO_LARGE not in json.dumps(
+            call(port, dev["agent_key"], "/v1/policies/simulate", body)
+        )
+        low, high = (middle, high) if is_read else (low, middle)
+    return write(low)
 
 
 @contextlib.contextmanager
@@ -217,10 +239,9 @@ def review(dev: dict[str, Any], port: int, body: str) -> tuple[str, list[int]]:
 
 def measure(gate: str, port: int, name: str, payload: str) -> float:
     """Prints the line of one shape, and returns its rise as a share of its goal."""
-    request = '{{"resource":"crm.contacts","context":{{"n":1.0}},"payload":{}}}'.format
-    body = request(payload)
+    body = REQUEST(payload)
     with running_gate(gate, port) as dev:
-        review(dev, port, request('[{"id":1,"name":""}]'))
+        review(dev, port, REQUEST('[{"id":1,"name":""}]'))
         before = peak_bytes(dev)
         outcome, peaks = review(dev, port, body)
     goal = GOAL_BASE_BYTES + GOAL_FACTOR * len(body)
@@ -236,7 +257,12 @@ def main() -> None:
     parser.add_argument("--only", nargs="+", metavar="NAME", help="measure only these shapes")
     parser.add_argument("--port", type=int, default=23000, help="the first of the node's ports")
     options = parser.parse_args()
-    chosen = dict(shapes())
+
+    def largest(write: Writer) -> str:
+        with running_gate(options.gate, options.port) as dev:
+            return largest_read(dev, options.port, write)
+
+    chosen = dict(shapes(largest))
     if unknown := set(options.only or ()) - set(chosen):
         parser.error(f"unknown shapes: {', '.join(sorted(unknown))}; use {', '.join(chosen)}")
     names = options.only or list(chosen)

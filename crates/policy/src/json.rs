@@ -7,15 +7,19 @@
 //! spelled one way, `1e+5`.
 //! Invariant: a text that another parser could read differently is refused, not guessed at.
 
+pub(crate) mod dense;
 mod numbers;
 pub(crate) mod place;
 mod read;
 mod size;
 
 use core::fmt::{self, Write as _};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
+pub use dense::{PAYLOAD, is_dense, parse_request};
 pub use numbers::{digest_with_plain_numbers, plain_number, text_with_plain_numbers};
 pub use read::{parse, parse_str};
 pub(crate) use size::Size;
@@ -51,6 +55,24 @@ pub fn canonical(value: &Value) -> String {
     let mut text = String::with_capacity(512);
     write_value(&mut text, value);
     text
+}
+
+/// The canonical form of a request as [`parse_request`] returns it.
+#[must_use]
+pub fn canonical_request(value: &Value, dense_payload: Option<&str>) -> String {
+    let (Value::Object(members), Some(payload)) = (value, dense_payload) else {
+        return canonical(value);
+    };
+    let others = members.iter().map(|(name, value)| (name.as_str(), canonical(value).into()));
+    let sorted: BTreeMap<&str, Cow<'_, str>> = others.chain([(PAYLOAD, payload.into())]).collect();
+    let mut text = String::with_capacity(payload.len() + 512);
+    for (name, value) in sorted {
+        text.push(if text.is_empty() { '{' } else { ',' });
+        write_string(&mut text, name);
+        text.push(':');
+        text.push_str(&value);
+    }
+    text + "}"
 }
 
 fn write_value(text: &mut String, value: &Value) {

@@ -131,8 +131,8 @@ pub fn visit(
 ) -> Listing {
     let reading = Reading::of(match payload {
         Payload::Absent => return Listing::default(),
-        Payload::Reference(name) => {
-            return Listing { rest: name.as_str().into(), ..Listing::default() };
+        Payload::Reference(text) | Payload::Dense(text) => {
+            return Listing { rest: text.as_str().into(), ..Listing::default() };
         }
         Payload::Text(text) => Cow::Owned(text.as_str().into()),
         Payload::Json(value) => Cow::Borrowed(value),
@@ -168,7 +168,7 @@ pub fn visit(
         match payload {
             Payload::Text(text) => text.as_str().into(),
             Payload::Json(sent) => sent.to_string().into(),
-            Payload::Absent | Payload::Reference(_) => Value::Null,
+            Payload::Absent | Payload::Reference(_) | Payload::Dense(_) => Value::Null,
         }
     };
     listing

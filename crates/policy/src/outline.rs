@@ -165,6 +165,7 @@ impl Outline {
             Payload::Absent => Cow::Owned(Value::Null),
             Payload::Text(text) | Payload::Reference(text) => Cow::Owned(text.as_str().into()),
             Payload::Json(value) => Cow::Borrowed(value),
+            Payload::Dense(_) => return None,
         });
         let (value, mut listed) = (&*reading.value, Records::new());
         let originals =

@@ -77,6 +77,9 @@ pub enum Payload {
     Text(String),
     /// A JSON value.
     Json(Value),
+    /// The canonical text of a JSON value that is [too dense](json::is_dense) to be parsed. No rule
+    /// can allow it.
+    Dense(String),
     /// A string that names a file.
     Reference(String),
 }
@@ -99,6 +102,7 @@ impl Payload {
             PayloadKind::Absent => Self::Absent,
             PayloadKind::Text => Self::Text(text()),
             PayloadKind::Reference => Self::Reference(text()),
+            PayloadKind::Json if json::is_dense(bytes) => Self::Dense(text()),
             PayloadKind::Json => json::parse(bytes).map_or(Self::Absent, Self::Json),
         }
     }
@@ -109,7 +113,7 @@ impl Payload {
         match self {
             Self::Absent => PayloadKind::Absent,
             Self::Text(_) => PayloadKind::Text,
-            Self::Json(_) => PayloadKind::Json,
+            Self::Json(_) | Self::Dense(_) => PayloadKind::Json,
             Self::Reference(_) => PayloadKind::Reference,
         }
     }
@@ -120,9 +124,12 @@ impl Payload {
     pub fn key_at(&self, dot_path: &str) -> Option<String> {
         let found = match self {
             Self::Json(value) => lookup(value, dot_path).map(canonical_key),
-            Self::Text(text) => {
+            Self::Text(text) if !json::is_dense(text.as_bytes()) => {
                 let value = json::parse_str(text).ok()?;
                 lookup(&value, dot_path).map(canonical_key)
+            }
+            Self::Text(text) | Self::Dense(text) => {
+                json::dense::lookup(text, dot_path).as_ref().map(canonical_key)
             }
             Self::Absent | Self::Reference(_) => None,
         };
@@ -136,7 +143,7 @@ impl Payload {
             Self::Reference(name) => file_type(name).map(Into::into),
             Self::Text(text) => DataUri::of(text)?.short_type(),
             Self::Json(Value::String(text)) => DataUri::of(text)?.short_type(),
-            Self::Absent | Self::Json(_) => None,
+            Self::Absent | Self::Json(_) | Self::Dense(_) => None,
         }
     }
 
@@ -145,7 +152,9 @@ impl Payload {
     pub fn canonical_bytes(&self) -> Option<Cow<'_, [u8]>> {
         match self {
             Self::Absent => None,
-            Self::Text(text) | Self::Reference(text) => Some(Cow::Borrowed(text.as_bytes())),
+            Self::Text(text) | Self::Dense(text) | Self::Reference(text) => {
+                Some(Cow::Borrowed(text.as_bytes()))
+            }
             Self::Json(value) => Some(Cow::Owned(json::canonical(value).into_bytes())),
         }
     }
@@ -248,6 +257,10 @@ impl<'a> View<'a> {
             Payload::Reference(name) => view.content = Content::Opaque(name),
             Payload::Text(text) | Payload::Json(Value::String(text)) => view.take_text(text),
             Payload::Json(value) => view.take(Reading::of(Cow::Borrowed(value))),
+            Payload::Dense(text) => {
+                view.take(Reading::too_large());
+                view.content = Content::Opaque(text);
+            }
         }
         view
     }
@@ -423,7 +436,7 @@ mod tests {
             let tally = Tally::new(&value, &texts, RecordDeclaration::NONE);
             (matches!(value, Cow::Owned(_)), tally.unread.is_some(), texts.fault.is_some())
         };
-        let record = serde_json::json!({ "id": 12345, "name": "Ann", "email": "ann@x.example" });
+        let record = serde_json::json!({ "id": 12345, "name": "Ann Miller", "email": "ann.miller@x.example" });
         assert_eq!(read(vec![record; 100_000].into()), (true, false, false));
         assert_eq!(read(vec![0; 900_000].into()), (false, true, true));
     }

@@ -8,6 +8,7 @@ use ledger::{
 };
 use policy::Payload;
 use policy::diff::{needs_row, operation, record_changes};
+use policy::json::{is_dense, parse_str};
 use serde_json::{Map, Value};
 use types::codec::encode;
 use types::{Digest, IntentId, LogIndex, NamespaceId, Operation};
@@ -205,7 +206,7 @@ pub fn count_changes(
 pub(crate) fn with_rows(payload: Payload, rows: Vec<TargetRow>) -> Payload {
     let mut value = match payload {
         Payload::Json(value) => value,
-        Payload::Text(text) => match policy::json::parse_str(&text) {
+        Payload::Text(text) if !is_dense(text.as_bytes()) => match parse_str(&text) {
             Ok(value) => value,
             Err(_) => return Payload::Text(text),
         },

@@ -183,6 +183,7 @@ fn stored_payload(kind: PayloadKind, bytes: Option<&[u8]>) -> Payload {
         PayloadKind::Absent => Payload::Absent,
         PayloadKind::Text => Payload::Text(text()),
         PayloadKind::Reference => Payload::Reference(text()),
+        PayloadKind::Json if policy::json::is_dense(bytes) => Payload::Dense(text()),
         PayloadKind::Json => match policy::json::parse(bytes) {
             Ok(value) => Payload::Json(value),
             Err(_) => Payload::Text(text()),

@@ -6,6 +6,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use gate::ReviseRequest;
 use ledger::{Content, Reply, query};
+use policy::Payload;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
@@ -16,7 +17,7 @@ use crate::approvals::decide::parse_digest;
 use crate::intents::detail::payload_value;
 use crate::intents::payload_changes::{PayloadChanges, stored_value};
 use crate::intents::read::{intent_id, visible};
-use crate::intents::submit::payload_of;
+use crate::intents::submit::take_payload;
 use crate::intents::view::ReasonView;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
@@ -41,7 +42,7 @@ pub(crate) async fn revise(
     let (request_key, body_bytes) = (request_key(&call, &body)?, body.bytes);
     let mut fields = Fields::of(body.value);
     fields.respell("recordCount", "record_count")?;
-    let payload = fields.value("payload");
+    let payload = take_payload(&mut fields, body.dense_payload);
     let digest = fields.words("digest")?.map(|text| parse_digest(&text));
     let reason = fields.words("reason")?;
     let record_count = fields.whole("recordCount", RECORD_COUNT_CLAIM_MAX)?;
@@ -52,7 +53,6 @@ pub(crate) async fn revise(
     if is_dry_run {
         return dry_run(&call, intent, payload, body_bytes).await;
     }
-    let payload = payload_of(payload);
     let request =
         ReviseRequest { intent, digest, payload, record_count, reason, request_key, body_bytes };
     let answer = app.gate.revise(&call.caller, request).await?;
@@ -77,7 +77,7 @@ pub(crate) async fn revise(
 async fn dry_run(
     call: &Authed,
     id: IntentId,
-    payload: Value,
+    payload: Payload,
     body_bytes: usize,
 ) -> Result<Success, Problem> {
     let namespace = call.namespace();
@@ -90,7 +90,12 @@ async fn dry_run(
     let bytes = body_bytes.saturating_add(stored.as_ref().map_or(0, Vec::len));
     let compare = move || {
         let before = stored_value(content.proposal.payload_kind, stored.as_deref());
-        PayloadChanges::between(&before, &payload)
+        let after = match payload {
+            Payload::Json(value) => value,
+            Payload::Text(text) | Payload::Dense(text) | Payload::Reference(text) => text.into(),
+            Payload::Absent => Value::Null,
+        };
+        PayloadChanges::between(&before, &after)
     };
     Ok(Success::ok(&call.app.gate.pool().run(bytes, compare).await?).at(point))
 }

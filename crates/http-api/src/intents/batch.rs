@@ -136,7 +136,7 @@ fn is_list(text: &[u8]) -> bool {
         return false;
     }
     let first = text.trim_ascii_start().split(|byte| *byte == b'\n').next().unwrap_or_default();
-    first.len() == text.trim_ascii_start().len() || policy::json::parse(first).is_err()
+    first.len() == text.trim_ascii_start().len() || JsonBody::parse(first).is_err()
 }
 
 fn piece(bytes: Bytes, items: usize, first: usize) -> Piece<Lines> {
@@ -164,17 +164,17 @@ fn read_line(
     if line.trim_ascii().is_empty() {
         return Err(Problem::field("$", "an empty line; only the end of the body may have some"));
     }
-    let value = policy::json::parse(line).map_err(|mut error| {
+    let body = JsonBody::parse(line).map_err(|mut error| {
         error.line = number;
         malformed(&error)
     })?;
-    if !value.is_object() {
+    if !body.value.is_object() {
         return Err(Problem::field("$", "expected an object"));
     }
-    if let Some(warnings) = warnings(&value) {
+    if let Some(warnings) = warnings(&body.value) {
         noted.lock().insert(number, warnings);
     }
-    read_named((scope, None), JsonBody::of(value, line.len()), Spelling::Intents, keeps_context)
+    read_named((scope, None), body, Spelling::Intents, keeps_context)
 }
 
 /// The source of the response's body.

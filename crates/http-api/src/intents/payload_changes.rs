@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use policy::json::canonical;
+use policy::json::{canonical, is_dense};
 use serde::Serialize;
 use serde_json::Value;
 use types::PayloadKind;
@@ -32,10 +32,11 @@ struct Change {
     after: Option<String>,
 }
 
-/// A stored payload as a value; null if there is none.
+/// A stored payload as a value; null if there is none. Dense JSON is compared as text.
 pub(crate) fn stored_value(kind: PayloadKind, bytes: Option<&[u8]>) -> Value {
     let Some(bytes) = bytes else { return Value::Null };
-    let parsed = (kind == PayloadKind::Json).then(|| policy::json::parse(bytes).ok());
+    let parsed =
+        (kind == PayloadKind::Json && !is_dense(bytes)).then(|| policy::json::parse(bytes).ok());
     parsed.flatten().unwrap_or_else(|| String::from_utf8_lossy(bytes).into())
 }
 

@@ -117,21 +117,19 @@ pub(crate) async fn simulate(
 }
 
 /// The intent, without the documents to evaluate.
-fn split(body: JsonBody) -> Result<(JsonBody, Option<Vec<policy::SourceFile>>), Problem> {
-    let JsonBody { mut value, bytes, .. } = body;
-    let policies = value.as_object_mut().and_then(|members| members.swap_remove("policies"));
-    let documents = match policies {
+fn split(mut body: JsonBody) -> Result<(JsonBody, Option<Vec<policy::SourceFile>>), Problem> {
+    let documents = match body.take("policies") {
         Some(policies) => documents(&mut Fields::of(json!({ "policies": policies })))?,
         None => None,
     };
     // If misspelled documents were ignored, the active ones would be silently used instead.
-    let names = value.as_object().into_iter().flat_map(|members| members.keys());
+    let names = body.value.as_object().into_iter().flat_map(|members| members.keys());
     for name in names {
         if let Some(meant) = nearest(name, ["policies"].into_iter()) {
             return Err(misspelled(name, meant));
         }
     }
-    Ok((JsonBody::of(value, bytes), documents))
+    Ok((body, documents))
 }
 
 /// The caller's documents if it sent some, and otherwise the policies in force.

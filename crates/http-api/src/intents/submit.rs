@@ -227,7 +227,7 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         fields.string(name)?;
     }
     refuse_unmet(&mut fields)?;
-    let payload = fields.value("payload").map_or(Payload::Absent, payload_of);
+    let payload = take_payload(&mut fields, body.dense_payload).unwrap_or(Payload::Absent);
     let joins = fields.flag("join")?;
     let proposal = Proposal {
         destination: target.destination,
@@ -263,11 +263,12 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
     })
 }
 
-/// A payload as it was sent.
-pub(crate) fn payload_of(value: Value) -> Payload {
-    match value {
-        Value::String(text) => Payload::of_text(text),
-        value => Payload::Json(value),
+/// The payload as it was sent. `dense` is [`JsonBody::dense_payload`].
+pub(crate) fn take_payload(fields: &mut Fields, dense: Option<String>) -> Option<Payload> {
+    match fields.value(policy::json::PAYLOAD) {
+        Some(Value::String(text)) => Some(Payload::of_text(text)),
+        Some(value) => Some(Payload::Json(value)),
+        None => dense.map(Payload::Dense),
     }
 }
 

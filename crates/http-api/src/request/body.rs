@@ -12,6 +12,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use bytes::{Bytes, BytesMut};
 use futures::StreamExt;
 use gate::Charge;
+use policy::json::JsonError;
 use serde_json::Value;
 use types::Digest;
 use types::limits::{BODY_BYTES_MAX, BODY_WAIT_MS_MAX, INTENT_BATCH_BYTES_MAX};
@@ -32,6 +33,8 @@ pub(crate) const NDJSON: &str = "application/x-ndjson";
 /// A JSON object; an absent body is `{}`.
 pub(crate) struct JsonBody {
     pub(crate) value: Value,
+    /// The member `payload`, if it is too dense to be parsed. `value` lacks it then.
+    pub(crate) dense_payload: Option<String>,
     pub(crate) bytes: usize,
     /// Digest of the canonical form; computed with the parsing if the request will need it.
     digest: Option<Digest>,
@@ -40,7 +43,18 @@ pub(crate) struct JsonBody {
 impl JsonBody {
     /// A body with a modified value.
     pub(crate) fn of(value: Value, bytes: usize) -> Self {
-        Self { value, bytes, digest: None }
+        Self { value, dense_payload: None, bytes, digest: None }
+    }
+
+    /// Parses a body or a line of a batch.
+    pub(crate) fn parse(text: &[u8]) -> Result<Self, JsonError> {
+        let (value, dense_payload) = policy::json::parse_request(text)?;
+        Ok(Self { value, dense_payload, bytes: text.len(), digest: None })
+    }
+
+    /// The canonical form.
+    pub(crate) fn canonical(&self) -> String {
+        policy::json::canonical_request(&self.value, self.dense_payload.as_deref())
     }
 
     /// Removes a member, which changes the digest.
@@ -52,7 +66,7 @@ impl JsonBody {
 
     /// SHA-256 of the canonical form.
     pub(crate) fn digest(&self) -> Digest {
-        self.digest.unwrap_or_else(|| canonical_digest(&self.value))
+        self.digest.unwrap_or_else(|| Digest::of(self.canonical().as_bytes()))
     }
 }
 
@@ -116,10 +130,7 @@ impl Unparsed {
             let message = "send JSON, with `Content-Type: application/json` or none";
             return Err(unsupported("Content-Type", message));
         }
-        let length = bytes.len();
-        let work = move || parse(&bytes, once);
-        let (value, digest) = app.gate.pool().run(length, work).await??;
-        Ok(JsonBody { value, bytes: length, digest })
+        app.gate.pool().run(bytes.len(), move || parse(&bytes, once)).await?
     }
 }
 
@@ -147,13 +158,12 @@ impl FromRequest<App> for LinesBody {
     }
 }
 
-fn parse(bytes: &[u8], once: bool) -> Result<(Value, Option<Digest>), Problem> {
-    let value = policy::json::parse(plain(bytes)?).map_err(|error| malformed(&error))?;
-    if !value.is_object() {
+fn parse(bytes: &[u8], once: bool) -> Result<JsonBody, Problem> {
+    let body = JsonBody::parse(plain(bytes)?).map_err(|error| malformed(&error))?;
+    if !body.value.is_object() {
         return Err(Problem::field("$", "expected an object"));
     }
-    let digest = once.then(|| canonical_digest(&value));
-    Ok((value, digest))
+    Ok(JsonBody { bytes: bytes.len(), digest: once.then(|| body.digest()), ..body })
 }
 
 /// JSON without a UTF-8 byte order mark.
@@ -167,10 +177,6 @@ pub(crate) fn plain(bytes: &[u8]) -> Result<&[u8], Problem> {
     Ok(text::unmarked(bytes))
 }
 
-fn canonical_digest(value: &Value) -> Digest {
-    Digest::of(policy::json::canonical(value).as_bytes())
-}
-
 /// This media type, with or without parameters.
 fn is_type(declared: &HeaderValue, expected: &str) -> bool {
     let declared = declared.as_bytes();
@@ -179,7 +185,7 @@ fn is_type(declared: &HeaderValue, expected: &str) -> bool {
 }
 
 /// 400 for invalid JSON, with its position.
-pub(crate) fn malformed(error: &policy::json::JsonError) -> Problem {
+pub(crate) fn malformed(error: &JsonError) -> Problem {
     Problem::new(StatusCode::BAD_REQUEST, "invalid_request", error.to_string())
         .with("field", error.path.as_str())
         .with("line", error.line)

@@ -86,9 +86,9 @@ pub(crate) fn submit_key(
         return Ok((None, None));
     };
     let digest = digest(scope, route, sent);
-    let with_context = body.value.get(CONTEXT).map(|_| plain_digest(&body.value).0);
+    let with_context = body.value.get(CONTEXT).map(|_| plain_digest(body).0);
     let context = body.take(CONTEXT);
-    let (plain, as_sent) = plain_digest(&body.value);
+    let (plain, as_sent) = plain_digest(body);
     if let Some(context) = context {
         body.value[CONTEXT] = context;
     }
@@ -96,9 +96,9 @@ pub(crate) fn submit_key(
 }
 
 /// The digest of a body with plain numbers, and that of the body as it was sent if it differs.
-fn plain_digest(body: &Value) -> (Digest, Option<Digest>) {
+fn plain_digest(body: &JsonBody) -> (Digest, Option<Digest>) {
     // A copy of the text takes a fraction of the memory of a copy of the values.
-    let text = policy::json::canonical(body);
+    let text = body.canonical();
     let as_sent = Digest::of(text.as_bytes());
     match policy::json::digest_with_plain_numbers(text.as_bytes()) {
         Some(plain) => (plain, Some(as_sent)),

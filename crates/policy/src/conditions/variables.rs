@@ -49,6 +49,10 @@ impl<'a> Variables<'a> {
         // `has(context.ticket)` is false, and no error, where no context was sent.
         let empty = || self.empty.get_or_init(|| Value::Object(Map::new()));
         let value = match name {
+            "payload" | "shell" | "sql" if matches!(self.view.get().sent, Payload::Dense(_)) => {
+                let why = "the payload has more data than the gate reads";
+                return Err(EvalError::new(format!("`{name}` is unknown: {why}")));
+            }
             "payload" => self.payload(),
             "metadata" => self.view.get().metadata.unwrap_or_else(empty),
             "context" => self.inputs.context.unwrap_or_else(empty),
@@ -62,7 +66,7 @@ impl<'a> Variables<'a> {
                 agent.as_ref().ok_or_else(|| EvalError::new("`agent` is not known here"))?
             }
             "recipients" => known(self.recipients.get_or_init(|| recipients::of(self.view.get())))?,
-            "sql" => known(self.sql.get_or_init(|| sql::variable(self.view.get())))?,
+            "sql" => known(self.sql.get_or_init(|| sql::variable(self.payload())))?,
             "shell" => known(self.shell.get_or_init(|| shell::variable(self.payload())))?,
             _ => return Err(EvalError::new(format!("`{name}` is not available"))),
         };
@@ -73,7 +77,7 @@ impl<'a> Variables<'a> {
     pub(super) fn payload(&self) -> &Value {
         self.payload.get_or_init(|| {
             sent::literal(self.view.get().sent).unwrap_or_else(|| match self.view.get().sent {
-                Payload::Absent => Cow::Owned(Value::Null),
+                Payload::Absent | Payload::Dense(_) => Cow::Owned(Value::Null),
                 Payload::Json(value) => Cow::Borrowed(value),
                 Payload::Text(text) | Payload::Reference(text) => Cow::Owned(text.as_str().into()),
             })

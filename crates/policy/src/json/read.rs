@@ -11,6 +11,7 @@ use serde_json::map::Entry;
 use serde_json::{Map, Number, Value};
 use types::limits::{JSON_DEPTH_MAX, JSON_KEY_BYTES_MAX, JSON_VALUES_MAX};
 
+use super::dense::{Canonical, PAYLOAD};
 use super::{JsonError, place};
 
 /// The prefix of the keys that `serde_json` keeps for itself.
@@ -23,20 +24,7 @@ const PATH_BYTES_MAX: usize = 128;
 /// # Errors
 /// [`JsonError`] names the place.
 pub fn parse(bytes: &[u8]) -> Result<Value, JsonError> {
-    match core::str::from_utf8(bytes) {
-        Ok(text) => parse_str(text),
-        Err(error) => {
-            let before = &bytes[..error.valid_up_to()];
-            let line_start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
-            Err(JsonError {
-                path: "$".into(),
-                message: "invalid UTF-8".into(),
-                line: 1 + before.iter().filter(|byte| **byte == b'\n').count(),
-                column: 1 + before.len() - line_start,
-                strictness: true,
-            })
-        }
-    }
+    parse_str(utf8(bytes)?)
 }
 
 /// Reads one JSON value from text.
@@ -44,17 +32,31 @@ pub fn parse(bytes: &[u8]) -> Result<Value, JsonError> {
 /// # Errors
 /// [`JsonError`] names the place.
 pub fn parse_str(text: &str) -> Result<Value, JsonError> {
-    let lengths = lengths(text.as_bytes()).into_iter();
-    let mut state = State { steps: Vec::new(), lengths, values: 0, strictness: false };
-    let mut deserializer = serde_json::Deserializer::from_str(text);
-    let value = Strict { state: &mut state }.deserialize(&mut deserializer);
-    let value = value.and_then(|value| deserializer.end().map(|()| value));
-    value.map_err(|error| JsonError {
-        path: state.path(),
-        message: plain_message(&error),
-        line: error.line().max(1),
-        column: error.column().max(1),
-        strictness: state.strictness,
+    State::new(text).read(text)
+}
+
+/// Reads a request without its payload, and the canonical text of that. The other members may have
+/// `values_max` values.
+pub(super) fn parse_around_payload(
+    bytes: &[u8],
+    values_max: usize,
+) -> Result<(Value, Option<String>), JsonError> {
+    let text = utf8(bytes)?;
+    let mut state = State { skips_payload: true, parsed_left: values_max, ..State::new(text) };
+    Ok((state.read(text)?, state.payload))
+}
+
+fn utf8(bytes: &[u8]) -> Result<&str, JsonError> {
+    core::str::from_utf8(bytes).map_err(|error| {
+        let before = &bytes[..error.valid_up_to()];
+        let line_start = before.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
+        JsonError {
+            path: "$".into(),
+            message: "invalid UTF-8".into(),
+            line: 1 + before.iter().filter(|byte| **byte == b'\n').count(),
+            column: 1 + before.len() - line_start,
+            strictness: true,
+        }
     })
 }
 
@@ -95,7 +97,7 @@ fn lengths(text: &[u8]) -> Vec<u32> {
 }
 
 /// The position after the string whose content begins at `at`.
-fn string_end(text: &[u8], mut at: usize) -> usize {
+pub(super) fn string_end(text: &[u8], mut at: usize) -> usize {
     while let Some(step) = text.get(at..).and_then(|rest| memchr::memchr2(b'"', b'\\', rest)) {
         if text[at + step] == b'"' {
             return at + step + 1;
@@ -114,22 +116,78 @@ fn plain_message(error: &serde_json::Error) -> String {
     }
 }
 
-enum Step {
+pub(super) enum Step {
     Key(String),
     Item(usize),
 }
 
 /// The path of the value being read; after an error it stays there.
-struct State {
-    steps: Vec<Step>,
+pub(super) struct State {
+    pub(super) steps: Vec<Step>,
     /// The [`lengths`] of the lists and objects that have not begun yet.
     lengths: std::vec::IntoIter<u32>,
     /// Values begun so far.
     values: usize,
     strictness: bool,
+    /// How many more values may be built.
+    parsed_left: usize,
+    /// The member [`PAYLOAD`] is not built, but written to `payload`.
+    skips_payload: bool,
+    payload: Option<String>,
 }
 
 impl State {
+    fn new(text: &str) -> Self {
+        Self {
+            steps: Vec::new(),
+            lengths: lengths(text.as_bytes()).into_iter(),
+            values: 0,
+            strictness: false,
+            parsed_left: usize::MAX,
+            skips_payload: false,
+            payload: None,
+        }
+    }
+
+    fn read(&mut self, text: &str) -> Result<Value, JsonError> {
+        let mut deserializer = serde_json::Deserializer::from_str(text);
+        let value = Strict { state: self }.deserialize(&mut deserializer);
+        let value = value.and_then(|value| deserializer.end().map(|()| value));
+        value.map_err(|error| JsonError {
+            path: self.path(),
+            message: plain_message(&error),
+            line: error.line().max(1),
+            column: error.column().max(1),
+            strictness: self.strictness,
+        })
+    }
+
+    /// Reads the next value of an object as the payload.
+    fn take_payload<'de, A: MapAccess<'de>>(&mut self, members: &mut A) -> Result<(), A::Error> {
+        if self.payload.is_some() {
+            return Err(self.refuse_twice(PAYLOAD));
+        }
+        let mut text = String::new();
+        self.steps.push(Step::Key(PAYLOAD.into()));
+        members.next_value_seed(Canonical { state: self, text: &mut text })?;
+        self.steps.pop();
+        self.payload = Some(text);
+        Ok(())
+    }
+
+    /// Begins a list or an object, and returns its length.
+    pub(super) fn enter<E: de::Error>(&mut self) -> Result<usize, E> {
+        if self.steps.len() >= JSON_DEPTH_MAX {
+            return Err(self.refuse(format!("nested deeper than {JSON_DEPTH_MAX}")));
+        }
+        Ok(self.lengths.next().unwrap_or(0) as usize)
+    }
+
+    pub(super) fn refuse_twice<E: de::Error>(&mut self, key: &str) -> E {
+        self.steps.push(Step::Key(key.into()));
+        self.refuse("the same key twice in one object")
+    }
+
     fn path(&self) -> String {
         let shown = |step| match step {
             &Step::Item(index) => place::Step::Item(index),
@@ -139,7 +197,7 @@ impl State {
     }
 
     /// Counts a value that begins.
-    fn begin<E: de::Error>(&mut self) -> Result<(), E> {
+    pub(super) fn begin<E: de::Error>(&mut self) -> Result<(), E> {
         self.values += 1;
         if self.values > JSON_VALUES_MAX {
             return Err(self.refuse(format!("more than {JSON_VALUES_MAX} values")));
@@ -147,7 +205,7 @@ impl State {
         Ok(())
     }
 
-    fn key<E: de::Error>(&mut self, key: &str) -> Result<(), E> {
+    pub(super) fn key<E: de::Error>(&mut self, key: &str) -> Result<(), E> {
         if key.starts_with(RESERVED) {
             return Err(self.refuse("a key is reserved"));
         }
@@ -162,7 +220,7 @@ impl State {
         E::custom(message)
     }
 
-    fn text<E: de::Error>(&mut self, text: &str) -> Result<(), E> {
+    pub(super) fn text<E: de::Error>(&mut self, text: &str) -> Result<(), E> {
         if text.contains('\0') {
             return Err(self.refuse("a string contains NUL"));
         }
@@ -179,17 +237,11 @@ impl<'de> DeserializeSeed<'de> for Strict<'_> {
 
     fn deserialize<D: de::Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
         self.state.begin()?;
+        let Some(left) = self.state.parsed_left.checked_sub(1) else {
+            return Err(self.state.refuse("too many short values outside `payload`"));
+        };
+        self.state.parsed_left = left;
         deserializer.deserialize_any(self)
-    }
-}
-
-impl Strict<'_> {
-    /// Begins a list or an object, and returns its length.
-    fn enter<E: de::Error>(&mut self) -> Result<usize, E> {
-        if self.state.steps.len() >= JSON_DEPTH_MAX {
-            return Err(self.state.refuse(format!("nested deeper than {JSON_DEPTH_MAX}")));
-        }
-        Ok(self.state.lengths.next().unwrap_or(0) as usize)
     }
 }
 
@@ -226,8 +278,8 @@ impl<'de> Visitor<'de> for Strict<'_> {
         Ok(Value::String(text))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(mut self, mut items: A) -> Result<Value, A::Error> {
-        let mut list = Vec::with_capacity(self.enter()?);
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
+        let mut list = Vec::with_capacity(self.state.enter()?);
         self.state.steps.push(Step::Item(0));
         while let Some(item) = items.next_element_seed(Strict { state: &mut *self.state })? {
             list.push(item);
@@ -239,7 +291,7 @@ impl<'de> Visitor<'de> for Strict<'_> {
         Ok(Value::Array(list))
     }
 
-    fn visit_map<A: MapAccess<'de>>(mut self, mut members: A) -> Result<Value, A::Error> {
+    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Value, A::Error> {
         let mut object = Map::new();
         let mut first = true;
         while let Some(key) = members.next_key::<String>()? {
@@ -249,10 +301,14 @@ impl<'de> Visitor<'de> for Strict<'_> {
                 {
                     return Ok(Value::Number(number));
                 }
-                object = Map::with_capacity(self.enter()?);
+                object = Map::with_capacity(self.state.enter()?);
                 first = false;
             }
             self.state.key(&key)?;
+            if self.state.skips_payload && self.state.steps.is_empty() && key == PAYLOAD {
+                self.state.take_payload(&mut members)?;
+                continue;
+            }
             self.state.steps.push(Step::Key(key));
             let value = members.next_value_seed(Strict { state: &mut *self.state })?;
             let Some(Step::Key(key)) = self.state.steps.pop() else {
@@ -260,23 +316,20 @@ impl<'de> Visitor<'de> for Strict<'_> {
             };
             match object.entry(key) {
                 Entry::Vacant(entry) => entry.insert(value),
-                Entry::Occupied(entry) => {
-                    self.state.steps.push(Step::Key(entry.key().clone()));
-                    return Err(self.state.refuse("the same key twice in one object"));
-                }
+                Entry::Occupied(entry) => return Err(self.state.refuse_twice(entry.key())),
             };
         }
         if first {
-            self.enter()?;
+            self.state.enter()?;
         }
         Ok(Value::Object(object))
     }
 }
 
-const NUMBER_KEY: &str = "$serde_json::private::Number";
+pub(super) const NUMBER_KEY: &str = "$serde_json::private::Number";
 
 /// The digits of a number, or nothing where an object only looks like one.
-struct Written(Option<Number>);
+pub(super) struct Written(pub(super) Option<Number>);
 
 impl<'de> de::Deserialize<'de> for Written {
     fn deserialize<D: de::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {

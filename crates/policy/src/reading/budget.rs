@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::json::Size;
 
 /// The values and bytes that any payload may yield.
-const VALUES_BASE: usize = 200_000;
+const VALUES_BASE: usize = 180_000;
 const BYTES_BASE: usize = 4 * 1024 * 1024;
 /// Each text that was sent adds one value for this many of its bytes.
 const BYTES_PER_VALUE: usize = 24;
@@ -16,8 +16,8 @@ const COPIES_MAX: usize = 5;
 /// An object or a list takes as much memory as this many plain values.
 const CONTAINER_VALUES: usize = 3;
 /// The memory that a payload, its copy and the values in its texts may take together.
-const MEMORY_BASE: usize = 48 * 1024 * 1024;
-const MEMORY_PER_BYTE: usize = 16;
+const MEMORY_BASE: usize = 32 * 1024 * 1024;
+const MEMORY_PER_BYTE: usize = 12;
 const MEMORY_PER_VALUE: usize = 160;
 
 /// What is left to spend.

@@ -73,6 +73,13 @@ impl<'a> Reading<'a> {
         }
         Self { value, texts, is_sensitive: survey.is_sensitive }
     }
+
+    /// The reading of a payload that was not parsed.
+    pub(crate) fn too_large() -> Self {
+        let mut texts = Texts::default();
+        texts.note_unread(&Path::Root, open::TOO_LARGE);
+        Self { value: Cow::Owned(Value::Null), texts, is_sensitive: None }
+    }
 }
 
 impl Tally {

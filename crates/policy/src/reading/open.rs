@@ -29,7 +29,7 @@ const LEVELS_MAX: usize = 8;
 /// Keys of a form such as `contacts[0][phone]` nest no deeper.
 const FORM_DEPTH_MAX: usize = 8;
 
-const TOO_LARGE: &str = "more data than the gate reads";
+pub(super) const TOO_LARGE: &str = "more data than the gate reads";
 
 /// What was found in the texts of a payload.
 #[derive(Default)]
@@ -167,7 +167,7 @@ impl Texts {
     }
 
     /// Without a budget for its place, the whole payload counts as unread.
-    fn note_unread(&mut self, path: &Path<'_>, what: &'static str) {
+    pub(super) fn note_unread(&mut self, path: &Path<'_>, what: &'static str) {
         if what == TOO_LARGE {
             self.fault.get_or_insert_with(|| format!("it has {TOO_LARGE}"));
         }

@@ -65,7 +65,7 @@ impl<'v> Originals<'v> {
 /// No text within it is opened.
 pub(crate) fn literal(payload: &Payload) -> Option<Cow<'_, Value>> {
     match payload {
-        Payload::Absent | Payload::Reference(_) => None,
+        Payload::Absent | Payload::Reference(_) | Payload::Dense(_) => None,
         Payload::Text(text) | Payload::Json(Value::String(text)) => {
             let value = match DataUri::of(text).map(|uri| uri.decode()) {
                 None => of_text(text, text),

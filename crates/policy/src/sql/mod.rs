@@ -6,9 +6,7 @@ use serde_json::{Value, json};
 use types::limits::{SQL_JSON_BYTES_MAX, SQL_STATEMENTS_MAX, SQL_TOKENS_MAX};
 
 use crate::json;
-use crate::payload::{Payload, View};
 use crate::reading::names::Name;
-use crate::reading::sent;
 use crate::reading::statements::sql::{self, Statement};
 use crate::reading::statements::statement::is_statement;
 use crate::text::path::Path;
@@ -24,16 +22,9 @@ const FIELDS: [&str; 10] = [
 const LEVELS_MAX: usize = 4;
 
 /// The value of `sql`, or why it is unknown.
-pub(crate) fn variable(view: &View<'_>) -> Result<Value, String> {
+pub(crate) fn variable(payload: &Value) -> Result<Value, String> {
     let mut search = Search { statements: Vec::new(), tokens_left: SQL_TOKENS_MAX, level: 0 };
-    let searched = match (sent::literal(view.sent), view.sent) {
-        (Some(value), _) => search.value(&value, &Path::Root, true),
-        (None, Payload::Text(text) | Payload::Json(Value::String(text))) => {
-            search.text(text, &Path::Root, true)
-        }
-        (None, _) => Ok(()),
-    };
-    searched.map_err(|why| format!("`sql` is unknown: {why}"))?;
+    search.value(payload, &Path::Root, true).map_err(|why| format!("`sql` is unknown: {why}"))?;
     if search.statements.is_empty() {
         return Err("`sql` is unknown: the payload has no SQL statement".into());
     }

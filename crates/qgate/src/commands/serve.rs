@@ -111,6 +111,11 @@ pub(crate) async fn run(args: ServeArgs) -> Outcome {
         return Ok(Exit::Done);
     }
     logging::start(&config.log)?;
+    // Huge pages would add about 25 MiB to the memory that one large request takes.
+    #[cfg(target_os = "linux")]
+    if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
+        tracing::debug!(%error, "cannot disable transparent huge pages");
+    }
     let mut stop = StopSignals::of_a_node()?;
     let http = Listener::open("http", &config.http).await?;
     let grpc = match &config.grpc {

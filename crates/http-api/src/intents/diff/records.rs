@@ -159,7 +159,8 @@ impl Source {
         }
         // A payload that could not be previewed is shown as it was sent.
         let is_read = is_read && !records.is_empty();
-        let are_updates = is_read || records.iter().any(has_set) && records.iter().all(is_small);
+        let are_small = || records.iter().all(is_small) && !policy::json::is_dense(payload);
+        let are_updates = is_read || records.iter().any(has_set) && are_small();
         let updates = if are_updates { records } else { Vec::new() };
         let rows = self.rows(&wanted)?;
         let shown = updates.iter().enumerate().skip(wanted.start).take(wanted.len());

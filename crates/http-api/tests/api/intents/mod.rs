@@ -4,6 +4,7 @@ pub(crate) mod batch;
 pub(crate) mod batch_pipeline;
 pub(crate) mod context;
 pub(crate) mod counts;
+pub(crate) mod dense;
 pub(crate) mod diffs;
 pub(crate) mod feeds;
 pub(crate) mod incidents;
