@@ -40,9 +40,13 @@ async fn each_build_installs_a_snapshot_of_the_other() {
     cluster.stop(&cluster.ids());
 }
 
-/// Stops a node until the others have purged what it lacks.
+/// Stops a node until the others have purged what it lacks, and leaves the load paused.
+///
+/// No node starts under load: on a slow disk, the load would purge the short log faster than
+/// snapshots are installed.
 async fn return_late(cluster: &mut Cluster, load: &Load, build: Build) {
     cluster.stop(&[LATE]);
+    load.pause(false);
     let status =
         eventually("the leader answers", || async { cluster.status(cluster.leader().await).await })
             .await;
@@ -53,7 +57,6 @@ async fn return_late(cluster: &mut Cluster, load: &Load, build: Build) {
         OTHERS.iter().all(is_beyond).then_some(())
     })
     .await;
-    // On a slow disk, the load would purge the short log faster than snapshots are installed.
     load.pause(true);
     start_as(cluster, LATE, build).await;
     eventually("the snapshot is counted", || async {
@@ -63,4 +66,5 @@ async fn return_late(cluster: &mut Cluster, load: &Load, build: Build) {
     // The node must also apply the entries that follow the snapshot.
     load.pause(false);
     load.answers(20).await;
+    load.pause(true);
 }
