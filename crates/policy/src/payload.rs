@@ -436,7 +436,8 @@ mod tests {
             let tally = Tally::new(&value, &texts, RecordDeclaration::NONE);
             (matches!(value, Cow::Owned(_)), tally.unread.is_some(), texts.fault.is_some())
         };
-        let record = serde_json::json!({ "id": 12345, "name": "Ann Miller", "email": "ann.miller@x.example" });
+        let email = "ann.miller@x.example";
+        let record = serde_json::json!({ "id": 12345, "name": "Ann Miller", "email": email });
         assert_eq!(read(vec![record; 100_000].into()), (true, false, false));
         assert_eq!(read(vec![0; 900_000].into()), (false, true, true));
     }
