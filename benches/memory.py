@@ -182,24 +182,24 @@ def largest_read(dev: dict[str, Any], port: int, write: Writer) -> str:
 
 
 @contextlib.contextmanager
-def running_gate(gate: str, port: int) -> Iterator[dict[str, Any]]:
-    with tempfile.TemporaryDirectory() as home:
-        Path(home, "policies").mkdir()
-        Path(home, "policies/gates.yaml").write_text(POLICY)
-        command = [gate, "dev", "--data", f"{home}/data", "--policies", f"{home}/policies"]
-        command += ["--base-port", str(port)]
-        with Path(home, "log").open("w") as log:
-            process = subprocess.Popen(command, stdout=log, stderr=log)
-        try:
-            described, ends = Path(home, "data/dev.json"), time.monotonic() + WAIT_SECONDS
-            while not described.exists():
-                if process.poll() is not None or time.monotonic() > ends:
-                    sys.exit(f"The gate did not start:\n{Path(home, 'log').read_text()}")
-                time.sleep(0.05)
-            yield json.loads(described.read_text())
-        finally:
-            process.terminate()
-            process.wait()
+def running_gate(gate: str, port: int, home: str) -> Iterator[dict[str, Any]]:
+    """Starts a node, with the data that an earlier one has left in `home`."""
+    Path(home, "policies").mkdir(exist_ok=True)
+    Path(home, "policies/gates.yaml").write_text(POLICY)
+    described, ends = Path(home, "data/dev.json"), time.monotonic() + WAIT_SECONDS
+    log_file = Path(home, "log")
+    command = [gate, "dev", "--data", f"{home}/data", "--policies", f"{home}/policies"]
+    with log_file.open("w") as log:
+        process = subprocess.Popen([*command, "--base-port", str(port)], stdout=log, stderr=log)
+    try:
+        while "Policies in force" not in log_file.read_text():
+            if process.poll() is not None or time.monotonic() > ends:
+                sys.exit(f"The gate did not start:\n{log_file.read_text()}")
+            time.sleep(0.05)
+        yield json.loads(described.read_text())
+    finally:
+        process.terminate()
+        process.wait()
 
 
 def call(port: int, key: str, path: str, body: str | None = None) -> tuple[int, Any]:
@@ -219,35 +219,51 @@ def peak_bytes(dev: dict[str, Any]) -> int:
     return int(status.split("VmHWM:")[1].split()[0]) * 1024
 
 
-def review(dev: dict[str, Any], port: int, body: str) -> tuple[str, list[int]]:
-    """Returns the outcome of a submit, and the peaks after it, the queue and the diff."""
-    status, answer = call(port, dev["agent_key"], "/v1/intents", body)
-    peaks = [peak_bytes(dev)]
+def reset_peak(dev: dict[str, Any]) -> int:
+    """Lowers the peak to the memory that the node has now, and returns it."""
+    Path(f"/proc/{dev['nodes'][0]['pid']}/clear_refs").write_text("5")
+    return peak_bytes(dev)
+
+
+def read(dev: dict[str, Any], port: int, path: str) -> Any:
+    status, page = call(port, dev["admin_key"], path)
+    if status != 200:
+        sys.exit(f"GET {path} failed with {status}: {page}")
+    return page
+
+
+def rises(gate: str, port: int, home: str, body: str) -> tuple[str, list[int]]:
+    """Returns the outcome of a submit, and the rises by it, by the queue and by the diff."""
+    with running_gate(gate, port, home) as dev:
+        _, small = call(port, dev["agent_key"], "/v1/intents", REQUEST('[{"id":1,"name":""}]'))
+        before = reset_peak(dev)
+        status, answer = call(port, dev["agent_key"], "/v1/intents", body)
+        submit = peak_bytes(dev) - before
     if status == 400 and "send several intents" in json.dumps(answer):
-        return "refused: too many records", peaks * 3
+        return "refused: too many records", [submit, 0, 0]
     if status >= 300:
         sys.exit(f"The submit failed with {status}: {answer}")
-    diff = f"/v1/intents/{answer['intentId']}/diff?limit=50"
-    for paths in (["/v1/queue"], [f"{diff}&summary=true", f"{diff}&after=50"]):
-        for path in paths:
-            status, page = call(port, dev["admin_key"], path)
-            if status != 200:
-                sys.exit(f"GET {path} failed with {status}: {page}")
-        peaks.append(peak_bytes(dev))
-    return f"{answer['status']}, {page['total']} listed", peaks
+    # After a restart, the reads can neither reuse the memory of the submit nor be charged for it.
+    with running_gate(gate, port, home) as dev:
+        read(dev, port, f"/v1/intents/{small['intentId']}/diff")
+        before = reset_peak(dev)
+        read(dev, port, "/v1/queue")
+        queue = peak_bytes(dev) - before
+        for query in ("summary=true", "after=50"):
+            page = read(dev, port, f"/v1/intents/{answer['intentId']}/diff?limit=50&{query}")
+        diff = peak_bytes(dev) - before
+    return f"{answer['status']}, {page['total']} listed", [submit, queue, diff]
 
 
 def measure(gate: str, port: int, name: str, payload: str) -> float:
-    """Prints the line of one shape, and returns its rise as a share of its goal."""
+    """Prints the line of one shape, and returns its highest rise as a share of its goal."""
     body = REQUEST(payload)
-    with running_gate(gate, port) as dev:
-        review(dev, port, REQUEST('[{"id":1,"name":""}]'))
-        before = peak_bytes(dev)
-        outcome, peaks = review(dev, port, body)
+    with tempfile.TemporaryDirectory() as home:
+        outcome, measured = rises(gate, port, home, body)
     goal = GOAL_BASE_BYTES + GOAL_FACTOR * len(body)
-    share = (peaks[-1] - before) / goal
-    rises = "".join(f"{(peak - before) / MIB:8.0f}" for peak in peaks)
-    print(f"{name:28}{len(body) / MIB:6.1f}{rises}{goal / MIB:6.0f}{share:7.2f}  {outcome}")
+    share = max(measured) / goal
+    columns = "".join(f"{rise / MIB:8.0f}" for rise in measured)
+    print(f"{name:28}{len(body) / MIB:6.1f}{columns}{goal / MIB:6.0f}{share:7.2f}  {outcome}")
     return share
 
 
@@ -259,7 +275,10 @@ def main() -> None:
     options = parser.parse_args()
 
     def largest(write: Writer) -> str:
-        with running_gate(options.gate, options.port) as dev:
+        with (
+            tempfile.TemporaryDirectory() as home,
+            running_gate(options.gate, options.port, home) as dev,
+        ):
             return largest_read(dev, options.port, write)
 
     chosen = dict(shapes(largest))
