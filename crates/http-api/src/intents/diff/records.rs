@@ -159,7 +159,11 @@ impl Source {
         }
         // A payload that could not be previewed is shown as it was sent.
         let is_read = is_read && !records.is_empty();
-        let are_small = || records.iter().all(is_small) && !policy::json::is_dense(payload);
+        // Updates are parsed one by one, so the payload may be dense as long as they fill it.
+        let listed_bytes: usize = records.iter().map(|record| record.get().len() + 1).sum();
+        let is_rest_small = payload.len().saturating_sub(listed_bytes) <= INLINE_BYTES_MAX;
+        let fits = || is_rest_small || !policy::json::is_dense(payload);
+        let are_small = || records.iter().all(is_small) && fits();
         let are_updates = is_read || records.iter().any(has_set) && are_small();
         let updates = if are_updates { records } else { Vec::new() };
         let rows = self.rows(&wanted)?;
