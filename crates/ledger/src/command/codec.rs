@@ -29,7 +29,11 @@ use crate::read::Fault;
 /// | 8 | conditions, look-ups, `context`, budgets, order rules and other newer rules; messages |
 /// | 9 | `records` of a gate; the variables `sql` and `shell`; `operations`, `statements` |
 /// | 10 | encrypted OAuth tokens; reports of destinations that wait for a secret |
-pub const FEATURE_LEVEL: u32 = 10;
+/// | 11 | bounded standing approvals, remembered rejections, origins of votes, leavers; titles |
+pub const FEATURE_LEVEL: u32 = 11;
+
+/// The level from which the newer rules of review apply; see [`FEATURE_LEVEL`].
+pub const REVIEW_LEVEL: u32 = 11;
 
 /// The level of a cluster whose first command names none: older builds knew no other.
 pub const FIRST_FEATURE_LEVEL: u32 = 1;
