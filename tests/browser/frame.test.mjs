@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { openPage, sees } from "./support/browser.mjs";
 import { HOLD_ALL, startGate } from "./support/gate.mjs";
 import { ofKind } from "./support/queue.mjs";
+import { ownText, wordingFaults } from "./support/wording.mjs";
 
 test("the whole page", async (t) => {
     const gate = await startGate(t, { policy: HOLD_ALL });
@@ -24,6 +25,21 @@ test("the whole page", async (t) => {
         t.diagnostic(`${bytes} bytes in ${loaded.length} requests`);
         assert.ok(bytes > 10_000 && bytes < 150_000, `${bytes} bytes`);
         assert.deepEqual(loaded.filter(([name]) => !name.startsWith(`${gate.url}/`)), []);
+    });
+
+    await t.test("the screen check finds wrong plurals and internals outside a details section", async (t) => {
+        const page = await openPage(t, gate, { key: null });
+        for (const [tag, text, isFault] of [
+            ["p", "1 records", true], ["p", "0 of 1 approvals", true], ["p", "2 record(s)", true],
+            ["p", "leaf 12", true], ["p", "Fence 7", true], ["code", "[[1,120]]", true], ["p", "by undefined", true],
+            ["p", "1 record", false], ["p", "21 records", false], ["p", "1,001 records", false],
+            ["details", "leaf 12", false], ["pre", "[[1,120]]", false],
+        ]) {
+            await page.evaluate(([name, textContent]) => {
+                document.body.replaceChildren(Object.assign(document.createElement(name), { textContent, open: true }));
+            }, [tag, text]);
+            assert.equal(wordingFaults(await page.evaluate(ownText)).length > 0, isFault, `${tag}: ${text}`);
+        }
     });
 
     await t.test("opening, GET, HEAD and prefetch of every link add no leaf to the audit tree", async (t) => {

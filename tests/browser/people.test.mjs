@@ -34,8 +34,10 @@ test("people", async (t) => {
         await sees(first, "needs 1 more approval");
         assert.deepEqual(await phases(gate, [await more(10)]), ["held"]);
 
-        const second = await openPage(t, gate, { key: gate.keys.reviewers[1], hash: "#/standing" });
-        await sees(second, `${day} 11:30:00 UTC`);
+        const second = await openPage(t, gate, {
+            key: gate.keys.reviewers[1], hash: "#/standing", timezoneId: "Asia/Kolkata",
+        });
+        await sees(second, "17:00 GMT+5:30");
         await checkScreen(second, "standing");
         await press(second, "Approve …");
         await checkScreen(second, "standing-approve");

@@ -63,7 +63,7 @@ test("after a decision the focus is on what comes next, and its message stays", 
     const page = await openPage(t, gate, { hash: `#/intent/${id}` });
     await approve(page);
     await gate.ask("POST", `/v1/freezes/${freeze.id}/unfreeze`, {});
-    await sees(page.locator(".head"), "succeeded");
+    await sees(page.locator(".head"), "Succeeded");
     assert.deepEqual({
         writes: crm.writes, message: await page.locator(".notice", { hasText: "You approved it" }).count(),
         focus: await focused(page),

@@ -64,7 +64,7 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await reads(part(page, "Why it is held"), "hold Condition: Refunds over 200 need approval.");
         await reads(part(page, "Why it is held"), "hold Budget daily is exceeded");
         await reads(page.locator("tr.exceeded"),
-            /daily within .*ada.* 199.99 USD 350 USD 500 USD exceeded holds Room again in 23 h/);
+            /daily within .*ada.* 199.99 USD 350 USD 500 USD exceeded holds Room again in 23 hours/);
         await reads(part(page, "Budgets"), /refunds this day \(Europe\/Berlin\).* not exceeded/);
         await reads(part(page, "What the gate looked up"), `order for A-1 at shop-orders`);
         await reads(part(page, "What the gate looked up"), `note "${MARKUP}"`);

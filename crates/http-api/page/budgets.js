@@ -5,7 +5,7 @@
 import { address } from "./address.js";
 import { ask, every } from "./api.js";
 import { el, fill, head, long, refill, table } from "./dom.js";
-import { utc, when } from "./words.js";
+import { decimal, localTime, when } from "./words.js";
 
 const LOOK_EVERY_MS = 10_000;
 const PAGE_ROWS = 100;
@@ -47,7 +47,7 @@ export function budgetTable(label, rows) {
     }))));
 }
 
-const amount = (number, unit) => (number === null ? null : [number, unit && `\u00a0${unit}`]);
+const amount = (number, unit) => (number === null ? null : [decimal(number), unit && `\u00a0${unit}`]);
 
 const COLUMNS = {
     Budget: ({ gate, budget, window, file, line }) => [
@@ -68,5 +68,5 @@ function state({ exceeded, asked, outcome, room_at: at }) {
     return el("div", null,
         el("span", { class: `mark ${blocks ? "bad" : "warn"}` }, asked === null ? "used up" : "exceeded"),
         blocks ? " blocks" : " holds",
-        el("p", { class: "fine" }, at ? ["Room again ", when(at), ` (${utc(at)})`] : "Waiting will not make room"));
+        el("p", { class: "fine" }, at ? ["Room again ", when(at), ` (${localTime(at)})`] : "Waiting will not make room"));
 }

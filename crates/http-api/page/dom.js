@@ -95,7 +95,7 @@ export function long(text, most) {
     const rest = text.length - most;
     const more = el("button", {
         type: "button", class: "more", onclick: () => more.parentNode.replaceChildren(seen(text)),
-    }, `… ${rest} more characters`);
+    }, `… ${rest.toLocaleString("en")} more ${rest === 1 ? "character" : "characters"}`);
     return el("span", null, text.slice(0, most), more);
 }
 

@@ -5,7 +5,7 @@ import { ask, every, skip } from "./api.js";
 import { askPerson } from "./dialog.js";
 import { button, el, facts, fill, head, prose, refill, table } from "./dom.js";
 import { keepFocus, tell } from "./messages.js";
-import { count, counted, later, utc, when } from "./words.js";
+import { count, counted, later, localTime, when } from "./words.js";
 
 const LOOK_EVERY_MS = 10_000;
 const HOUR_MS = 3_600_000;
@@ -67,8 +67,8 @@ function freeze(row, me, end) {
         el("p", null, row.reason),
         facts([
             ["By", row.by_name ?? row.by],
-            ["Since", [when(row.since), ` (${utc(row.since)})`]],
-            ["Until", row.until ? [when(row.until), ` (${utc(row.until)})`] : "people end it"],
+            ["Since", [when(row.since), ` (${localTime(row.since)})`]],
+            ["Until", row.until ? [when(row.until), ` (${localTime(row.until)})`] : "people end it"],
             ["To end it", persons > 1 && `${votes.length} of ${persons} people have voted`],
             ["Id", el("code", null, row.id)],
         ]),

@@ -3,6 +3,10 @@
 import { el } from "./dom.js";
 
 const WHOLE = new Intl.NumberFormat("en");
+const LOCAL = new Intl.DateTimeFormat("en", {
+    year: "numeric", month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", hourCycle: "h23",
+    timeZoneName: "short",
+});
 const SECOND = 1_000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE, DAY = 24 * HOUR;
 
 /** How far the gate's clock is ahead of this machine's, in milliseconds. */
@@ -33,6 +37,12 @@ export function counted(number, one, many = `${one}s`) {
     return `${count(number)} ${number === 1 ? one : many}`;
 }
 
+/** A decimal with thousands separators and all of its digits: `58,000.50`. Any other text stays as it is. */
+export function decimal(text) {
+    const [, sign, whole, fraction = ""] = /^(-?)([1-9]\d*)(\.\d+)?$/.exec(text) ?? [];
+    return whole === undefined ? String(text) : `${sign}${WHOLE.format(BigInt(whole))}${fraction}`;
+}
+
 /** A value exactly as JSON has it, so that 12, "12", "" and null are four things. */
 export function exact(value) {
     return JSON.stringify(value) ?? "null";
@@ -43,7 +53,12 @@ export function short(digest) {
     return `${String(digest).slice(0, 12)}…`;
 }
 
-/** `2026-11-27 14:03:22 UTC`. */
+/** A time in the reader's time zone: `Nov 27, 2026, 15:03 GMT+1`. */
+export function localTime(time) {
+    return time ? LOCAL.format(new Date(time)) : "";
+}
+
+/** `2026-11-27 14:03:22 UTC`, for the audit trail, which is compared with logs. */
 export function utc(time) {
     return time ? `${time.slice(0, 10)} ${time.slice(11, 19)} UTC` : "";
 }
@@ -51,7 +66,7 @@ export function utc(time) {
 /** How long ago, or until when; it updates by itself, and has the exact time as its title. */
 export function when(time) {
     if (!time) return null;
-    return el("time", { datetime: time, title: utc(time) }, relative(time));
+    return el("time", { datetime: time, title: localTime(time) }, relative(time));
 }
 
 /** Updates all times. */
@@ -65,10 +80,10 @@ function relative(time) {
     const span = Date.parse(time) - Date.now() - clockAhead;
     const size = Math.abs(span);
     if (size < 5 * SECOND) return span < SECOND ? "just now" : "now";
-    const [unit, name] = size < MINUTE ? [SECOND, "s"]
-        : size < HOUR ? [MINUTE, "min"]
-        : size < 2 * DAY ? [HOUR, "h"] : [DAY, "days"];
-    const text = `${Math.floor(size / unit)} ${name}`;
+    const [unit, name] = size < MINUTE ? [SECOND, "second"]
+        : size < HOUR ? [MINUTE, "minute"]
+        : size < 2 * DAY ? [HOUR, "hour"] : [DAY, "day"];
+    const text = counted(Math.floor(size / unit), name);
     return span < 0 ? `${text} ago` : `in ${text}`;
 }
 
@@ -83,18 +98,18 @@ export function bytes(number) {
 
 /** Every phase: its name, its tone, and what is true of an intent in it. */
 export const PHASES = {
-    held: ["held", "warn", "waits for people"],
-    allowed: ["allowed", "good", "may be carried out and has not started"],
-    claimed: ["claimed", "good", "is being carried out"],
-    in_doubt: ["in doubt", "bad", "may or may not have happened"],
-    succeeded: ["succeeded", "good", "was carried out"],
-    delivered: ["delivered", "good", "was carried out"],
-    failed: ["failed", "bad", "was not carried out, or not completely"],
-    blocked: ["blocked", "bad", "is forbidden by policy"],
-    rejected: ["rejected", "bad", "was rejected by a person"],
-    cancelled: ["cancelled", "", "was withdrawn"],
-    superseded: ["superseded", "", "was replaced by another one"],
-    expired: ["expired", "", "was not decided or started in time"],
+    held: ["Awaiting approval", "warn", "is awaiting approval"],
+    allowed: ["Allowed", "good", "may be carried out and has not started"],
+    claimed: ["Running", "good", "is being carried out"],
+    in_doubt: ["Outcome unknown", "bad", "may or may not have happened"],
+    succeeded: ["Succeeded", "good", "was carried out"],
+    delivered: ["Delivered", "good", "was carried out"],
+    failed: ["Failed", "bad", "was not carried out, or not completely"],
+    blocked: ["Blocked", "bad", "is forbidden by policy"],
+    rejected: ["Rejected", "bad", "was rejected by a person"],
+    cancelled: ["Cancelled", "", "was withdrawn"],
+    superseded: ["Superseded", "", "was replaced by another one"],
+    expired: ["Expired", "", "was not decided or started in time"],
 };
 
 /** A phase as a mark. */
@@ -112,10 +127,10 @@ export const EFFECTS = {
 
 /** Why an allowed intent does not start now, whatever people decide. */
 export const HELD_BACK = {
-    submitter_suspended: "The agent that asked is suspended: nothing starts until it is resumed.",
-    submitter_revoked: "The agent that asked is revoked: this will never start. Cancel it.",
+    submitter_suspended: "The requesting agent is suspended. Nothing starts until it is resumed.",
+    submitter_revoked: "The requesting agent is revoked, so this will never start. Cancel it.",
     frozen: "A freeze stops it: it starts by itself once the freeze has ended.",
-    not_its_turn: "An earlier intent of its queue must end first.",
+    not_its_turn: "An earlier intent in its queue must finish first.",
     destination_paused: "Its destination does not answer: the circuit breaker is open.",
     secret_unavailable: "The gate cannot get a secret or an access token for its destination.",
 };

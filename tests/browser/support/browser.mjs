@@ -13,6 +13,7 @@ import axe from "axe-core";
 import { chromium } from "playwright-core";
 
 import { DEADLINE_MS } from "./gate.mjs";
+import { ownText, wordingFaults } from "./wording.mjs";
 
 export const WIDE = { width: 1280, height: 800 };
 export const PHONE = { width: 360, height: 740 };
@@ -72,9 +73,13 @@ export async function sees(within, text) {
     }
 }
 
-/** In light, dark and on a phone: no violation of WCAG A or AA, and nothing wider than the screen. */
+/**
+ * Checks the wording of a screen. Then checks in light, in dark and on a phone that nothing violates WCAG A or AA,
+ * and that nothing is wider than the screen.
+ */
 export async function checkScreen(page, name) {
-    const before = page.viewportSize(), faults = [];
+    const before = page.viewportSize();
+    const faults = wordingFaults(await page.evaluate(ownText)).map((fault) => `${name}: ${fault}`);
     if (!await page.evaluate(() => "axe" in window)) await page.evaluate(axe.source);
     for (const [look, colorScheme, size] of LOOKS) {
         await page.emulateMedia({ colorScheme });

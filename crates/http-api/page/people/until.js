@@ -1,7 +1,7 @@
 // The end of what a person grants: entered in their time zone, sent in UTC.
 
 import { el } from "../dom.js";
-import { later, utc, when } from "../words.js";
+import { later, localTime, when } from "../words.js";
 
 const MINUTE_MS = 60_000;
 
@@ -22,7 +22,7 @@ export function untilValue(text) {
 }
 
 export function untilShown(time) {
-    return [when(time), ` (${utc(time)})`];
+    return [when(time), ` (${localTime(time)})`];
 }
 
 function local(time) {
