@@ -68,5 +68,6 @@ function state({ exceeded, asked, outcome, room_at: at }) {
     return el("div", null,
         el("span", { class: `mark ${blocks ? "bad" : "warn"}` }, asked === null ? "used up" : "exceeded"),
         blocks ? " blocks" : " holds",
-        el("p", { class: "fine" }, at ? ["Room again ", when(at), ` (${localTime(at)})`] : "Waiting will not make room"));
+        el("p", { class: "fine" },
+            at ? ["Room again ", when(at), ` (${localTime(at)})`] : "Waiting will not make room"));
 }
