@@ -76,7 +76,7 @@ pub fn coverage(
 }
 
 /// An exact name is narrower than any pattern, and a pattern is narrower the more it spells out.
-fn narrowness(pattern: &str) -> (bool, usize) {
+pub(crate) fn narrowness(pattern: &str) -> (bool, usize) {
     (!pattern.contains('*'), pattern.chars().filter(|letter| *letter != '*').count())
 }
 

@@ -85,6 +85,20 @@ impl RecordDeclaration {
     }
 }
 
+/// How a gate wants its intents to be shown. It has no effect on any decision of policy.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Presentation {
+    /// Line, from 1.
+    #[n(0)]
+    pub line: u32,
+    /// `title`: a sentence with placeholders such as `{{amount}}`.
+    #[n(1)]
+    pub title: Option<String>,
+    /// `key_fields`: the dot paths of the values that matter.
+    #[n(2)]
+    pub key_fields: Vec<String>,
+}
+
 /// An entry of `lists`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct NamedList {

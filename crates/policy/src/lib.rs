@@ -39,6 +39,8 @@ mod compile;
 #[cfg(feature = "parse")]
 mod conditions;
 #[cfg(feature = "parse")]
+pub mod describe;
+#[cfg(feature = "parse")]
 pub mod diff;
 #[cfg(feature = "parse")]
 pub mod documents;

@@ -11,7 +11,7 @@ use minicbor::{Decode, Encode};
 use types::{Digest, Quota, RuleSource, SourceLocation};
 
 use crate::budgets::{AccountGroup, Budget, Window};
-use crate::declared::{GateCondition, Lookup, NamedList, RecordDeclaration};
+use crate::declared::{GateCondition, Lookup, NamedList, Presentation, RecordDeclaration};
 use crate::facts::ScopeRef;
 use crate::rules::RuleKind;
 
@@ -123,6 +123,9 @@ pub struct GateRules {
     /// What it declares about records; from feature level 9 on.
     #[n(5)]
     pub records: Option<RecordDeclaration>,
+    /// Its `title` and `key_fields`; from feature level 11 on.
+    #[n(6)]
+    pub presentation: Option<Presentation>,
 }
 
 /// One entry below `gate.resources`.

@@ -1,9 +1,11 @@
 //! Every limit of the gate, in one place. Those that users meet are in docs/limits.md; a test
 //! compares.
 
+mod descriptions;
 mod oauth;
 mod rules;
 
+pub use descriptions::*;
 pub use oauth::*;
 pub use rules::*;
 

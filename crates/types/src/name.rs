@@ -4,6 +4,7 @@
 //! accidental character is another name, and a gate under it guards nothing. Code that accepts a
 //! name of a resource, a trigger, a policy, an agent or a destination calls [`name_fault`] first.
 
+use alloc::string::String;
 use core::fmt;
 
 /// A character that a name may not contain there. Displayed as words that follow "the name has":
@@ -110,6 +111,20 @@ fn at_an_end(character: char, place: CharPosition, name: &str) -> Option<&'stati
         ';' | '；' if place == CharPosition::End => Some("a semicolon"),
         _ => None,
     }
+}
+
+/// A text on one line, with each invisible character but the space written as `\u{202e}`.
+#[must_use]
+pub fn visible(text: &str) -> String {
+    let mut line = String::with_capacity(text.len());
+    for character in text.chars() {
+        if character != ' ' && is_unseen(character) {
+            line.extend(character.escape_unicode());
+        } else {
+            line.push(character);
+        }
+    }
+    line
 }
 
 /// True if the character is invisible.

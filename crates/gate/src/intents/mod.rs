@@ -2,6 +2,7 @@
 
 pub(crate) mod batch;
 pub(crate) mod candidate;
+pub(crate) mod describe;
 pub(crate) mod engines;
 pub(crate) mod equals;
 pub(crate) mod holdups;

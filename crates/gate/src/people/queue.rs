@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use ledger::{Content, Direction, Fault, Head, KindOf, PreviewRow, Read, query};
 use parking_lot::Mutex;
+use policy::describe::{Audience, Description};
 use policy::json::parse;
 use policy::{Outline, Payload};
 use types::codec::encode;
@@ -16,6 +17,7 @@ use types::limits::QUEUE_INTENTS_MAX;
 use types::{Digest, IntentId, NamespaceId, Phase, Proposal, Reason};
 
 use crate::errors::GateError;
+use crate::intents::describe::describe;
 use crate::intents::sameness::Sameness;
 
 /// Bytes of payloads that one request reads; the next request continues.
@@ -41,6 +43,8 @@ pub struct Queue {
     pub unsorted: usize,
     /// The size of the audit tree: no held intent changes without a leaf.
     tree_size: u64,
+    /// Identifies the titles and key fields of the policy that the summaries were made with.
+    presentations: Option<Digest>,
 }
 
 /// One held intent.
@@ -69,6 +73,8 @@ pub struct Summary {
     pub on_behalf_of: Option<String>,
     /// The first reasons that hold it, without their hits.
     pub reasons: Vec<Reason>,
+    /// Its title and key fields.
+    pub description: Description,
     /// Its fields and their values in short.
     pub outline: Outline,
     /// What it would do.
@@ -161,8 +167,9 @@ impl Queue {
         namespace: NamespaceId,
         tree_size: u64,
     ) -> Result<Self, GateError> {
-        let known: HashMap<IntentId, &Held> =
-            self.intents.iter().map(|held| (held.head.id, held)).collect();
+        let presentations = Some(presentations(state, namespace)?);
+        let known = self.intents.iter().filter(|_| self.presentations == presentations);
+        let known: HashMap<IntentId, &Held> = known.map(|held| (held.head.id, held)).collect();
         let changed = match tree_size.checked_sub(self.tree_size) {
             Some(leaves) if leaves <= known.len() as u64 * LEAVES_PER_INTENT_MAX => {
                 query::intents_changed(state, namespace, self.tree_size..tree_size)?
@@ -171,7 +178,7 @@ impl Queue {
         };
         let counts = query::phase_counts(state, namespace)?;
         let held = counts.iter().find(|(phase, _)| *phase == Phase::Held).map_or(0, |(_, n)| *n);
-        let mut next = Self { held, tree_size, ..Self::default() };
+        let mut next = Self { held, tree_size, presentations, ..Self::default() };
         let (mut first_equal, mut bytes) = (HashMap::with_capacity(known.len()), 0);
         for id in query::held(state, namespace, (None, Direction::Ascending), QUEUE_INTENTS_MAX)? {
             let found = match known.get(&id).copied() {
@@ -190,6 +197,13 @@ impl Queue {
         next.intents.sort_by_key(|held| (held.head.expires_at, held.head.id));
         Ok(next)
     }
+}
+
+/// A digest that changes with the titles and key fields that the policy in force declares.
+fn presentations(state: &dyn Read, namespace: NamespaceId) -> Result<Digest, Fault> {
+    let set = query::policy_set(state, namespace)?;
+    let gates: Vec<_> = set.gates.iter().filter(|gate| gate.presentation.is_some()).collect();
+    Ok(Digest::of(&encode(&gates)))
 }
 
 /// An intent that is new or may have changed; `None` if its payload waits for the next request.
@@ -225,6 +239,8 @@ impl Summary {
             query::content_and_payload(state, namespace, head.id, head.revision)?;
         *bytes += stored.as_ref().map_or(0, Vec::len);
         let outline = outline(&content.proposal, stored.as_deref().unwrap_or_default());
+        let set = query::policy_set(state, namespace)?;
+        let description = describe((&content, stored.as_deref()), &set, Audience::List);
         let counts = preview.as_ref().and_then(|row| row.rows).map(|rows| rows.counts);
         let kind = KindOf::stored(head.agent, &content, counts);
         let short = |reason: &Reason| Reason {
@@ -242,6 +258,7 @@ impl Summary {
             trigger,
             on_behalf_of,
             reasons: kind.holding().take(REASONS_MAX).map(short).collect(),
+            description,
             outline,
             impact,
             sameness: Sameness::of(head.agent, &content.proposal, stored.as_deref()).by_value,

@@ -4,25 +4,35 @@
 //! credential; a token is in one response, and in no log, audit leaf or error of the gate. Since
 //! proxies log paths, it may be sent as the bearer token, with `-` in the path.
 
+use std::sync::Arc;
+
 use axum::extract::{FromRequestParts, State};
 use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, Method};
+use axum::http::{HeaderMap, Method, StatusCode};
 use gate::log::ReadPoint;
-use gate::{Freshness, OpenedLink};
+use gate::{Audience, Freshness, OpenedLink, describe};
 use ledger::{Fault, LinkRow, Read, Refusal, Reply, query};
-use serde_json::{Value, json};
-use types::Role;
+use policy::PolicySet;
+use serde::Serialize;
+use serde_json::value::RawValue;
+use serde_json::{Map, Value, json};
+use types::limits::PAGE_ROWS_MAX;
+use types::{LogTime, Role};
 
 use crate::approvals::decide::{Verb, answered, read, refusal_of, repeats};
+use crate::intents::budgets::clock;
+use crate::intents::detail::{payload_value, raw};
 use crate::intents::diff::{self, Source};
 use crate::intents::equals::refuse_unseen_repeat;
+use crate::intents::grounds::{GroundsRows, GroundsView};
+use crate::intents::payload_changes::{PayloadChanges, stored_value};
 use crate::intents::read::intent_id;
 use crate::intents::view::{approval_state, explanation, message_id, score};
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call, bounded};
 use crate::request::fields::Fields;
-use crate::response::answer::Success;
+use crate::response::answer::{Success, json_bytes};
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
@@ -143,24 +153,44 @@ impl GoodLink {
 /// `GET /v1/approval-links/{token}`.
 pub(crate) async fn show(State(app): State<App>, good: GoodLink) -> Result<Success, Problem> {
     // This node has applied the entry at which the link was opened.
-    let link = good.link.row;
-    let read = app.gate.read_aside((link.namespace, Some(link.reviewer)), move |_, state, _| {
-        Ok(LinkView::read(state, &link)?.map(|view| view.print()).transpose()?)
+    let (link, now) = (good.link.row, clock(&app.gate));
+    let reader = (link.namespace, Some(link.reviewer));
+    let read = app.gate.read_aside(reader, move |_, state, progress| {
+        let view = LinkView::read(state, &link, now.max(progress.time))?;
+        Ok(view.map(|view| view.print()).transpose()?)
     });
     let body = read.await?.ok_or_else(|| refused(&Refusal::UnknownLink))?;
-    Ok(Success::ok(&body).at(good.point))
+    Ok(Success::bytes(StatusCode::OK, body).at(good.point))
 }
 
-/// What the bearer of a link sees: counts, names of fields and reasons, but no record.
+/// The members of a link's answer. Those about the action are named as in the intent's detail.
+#[derive(Serialize)]
+struct LinkBody<'a> {
+    #[serde(flatten)]
+    overview: Value,
+    #[serde(flatten)]
+    description: Map<String, Value>,
+    payload: Box<RawValue>,
+    revised: Option<&'a PayloadChanges>,
+    metadata: Box<RawValue>,
+    context: Box<RawValue>,
+    #[serde(flatten)]
+    grounds: GroundsView<'a>,
+}
+
+/// What the bearer of a link sees: the action as it was sent, and what it was judged with.
 struct LinkView {
     source: Source,
+    policies: Arc<PolicySet>,
+    revised: Option<PayloadChanges>,
+    grounds: GroundsRows,
     agent_name: Option<String>,
     reviewer_name: Option<String>,
     destination_kind: Option<&'static str>,
 }
 
 impl LinkView {
-    fn read(state: &dyn Read, link: &LinkRow) -> Result<Option<Self>, Fault> {
+    fn read(state: &dyn Read, link: &LinkRow, now: LogTime) -> Result<Option<Self>, Fault> {
         let namespace = link.namespace;
         let Some(head) = query::head(state, namespace, link.intent)? else { return Ok(None) };
         let name = |id| query::agent(state, namespace, id).map(|row| row.map(|row| row.name));
@@ -168,13 +198,47 @@ impl LinkView {
         let source = Source::read(state, namespace, head)?;
         let serving = query::serving(state, namespace, &source.content.proposal.destination)?;
         let destination_kind = serving.map(|found| found.writer().kind());
-        Ok(Some(Self { source, agent_name, reviewer_name, destination_kind }))
+        let Source { head, content, payload, .. } = &source;
+        let original =
+            head.revised.map(|_| query::content_and_payload(state, namespace, head.id, 1));
+        let revised = original.transpose()?.map(|(first, sent)| {
+            let before = stored_value(first.proposal.payload_kind, sent.as_deref());
+            let after = stored_value(content.proposal.payload_kind, payload.as_deref());
+            PayloadChanges::between(&before, &after)
+        });
+        let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
+        let trail = query::trail_of(state, namespace, head, None, limit)?;
+        let grounds = GroundsRows::read(state, (namespace, now), (head, content), &trail)?;
+        let policies = query::policy_set(state, namespace)?;
+        Ok(Some(Self {
+            source,
+            policies,
+            revised,
+            grounds,
+            agent_name,
+            reviewer_name,
+            destination_kind,
+        }))
     }
 
-    fn print(&self) -> Result<Value, Fault> {
+    fn print(&self) -> Result<Vec<u8>, Fault> {
+        let (content, payload) = (&self.source.content, self.source.payload.as_deref());
+        let description = describe((content, payload), &self.policies, Audience::Detail);
+        let body = LinkBody {
+            overview: self.overview()?,
+            description: description.members_with_view(),
+            payload: payload_value(content.proposal.payload_kind, payload),
+            revised: self.revised.as_ref(),
+            metadata: raw(content.proposal.metadata.clone()),
+            context: raw(content.context.clone()),
+            grounds: self.grounds.view(),
+        };
+        Ok(json_bytes(&body, payload.map_or(0, <[u8]>::len) + self.grounds.bytes()))
+    }
+
+    fn overview(&self) -> Result<Value, Fault> {
         let Source { head, content, preview, .. } = &self.source;
         let proposal = &content.proposal;
-        // Without their hits, which quote records.
         let reasons = content.decision.reasons.iter().map(|reason| {
             let outcome = reason.outcome.name();
             json!({ "rule": reason.rule, "outcome": outcome, "message": reason.message })

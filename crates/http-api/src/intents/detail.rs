@@ -2,11 +2,15 @@
 //!
 //! Payload and metadata are stored as canonical JSON and embedded unchanged.
 
+use std::sync::Arc;
+
+use gate::{Audience, describe};
 use ledger::query::{Holdup, TrailPage};
 use ledger::{Content, Delegated, Head, Vote};
+use policy::PolicySet;
 use serde::Serialize;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use types::{IntentId, Outcome, PayloadKind, Phase};
 
 use crate::compat::trail::{AuditRow, audit_rows};
@@ -28,6 +32,8 @@ pub(crate) struct Rows {
     pub(crate) head: Head,
     pub(crate) content: Content,
     pub(crate) payload: Option<Vec<u8>>,
+    /// The policy in force, which may declare the title and the key fields.
+    pub(crate) policies: Arc<PolicySet>,
     /// What the agent sent, if people have revised it.
     pub(crate) original: Option<(Content, Option<Vec<u8>>)>,
     pub(crate) trail: TrailPage,
@@ -63,6 +69,9 @@ struct IntentDetail<'a> {
     row: Row<'a>,
     #[serde(rename = "intentId")]
     intent_id: String,
+    /// The title, the key fields and the view.
+    #[serde(flatten)]
+    description: Map<String, Value>,
     payload: Box<RawValue>,
     /// How the payload differs from what the agent sent, if people have revised it.
     revised: Option<PayloadChanges>,
@@ -124,9 +133,11 @@ impl Rows {
             })
         };
         let votes = head.approval.votes.iter();
+        let description = describe((content, payload.as_deref()), &self.policies, Audience::Detail);
         let view = IntentDetail {
             row: Row::of(head, content, reference.as_deref()),
             intent_id: head.id.to_string(),
+            description: description.members_with_view(),
             payload: payload_value(proposal.payload_kind, payload.as_deref()),
             revised: self.revised(),
             metadata: raw(proposal.metadata.clone()),

@@ -6,12 +6,14 @@
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
+use gate::{Audience, Description, describe};
 use ledger::query::{IntentFilter, IntentPage};
-use ledger::{Content, Head, query};
+use ledger::{Content, Fault, Head, Read, query};
+use policy::PolicySet;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
-use types::limits::PAGE_ROWS_DEFAULT;
-use types::{AgentId, IntentId, PayloadKind, Phase};
+use types::limits::{LIST_DESCRIBED_BYTES_MAX, PAGE_ROWS_DEFAULT};
+use types::{AgentId, IntentId, NamespaceId, PayloadKind, Phase};
 
 use crate::intents::detail::reference;
 use crate::intents::view::Row;
@@ -32,6 +34,33 @@ struct Listed {
     content: Content,
     /// Only if it is a reference to a file.
     payload: Option<Vec<u8>>,
+    description: Description,
+}
+
+impl Listed {
+    /// Reads an intent, and its payload while the page has `bytes_left` for payloads.
+    fn read(
+        state: &dyn Read,
+        (namespace, policies): (NamespaceId, &PolicySet),
+        head: Head,
+        bytes_left: &mut usize,
+    ) -> Result<Self, Fault> {
+        let (id, revision) = (head.id, head.revision);
+        let is_reference =
+            |content: &Content| content.proposal.payload_kind == PayloadKind::Reference;
+        let (content, payload) = if *bytes_left > 0 {
+            query::content_and_payload(state, namespace, id, revision)?
+        } else {
+            let content = query::content(state, namespace, id, revision)?;
+            let payload =
+                is_reference(&content).then(|| query::payload(state, namespace, id, revision));
+            (content, payload.transpose()?.flatten())
+        };
+        *bytes_left = bytes_left.saturating_sub(payload.as_ref().map_or(0, Vec::len));
+        let description = describe((&content, payload.as_deref()), policies, Audience::List);
+        let payload = payload.filter(|_| is_reference(&content));
+        Ok(Self { head, content, payload, description })
+    }
 }
 
 /// One intent of a list, as shown.
@@ -39,6 +68,8 @@ struct Listed {
 struct ListedRow<'a> {
     #[serde(flatten)]
     row: Row<'a>,
+    #[serde(flatten)]
+    description: Map<String, Value>,
     agent_name: Option<&'a str>,
     #[serde(rename = "intentId", skip_serializing_if = "Option::is_none")]
     intent_id: Option<String>,
@@ -76,18 +107,14 @@ async fn listed(call: &Authed, name: &'static str) -> Result<Success, Problem> {
         };
         let mut names: HashMap<AgentId, Option<String>> = HashMap::new();
         let mut rows = Vec::with_capacity(heads.len());
+        let policies = query::policy_set(state, namespace)?;
+        let mut bytes_left = LIST_DESCRIBED_BYTES_MAX;
         for head in heads {
-            let (id, revision) = (head.id, head.revision);
-            let content = query::content(state, namespace, id, revision)?;
-            let payload = match content.proposal.payload_kind {
-                PayloadKind::Reference => query::payload(state, namespace, id, revision)?,
-                _ => None,
-            };
             if let Entry::Vacant(name) = names.entry(head.agent) {
                 let agent = query::agent(state, namespace, head.agent)?;
                 name.insert(agent.map(|agent| agent.name));
             }
-            rows.push(Listed { head, content, payload });
+            rows.push(Listed::read(state, (namespace, &policies), head, &mut bytes_left)?);
         }
         let shown: Vec<Value> = rows.iter().map(|listed| show(listed, name, &names)).collect();
         let mut body = Map::new();
@@ -100,10 +127,11 @@ async fn listed(call: &Authed, name: &'static str) -> Result<Success, Problem> {
 }
 
 fn show(listed: &Listed, list: &str, names: &HashMap<AgentId, Option<String>>) -> Value {
-    let Listed { head, content, payload } = listed;
+    let Listed { head, content, payload, description } = listed;
     let reference = reference(content, payload.as_deref());
     let row = ListedRow {
         row: Row::of(head, content, reference.as_deref()).in_list(head),
+        description: description.members(),
         agent_name: names.get(&head.agent).and_then(Option::as_deref),
         intent_id: (list == "intents").then(|| head.id.to_string()),
     };

@@ -158,6 +158,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
                 head,
                 content,
                 payload,
+                policies: query::policy_set(state, namespace)?,
                 original: original.transpose()?,
                 trail,
                 evidence,

@@ -56,8 +56,12 @@ impl<'q> Entry<'q> {
         let Held { head, summary, repeats } = self.held;
         let values = summary.outline.values.iter();
         let values = values.map(|one| (one.path.clone(), in_short(one).into()));
+        let mut described = summary.description.members();
         json!({
             "id": head.id.to_string(),
+            "title": described.remove("title"),
+            "key_fields": described.remove("key_fields"),
+            "more_fields": described.remove("more_fields"),
             "kind": summary.kind.to_string(),
             "approval_digest": head.approval.digest.to_string(),
             "agent_name": self.agent_name,

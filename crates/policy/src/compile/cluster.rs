@@ -71,9 +71,14 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
         let declared = gate.records.as_ref()?;
         Some((declared.key(), 9, gate.rules.document, declared.line))
     });
+    let presentations = set.gates.iter().filter_map(|gate| {
+        let declared = gate.presentation.as_ref()?;
+        let key = if declared.title.is_some() { "title" } else { "key_fields" };
+        Some((key, 11, gate.rules.document, declared.line))
+    });
     let variables = newer_variables(set).into_iter().map(|(name, at, line)| (name, 9, at, line));
     let others = quotas.chain(lists).chain(lookups).chain(conditions);
-    let others = others.chain(declarations).chain(variables);
+    let others = others.chain(declarations).chain(presentations).chain(variables);
     for (word, needed, document, line) in others.filter(|(_, needed, ..)| *needed > level) {
         let (file, message) = (set.place(document, line).file, needs_level(word, needed, level));
         problems.push(Problem { file, line, column: 1, message, nearest: None });

@@ -1,14 +1,15 @@
 //! Documents: the two shapes, distinguished by a top-level `gates` or `gate`.
 
 use types::Quota;
-use types::limits::{APPROVALS_MAX, QUOTA_MAX, RETAIN_PAYLOAD_DAYS_MAX};
+use types::limits::{APPROVALS_MAX, KEY_FIELDS_MAX, QUOTA_MAX, RETAIN_PAYLOAD_DAYS_MAX};
 
 use super::declarations::{LISTS, LOOKUPS, read_lists, read_lookups};
 use super::expressions::read_condition;
 use super::node::Node;
 use super::report::{Fields, Report, Site};
 use super::rules::read_list;
-use crate::declared::{GateCondition, Lookup, NamedList, RecordDeclaration, WHEN};
+use crate::declared::{GateCondition, Lookup, NamedList, Presentation, RecordDeclaration, WHEN};
+use crate::describe::template;
 use crate::set::{DocumentKind, GateRules, NamedPolicy, Quotas, ResourceEntry, RuleList};
 
 /// The contents of one document, with the positions of its names.
@@ -120,8 +121,11 @@ fn read_gates(node: &Node, document: u32, contents: &mut Contents, report: &mut 
 }
 
 /// The keys of a gate.
-const GATE: &[&str] =
-    &["name", "trigger", "resource", "policies", WHEN, "records", "one_record", "parts", "keys"];
+#[rustfmt::skip]
+const GATE: &[&str] = &[
+    "name", "trigger", "resource", "policies", WHEN, "records", "one_record", "parts", "keys",
+    "title", "key_fields",
+];
 
 fn read_gate(node: &Node, document: u32, report: &mut Report<'_>) -> Option<(GateRules, Node)> {
     let fields = report.fields(node, GATE)?;
@@ -149,7 +153,28 @@ fn read_gate(node: &Node, document: u32, report: &mut Report<'_>) -> Option<(Gat
     };
     let records = read_declaration(&fields, report)?;
     let records = Some(records).filter(|declared| declared != RecordDeclaration::NONE);
-    Some((GateRules { name, trigger, resource, rules, when, records }, name_node.clone()))
+    let presentation = read_presentation(&fields, report);
+    let gate = GateRules { name, trigger, resource, rules, when, records, presentation };
+    Some((gate, name_node.clone()))
+}
+
+fn read_presentation(fields: &Fields<'_>, report: &mut Report<'_>) -> Option<Presentation> {
+    let (title, key_fields) = (fields.get("title"), fields.get("key_fields"));
+    let mut declared = Presentation { line: title.or(key_fields)?.line, ..Presentation::default() };
+    if let Some(node) = title {
+        declared.title = report.text(node);
+        if let Some(fault) = declared.title.as_deref().and_then(template::fault) {
+            report.error(node, &fault);
+        }
+    }
+    if let Some(node) = key_fields {
+        declared.key_fields = report.paths(node)?;
+        if declared.key_fields.len() > KEY_FIELDS_MAX {
+            let message = format!("a gate has at most {KEY_FIELDS_MAX} key fields; remove some");
+            report.error(node, &message);
+        }
+    }
+    Some(declared)
 }
 
 fn read_declaration(fields: &Fields<'_>, report: &mut Report<'_>) -> Option<RecordDeclaration> {

@@ -21,7 +21,7 @@ pub(crate) mod records;
 pub(crate) mod selections;
 pub(crate) mod sent;
 mod shapes;
-mod shell;
+pub(crate) mod shell;
 pub(crate) mod statements;
 mod survey;
 mod table;

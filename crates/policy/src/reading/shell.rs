@@ -30,13 +30,14 @@ const PROGRAMS: [&str; 20] = [
 ];
 
 /// Programs whose arguments and input are text or the names of files that they do not remove.
-const INERT: [&str; 9] = ["cat", "cd", "echo", "grep", "ls", "mkdir", "printf", "rg", "tee"];
+pub(crate) const INERT: [&str; 9] =
+    ["cat", "cd", "echo", "grep", "ls", "mkdir", "printf", "rg", "tee"];
 
 /// Programs whose arguments and input may be code.
 const INTERPRETERS: [&str; 7] = ["mongo", "node", "perl", "php", "python", "rails", "ruby"];
 
 /// Whether a text is a command line by its first word.
-pub(super) fn begins(text: &str) -> bool {
+pub(crate) fn begins(text: &str) -> bool {
     let text = text.trim_ascii_start();
     let Some(first) = text.as_bytes().first() else { return false };
     if first.is_ascii_uppercase() {

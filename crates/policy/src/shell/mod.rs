@@ -5,6 +5,7 @@
 //! Invariant: a line that cannot be parsed within the limits is an error, never a shorter list.
 
 mod command;
+pub(crate) mod marks;
 mod quoting;
 #[cfg(test)]
 mod tests;
@@ -101,7 +102,7 @@ fn field(value: &Value, has_lines: bool, arguments: Option<&str>, lines: &mut Ve
 }
 
 /// The `args` or `arguments` next to a command, as the rest of its line.
-fn arguments(members: &Map<String, Value>) -> Option<String> {
+pub(crate) fn arguments(members: &Map<String, Value>) -> Option<String> {
     ["args", "arguments"].iter().find_map(|name| match members.get(*name)? {
         Value::Array(items) if !items.iter().any(|item| item.is_object() || item.is_array()) => {
             Some(quoted(items))

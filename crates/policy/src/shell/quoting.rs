@@ -51,6 +51,12 @@ pub(super) fn skeleton(line: &str, depth: usize) -> Result<Skeleton, Unreadable>
     Scanner { rest: line, depth }.deeper(|scanner| scanner.line(false))
 }
 
+/// Passes on the text of a command line piece by piece. A quoted text, an expansion, a comment and
+/// the here-documents after a line are one piece each.
+pub(super) fn pieces(line: &str, observe: &mut impl FnMut(&str)) {
+    _ = Scanner { rest: line, depth: 0 }.deeper(|scanner| scanner.observed_line(false, observe));
+}
+
 impl Word {
     pub(super) fn literal(text: impl Into<String>) -> Self {
         Self { text: text.into(), ..Self::default() }
@@ -100,6 +106,14 @@ impl Skeleton {
 impl<'a> Scanner<'a> {
     /// Reads to the end, or to the parenthesis that closes a substitution.
     fn line(&mut self, is_substitution: bool) -> Result<Skeleton, Unreadable> {
+        self.observed_line(is_substitution, &mut |_| {})
+    }
+
+    fn observed_line(
+        &mut self,
+        is_substitution: bool,
+        observe: &mut impl FnMut(&str),
+    ) -> Result<Skeleton, Unreadable> {
         let (mut skeleton, mut pending) = (Skeleton::default(), Vec::new());
         let (mut parentheses, mut is_subscript) = (0_usize, false);
         loop {
@@ -149,6 +163,7 @@ impl<'a> Scanner<'a> {
                 }
                 _ => {}
             }
+            observe(self.since(start));
         }
     }
 

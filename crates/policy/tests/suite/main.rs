@@ -8,6 +8,7 @@ mod bounds;
 mod channels;
 mod conditions;
 mod databases;
+mod describe;
 mod destinations;
 mod documents;
 mod gates;

@@ -30,7 +30,7 @@ pub(crate) struct Source {
     pub(crate) content: Content,
     pub(crate) preview: Option<PreviewRow>,
     placeholders: Placeholders,
-    payload: Option<Vec<u8>>,
+    pub(crate) payload: Option<Vec<u8>>,
     /// The encoded rows of the target, from the newest reading.
     chunks: Vec<Vec<u8>>,
     cached: Option<Arc<Cached>>,

@@ -73,19 +73,19 @@ async fn post_creates_a_link_and_neither_head_nor_a_prefetch_does() {
 }
 
 #[tokio::test]
-async fn a_link_shows_what_would_be_lost_and_no_record() {
+async fn a_link_shows_what_would_be_lost_and_the_payload_as_it_was_sent() {
     let api = api().await;
     let mut body = basic(500);
     let record = |id| json!({ "id": id, "set": { "phone": "" }, "before": { "phone": "555-77" } });
     body["payload"] = json!({ "records": [record("lead-1"), record("lead-2")] });
-    let id = api.submit(body).await;
+    let id = api.submit(body.clone()).await;
     let shown = api.get(&link(&api, &id, &api.reviewer).await, "").await.is(200).body;
     let phone = json!([{ "field": "phone", "changed": 2, "cleared": 2, "unfilled": 0 }]);
     assert_eq!(shown["summary"]["fields"], phone);
     assert_eq!(shown["preview"]["state"], "claimed");
     assert_eq!(shown["reasons"][0]["message"], shown["reason_detail"]);
     assert_eq!(shown["reviewer_name"], "rita");
-    assert!(!["lead-1", "555-77"].iter().any(|value| shown.to_string().contains(value)));
+    assert_eq!(shown["payload"], body["payload"]);
 }
 
 #[tokio::test]

@@ -14,3 +14,4 @@ pub(crate) mod proposals;
 pub(crate) mod reads;
 pub(crate) mod replays;
 pub(crate) mod rules;
+pub(crate) mod titles;

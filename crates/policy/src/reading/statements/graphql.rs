@@ -5,10 +5,12 @@
 //! A call that names no thing may be about any number of them, so its text stays a statement.
 
 use apollo_parser::cst::{CstNode as _, Definition, Selection};
-use apollo_parser::{Parser, cst};
+use apollo_parser::{Lexer, Parser, TokenKind, cst};
 use serde_json::{Map, Value, json};
 use types::limits::GRAPHQL_TOKENS_MAX;
 
+use crate::describe::MarkKind;
+use crate::describe::marks::Canvas;
 use crate::reading::names::{Name, QUERIES};
 
 const DEPTH_MAX: usize = 64;
@@ -38,6 +40,62 @@ pub(crate) fn opened(text: &str) -> Option<Value> {
         }
     }
     (!calls.is_empty()).then(|| json!({ CALLS: calls }))
+}
+
+/// What the operations of a document do.
+#[derive(Default)]
+pub(crate) struct Operations {
+    /// The fields that its mutations call, without their aliases.
+    pub(crate) mutations: Vec<String>,
+    /// Whether a mutation calls further fields through a fragment.
+    pub(crate) has_unnamed_mutation: bool,
+}
+
+/// The operations of a text; `None` if it is not a GraphQL document with an operation.
+pub(crate) fn operations(text: &str) -> Option<Operations> {
+    let starts = ["#", "{", "fragment", "mutation", "query", "subscription"];
+    starts.iter().find(|start| text.trim_start().starts_with(**start))?;
+    let mut found: Option<Operations> = None;
+    for definition in parse(text)?.definitions() {
+        let Definition::OperationDefinition(operation) = definition else { continue };
+        let found = found.get_or_insert_default();
+        if operation.operation_type().and_then(|kind| kind.mutation_token()).is_none() {
+            continue;
+        }
+        for selection in operation.selection_set()?.selections() {
+            match selection {
+                Selection::Field(field) => found.mutations.push(field.name()?.text().to_string()),
+                _ => found.has_unnamed_mutation = true,
+            }
+        }
+    }
+    found
+}
+
+/// Highlights a document. A mutation whose name says that it deletes is marked as destructive.
+pub(crate) fn paint(text: &str, canvas: &mut Canvas) {
+    const KEYWORDS: [&str; 8] =
+        ["false", "fragment", "mutation", "null", "on", "query", "subscription", "true"];
+    const DESTRUCTIVE: [&str; 7] =
+        ["cancel", "delete", "destroy", "drop", "purge", "remove", "revoke"];
+    let mutations: std::collections::BTreeSet<String> =
+        operations(text).unwrap_or_default().mutations.into_iter().collect();
+    for token in Lexer::new(text).flatten() {
+        let word = token.data();
+        let kind = match token.kind() {
+            TokenKind::Comment => MarkKind::Comment,
+            TokenKind::StringValue => MarkKind::String,
+            TokenKind::Int | TokenKind::Float => MarkKind::Number,
+            TokenKind::Name if mutations.contains(word) => {
+                let name = word.to_ascii_lowercase();
+                let destroys = DESTRUCTIVE.iter().any(|verb| name.contains(verb));
+                if destroys { MarkKind::Destructive } else { MarkKind::Name }
+            }
+            TokenKind::Name if KEYWORDS.contains(&word) => MarkKind::Keyword,
+            _ => continue,
+        };
+        canvas.paint(token.index()..token.index() + word.len(), kind);
+    }
 }
 
 fn parse(text: &str) -> Option<cst::Document> {

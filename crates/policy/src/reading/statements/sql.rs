@@ -8,6 +8,7 @@
 mod calls;
 mod dialect;
 mod effects;
+pub(crate) mod marks;
 mod tokens;
 mod words;
 
