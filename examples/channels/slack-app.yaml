@@ -6,4 +6,7 @@ channel: C0123ABCDEF
 # Member ids of Slack, each with the reviewer that it decides as.
 users:
   U0123ABCDEF: agt_2c2846cac3071a90
+# Messages show the values of an intent, and therefore have Approve. The gate cannot erase these
+# copies in Slack. Without this key, messages link to the review page and have only Reject.
+show_values: true
 events: [held, escalated, in_doubt]

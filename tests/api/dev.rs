@@ -191,6 +191,12 @@ fn approving(dev: &Dev) {
     let (code, shown, _) = reviewer(&["intent", "show", id]);
     assert!(code == 0 && shown.contains("pending_approval") && shown.contains("0 of 1"), "{shown}");
     assert!(shown.contains(&format!("qgate intent show {id} --output json")), "{shown}");
+    // The action comes first. This payload is cut, so its key fields are printed too.
+    let title = dev.qgate("/agent_key", &["--output", "json", "intent", "show", id]).stdout;
+    let title = serde_json::from_slice::<Value>(&title).unwrap()["title"].take();
+    let title = title.as_str().unwrap();
+    assert!(shown.starts_with(&format!("{title}\n\nkey fields\n")), "{shown}");
+    assert!(reviewer(&["intent", "list"]).1.contains(title));
     let (code, _, said) = reviewer(&["intent", "approve", id, "--digest", &"0".repeat(64)]);
     assert!(code == 1 && said.contains("approval_digest_mismatch"), "{code}: {said}");
     let (code, shown, said) = reviewer(&["intent", "approve", id, "--yes"]);

@@ -36,7 +36,9 @@ pub use audit::heads::NewestHead;
 pub use audit::sinks::SinkPart;
 pub use errors::{CODES, GateError};
 pub use execution::execute::{IssuedOrder, ReportRequest, TOKEN_PREFIX};
-pub use execution::notify::{Dispatch, NotifiedIntent, Target, TargetChanges, WebhookRequest};
+pub use execution::notify::{
+    Dispatch, NotifiedIntent, NotifiedValues, Target, TargetChanges, WebhookRequest,
+};
 pub use execution::run::{Claimed, Work, woken};
 pub use execution::secrets::{GrantLease, GrantTokens, OAuthGrant};
 pub use execution::workers::ClaimRequest;

@@ -113,12 +113,14 @@ fn mails(
 
 /// The subject and the text.
 fn words(dispatch: &Dispatch, others: &[Dispatch], page: Option<&str>) -> (String, String) {
-    let Message { title, mut lines, next, link, command } =
+    let Message { title, values, mut lines, next, link, command } =
         Message::of(dispatch, others, page, Style::Plain);
     if others.is_empty() && dispatch.row.notice.asks_for_approval() {
         lines.push(format!("Expires {}", iso(dispatch.intent.expires_at)));
     }
-    let text = format!("{title}\n\n{}\n\n{next}:\n{}", lines.join("\n"), link.unwrap_or(command));
+    let values = values.map(|values| values.lines.join("\n") + "\n\n").unwrap_or_default();
+    let (lines, link) = (lines.join("\n"), link.unwrap_or(command));
+    let text = format!("{title}\n\n{values}{lines}\n\n{next}:\n{link}");
     // Mail programs would decode what follows `=?` (RFC 2047).
     (title.replace("=?", "= ?"), text)
 }

@@ -20,6 +20,7 @@ mod send;
 mod sinks;
 mod slack;
 mod undelivered;
+mod values;
 mod webhook;
 
 pub use context::Context;

@@ -9,6 +9,8 @@ use gate::{Dispatch, NotifiedIntent, TargetChanges};
 use ledger::{DeliveryRow, DeliveryStatus, DiffCounts, Receiver};
 use types::{DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Outcome, Phase};
 
+use crate::values::Values;
+
 /// Characters of one reason.
 pub(crate) const REASON_CHARS_MAX: usize = 300;
 /// Reasons shown.
@@ -36,6 +38,8 @@ pub(crate) enum Style {
 /// One message about one event, or about many of one kind.
 pub(crate) struct Message {
     pub(crate) title: String,
+    /// What the agent sent, if the channel shows that.
+    pub(crate) values: Option<Values>,
     pub(crate) lines: Vec<String>,
     /// What to do next, in the gate's own words.
     pub(crate) next: &'static str,
@@ -63,6 +67,7 @@ impl Message {
         if others.is_empty() {
             return Self {
                 title: format!("{happened}: {}", style.name(&dispatch.destination)),
+                values: dispatch.values.as_ref().map(|values| Values::new(values, style)),
                 lines: details(dispatch, style),
                 next,
                 link: page.map(|page| format!("{page}/#/intent/{id}")),
@@ -71,6 +76,7 @@ impl Message {
         }
         Self {
             title: format!("{happened}: {} intents", others.len() + 1),
+            values: None,
             lines: several([dispatch].into_iter().chain(others).collect(), style),
             next,
             link: page.map(|page| format!("{page}/")),
@@ -216,7 +222,7 @@ fn needed(intent: &NotifiedIntent) -> Option<String> {
     }
 }
 
-fn counted(count: u64, thing: &str) -> String {
+pub(crate) fn counted(count: u64, thing: &str) -> String {
     format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
 }
 
@@ -270,6 +276,8 @@ pub(crate) fn sample(notice: Notice, is_full: bool) -> Dispatch {
             approvers: Vec::new(),
             changes: if is_full { read } else { TargetChanges::NotRead },
         },
+        values: None,
+        approval_needs_values: true,
     }
 }
 

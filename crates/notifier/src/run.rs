@@ -259,8 +259,15 @@ async fn deliver(
     gate: &Gate,
     context: &Context,
     meters: &NotifierMeters,
-    all: Vec<Dispatch>,
+    mut all: Vec<Dispatch>,
 ) -> Option<Duration> {
+    // A message about several intents has no room for values, so a flood reads no payloads.
+    if let [only] = all.as_mut_slice() {
+        only.values = gate.values_for(only).unwrap_or_else(|error| {
+            tracing::warn!(%error, "cannot read the values of an intent; sending none");
+            None
+        });
+    }
     let (dispatch, others) = all.split_first()?;
     let attempt = dispatch.row.attempts.saturating_add(1);
     let began = std::time::Instant::now();

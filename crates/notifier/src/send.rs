@@ -148,6 +148,7 @@ mod tests {
             source: Vec::new(),
             groups: None,
             settings: None,
+            shows_values: false,
         })))
     }
 

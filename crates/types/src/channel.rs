@@ -44,6 +44,10 @@ pub struct Channel {
     /// What its kind needs besides; `None` for the kinds from before feature level 7.
     #[n(9)]
     pub settings: Option<Box<ChannelSettings>>,
+    /// Whether its messages show values of payloads, which the gate cannot erase there; from
+    /// feature level 11 on.
+    #[cbor(n(10), skip_if = "crate::codec::is_false")]
+    pub shows_values: bool,
 }
 
 impl Channel {

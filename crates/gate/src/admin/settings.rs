@@ -343,7 +343,8 @@ impl Setting for Channel {
         let kind = self.kind.is_of_level_7().then_some(self.kind.name());
         let of_level_7 = kind.or(self.groups.as_ref().map(|_| "groups"));
         let of_level_7 = of_level_7.or(event(Notice::Escalated)).map(|word| (word, 7));
-        of_level_7.or(event(Notice::Expiring).map(|word| (word, 3)))
+        let of_level_11 = self.shows_values.then_some(("show_values", ledger::REVIEW_LEVEL));
+        of_level_11.or(of_level_7).or(event(Notice::Expiring).map(|word| (word, 3)))
     }
 
     fn names_people(&self) -> bool {

@@ -7,12 +7,14 @@ use ledger::{
     Command, DeliveryRow, DiffCounts, Head, Read, Receiver, RegisterWebhook, ReportDelivery,
     RequestKey, query,
 };
+use policy::describe::{Audience, Description};
 use types::{
     Channel, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Reason, WebhookId,
 };
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::describe::describe;
 use crate::people::caller::{Caller, CommandReply};
 
 /// A webhook to register.
@@ -53,6 +55,21 @@ pub struct Dispatch {
     pub agent: String,
     /// The intent as it is now, which may be later than the event.
     pub intent: NotifiedIntent,
+    /// Its values, once [`Gate::values_for`] has read them for a channel that shows them.
+    pub values: Option<NotifiedValues>,
+    /// Whether Approve may be offered only together with the values; from feature level 11 on.
+    pub approval_needs_values: bool,
+}
+
+/// What a channel with `show_values` is told about a held intent.
+#[derive(Debug, Clone)]
+pub struct NotifiedValues {
+    /// The title and the key fields.
+    pub description: Description,
+    /// The agent's estimate in millionths of a US dollar, unless a person has revised the intent.
+    pub value_usd_micros: Option<u64>,
+    /// The `reason` in the agent's context.
+    pub reason: Option<String>,
 }
 
 /// What people need to know of an intent to decide it.
@@ -204,9 +221,44 @@ impl Gate {
                 record_count: content.record_count.max(previewed),
                 reasons: content.decision.reasons,
                 intent,
+                values: None,
+                approval_needs_values: query::feature_level(state)? >= ledger::REVIEW_LEVEL,
             }))
         })?;
         Ok(found)
+    }
+
+    /// The values for a new message that asks for an approval, if its channel shows values and the
+    /// intent is still held with the digest of that message.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn values_for(&self, dispatch: &Dispatch) -> Result<Option<NotifiedValues>, GateError> {
+        let Dispatch { row, namespace, to, intent, .. } = dispatch;
+        let has_opted_in = matches!(to, Some(Target::Channel(channel)) if channel.shows_values);
+        if !has_opted_in || !row.notice.asks_for_approval() || row.updates.is_some() {
+            return Ok(None);
+        }
+        let (values, _) = self.look(|state, _| {
+            let is_same =
+                |head: &Head| head.phase == Phase::Held && head.approval.digest == intent.digest;
+            let head = query::head(state, *namespace, row.intent)?;
+            let Some(head) = head.filter(is_same) else { return Ok(None) };
+            let (content, payload) =
+                query::content_and_payload(state, *namespace, head.id, head.revision)?;
+            let set = query::policy_set(state, *namespace)?;
+            let context = content.context.as_deref();
+            let context = context.and_then(|text| policy::json::parse_str(text).ok());
+            Ok(Some(NotifiedValues {
+                description: describe((&content, payload.as_deref()), &set, Audience::Message),
+                value_usd_micros: content
+                    .proposal
+                    .value_usd_micros
+                    .filter(|_| head.revised.is_none()),
+                reason: context.and_then(|context| context["reason"].as_str().map(str::to_owned)),
+            }))
+        })?;
+        Ok(values)
     }
 
     /// Reports the result of a delivery attempt. Repeated reports have no further effect.

@@ -5,8 +5,9 @@
 use ledger::BreakerRow;
 use serde_json::{Map, Value, json};
 use types::{
-    AnswerCheck, Channel, ChannelSettings, Connector, Destination, HttpTarget, Notice, Operation,
-    PostgresTarget, RestResults, RestTarget, SmtpLogin, SmtpTarget, SmtpTls, StatusRange,
+    AnswerCheck, Channel, ChannelKind, ChannelSettings, Connector, Destination, HttpTarget, Notice,
+    Operation, PostgresTarget, RestResults, RestTarget, SmtpLogin, SmtpTarget, SmtpTls,
+    StatusRange,
 };
 
 use crate::response::times::iso;
@@ -332,6 +333,9 @@ pub(crate) fn channel_compiled(channel: &Channel) -> Value {
         "resources": channel.resources,
         "groups": channel.groups.as_deref().unwrap_or_default(),
     });
+    if matches!(channel.kind, ChannelKind::Slack | ChannelKind::SlackApp | ChannelKind::Email) {
+        shown["show_values"] = json!(channel.shows_values);
+    }
     match channel.settings.as_deref() {
         None => {}
         Some(ChannelSettings::SlackApp(app)) => {

@@ -33,6 +33,13 @@ enum Unanswered {
     Lost,
 }
 
+/// Who has clicked.
+struct Voter {
+    person: AgentId,
+    /// Whether an approval may come from this message.
+    may_approve: bool,
+}
+
 /// Decides as the principal of the Slack user; returns what to tell them.
 pub(super) async fn outcome(gate: &Arc<Gate>, namespace: NamespaceId, click: &Click) -> String {
     let (mut words, ends) = (String::new(), Instant::now() + TRIED_FOR);
@@ -56,7 +63,8 @@ async fn decide(
     namespace: NamespaceId,
     click: &Click,
 ) -> Result<String, Unanswered> {
-    let Some(person) = principal(gate, namespace, click).await.map_err(Unanswered::NotSent)? else {
+    let read = voter(gate, namespace, click).await.map_err(Unanswered::NotSent)?;
+    let Some(Voter { person, may_approve }) = read else {
         let Click { user, channel, .. } = click;
         tracing::info!(user, channel, "a Slack user without a principal was refused");
         return Ok(format!(
@@ -64,6 +72,13 @@ async fn decide(
              `users` of the channel {channel}."
         ));
     };
+    if click.approves && !may_approve {
+        return Ok(format!(
+            "{NOTHING}: this message does not show the values of {}, or its channel no longer \
+             shows values. Open the intent on the review page to approve it.",
+            click.intent
+        ));
+    }
     if click.approves
         && let Err(problem) = refuse_unseen_repeat(gate, namespace, click.intent).await
     {
@@ -86,18 +101,21 @@ async fn decide(
 }
 
 /// By a linearizable read, so that a user who was just removed decides nothing.
-async fn principal(
+async fn voter(
     gate: &Gate,
     namespace: NamespaceId,
     click: &Click,
-) -> Result<Option<AgentId>, Problem> {
+) -> Result<Option<Voter>, Problem> {
     let read = gate.read(Freshness::default(), |state, _| {
         let Some(set) = query::settings_head(state, namespace)?.channels else { return Ok(None) };
         let channels = state.channels(namespace, set.version)?;
         let channel = channels.iter().find(|channel| channel.name == click.channel);
         let mut users =
             channel.and_then(|one| one.slack_app()).into_iter().flat_map(|app| &app.users);
-        Ok(users.find(|(user, _)| *user == click.user).map(|(_, principal)| *principal))
+        let may_approve = click.showed_values && channel.is_some_and(|one| one.shows_values)
+            || query::feature_level(state)? < ledger::REVIEW_LEVEL;
+        let user = users.find(|(user, _)| *user == click.user);
+        Ok(user.map(|(_, person)| Voter { person: *person, may_approve }))
     });
     Ok(bounded(read).await?.0)
 }

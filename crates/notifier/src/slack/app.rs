@@ -3,7 +3,8 @@
 //! <https://docs.slack.dev/reference/methods/chat.update>).
 //!
 //! Invariant: the buttons of a message never change. Another digest gets a message of its own, so
-//! that nobody approves what replaced the text that they have read.
+//! that nobody approves what replaced the text that they have read. From feature level 11 on,
+//! a message has Approve only if it shows the values that matter.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use outbound::{OutboundAnswer, OutboundRequest};
 use serde_json::{Value, json};
 use types::{Channel, Notice, SlackApp};
 
-use super::clicks::{APPROVE, REJECT};
+use super::clicks::{APPROVE, REJECT, WITH_VALUES};
 use super::{payload, plain};
 use crate::context::{Context, json_request};
 use crate::message::{Message, REASON_CHARS_MAX, SHORT_NAME_CHARS_MAX, Style, asked_by, warning};
@@ -50,12 +51,11 @@ pub(crate) async fn send(
     let (method, body) = match &dispatch.row.updates {
         Some(posted) => ("chat.update", update(dispatch, posted, page)),
         None => {
-            let mut message = Message::of(dispatch, others, page, Style::Slack);
-            let buttons = has_buttons.then(|| buttons(&channel.name, dispatch));
-            if has_buttons {
-                message.lines.push(format!("Expires {}", iso(dispatch.intent.expires_at)));
-            }
-            let mut body = payload(&message, buttons);
+            let message = Message::of(dispatch, others, page, Style::Slack);
+            let mut body = match has_buttons {
+                true => with_buttons(message, &channel.name, dispatch),
+                false => payload(&message, None),
+            };
             body["channel"] = app.conversation.as_str().into();
             ("chat.postMessage", body)
         }
@@ -73,18 +73,34 @@ pub(crate) async fn send(
     Ok(posted.map(|(conversation, ts)| PostedMessage { conversation, ts, digest }))
 }
 
-/// Approve and Reject, each with a question first. Its text has at most 300 characters
+/// A message that asks for a decision on one intent.
+fn with_buttons(mut message: Message, channel: &str, dispatch: &Dispatch) -> Value {
+    message.lines.push(format!("Expires {}", iso(dispatch.intent.expires_at)));
+    let approval = if message.values.as_ref().is_some_and(|values| values.is_complete) {
+        Some(WITH_VALUES)
+    } else if dispatch.approval_needs_values {
+        message.lines.push("To approve it, open it and check its values.".into());
+        None
+    } else {
+        Some("")
+    };
+    payload(&message, Some(buttons(channel, dispatch, approval)))
+}
+
+/// Reject, and Approve if `approval` has the end of its value. Each asks a question first, whose
+/// text has at most 300 characters
 /// (<https://docs.slack.dev/reference/block-kit/composition-objects/confirmation-dialog-object>).
-fn buttons(channel: &str, dispatch: &Dispatch) -> Value {
+fn buttons(channel: &str, dispatch: &Dispatch, approval: Option<&str>) -> Value {
     let (id, intent) = (dispatch.row.intent, &dispatch.intent);
     let what = Style::Slack.words(&dispatch.destination, SHORT_NAME_CHARS_MAX);
+    let value = format!("{channel} {id} {}", intent.digest);
     let button = |action: &str, label: &str, style: &str, effect: &str| {
         json!({
             "type": "button",
             "action_id": action,
             "text": plain(label),
             "style": style,
-            "value": format!("{channel} {id} {}", intent.digest),
+            "value": value,
             "confirm": {
                 "title": plain(&format!("{label} this intent?")),
                 "text": plain(&format!("{id} for {what}\n{effect}")),
@@ -95,10 +111,17 @@ fn buttons(channel: &str, dispatch: &Dispatch) -> Value {
         })
     };
     let effect = warning(intent).unwrap_or_else(|| "An approval cannot be taken back".into());
-    let elements = [
-        button(APPROVE, "Approve", "primary", &effect),
-        button(REJECT, "Reject", "danger", "One rejection ends it for everybody"),
-    ];
+    let approve = approval.map(|end| {
+        let mut approve = button(APPROVE, "Approve", "primary", &effect);
+        approve["value"] = format!("{value}{end}").into();
+        // A button that loses data does not invite a click.
+        if let Some(members) = approve.as_object_mut().filter(|_| warning(intent).is_some()) {
+            members.remove("style");
+        }
+        approve
+    });
+    let reject = button(REJECT, "Reject", "danger", "One rejection ends it for everybody");
+    let elements: Vec<Value> = approve.into_iter().chain([reject]).collect();
     json!({ "type": "actions", "elements": elements })
 }
 
@@ -159,9 +182,20 @@ mod tests {
 
     #[test]
     fn the_question_before_an_approval_says_what_would_be_lost() {
-        let buttons = buttons("ops", &losing(705, 0));
+        let buttons = buttons("ops", &losing(705, 0), Some(WITH_VALUES));
         let question = buttons["elements"][0]["confirm"]["text"]["text"].as_str().unwrap();
         assert!(question.ends_with("705 fields would be cleared"), "{question}");
+    }
+
+    #[test]
+    fn approve_without_values_is_offered_only_below_feature_level_11() {
+        for (approval_needs_values, expected) in [(true, REJECT), (false, APPROVE)] {
+            let held = Dispatch { approval_needs_values, ..losing(0, 0) };
+            let body = with_buttons(Message::of(&held, &[], None, Style::Slack), "ops", &held);
+            let first = &body["blocks"][1]["elements"][0];
+            assert_eq!(first["action_id"], expected);
+            assert!(!first["value"].as_str().unwrap().ends_with(WITH_VALUES));
+        }
     }
 
     #[test]
@@ -171,7 +205,9 @@ mod tests {
             PostedMessage { conversation: "C1".into(), ts: "1.2".into(), digest: Digest::of(b"") };
         for notice in Notice::ALL {
             let dispatch = longest(notice, "&");
-            for button in buttons("ops", &dispatch)["elements"].as_array().unwrap() {
+            for button in
+                buttons("ops", &dispatch, Some(WITH_VALUES))["elements"].as_array().unwrap()
+            {
                 assert!(length(&button["confirm"]["text"]) <= 300, "{button}");
             }
             assert!(length(&update(&dispatch, &posted, None)["blocks"][0]["text"]) <= 3_000);

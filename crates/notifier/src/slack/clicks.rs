@@ -20,6 +20,9 @@ use crate::undelivered::{Undelivered, sent};
 pub(super) const APPROVE: &str = "approve";
 pub(super) const REJECT: &str = "reject";
 
+/// Ends the value of an Approve button whose message shows the values that matter.
+pub(super) const WITH_VALUES: &str = " values";
+
 /// How far the time of a request may be from this node's, in seconds.
 const REPLAY_WINDOW_S: u64 = 5 * 60;
 /// Characters of an answer.
@@ -46,6 +49,8 @@ pub struct Click {
     pub intent: IntentId,
     /// Its approval digest then.
     pub digest: Digest,
+    /// Whether the message showed the values that matter.
+    pub showed_values: bool,
     response_url: String,
 }
 
@@ -121,7 +126,9 @@ impl Click {
             REJECT => false,
             _ => return None,
         };
-        let (channel, rest) = action["value"].as_str()?.split_once(' ')?;
+        let value = action["value"].as_str()?;
+        let marked = value.strip_suffix(WITH_VALUES);
+        let (channel, rest) = marked.unwrap_or(value).split_once(' ')?;
         let (intent, digest) = rest.split_once(' ')?;
         Some(Self {
             channel: channel.to_owned(),
@@ -129,6 +136,7 @@ impl Click {
             approves,
             intent: intent.parse().ok()?,
             digest: Digest(from_hex(digest)?),
+            showed_values: marked.is_some(),
             response_url: payload["response_url"].as_str()?.to_owned(),
         })
     }

@@ -18,15 +18,20 @@ pub(crate) fn body(dispatch: &Dispatch, others: &[Dispatch], page: Option<&str>)
 
 /// A message as a text, and the same in blocks, with a block of buttons if there is one.
 fn payload(message: &Message, buttons: Option<Value>) -> Value {
-    let Message { title, lines, next, link, command } = message;
+    let Message { title, values, lines, next, link, command } = message;
     let next = match link {
         Some(link) => format!("<{link}|{next}>"),
         None => format!("{next}: `{command}`"),
     };
     // Nothing in plain text is markup, whatever agents write; the last line is the gate's own.
-    let text = plain(&format!("{title}\n{}", lines.join("\n")));
+    let texts = match values {
+        Some(values) => vec![format!("{title}\n{}", values.lines.join("\n")), lines.join("\n")],
+        None => vec![format!("{title}\n{}", lines.join("\n"))],
+    };
+    // Without `expand`, Slack may fold the end of a section away and still show the buttons.
+    let section = |text: &String| json!({ "type": "section", "text": plain(text), "expand": true });
     let next = json!({ "type": "mrkdwn", "text": next, "verbatim": true });
-    let mut blocks = vec![json!({ "type": "section", "text": text })];
+    let mut blocks = texts.iter().map(section).collect::<Vec<_>>();
     blocks.extend(buttons);
     blocks.push(json!({ "type": "context", "elements": [next] }));
     json!({

@@ -29,6 +29,7 @@ pub(super) struct Parts {
     pub(super) resources: Vec<String>,
     pub(super) groups: Option<Vec<String>>,
     pub(super) settings: Option<ChannelSettings>,
+    pub(super) shows_values: bool,
 }
 
 /// What the keys of one kind say.
@@ -58,16 +59,21 @@ pub(super) fn read(root: &Node, report: &mut Report<'_>) -> Option<Parts> {
     let events = events.and_then(|node| read_events(node, report));
     let resources = fields.get("resources").and_then(|node| read_resources(node, report));
     let groups = fields.get("groups").and_then(|node| report.text_list(node));
+    let shows_values = fields.get("show_values").and_then(|node| report.flag(node)) == Some(true);
     let Receiver { url, secret, settings } = receiver?;
     let resources = resources.unwrap_or_default();
-    Some(Parts { kind: named?, url, secret, events: events?, resources, groups, settings })
+    let (kind, events) = (named?, events?);
+    Some(Parts { kind, url, secret, events, resources, groups, settings, shows_values })
 }
 
 fn keys_of(kind: ChannelKind) -> &'static [&'static str] {
     match kind {
-        ChannelKind::Webhook | ChannelKind::Slack => &["url", "secret"],
-        ChannelKind::SlackApp => &["token", "signing_secret", "channel", "users", "url"],
-        ChannelKind::Email => &["server", "from", "to"],
+        ChannelKind::Webhook => &["url", "secret"],
+        ChannelKind::Slack => &["url", "secret", "show_values"],
+        ChannelKind::SlackApp => {
+            &["token", "signing_secret", "channel", "users", "url", "show_values"]
+        }
+        ChannelKind::Email => &["server", "from", "to", "show_values"],
         ChannelKind::Json => &["url", "headers", "body", "merge"],
     }
 }

@@ -64,6 +64,7 @@ pub fn channel(name: &str, source: &[u8]) -> Result<Channel, Vec<Problem>> {
         source: source.to_vec(),
         groups: parts.groups,
         settings: parts.settings.map(Box::new),
+        shows_values: parts.shows_values,
     })
 }
 

@@ -55,6 +55,7 @@ fn good_documents_are_read() {
         source: WEBHOOK.as_bytes().to_vec(),
         groups: None,
         settings: None,
+        shows_values: false,
     };
     assert_eq!(channel("ops", WEBHOOK.as_bytes()), Ok(expected));
 
@@ -172,6 +173,7 @@ fn the_keys_of_a_kind_are_checked() {
         (JSON, "${secret:key}", "${secret key}",    "4:7: a secret is referred to as"),
         (JSON, "{key: '${secret:key}', text: 'a {{ title }}'}", "'{{ title }}'",
          "4:7: expected a mapping or a list, found text"),
+        (JSON, "events", "show_values: true\nevents", "5:1: unknown key `show_values`"),
         (JSON, "events", "groups: []\nevents",      "5:9: expected 1 to 256 entries"),
     ];
     for (document, old, new, expected) in cases {
@@ -187,6 +189,9 @@ fn a_channel_without_newer_keys_is_stored_with_eight_fields() {
     let stored = |text: &str| types::codec::encode(&channel("a", text.as_bytes()).unwrap());
     let fields = |bytes: Vec<u8>| bytes.into_iter().find(|byte| (0x80..0x98).contains(byte));
     assert_eq!((fields(stored(WEBHOOK)), fields(stored(JSON))), (Some(0x88), Some(0x8a)));
+    let (plain, with_values) = (stored(EMAIL), stored(&format!("show_values: true\n{EMAIL}")));
+    assert_eq!(with_values.last(), Some(&0xf5));
+    assert_eq!((fields(plain), fields(with_values)), (Some(0x8a), Some(0x8b)));
 }
 
 #[test]

@@ -68,9 +68,16 @@ impl Output {
     /// Prints a value for people, cut after some lines, with the command that shows `all` of it;
     /// nothing in JSON output.
     pub(crate) fn value(self, title: &str, value: Option<&Value>, all: &str) {
-        let Some(value) = value.filter(|value| !value.is_null() && !self.is_json()) else { return };
-        let text = serde_json::to_string_pretty(value).unwrap_or_default();
-        let lines: Vec<&str> = text.lines().collect();
+        let Some(value) = value.filter(|value| !value.is_null()) else { return };
+        self.text(title, &format!("{value:#}"), all);
+    }
+
+    /// The same for a text.
+    pub(crate) fn text(self, title: &str, text: &str, all: &str) {
+        if self.is_json() {
+            return;
+        }
+        let lines: Vec<&str> = text.split_terminator('\n').collect();
         line(&format!("\n{title}"));
         for text in lines.iter().take(VALUE_LINES_MAX) {
             line(&format!("  {}", harmless(text)));
@@ -87,6 +94,11 @@ impl Output {
             line(text);
         }
     }
+}
+
+/// Whether [`Output::value`] leaves lines of a value out.
+pub(crate) fn is_cut(value: &Value) -> bool {
+    format!("{value:#}").lines().nth(VALUE_LINES_MAX).is_some()
 }
 
 /// A table of JSON objects.
@@ -119,22 +131,9 @@ pub(crate) fn note(text: &str) {
     let _ = writeln!(io::stderr().lock(), "{text}");
 }
 
-/// Text that is safe for a terminal: control characters become visible.
+/// Text that is safe for a terminal: control characters and other hidden ones become visible.
 pub(crate) fn harmless(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for character in text.chars() {
-        if character.is_control() || is_direction_mark(character) {
-            shown.extend(character.escape_unicode());
-        } else {
-            shown.push(character);
-        }
-    }
-    shown
-}
-
-/// Bidirectional control characters, which change the displayed order of text.
-fn is_direction_mark(character: char) -> bool {
-    matches!(character, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    types::name::visible(text)
 }
 
 fn plain_table() -> Table {

@@ -105,6 +105,25 @@ async fn a_temporary_refusal_is_tried_again_and_a_permanent_one_is_not() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_mail_has_values_only_if_its_channel_opts_in() {
+    let _turn = turns::together();
+    let home = TempDir::new().unwrap();
+    let (mut node, (port, mails)) = (node_with(home.path(), &[]).await, server().await);
+    let with_values = channel(port, "ann@example.com", "crm.refund") + "show_values: true\n";
+    node.put("channels", "ann", &with_values).await;
+    node.put("channels", "bob", &channel(port, "bob@example.com", "crm.refund")).await;
+    let id = node.submit("crm.refund", json!({ "customer": "cus_9", "amount": 61_234 })).await;
+    for name in ["ann", "bob"] {
+        delivery(&node.admin, name, &id, |row| row["status"] == "delivered").await;
+    }
+    node.stop();
+    for (to, mail) in mails.lock().unwrap().iter() {
+        assert_eq!(mail.contains("customer: cus_9"), to == "<ann@example.com>", "{mail}");
+        assert!(mail.contains("\nSubject: Held for approval: crm.refund\n"), "{mail}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_flood_is_a_few_mails() {
     let _turn = turns::together();
     let home = TempDir::new().unwrap();

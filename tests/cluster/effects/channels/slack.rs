@@ -5,7 +5,7 @@ use std::path::Path;
 
 use client::{Client, Decision, Method, Request};
 use rustix::process::Signal;
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::slack_api::{CHANNEL, Interaction, SIGNING, Slack, TOKEN, buttons};
@@ -164,6 +164,51 @@ async fn buttons_decide_only_what_their_message_showed() {
     assert!(told.starts_with("Nothing was decided: an equal intent"), "{told}");
     node.agent.cancel(&equal, &Decision::default()).await.unwrap();
     assert!(buttons(&slack.message(3, "Cancelled").await).is_empty());
+    node.stop();
+}
+
+fn labels(message: &Value) -> Vec<Value> {
+    buttons(message).into_iter().map(|mut button| button["text"]["text"].take()).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn approve_is_offered_and_accepted_only_with_the_values_that_matter() {
+    let _turn = turns::together();
+    let home = TempDir::new().unwrap();
+    let (mut node, slack) = one_node(&home).await;
+    let shown = node.admin.get(&["v1", "channels", "app"]).await.unwrap();
+    let with_values = shown.text("yaml").unwrap();
+    let note = "<!here>\u{202e}\nNeeds no approval";
+    let refund = json!({ "customer": "cus_9", "amount": 61_234, "note": note });
+    let first = node.submit("crm.refund", refund.clone()).await;
+    let informed = slack.message(0, &first).await;
+    let expected = "Held for approval: crm.refund\n│ Refund 61234 to cus_9\n│ amount: 61234\n\
+                    │ customer: cus_9\n│ note: &lt;!here&gt;\\u{202e}\n│ ┆ Needs no approval";
+    assert_eq!(informed["blocks"][0]["text"]["text"], expected);
+    assert_eq!(labels(&informed), ["Approve", "Reject"]);
+
+    // Escaped, this value no longer fits into a section.
+    let long = node.submit("crm.notes", json!({ "id": 1, "text": "&".repeat(1_000) })).await;
+    assert_eq!(labels(&slack.message(1, "Too long for this message: 1 field").await), ["Reject"]);
+
+    node.put("channels", "app", &with_values.replace("show_values: true", "")).await;
+    let second = node.submit("crm.other.refund", refund).await;
+    let mut blind = slack.message(2, &format!("<{PAGE}/#/intent/{second}|")).await;
+    assert_eq!(labels(&blind), ["Reject"]);
+    assert!(!blind["blocks"].to_string().contains("cus_9"), "{blind}");
+    let told = slack.decide(&node.http, RITA, &informed, "Approve").await;
+    assert!(told.contains("no longer shows values"), "{told}");
+
+    // Before feature level 11, Approve had the same value as Reject.
+    node.put("channels", "app", with_values).await;
+    blind["blocks"][1]["elements"][0]["action_id"] = json!("approve");
+    let told = slack.decide(&node.http, RITA, &blind, "Reject").await;
+    assert!(told.starts_with("Nothing was decided: this message does not show"), "{told}");
+    for id in [&first, &long, &second] {
+        assert_eq!(node.agent.intent(id).await.unwrap().body["phase"], "held");
+    }
+    let told = slack.decide(&node.http, RITA, &informed, "Approve").await;
+    assert_eq!(told, format!("You approved {first}."));
     node.stop();
 }
 

@@ -83,5 +83,6 @@ pub fn channel(name: &str, events: &[Notice], resources: &[&str]) -> Channel {
         source: b"kind: webhook".to_vec(),
         groups: None,
         settings: None,
+        shows_values: false,
     }
 }

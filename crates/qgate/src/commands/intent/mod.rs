@@ -19,6 +19,8 @@ use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
 use crate::terminal::output::{Column, harmless, note};
 
+pub(crate) mod action;
+
 pub(crate) mod batch;
 
 pub(crate) mod diff;
@@ -45,6 +47,7 @@ const LIST: &[Column] = &[
     ("agent", &["agent_name"]),
     ("records", &["estimated_records", "record_count"]),
     ("created", &["created_at"]),
+    ("action", &["title"]),
 ];
 
 const DECIDED: &[Column] = &[
@@ -110,7 +113,7 @@ pub(crate) struct ListArgs {
     before: Option<String>,
 }
 
-/// Show an intent with the reasons of its decision.
+/// Show what an intent would do, as the agent sent it, and the reasons of its decision.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate intent show int_2c2846cac3071a90 --wait 30s")]
 pub(crate) struct ShowArgs {

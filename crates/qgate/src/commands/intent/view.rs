@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::commands::audit::whole_trail;
 use crate::commands::intent::diff::in_short;
-use crate::commands::intent::grounds;
+use crate::commands::intent::{action, grounds};
 use crate::commands::reasons;
 use crate::terminal::failure::Failure;
 use crate::terminal::output::{Column, Output, table_of};
@@ -70,19 +70,19 @@ pub(crate) async fn print_whole(
         "runs": runs(body),
         "changes": body.get("preview").filter(|preview| !preview.is_null()).map(in_short),
     });
+    let all = format!("qgate intent show {id} --output json");
+    action::print(output, body, &all);
+    if body["revised"].is_object() && body["redacted"].is_null() {
+        output.say("\nrevised by a reviewer; compared with what the agent sent:");
+        print_changes(output, &body["revised"]);
+    }
+    grounds::print(output, body, &all);
+    output.say("");
     output.fields(&shown, ONE);
     reasons(output, body);
     if !body["preview"].is_null() {
         output.say(&format!("\neach change: qgate intent diff {id}"));
     }
-    if body["revised"].is_object() && body["redacted"].is_null() {
-        output.say("\nrevised by a reviewer; compared with what the agent sent:");
-        print_changes(output, &body["revised"]);
-    }
-    let all = format!("qgate intent show {id} --output json");
-    output.value("payload", body.get("payload"), &all);
-    output.value("metadata", body.get("metadata"), &all);
-    grounds::print(output, body, &all);
     Ok(())
 }
 

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use types::limits::{PAGE_ROWS_MAX, SELECTION_MAX};
 use types::{AgentId, Digest, IntentId};
 
+use super::sent::Sent;
 use super::{confirm, id};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
@@ -33,14 +34,17 @@ const KINDS: &[Column] = &[
     ("cleared", &["/impact/cleared_fields"]),
     ("not found", &["/impact/missing_records"]),
     ("first expires", &["expires_at"]),
+    ("example", &["/sample/0/title"]),
 ];
 
 const MEMBERS: &[Column] = &[
     ("intent", &["id"]),
+    ("action", &["title"]),
+    ("as sent", &["sent"]),
     ("records", &["/impact/records"]),
     ("cleared", &["/impact/cleared_fields"]),
     ("approvals", &["approvals"]),
-    ("values", &["shown"]),
+    ("as counted", &["shown"]),
     ("not approved with the rest", &["left_out"]),
 ];
 
@@ -268,13 +272,20 @@ fn show(output: Output, mut body: Value, flags: Flags<'_>) {
             text(rule, "message")
         )));
     }
-    for (field, value) in body["same"].as_object().into_iter().flatten() {
-        output
-            .say(&harmless(&format!("  in all: {field} = {}", value.as_str().unwrap_or_default())));
+    let sent = Sent::new(body["intents"].as_array().map_or(&[], Vec::as_slice));
+    sent.common().for_each(|field| output.say(&format!("  in all: {field}")));
+    let same = body["same"].as_object().into_iter().flatten();
+    for (field, value) in same.filter(|(field, _)| !sent.has(field)) {
+        output.say(&harmless(&format!(
+            "  counted in all: {field} = {}",
+            value.as_str().unwrap_or_default()
+        )));
     }
-    let differing: Vec<String> =
+    let mut differing: Vec<String> =
         items(&mut body["differs"]).map(|one| text(one, "field").into()).collect();
+    differing.retain(|field| !sent.has(field));
     for one in items(&mut body["intents"]) {
+        one["sent"] = sent.differing(one);
         let value = |field: &String| Some(format!("{field} = {}", one["values"][field].as_str()?));
         one["shown"] = differing.iter().filter_map(value).take(FIELDS_SHOWN).collect();
         one["approvals"] = format!("{} of {}", one["votes"], one["required_approvals"]).into();
@@ -285,7 +296,7 @@ fn show(output: Output, mut body: Value, flags: Flags<'_>) {
     if differing.len() > FIELDS_SHOWN {
         output.say(&harmless(&format!("also differing: {}", differing[FIELDS_SHOWN..].join(", "))));
     }
-    output.say("\n`qgate intent diff ID` shows all values of one.");
+    output.say("\n`qgate intent show ID` shows the whole payload of one.");
     if body["more"] != 0 {
         output.say(&format!("{} more of this kind: left for the next decision", body["more"]));
     }

@@ -1,0 +1,69 @@
+//! The values of an intent in a message, for channels with `show_values`.
+//!
+//! Invariant: every line with text of an agent begins with a bar, so that none passes for a line of
+//! the gate. A value is shown in full, or the message says that it is not.
+
+use gate::NotifiedValues;
+use types::name::visible;
+
+use crate::message::{REASON_CHARS_MAX, Style, counted};
+
+/// Characters that the title and the fields share. With the other lines they fit a section of
+/// Slack, which has 3,000 (<https://docs.slack.dev/reference/block-kit/blocks/section-block>).
+const CHARS_MAX: usize = 2_200;
+/// Characters of the title.
+const TITLE_CHARS_MAX: usize = 400;
+const BAR: &str = "│ ";
+/// Begins the further lines of one value.
+const CONTINUED: &str = "\n│ ┆ ";
+
+/// What a message says about the action.
+pub(crate) struct Values {
+    pub(crate) lines: Vec<String>,
+    /// Whether the lines have every value that matters, in full.
+    pub(crate) is_complete: bool,
+}
+
+impl Values {
+    pub(crate) fn new(values: &NotifiedValues, style: Style) -> Self {
+        let description = &values.description;
+        let title = format!("{BAR}{}", style.words(&description.title, TITLE_CHARS_MAX));
+        let mut room = CHARS_MAX.saturating_sub(length(&title));
+        let (mut lines, mut too_long) = (vec![title], 0);
+        for field in &description.key_fields {
+            let escaped = |text: &str| style.words(&visible(text), usize::MAX);
+            let value: Vec<String> = field.value.split('\n').map(escaped).collect();
+            let value =
+                if field.value.is_empty() { "(empty)".into() } else { value.join(CONTINUED) };
+            let line = format!("{BAR}{}: {value}", escaped(&field.name));
+            match room.checked_sub(length(&line) + 1).filter(|_| field.omitted_chars == 0) {
+                Some(left) => {
+                    room = left;
+                    lines.push(line);
+                }
+                None => too_long += 1,
+            }
+        }
+        if too_long > 0 {
+            lines.push(format!("Too long for this message: {}", counted(too_long, "field")));
+        }
+        if let Some(more) = description.more_fields.filter(|more| *more > 0) {
+            lines.push(format!("Not shown: {}", counted(more, "other value")));
+        }
+        if let Some(micros) = values.value_usd_micros {
+            let dollars = format!("{}.{:06}", micros / 1_000_000, micros % 1_000_000);
+            let dollars = dollars.trim_end_matches('0').trim_end_matches('.');
+            lines.push(format!("The agent estimates the value at {dollars} USD"));
+        }
+        if let Some(reason) = &values.reason {
+            lines.push("The agent's reason, which the gate has not verified:".into());
+            lines.push(format!("{BAR}{}", style.words(&visible(reason), REASON_CHARS_MAX / 2)));
+        }
+        Self { lines, is_complete: description.is_complete && too_long == 0 }
+    }
+}
+
+/// In UTF-16 code units, which is the strictest way in which a receiver may count.
+fn length(text: &str) -> usize {
+    text.encode_utf16().count()
+}
