@@ -76,6 +76,10 @@ def test_a_call_that_is_not_approved_never_runs(shop, gate):
     rejected = intent_in(client.call("held_write", {"a": 2}))
     gate.ask(f"/v1/intents/{rejected}/reject", {"reason": "wrong customer"})
     assert "wrong customer" in text_of(client.result(rejected))
+    changed = intent_in(client.call("held_write", {"a": 4}))
+    gate.ask(f"/v1/intents/{changed}/reject", {"reason": "use 5", "request_changes": True})
+    told = text_of(client.result(changed))
+    assert "requested changes" in told and "use 5" in told and "Make a new call" in told
     not_arguments = intent_in(client.call("held_write", {"a": 3}))
     gate.approve(not_arguments, payload=[1])
     assert "changed nothing" in text_of(client.result(not_arguments))

@@ -71,6 +71,14 @@ def test_a_held_call_runs_once_when_it_is_repeated_after_its_approval(processes,
     assert "being carried out" in denial(hook.before("Write", {"a": 1}))
 
 
+def test_a_request_for_changes_reaches_a_model_that_repeats_its_call(processes, gate):
+    hook = Hook(processes, gate, prefix="reviewed")
+    intent = intent_in(denial(hook.before("Write", {"a": 7})))
+    gate.ask(f"/v1/intents/{intent}/reject", {"reason": "use 8", "request_changes": True})
+    told = denial(hook.before("Write", {"a": 7}))
+    assert "requested changes" in told and "use 8" in told
+
+
 def test_an_approval_is_for_its_session_and_directory(processes, gate):
     hook = Hook(processes, gate, prefix="reviewed")
 

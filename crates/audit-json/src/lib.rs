@@ -7,6 +7,7 @@
 
 mod people;
 pub mod times;
+pub mod votes;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -53,15 +54,12 @@ fn metadata(body: &LeafBody) -> Value {
             "policy_version": policy_version,
         }),
         LeafBody::DuplicateRefused { gate, .. } => json!({ "gate": gate }),
-        LeafBody::Approved { digest, votes, required, .. } => json!({
-            "approval_digest": digest.to_string(), "votes": votes, "required": required,
-        }),
+        LeafBody::Approved { .. } | LeafBody::Ended { .. } => of_a_decision(body),
         LeafBody::QuotaSet(row) => quota(&row.subject, row.quota),
         LeafBody::People(people) => of_people(people),
         LeafBody::Evidence(evidence) => of_evidence(evidence),
         LeafBody::Joined(credential) => json!({ "key_id": credential.to_string() }),
         LeafBody::Revised(revised) => of_a_revision(revised),
-        LeafBody::Ended { phase, .. } => json!({ "phase": phase.name() }),
         LeafBody::PolicyChanged { policy_version, outcome, approval_digest, .. } => json!({
             "policy_version": policy_version, "outcome": outcome.name(),
             "approval_digest": approval_digest.to_string(),
@@ -128,6 +126,17 @@ fn metadata(body: &LeafBody) -> Value {
         LeafBody::RowsRead(_) | LeafBody::Drifted(..) => of_a_preview(body),
         LeafBody::Retention(kept) => of_retention(kept),
     }
+}
+
+fn of_a_decision(body: &LeafBody) -> Value {
+    let known = match body {
+        LeafBody::Approved { digest, votes, required, .. } => {
+            json!({ "approval_digest": digest.to_string(), "votes": votes, "required": required })
+        }
+        LeafBody::Ended { phase, .. } => json!({ "phase": phase.name() }),
+        _ => json!({}),
+    };
+    votes::with_origin_of(body, known)
 }
 
 /// A quota with its subject: the same in leaves and in answers.

@@ -168,6 +168,22 @@ impl Client {
         known_status(answer, |status| status == "blocked")
     }
 
+    /// Rejects an intent and asks its agent for the changes that the decision's reason describes.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn request_changes(
+        &self,
+        id: &str,
+        decision: &Decision,
+    ) -> Result<ApiResponse, Error> {
+        let mut body = decision.body();
+        body["request_changes"] = true.into();
+        let request = Request::post(&["v1", "intents", id, "reject"], &body);
+        let request = request.expecting(&[("intentId", Shape::Text), ("phase", Shape::Text)]);
+        known_status(self.send(request).await?, |status| status == "blocked")
+    }
+
     /// Requests the execution order of an allowed intent; where a connector serves it, starts it.
     ///
     /// # Errors

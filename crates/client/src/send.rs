@@ -47,6 +47,8 @@ pub struct Settings {
     /// The `Idempotency-Key` of requests that name none, in place of a new one for each: for a
     /// program that makes one change, and is run again to learn its outcome.
     pub idempotency_key: Option<String>,
+    /// The `Qgate-Channel` header, which the gate records with approvals and rejections.
+    pub channel: Option<&'static str>,
 }
 
 /// The client. Cheap to clone.
@@ -57,6 +59,7 @@ pub struct Client {
     authorization: Option<HeaderValue>,
     pub(crate) deadline: Duration,
     idempotency_key: Option<String>,
+    channel: Option<&'static str>,
 }
 
 /// The result of one attempt.
@@ -78,6 +81,7 @@ impl Settings {
             deadline: DEADLINE,
             tls: TlsFiles::default(),
             idempotency_key: None,
+            channel: None,
         }
     }
 
@@ -105,6 +109,7 @@ impl Client {
             authorization,
             deadline: settings.deadline,
             idempotency_key: settings.idempotency_key,
+            channel: settings.channel,
         })
     }
 
@@ -349,6 +354,9 @@ impl Client {
         }
         if let Some(key) = &request.idempotency_key {
             builder = builder.header(HeaderName::from_static("idempotency-key"), key);
+        }
+        if let Some(channel) = self.channel {
+            builder = builder.header("Qgate-Channel", channel);
         }
         for (name, value) in &request.headers {
             builder = builder.header(*name, value);

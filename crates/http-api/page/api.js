@@ -72,6 +72,7 @@ async function exchange(method, path, options) {
     }
     // The cookie counts only with this header, which no other site can make a browser send.
     const headers = as === null ? { "Gate-Session": "cookie" } : { Authorization: `Bearer ${as}` };
+    headers["Qgate-Channel"] = "page";
     if (body !== undefined) headers["Content-Type"] = "application/json";
     if (once !== undefined) headers["Idempotency-Key"] = once;
     const deadline = AbortSignal.timeout(withinMs);

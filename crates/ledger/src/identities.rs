@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{AgentId, DelegationId, KeyId, LogTime};
 
+use crate::intents::origin::VoteOrigin;
 use crate::rows::link::{Factor, LINK_NAME};
 
 /// Which principals are the same person, as far as the node knows that accepted the command. People
@@ -49,6 +50,9 @@ pub struct Vote {
     /// In whose place it was cast, if under a delegation.
     #[n(7)]
     pub delegated: Option<Box<Delegated>>,
+    /// How it was given; from feature level 11 on.
+    #[n(8)]
+    pub origin: Option<VoteOrigin>,
 }
 
 /// The delegation that a vote was cast under, and its delegator then.

@@ -17,6 +17,16 @@ pub struct ApprovalRule {
     /// Approvers required per group, sorted by group.
     #[n(1)]
     pub all_of: Vec<GroupNeed>,
+    /// Whoever revised the intent counts as having asked for it; from feature level 11 on.
+    #[cbor(n(2), skip_if = "is_false")]
+    pub excludes_revisers: bool,
+    /// Every approval must name the intent's digest; from feature level 11 on.
+    #[cbor(n(3), skip_if = "is_false")]
+    pub requires_digest: bool,
+}
+
+fn is_false(flag: &bool) -> bool {
+    !*flag
 }
 
 /// Approvers required from one group.
@@ -44,7 +54,34 @@ pub struct Escalation {
     pub to: String,
 }
 
+impl Default for ApprovalRule {
+    /// Any one person approves.
+    fn default() -> Self {
+        Self { count: 1, all_of: Vec::new(), excludes_revisers: false, requires_digest: false }
+    }
+}
+
 impl ApprovalRule {
+    /// Whether it asks for less than another rule in any respect: fewer people in all or from a
+    /// group, a new or earlier escalation, or no exclusion of revisers.
+    #[must_use]
+    pub fn asks_less_than(&self, other: &Self) -> bool {
+        let is_kept = |old: &GroupNeed| {
+            let escalates_no_sooner = |new: &Escalation| {
+                let old = old.escalation.as_ref();
+                old.is_some_and(|old| old.to == new.to && old.after_ms <= new.after_ms)
+            };
+            self.all_of.iter().any(|new| {
+                new.group == old.group
+                    && new.count >= old.count
+                    && new.escalation.as_ref().is_none_or(escalates_no_sooner)
+            })
+        };
+        self.count < other.count
+            || (other.excludes_revisers && !self.excludes_revisers)
+            || !other.all_of.iter().all(is_kept)
+    }
+
     /// Adds what another rule asks for: the larger number of each group, and in all. A group keeps
     /// its escalation only if both rules escalate it to the same group, and then at the later time.
     pub fn add(&mut self, count: u32, all_of: &[GroupNeed]) {

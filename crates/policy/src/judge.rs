@@ -182,7 +182,7 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             said: Vec::new(),
             windows: Vec::new(),
             duplicates: Vec::new(),
-            approvals: ApprovalRule { count: 1, all_of: Vec::new() },
+            approvals: ApprovalRule::default(),
             expires_after_ms: None,
             counted_in: Vec::new(),
             rate_limit_ends_at: None,
@@ -263,6 +263,8 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
     ) -> Result<bool, W::Error> {
         match &rule.kind {
             RuleKind::RequireApprovals(needed) => self.approvals.add(needed.count, &needed.all_of),
+            RuleKind::ReviserMayApprove(may) => self.approvals.excludes_revisers |= !may,
+            RuleKind::RequireDigest(must) => self.approvals.requires_digest |= must,
             RuleKind::ExpiresAfter(ExpiresAfter { after_ms }) => {
                 let shortest = self.expires_after_ms.map_or(*after_ms, |ms| ms.min(*after_ms));
                 self.expires_after_ms = Some(shortest);

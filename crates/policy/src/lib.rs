@@ -85,6 +85,7 @@ mod common;
 pub use compile::{
     Compiled, Problem, SourceFile, beyond_groups, beyond_level, beyond_people, compile, distance,
     is_policy_file, nearest, needs_level, people_needed, plain_yaml, policy_id, reindented,
+    reviser_notes,
 };
 #[cfg(feature = "parse")]
 pub use engine::Engine;

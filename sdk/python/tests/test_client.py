@@ -233,3 +233,12 @@ def test_an_endpoint_may_end_in_the_route_of_a_submit(real):
     assert {submit(path).phase for path in ("/v1", "/v1/intents/", "/v1/propose")} == {"allowed"}
     with pytest.raises(qg.Refused, match="the endpoint has a path"):
         submit("/api")
+
+
+def test_a_request_for_changes_is_a_rejection_with_its_reason(real):
+    intent = real.agent.submit("hold.notes", {"amount": 600}, trigger="write")
+    error = real.reviewer.request_changes(intent.id, "refund only shipping").error()
+    assert isinstance(error, qg.ChangesRequested) and isinstance(error, qg.Rejected)
+    assert error.detail == "refund only shipping"
+    repeated = real.agent.submit("hold.notes", {"amount": 600}, trigger="write").error()
+    assert isinstance(repeated, qg.Held) and "refund only shipping" in repeated.for_model

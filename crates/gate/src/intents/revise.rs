@@ -34,6 +34,13 @@ pub struct ReviseRequest {
     pub body_bytes: usize,
 }
 
+/// What is known of the payload that is replaced, where the cluster drops estimates with it.
+#[derive(Clone, Copy)]
+struct OldPayload {
+    /// The records that the gate counted in it.
+    records: Option<u64>,
+}
+
 impl Gate {
     /// Replaces the payload of a held intent.
     ///
@@ -49,17 +56,19 @@ impl Gate {
             let stored = self.read(Freshness::default(), |state, _| {
                 let Some(head) = query::head(state, namespace, id)? else { return Ok(None) };
                 let content = query::content(state, namespace, id, head.revision)?;
-                Ok(Some((head.revision, Material::read(state, namespace, &head, content)?)))
+                let is_recorded = query::feature_level(state)? >= ledger::REVIEW_LEVEL;
+                let old = is_recorded.then_some(OldPayload { records: content.record_count });
+                Ok(Some((head.revision, old, Material::read(state, namespace, &head, content)?)))
             });
             let (stored, point) = stored.await?;
             self.need_level(5, "revising")?;
-            let Some((based_on, material)) = stored else {
+            let Some((based_on, old, material)) = stored else {
                 let reply = Reply::Refused(Refusal::UnknownIntent { id });
                 return Ok(CommandReply { reply, index: point.index, term: point.term });
             };
             let (own, bytes) = (request.clone(), request.body_bytes);
             let (material, change, payload) =
-                self.pool().run(bytes, move || own.apply(material)).await?;
+                self.pool().run(bytes, move || own.apply(material, old)).await?;
             let facts = self.facts_from(material, bytes, Vec::new()).await?;
             let (digest, reason) = (request.digest, request.reason.clone());
             let revise =
@@ -78,12 +87,22 @@ impl Gate {
 
 impl ReviseRequest {
     /// The material with the new payload, what that changes in the proposal, and its bytes.
-    fn apply(&self, mut material: Material) -> (Material, PayloadChange, Option<Vec<u8>>) {
+    fn apply(
+        &self,
+        mut material: Material,
+        old: Option<OldPayload>,
+    ) -> (Material, PayloadChange, Option<Vec<u8>>) {
         let bytes = self.payload.canonical_bytes().map(Cow::into_owned);
-        let claim = self.record_count.or(material.proposal.record_count_claim);
+        let digest = bytes.as_deref().map(Digest::of);
+        let old = old.filter(|_| digest != material.proposal.payload_digest);
+        // A count above the gate's own says something that no payload shows, so it still applies.
+        let is_outdated = |claim: &u64| old.is_some_and(|old| old.records >= Some(*claim));
+        let kept = material.proposal.record_count_claim.filter(|claim| !is_outdated(claim));
+        let claim = self.record_count.or(kept);
         let change = PayloadChange {
             kind: self.payload.kind(),
-            digest: bytes.as_deref().map(Digest::of),
+            digest,
+            drops_value: old.map(|_| true),
             payload_type: self.payload.payload_type(),
             record_count_claim: claim.filter(|count| *count > 0),
         };

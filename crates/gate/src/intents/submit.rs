@@ -37,6 +37,10 @@ pub struct DecideRequest {
     pub on_behalf_of: Option<String>,
     /// The `Idempotency-Key` header.
     pub request_key: Option<RequestKey>,
+    /// The channel that the client stated.
+    pub channel: ledger::VoteChannel,
+    /// A rejection asks the agent for changes.
+    pub requests_changes: bool,
 }
 
 impl Gate {
@@ -170,6 +174,7 @@ impl Gate {
                 guard: request.guard.clone(),
                 on_behalf_of: request.on_behalf_of.clone(),
                 who: who.clone(),
+                channel: self.stated_channel(&request)?,
             }));
             let answer = self.command(caller, request.request_key, command).await?;
             match answer.reply {
@@ -192,9 +197,30 @@ impl Gate {
         intent: IntentId,
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
+        let (channel, requests_changes) =
+            (self.stated_channel(&request)?, self.requests_changes(&request)?);
         let DecideRequest { digest, reason, guard, request_key, .. } = request;
-        let command = Command::Reject(Reject { intent, digest, reason, guard });
-        self.command(caller, request_key, command).await
+        let reject = Reject { intent, digest, reason, guard, channel, requests_changes };
+        self.command(caller, request_key, Command::Reject(reject)).await
+    }
+
+    /// The channel of a decision for its command, if the cluster records channels.
+    pub(crate) fn stated_channel(
+        &self,
+        request: &DecideRequest,
+    ) -> Result<Option<ledger::VoteChannel>, GateError> {
+        Ok((self.feature_level()? >= ledger::REVIEW_LEVEL).then_some(request.channel))
+    }
+
+    /// The request for changes for a command; refused if the cluster cannot record it.
+    pub(crate) fn requests_changes(
+        &self,
+        request: &DecideRequest,
+    ) -> Result<Option<bool>, GateError> {
+        if request.requests_changes {
+            self.need_level(ledger::REVIEW_LEVEL, "`request_changes`")?;
+        }
+        Ok(request.requests_changes.then_some(true))
     }
 
     /// Cancels the approval request of a held intent; with `withdraws` the intent itself, also

@@ -4,7 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ledger::{Ballot, DelegationRow, Head, Identities, KeyRow, Read, Roster, Tally, Vote, query};
+use ledger::{
+    Approve, Ballot, DelegationRow, Exclusion, Exclusions, Head, Identities, KeyRow, Read, Refusal,
+    Roster, Tally, Vote, query,
+};
 use types::limits::READ_WAIT_MS_MAX;
 use types::{AgentId, IntentId, KeyId, LogTime, NamespaceId};
 
@@ -22,6 +25,9 @@ const SAME_MAX: usize = 1_000;
 pub struct Approver<'l> {
     /// The people and groups of that view.
     pub roster: Roster<'l, dyn Read + 'l>,
+    state: &'l dyn Read,
+    namespace: NamespaceId,
+    exclusions: Exclusions<'l, dyn Read + 'l>,
     persons: Persons,
     id: AgentId,
     key: Option<KeyRow>,
@@ -53,7 +59,17 @@ impl<'l> Approver<'l> {
     ) -> Result<Self, GateError> {
         let persons = Persons::of(&query::agents(state, namespace, None, usize::MAX)?);
         let (roster, key) = (Roster::new(state, namespace), query::key(state, key)?);
-        Ok(Self { roster, persons, id, key, is_asker: BTreeMap::new() })
+        let exclusions = Exclusions::new(state, namespace);
+        Ok(Self {
+            state,
+            namespace,
+            exclusions,
+            roster,
+            persons,
+            id,
+            key,
+            is_asker: BTreeMap::new(),
+        })
     }
 
     /// The person's part in a held intent that was submitted on behalf of `for_whom`: for
@@ -73,7 +89,7 @@ impl<'l> Approver<'l> {
         let may_approve = !has_approved
             && self.persons.decides(self.id)
             && !delegator.is_some_and(|from| self.has_voted(&tally.counted, from))
-            && !self.asked(head, for_whom, delegator)
+            && !self.asked(head, for_whom, delegator)?
             && tally.seats.clone().take(self.roster.counts_for(
                 ballot,
                 delegator.unwrap_or(self.id),
@@ -104,6 +120,34 @@ impl<'l> Approver<'l> {
         Ok(delegators)
     }
 
+    /// The refusal that the person's approval of a held intent would get from the ledger now.
+    ///
+    /// # Errors
+    /// See [`Approver::new`].
+    pub fn objection(
+        &mut self,
+        (head, for_whom): (&Head, Option<&str>),
+        delegator: Option<AgentId>,
+        now: LogTime,
+    ) -> Result<Option<Refusal>, GateError> {
+        let asked = self.asked(head, for_whom, delegator)?;
+        let (Some(person), Some(key)) = (self.roster.person(self.id)?.cloned(), &self.key) else {
+            return Ok(Some(Refusal::InvalidKey));
+        };
+        let approve = Approve {
+            intent: head.id,
+            digest: Some(head.approval.digest),
+            facts: None,
+            reason: None,
+            guard: None,
+            on_behalf_of: delegator.map(|id| id.to_string()),
+            who: Some(Identities { same: self.same(delegator), asked }),
+            channel: None,
+        };
+        let at = (self.namespace, now);
+        Ok(query::approval_objection(&self.state, at, (person, key.id), &approve)?)
+    }
+
     /// Whether a principal's person has cast one of these votes, or delegated to who did.
     #[must_use]
     pub fn has_voted(&self, votes: &[Vote], one: AgentId) -> bool {
@@ -113,16 +157,45 @@ impl<'l> Approver<'l> {
 
     /// Whether the person or the delegator requested an intent or had it requested, or the key is
     /// one that such a person may hold: one that they created, or one that was created with it
-    /// since the request.
-    fn asked(&mut self, head: &Head, for_whom: Option<&str>, delegator: Option<AgentId>) -> bool {
+    /// since the request. Excluded people count as well.
+    fn asked(
+        &mut self,
+        head: &Head,
+        for_whom: Option<&str>,
+        delegator: Option<AgentId>,
+    ) -> Result<bool, GateError> {
         let asker = Asker::of(head, for_whom);
         let holders = self.key.as_ref().map_or([None; 2], |key| {
             [key.made_by, key.through.filter(|_| head.submitted_at <= key.created_at)]
         });
-        [Some(self.id), delegator].into_iter().chain(holders).flatten().any(|one| {
+        let asked = [Some(self.id), delegator].into_iter().chain(holders).flatten().any(|one| {
             let known = self.is_asker.entry((asker.clone(), one));
             *known.or_insert_with(|| asker.is(&self.persons, one))
-        })
+        });
+        Ok(asked || self.is_excluded(head, delegator, holders)?)
+    }
+
+    /// Whether an excluded person is the voter or the delegator, or may hold the key. An admin has
+    /// made most keys, so for anybody but a reviser only keys made since the request count.
+    fn is_excluded(
+        &mut self,
+        head: &Head,
+        delegator: Option<AgentId>,
+        holders: [Option<AgentId>; 2],
+    ) -> Result<bool, GateError> {
+        let is_new_key = self.key.as_ref().is_some_and(|key| head.submitted_at <= key.created_at);
+        let voters = [Some(self.id), delegator];
+        for voter in voters.into_iter().flatten() {
+            let Some(voter) = self.roster.person(voter)? else { continue };
+            for (excluded, why) in self.exclusions.for_voter(head, voter)? {
+                let holders = holders.iter().filter(|_| is_new_key || why == Exclusion::Revised);
+                let mut behind = voters.iter().chain(holders).flatten();
+                if behind.any(|one| self.persons.are_same(*one, excluded)) {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     /// The other principals of the person, and those of the delegator.
@@ -195,7 +268,7 @@ impl Acting {
                 Some(head) => {
                     let proposal =
                         query::content(state, self.namespace, id, head.revision)?.proposal;
-                    approver.asked(&head, proposal.on_behalf_of.as_deref(), self.delegator)
+                    approver.asked(&head, proposal.on_behalf_of.as_deref(), self.delegator)?
                 }
                 None => false,
             });

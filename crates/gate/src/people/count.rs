@@ -132,7 +132,11 @@ pub fn may_approve(
     let asker = Asker::of(head, content.proposal.on_behalf_of.as_deref());
     let rule = &head.approval.rule.within(head.expires_at.0.saturating_sub(head.submitted_at.0));
     let mut roster = Roster::new(state, namespace);
-    Ok(Some(best_case(&mut roster, &persons, rule, |one| !asker.is(&persons, one))?.taken()))
+    let may = |one| {
+        !asker.is(&persons, one)
+            && !head.approval.excluded().any(|(excluded, _)| persons.are_same(one, excluded))
+    };
+    Ok(Some(best_case(&mut roster, &persons, rule, may)?.taken()))
 }
 
 /// The seats of a rule after everybody has approved who may, and all escalations have begun. A

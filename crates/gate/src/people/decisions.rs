@@ -27,10 +27,13 @@ impl Gate {
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
         self.need_level(7, "a decision on many intents")?;
+        let (channel, requests_changes) =
+            (self.stated_channel(&request)?, self.requests_changes(&request)?);
         let DecideRequest { reason, on_behalf_of, request_key, .. } = request;
         let acting = caller.acting(on_behalf_of.as_deref());
         let (same, intents) = self.selected(acting, intents).await?;
-        let mut many = DecideMany { approves, intents, reason, on_behalf_of, same };
+        let mut many =
+            DecideMany { approves, intents, reason, on_behalf_of, same, channel, requests_changes };
         for _ in 0..TRIES_MAX {
             let command = Command::DecideMany(Box::new(many.clone()));
             let answer = self.command(caller, request_key, command).await?;

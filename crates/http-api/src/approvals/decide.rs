@@ -107,6 +107,7 @@ async fn decide(
     let repeats = repeats(&mut fields, verb)?;
     let mut request = read(gate, &mut fields, verb)?;
     request.request_key = request_key;
+    request.channel = call.channel;
     if verb == Verb::Approve && !repeats {
         refuse_unseen_repeat(gate, call.namespace(), id).await?;
     }
@@ -173,9 +174,27 @@ pub(crate) fn read(gate: &Gate, fields: &mut Fields, verb: Verb) -> Result<Decid
         Verb::Approve => fields.words("on_behalf_of_principal")?,
         Verb::Reject | Verb::Cancel | Verb::Withdraw => None,
     };
+    let requests_changes = verb == Verb::Reject && requests_changes(fields, reason.as_deref())?;
     // A decision with a misspelled `digest` would not be bound to what the person saw.
     fields.nothing_else(UNUSED)?;
-    Ok(DecideRequest { digest, reason, guard, on_behalf_of, request_key: None })
+    Ok(DecideRequest {
+        digest,
+        reason,
+        guard,
+        on_behalf_of,
+        requests_changes,
+        ..DecideRequest::default()
+    })
+}
+
+/// Whether a rejection asks the agent for changes, which its reason must describe.
+pub(crate) fn requests_changes(fields: &mut Fields, reason: Option<&str>) -> Result<bool, Problem> {
+    let is_requested = fields.flag("request_changes")?;
+    if is_requested && reason.is_none_or(|reason| reason.trim().is_empty()) {
+        let message = "required with `request_changes`: tell the agent what to change";
+        return Err(Problem::field("$.reason", message));
+    }
+    Ok(is_requested)
 }
 
 /// An invalid digest becomes one that matches nothing.

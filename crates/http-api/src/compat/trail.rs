@@ -229,7 +229,11 @@ fn approved(body: &LeafBody, actor: &str, detail: &LeafDetail) -> Vec<Line> {
     });
     let mut lines = Vec::new();
     if *required > 1 {
-        lines.push(line("approval_vote_recorded", actor, counts));
+        lines.push(line(
+            "approval_vote_recorded",
+            actor,
+            audit_json::votes::with_origin_of(body, counts),
+        ));
     }
     if votes >= required {
         if *required > 1 {

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use gate::{Audience, describe};
+use audit_json::votes::{with_origin, with_rejection};
 use ledger::query::{Holdup, TrailPage};
 use ledger::{Content, Delegated, Head, Vote};
 use policy::PolicySet;
@@ -50,6 +51,10 @@ pub(crate) struct Rows {
     pub(crate) too_few: Option<Value>,
     /// How far its approval has come, while it is held.
     pub(crate) approval: Option<Value>,
+    /// Why the caller's approval would not be accepted; `None` if it would.
+    pub(crate) why_not: Option<String>,
+    /// Whether the cluster's feature level has requests for changes.
+    pub(crate) may_request_changes: bool,
     /// The name of who decided, if that may have been through a link.
     pub(crate) decider: Option<String>,
     /// What prevents its execution.
@@ -91,6 +96,9 @@ struct IntentDetail<'a> {
     too_few_approvers: Option<&'a Value>,
     #[serde(skip_serializing_if = "Option::is_none")]
     approval: Option<&'a Value>,
+    you_may_approve: bool,
+    may_request_changes: bool,
+    why_not: Option<&'a str>,
     decided: Option<Value>,
     /// What prevents its execution, whatever people decide.
     held_back: Option<&'static str>,
@@ -123,14 +131,15 @@ impl Rows {
         let proposal = &content.proposal;
         let reference = reference(content, payload.as_deref());
         let decided = |decided: &ledger::Decided| {
-            json!({
+            let known = json!({
                 "at": iso(decided.at),
                 "by": decided.by.map(|by| by.to_string()),
                 "name": decided.name,
                 "agent_name": decided.by.map(|_| self.decider.as_ref().unwrap_or(&decided.name)),
                 "factor": (head.phase == Phase::Rejected).then(|| factor(rejected_through(head))),
                 "reason": decided.reason,
-            })
+            });
+            with_rejection(decided.rejection, known)
         };
         let votes = head.approval.votes.iter();
         let description = describe((content, payload.as_deref()), &self.policies, Audience::Detail);
@@ -144,12 +153,15 @@ impl Rows {
             context: raw(content.context.clone().filter(|_| self.shows_context)),
             grounds: self.grounds.as_ref().map(GroundsRows::view),
             profile: proposal.profile.as_deref(),
-            profile_summary: profile_summary(proposal),
+            profile_summary: profile_summary(proposal).filter(|_| head.revised.is_none()),
             reasons: content.decision.reasons.iter().map(ReasonView::of).collect(),
             votes: votes.filter(|vote| !self.void_votes.contains(vote)).map(vote).collect(),
             void_votes: self.void_votes.iter().map(vote).collect(),
             too_few_approvers: self.too_few.as_ref(),
             approval: self.approval.as_ref(),
+            may_request_changes: self.may_request_changes,
+            you_may_approve: self.why_not.is_none(),
+            why_not: self.why_not.as_deref(),
             decided: head.decided.as_ref().map(decided),
             held_back: self.holdup.reason,
             frozen_by: self.holdup.frozen_by.map(|id| id.to_string()),
@@ -186,14 +198,15 @@ impl Rows {
 
 fn vote(vote: &Vote) -> Value {
     let from = |from: &Delegated| json!({ "agent_id": from.agent.to_string(), "name": from.name });
-    json!({
+    let known = json!({
         "agent_id": vote.agent.to_string(),
         "name": vote.shown_name(),
         "agent_name": vote.name,
         "at": iso(vote.at),
         "factor": factor(vote.factor),
         "on_behalf_of": vote.delegated.as_deref().map(from),
-    })
+    });
+    with_origin(vote.credential, vote.origin, known)
 }
 
 /// A payload as it was sent.

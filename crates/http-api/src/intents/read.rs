@@ -143,17 +143,20 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
             let preview = query::preview(state, namespace, head.id)?;
             let preview = preview.map(|row| Value::Object(diff::summary(Some(&row))));
             let rolled_back_by = query::rolled_back_by(state, namespace, &head)?;
-            let is_asked = head.phase == Phase::Held && reader.role.may_read_all();
             let about = (&head, &content);
-            let approval =
-                is_asked.then(|| people::progress(state, &call.caller, about, progress.time));
+            let (approval, why_not) =
+                people::for_reader(state, (&call.caller, reader.role), about, progress.time)?;
             let decider = decider_by_link(state, namespace, &head)?;
             let (at, reads_all) = ((namespace, now.max(progress.time)), reader.role.may_read_all());
             let grounds = reads_all.then(|| GroundsRows::read(state, at, about, &trail));
             Ok(Rows {
                 shows_context: reads_all || reader.id == head.agent,
                 grounds: grounds.transpose()?,
-                approval: approval.transpose()?,
+                approval,
+                why_not,
+                may_request_changes: head.phase == Phase::Held
+                    && reader.role.may_decide()
+                    && query::feature_level(state)? >= ledger::REVIEW_LEVEL,
                 decider,
                 head,
                 content,

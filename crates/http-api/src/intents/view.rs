@@ -167,6 +167,9 @@ pub(crate) struct Row<'a> {
     block_reason: Option<&'a str>,
     created_at: String,
     expires_at: String,
+    /// Set if it was rejected with a request for changes, which `block_reason` describes.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    changes_requested: bool,
     on_behalf_of: Option<&'a str>,
     idempotency_key: Option<&'a str>,
     risk_score: f64,
@@ -221,6 +224,8 @@ impl<'a> Row<'a> {
         let hash = proposal.payload_digest;
         let used_at = head.link.and_then(|mark| mark.used_at);
         let hash = hash.filter(|_| proposal.payload_kind != PayloadKind::Reference);
+        // The estimate was about the agent's own payload. Older revisions have kept it.
+        let value = proposal.value_usd_micros.filter(|_| head.revised.is_none());
         Self {
             id: head.id.to_string(),
             sender_agent_id: head.agent.to_string(),
@@ -231,6 +236,7 @@ impl<'a> Row<'a> {
             policy_id: proposal.policy.as_deref(),
             status: head.phase.status(),
             block_reason: reason,
+            changes_requested: changes_requested(head),
             created_at: iso(head.submitted_at),
             expires_at: expires_at.clone(),
             on_behalf_of: proposal.on_behalf_of.as_deref(),
@@ -239,7 +245,7 @@ impl<'a> Row<'a> {
             risk_level: content.risk.level.name(),
             sensitivity_tags: tags(proposal),
             estimated_records: proposal.record_count_claim.max(content.record_count),
-            estimated_value_usd: proposal.value_usd_micros.map(dollars),
+            estimated_value_usd: value.map(dollars),
             action: &proposal.action,
             approved_at: head.allowed_at.map(iso),
             message_id: message_id(head.id),
@@ -280,6 +286,12 @@ impl Row<'_> {
         self.approval_link_used_at = used_at.map(|at| at.0.into());
         self
     }
+}
+
+/// Whether the intent was rejected with a request to change it and submit it again.
+pub(crate) fn changes_requested(head: &Head) -> bool {
+    let rejection = head.decided.as_ref().and_then(|decided| decided.rejection);
+    rejection.is_some_and(|rejection| rejection.requests_changes)
 }
 
 /// Why it is blocked: the reason of the person who rejected it, else that of policy.

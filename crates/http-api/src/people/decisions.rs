@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use types::limits::SELECTION_MAX;
 use types::{Digest, IntentId, NamespaceId, Phase, Role};
 
-use crate::approvals::decide::{Verb, parse_digest, refusal_of};
+use crate::approvals::decide::{Verb, parse_digest, refusal_of, requests_changes};
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path};
@@ -52,12 +52,21 @@ pub(super) async fn decide(
     };
     let (listed, reason) = (read_list(fields.value("intents"))?, fields.words("reason")?);
     let on_behalf_of = fields.words("on_behalf_of_principal")?.filter(|_| verb == Verb::Approve);
+    let requests_changes =
+        verb == Verb::Reject && requests_changes(&mut fields, reason.as_deref())?;
     fields.nothing_else(&[])?;
     let seen: Vec<_> = listed.iter().map(|one| (one.id, one.digest)).collect();
     if verb == Verb::Approve {
         refuse_unseen_repeats(&call, listed).await?;
     }
-    let request = DecideRequest { reason, on_behalf_of, request_key, ..DecideRequest::default() };
+    let request = DecideRequest {
+        reason,
+        on_behalf_of,
+        request_key,
+        requests_changes,
+        channel: call.channel,
+        ..DecideRequest::default()
+    };
     let answer = app.gate.decide_many(&call.caller, verb == Verb::Approve, &seen, request).await?;
     let (reply, replayed) = answer.unwrapped();
     match reply {

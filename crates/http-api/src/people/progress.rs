@@ -3,20 +3,44 @@
 use std::collections::BTreeMap;
 
 use gate::{Approver, Caller};
-use ledger::{Content, Head, Read, query};
+use ledger::{Content, Head, PeopleRefusal, Read, Refusal, query};
 use serde_json::{Value, json};
-use types::{AgentId, LogTime};
+use types::{AgentId, LogTime, Phase, Role};
 
 use crate::response::problem::Problem;
 use crate::response::times::iso;
 
-/// The member `approval` of a held intent.
-pub(crate) fn progress(
+const NOT_HELD: &str = "This intent is not awaiting approval.";
+const NO_ROLE: &str = "Only reviewers and admins can approve.";
+const APPROVED: &str = "You have already approved this intent.";
+const ASKED: &str = "This intent was submitted by you, on your behalf, or by whoever made your \
+                     key, so another reviewer must approve it.";
+const NOT_NEEDED: &str = "You are not in a group whose approval is still needed.";
+
+/// The members `approval` and `why_not` of an intent.
+pub(crate) fn for_reader(
+    state: &dyn Read,
+    (caller, role): (&Caller, Role),
+    about: (&Head, &Content),
+    now: LogTime,
+) -> Result<(Option<Value>, Option<String>), Problem> {
+    if about.0.phase != Phase::Held {
+        return Ok((None, Some(NOT_HELD.into())));
+    }
+    if !role.may_read_all() {
+        return Ok((None, Some(NO_ROLE.into())));
+    }
+    let (approval, why_not) = progress(state, caller, about, now)?;
+    Ok((Some(approval), if role.may_decide() { why_not } else { Some(NO_ROLE.into()) }))
+}
+
+/// How far a held intent is, and why the caller can add no approval, not even as a delegate.
+fn progress(
     state: &dyn Read,
     caller: &Caller,
     (head, content): (&Head, &Content),
     now: LogTime,
-) -> Result<Value, Problem> {
+) -> Result<(Value, Option<String>), Problem> {
     let (namespace, person) = (caller.namespace, caller.agent.id);
     let mut approver = Approver::new(state, namespace, person, caller.key)?;
     let about = (head, content.proposal.on_behalf_of.as_deref());
@@ -24,6 +48,12 @@ pub(crate) fn progress(
     let delegations = query::delegations(state, namespace, Some(person))?;
     let resource = content.proposal.destination.as_str();
     let delegators = approver.delegators(&delegations, (about, resource), now)?;
+    let delegator = delegators.keys().next().copied().filter(|_| !part.may_approve);
+    let why_not = match approver.objection(about, delegator, now)? {
+        _ if part.has_approved => Some(APPROVED.into()),
+        Some(refusal) => Some(sentence(&refusal)),
+        None => (!part.may_approve && delegator.is_none()).then(|| NOT_NEEDED.into()),
+    };
     let rule = &head.approval.rule;
     let needs = rule.all_of.iter().enumerate().map(|(at, need)| {
         let escalation = need.escalation.as_ref();
@@ -35,14 +65,37 @@ pub(crate) fn progress(
             "escalates_at": escalation.map(|one| iso(head.submitted_at.plus_ms(one.after_ms))),
         })
     });
-    Ok(json!({
+    let approval = json!({
         "required": rule.count.max(1),
         "approved": part.tally.seats.taken(),
         "you_approved": part.has_approved,
         "may_approve": part.may_approve,
         "needs": needs.collect::<Value>(),
         "on_behalf_of": delegators_view(&delegators),
-    }))
+    });
+    Ok((approval, why_not))
+}
+
+/// A refusal for people who have the intent in front of them.
+fn sentence(refusal: &Refusal) -> String {
+    match refusal {
+        Refusal::SelfApproval { .. } => ASKED.into(),
+        Refusal::People(PeopleRefusal::NotNeeded(_)) => NOT_NEEDED.into(),
+        Refusal::People(PeopleRefusal::Excluded(_, why)) => {
+            format!("You {why}. Another reviewer must approve it.")
+        }
+        Refusal::PolicyBlocks { .. } => "The current policy blocks this intent.".into(),
+        Refusal::PreviewPending { .. } => {
+            "The gate is still reading what this intent would change.".into()
+        }
+        other => {
+            let mut text = format!("{other}.");
+            if let Some(first) = text.get_mut(..1) {
+                first.make_ascii_uppercase();
+            }
+            text
+        }
+    }
 }
 
 /// Those in whose place the caller may approve.

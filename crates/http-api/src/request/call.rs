@@ -41,6 +41,8 @@ pub(crate) struct Call {
     pub(crate) session: Option<Digest>,
     pub(crate) idempotency_key: Option<HeaderValue>,
     pub(crate) if_match: Option<HeaderValue>,
+    /// What the client says that it is; it is recorded with a decision and grants nothing.
+    pub(crate) channel: ledger::VoteChannel,
     room: BodyReservation,
     path: Vec<(String, String)>,
     query: Vec<(String, String)>,
@@ -71,6 +73,11 @@ impl FromRequestParts<App> for Call {
             session,
             idempotency_key: only_one(&parts.headers, &IDEMPOTENCY_KEY)?,
             if_match: parts.headers.get(IF_MATCH).cloned(),
+            channel: match parts.headers.get("qgate-channel").map(HeaderValue::as_bytes) {
+                Some(b"page") => ledger::VoteChannel::Page,
+                Some(b"cli") => ledger::VoteChannel::Cli,
+                _ => ledger::VoteChannel::Api,
+            },
             room: parts.extensions.get().cloned().unwrap_or_default(),
             path: path.collect(),
             query,

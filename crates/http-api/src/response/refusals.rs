@@ -164,6 +164,10 @@ fn of_people(refusal: &PeopleRefusal, message: &str) -> Problem {
         PeopleRefusal::NotNeeded(_) => {
             Problem::new(StatusCode::FORBIDDEN, "approval_not_needed", message)
         }
+        PeopleRefusal::Excluded(..) | PeopleRefusal::Involved(_) => {
+            Problem::new(StatusCode::FORBIDDEN, "self_approval", message)
+        }
+        PeopleRefusal::DigestRequired(_) => conflict("digest_required"),
         PeopleRefusal::Unknown(_) => Problem::not_found("Not found", message),
         PeopleRefusal::GroupsFull | PeopleRefusal::GrantsFull => conflict("limit_reached"),
         PeopleRefusal::Invalid(member, _) => Problem::field(path(member), message),

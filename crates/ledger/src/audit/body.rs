@@ -114,6 +114,9 @@ pub enum LeafBody {
         /// Commitment to the voter's owner: two voters with the same one are one person.
         #[n(5)]
         owner: Option<Digest>,
+        /// How it was given; from feature level 11 on.
+        #[n(6)]
+        origin: Option<crate::intents::origin::VoteOrigin>,
     },
     /// See [`crate::Event::Allowed`].
     #[n(4)]
@@ -127,6 +130,9 @@ pub enum LeafBody {
         /// Commitment to the reason.
         #[n(1)]
         reason: Option<Digest>,
+        /// More about a rejection; from feature level 11 on.
+        #[n(2)]
+        rejection: Option<crate::intents::origin::Rejection>,
     },
     /// See [`crate::Event::PolicyChanged`].
     #[n(6)]

@@ -51,4 +51,7 @@ pub struct DecideByLink {
     /// Which principals are the same person; from feature level 2 on.
     #[n(6)]
     pub who: Option<Identities>,
+    /// The rejection asks the agent for changes; from feature level 11 on.
+    #[n(7)]
+    pub requests_changes: Option<bool>,
 }

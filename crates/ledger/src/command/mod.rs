@@ -47,6 +47,7 @@ use crate::command::revise::Revise;
 pub use crate::command::worker::ReportOrder;
 use crate::command::worker::{ClaimOrder, Heartbeat, IssueOrder};
 use crate::identities::Identities;
+use crate::intents::origin::VoteChannel;
 use crate::people::commands as people;
 use crate::quota::forms::SetQuota;
 use crate::rows::SourceFile;
@@ -351,6 +352,9 @@ pub struct Approve {
     /// Which principals are the same person; from feature level 2 on.
     #[n(6)]
     pub who: Option<Identities>,
+    /// The channel that the client stated; from feature level 11 on.
+    #[n(7)]
+    pub channel: Option<VoteChannel>,
 }
 
 /// See [`Command::Reject`].
@@ -368,6 +372,12 @@ pub struct Reject {
     /// Replay protection.
     #[n(3)]
     pub guard: Option<ReplayGuard>,
+    /// The channel that the client stated; from feature level 11 on.
+    #[n(4)]
+    pub channel: Option<VoteChannel>,
+    /// The rejection asks the agent for changes; from feature level 11 on.
+    #[n(5)]
+    pub requests_changes: Option<bool>,
 }
 
 /// See [`Command::Cancel`].

@@ -49,6 +49,10 @@ pub struct PayloadChange {
     /// See [`Proposal::record_count_claim`].
     #[n(3)]
     pub record_count_claim: Option<u64>,
+    /// The agent's estimate of the value was about the old payload, so it is dropped; from feature
+    /// level 11 on.
+    #[n(4)]
+    pub drops_value: Option<bool>,
 }
 
 impl PayloadChange {
@@ -60,6 +64,7 @@ impl PayloadChange {
             payload_digest: self.digest,
             payload_type: self.payload_type.clone(),
             record_count_claim: self.record_count_claim,
+            value_usd_micros: proposal.value_usd_micros.filter(|_| self.drops_value != Some(true)),
             ..proposal.clone()
         }
     }

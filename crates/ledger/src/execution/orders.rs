@@ -286,6 +286,7 @@ pub(crate) fn resolve(
         by: Some(person.id),
         name: person.name,
         reason: Some(command.reason.clone()),
+        rejection: None,
     };
     Ok(Transition {
         reply: Reply::Ended { intent: id, phase, reason: Some(command.reason.clone()) },

@@ -2,26 +2,33 @@
 //!
 //! Pure: time arrives in [`Stamp`], side effects leave as [`Effect`]. Invariant: an intent is
 //! allowed only after enough distinct people approved exactly its present digest, none of whom
-//! submitted it or owns the submitter.
+//! submitted it, owns the submitter, or is [excluded](crate::Exclusion).
 
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use failpoints::Bug;
-use types::{AgentId, AgentStatus, DelegationId, Digest, KeyId, NamespaceId, Phase, Role, Stamp};
+use types::{
+    AgentId, AgentStatus, DelegationId, Digest, KeyId, LogIndex, LogTime, NamespaceId, NodeId,
+    Phase, Role, Stamp,
+};
 
 use crate::admin::settings;
+use crate::command::codec::REVIEW_LEVEL;
 use crate::command::{Approve, Envelope};
 use crate::credential::{agent, principal_who, submitter_acts};
 use crate::event::Event;
 use crate::identities::{Delegated, Identities, Vote};
+use crate::intents::exclusions::Exclusions;
 use crate::intents::expired::too_late;
 use crate::intents::guard;
+use crate::intents::origin::{VoteChannel, VoteOrigin};
 use crate::intents::preview;
 use crate::intents::rejudge::judged_by_changed_policy;
 use crate::people::events::{Actor, PeopleEvent};
 use crate::people::queries;
+use crate::people::refusals::PeopleRefusal;
 use crate::people::roster::{Ballot, Roster, Tally};
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -48,6 +55,27 @@ pub(crate) fn approve(
     cast(ledger, stamp, envelope.namespace, &voter, (command, &mut Pending::default()))
 }
 
+/// The refusal that an approval by a person who may decide would get now. Nothing is changed.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn approval_objection(
+    ledger: &impl Read,
+    (namespace, time): (NamespaceId, LogTime),
+    (person, credential): (AgentRow, KeyId),
+    command: &Approve,
+) -> Result<Option<Refusal>, Fault> {
+    let stamp = Stamp { index: LogIndex(0), position: 0, time, proposer: NodeId(0) };
+    let voter = Voter { person, credential, factor: None };
+    match cast(ledger, stamp, namespace, &voter, (command, &mut Pending::default())) {
+        Ok(Transition { reply: Reply::Refused(refusal), .. }) | Err(Stop::Refused(refusal)) => {
+            Ok(Some(refusal))
+        }
+        Ok(_) => Ok(None),
+        Err(Stop::Fault(fault)) => Err(fault),
+    }
+}
+
 /// Somebody who may decide, and how the decision came.
 pub(crate) struct Voter {
     pub(crate) person: AgentRow,
@@ -56,6 +84,24 @@ pub(crate) struct Voter {
 }
 
 impl Voter {
+    /// How the decision came; `None` below the feature level that records it.
+    pub(crate) fn origin(
+        &self,
+        ledger: &impl Read,
+        stated: Option<VoteChannel>,
+        digest: Option<Digest>,
+    ) -> Result<Option<VoteOrigin>, Fault> {
+        if state::feature_level(ledger)? < REVIEW_LEVEL {
+            return Ok(None);
+        }
+        let channel = match self.factor {
+            None => stated,
+            Some(Factor::Link) => Some(VoteChannel::Link),
+            Some(Factor::Slack) => Some(VoteChannel::Slack),
+        };
+        Ok(channel.map(|channel| VoteOrigin { channel, named_digest: digest.is_some() }))
+    }
+
     /// The name that the decision is shown under.
     pub(crate) fn shown_name(&self) -> String {
         match self.factor {
@@ -97,8 +143,9 @@ pub(crate) fn cast(
     preview::is_read(ledger, namespace, &head)?;
     check_digest(&head, command.digest)?;
     let asked = command.who.as_ref().is_some_and(|who| who.asked);
-    if asked || asked_for_it(ledger, namespace, &head, &voter.person, voter.credential)? {
-        return Err(Refusal::SelfApproval { id }.into());
+    check_independent(ledger, (namespace, &head), (&voter.person, voter.credential), asked)?;
+    if head.approval.rule.requires_digest && command.digest.is_none() {
+        return Err(PeopleRefusal::DigestRequired(id).into());
     }
     // Suspended ones may be resumed; what a revoked one asked for never runs.
     match submitter_acts(ledger, namespace, &head) {
@@ -136,9 +183,7 @@ fn delegation(
     let given = queries::delegations(ledger, namespace, Some(voter.person.id))?;
     for row in given.iter().filter(|row| Some(row.from) == from) {
         let Some(delegator) = roster.delegator(row, &resource, stamp.time)? else { continue };
-        if asked_for_it(ledger, namespace, head, delegator, voter.credential)? {
-            return Err(Refusal::SelfApproval { id: head.id }.into());
-        }
+        check_independent(ledger, (namespace, head), (delegator, voter.credential), false)?;
         return Ok((row.id, delegator.clone()));
     }
     Err(Refusal::NoDelegation { principal: principal.into() }.into())
@@ -168,6 +213,32 @@ pub(crate) fn check_digest(head: &Head, named: Option<Digest>) -> Result<(), Ref
         Some(_) => Err(Refusal::DigestMismatch { id, current }),
         None if head.revision == 1 && head.approval.digests == 1 => Ok(()),
         None => Err(Refusal::DigestRequired { id, current }),
+    }
+}
+
+/// Refuses a person who asked for an intent or is excluded from approving it. `asked` is the same
+/// finding of the node, which also compares spellings of names and the makers of keys.
+pub(crate) fn check_independent(
+    ledger: &impl Read,
+    (namespace, head): (NamespaceId, &Head),
+    (person, credential): (&AgentRow, KeyId),
+    asked: bool,
+) -> Result<(), Stop> {
+    let id = head.id;
+    if asked_for_it(ledger, namespace, head, person, credential)? {
+        return Err(Refusal::SelfApproval { id }.into());
+    }
+    let excluded = Exclusions::new(ledger, namespace).for_voter(head, person)?;
+    for (other, why) in &excluded {
+        let Some(other) = agent(ledger, namespace, *other)? else { continue };
+        if same_person(PersonIdentity::of(&other), PersonIdentity::of(person)) {
+            return Err(PeopleRefusal::Excluded(id, *why).into());
+        }
+    }
+    match (asked, excluded.is_empty()) {
+        (false, _) => Ok(()),
+        (true, true) => Err(Refusal::SelfApproval { id }.into()),
+        (true, false) => Err(PeopleRefusal::Involved(id).into()),
     }
 }
 
@@ -237,8 +308,8 @@ fn vote(
     let delegated = delegation.map(|(id, AgentRow { id: agent, name, owner, .. })| {
         Box::new(Delegated { id, agent, name, owner })
     });
-    let cast =
-        Vote { factor: voter.factor, delegated, ..person.vote(voter.credential, stamp.time) };
+    let (factor, origin) = (voter.factor, voter.origin(ledger, command.channel, command.digest)?);
+    let cast = Vote { factor, delegated, origin, ..person.vote(voter.credential, stamp.time) };
     if !tally.seats.take(roster.counts_for(ballot, cast.counts_as(), stamp.time)?) {
         return Err(tally.not_needed(ballot.rule).into());
     }
@@ -271,11 +342,10 @@ fn vote(
         LastVote::Allows(replaced) => _ = events.splice(0..0, replaced),
         LastVote::AsksAgain(again) => return Ok(again),
     }
-    events.push(Event::Allowed {
-        intent: id,
-        decided: Decided { at: stamp.time, by: Some(person.id), name: voter.shown_name(), reason },
-        runs_by: settings::runs_by(ledger, namespace, head)?,
-    });
+    let (by, name) = (Some(person.id), voter.shown_name());
+    let decided = Decided { at: stamp.time, by, name, reason, rejection: None };
+    let runs_by = settings::runs_by(ledger, namespace, head)?;
+    events.push(Event::Allowed { intent: id, decided, runs_by });
     let reply = Reply::Approved { intent: id, at: stamp.time, already: false, votes: Some(votes) };
     Ok(Transition { reply, events, effects: alloc::vec![Effect::PhaseChanged(id)] })
 }

@@ -15,6 +15,7 @@ use crate::event::Event;
 use crate::intents::approve::{Voter, check_digest};
 use crate::intents::expired::too_late;
 use crate::intents::guard;
+use crate::intents::origin::Rejection;
 use crate::query::state;
 use crate::read::Read;
 use crate::reply::{Effect, Refusal, Reply};
@@ -52,12 +53,15 @@ pub(crate) fn reject_as(
     voter: &Voter,
     command: &Reject,
 ) -> Result<Transition, Stop> {
+    let origin = voter.origin(ledger, command.channel, command.digest)?;
+    let (credential, requests_changes) = (voter.credential, command.requests_changes == Some(true));
     let end = End {
         intent: command.intent,
         phase: Phase::Rejected,
         guard: command.guard.as_ref(),
         said: command.reason.as_ref(),
         otherwise: REJECTED,
+        rejection: origin.map(|origin| Rejection { credential, origin, requests_changes }),
     };
     let id = command.intent;
     let head = state::head(ledger, namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
@@ -102,6 +106,7 @@ pub(crate) fn cancel(
         guard: command.guard.as_ref(),
         said: command.reason.as_ref(),
         otherwise,
+        rejection: None,
     };
     let voter = Voter { person, credential: key.id, factor: None };
     end.of(ledger, stamp, &head, &voter, || Ok(()))
@@ -122,6 +127,7 @@ struct End<'c> {
     said: Option<&'c String>,
     /// The reason if none was given.
     otherwise: &'static str,
+    rejection: Option<Rejection>,
 }
 
 impl End<'_> {
@@ -133,7 +139,7 @@ impl End<'_> {
         voter: &Voter,
         may: impl FnOnce() -> Result<(), Refusal>,
     ) -> Result<Transition, Stop> {
-        let Self { intent: id, phase, guard, said, otherwise } = self;
+        let Self { intent: id, phase, guard, said, otherwise, rejection } = self;
         guard::check(ledger, stamp.time, guard)?;
         if stamp.time >= head.expires_at {
             return Ok(too_late(head, stamp.time));
@@ -145,6 +151,7 @@ impl End<'_> {
             by: Some(voter.person.id),
             name: voter.shown_name(),
             reason: Some(kept),
+            rejection,
         };
         let mut events = alloc::vec![Event::Ended { intent: id, phase, decided }];
         guard::use_up(guard, &mut events);

@@ -22,6 +22,7 @@ pub(crate) fn expired(namespace: NamespaceId, head: &Head, now: LogTime) -> Even
 }
 
 fn ended(head: &Head, now: LogTime) -> Event {
-    let decided = Decided { at: now, by: None, name: "system".into(), reason: None };
+    let decided =
+        Decided { at: now, by: None, name: "system".into(), reason: None, rejection: None };
     Event::Ended { intent: head.id, phase: Phase::Expired, decided }
 }

@@ -224,7 +224,7 @@ impl LedgerView for Nothing {
 }
 
 pub(crate) fn by_policy(at: LogTime) -> Decided {
-    Decided { at, by: None, name: "system".into(), reason: None }
+    Decided { at, by: None, name: "system".into(), reason: None, rejection: None }
 }
 
 /// What people approve: payload, destination and its document, the target's rows, the rules that

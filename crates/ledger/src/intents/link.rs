@@ -14,7 +14,7 @@ use crate::command::link::{DecideByLink, IssueLink};
 use crate::command::{Approve, Envelope, Reject};
 use crate::credential::principal_who;
 use crate::event::Event;
-use crate::intents::approve::{Voter, asked_for_it, cast};
+use crate::intents::approve::{Voter, cast, check_independent};
 use crate::intents::end;
 use crate::intents::expired::too_late;
 use crate::query::links;
@@ -48,9 +48,7 @@ pub(crate) fn issue(
         return Ok(too_late(&head, stamp.time));
     }
     let asked = command.who.as_ref().is_some_and(|who| who.asked);
-    if asked || asked_for_it(ledger, namespace, &head, &person, key.id)? {
-        return Err(Refusal::SelfApproval { id }.into());
-    }
+    check_independent(ledger, (namespace, &head), (&person, key.id), asked)?;
     if let Some(issued) = links::link_of(ledger, namespace, id, person.id)?
         && link_reviewer(ledger, &issued, stamp.time)?.is_ok()
     {
@@ -98,10 +96,20 @@ pub(crate) fn decide(
     let mut done = if command.approves {
         let facts = command.facts.clone();
         let who = command.who.clone();
-        let approve = Approve { intent, digest, facts, reason, guard, on_behalf_of: None, who };
+        let approve = Approve {
+            intent,
+            digest,
+            facts,
+            reason,
+            guard,
+            on_behalf_of: None,
+            who,
+            channel: None,
+        };
         cast(ledger, stamp, row.namespace, &voter, (&approve, &mut Pending::default()))?
     } else {
-        let reject = Reject { intent, digest, reason, guard };
+        let requests_changes = command.requests_changes;
+        let reject = Reject { intent, digest, reason, guard, channel: None, requests_changes };
         end::reject_as(ledger, stamp, row.namespace, &voter, &reject)?
     };
     let admitted = matches!(

@@ -2,12 +2,14 @@
 
 pub(crate) mod approve;
 pub(crate) mod end;
+pub(crate) mod exclusions;
 pub(crate) mod expire;
 pub(crate) mod expired;
 pub(crate) mod guard;
 pub(crate) mod join;
 pub(crate) mod judge;
 pub(crate) mod link;
+pub(crate) mod origin;
 pub(crate) mod preview;
 pub(crate) mod rejudge;
 pub(crate) mod request_keys;

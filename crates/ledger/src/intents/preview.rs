@@ -23,6 +23,7 @@ use crate::command::preview::{EndReading, KeepRows, Reading};
 use crate::credential::{current, principal_who};
 use crate::event::Event;
 use crate::event::parts::Judgement;
+use crate::intents::exclusions::{Involved, replace_rule};
 use crate::intents::judge::{approval_digest, by_policy, judge_again, policy_in_force};
 use crate::people::kind::KindOf;
 use crate::people::standing_use::{self, Cover};
@@ -276,6 +277,7 @@ pub(crate) fn end(
 struct Judged {
     decision: Decision,
     rule: policy::ApprovalRule,
+    involved: Option<Involved>,
 }
 
 impl Judged {
@@ -313,7 +315,10 @@ impl Judged {
             rate_limit_ends_at: None,
             grounds: judged.grounds,
         };
-        Ok(Ok(Self { decision, rule: judged.approvals }))
+        let decisions = (&content.decision, &decision);
+        let (rule, involved) =
+            replace_rule(ledger, (namespace, head), decisions, judged.approvals, None)?;
+        Ok(Ok(Self { decision, rule, involved }))
     }
 
     /// Nothing could be read: people decide, and see the reason.
@@ -325,7 +330,11 @@ impl Judged {
         let message = alloc::format!("What it would change could not be read at its target: {why}");
         decision.reasons.push(reason(UNREADABLE, message));
         decision.rows = None;
-        Self { decision, rule: head.approval.rule.clone() }
+        Self {
+            decision,
+            rule: head.approval.rule.clone(),
+            involved: head.approval.involved.clone(),
+        }
     }
 
     /// Rows that differ from those that people have seen make another revision without votes.
@@ -365,8 +374,13 @@ impl Judged {
         if digest != before {
             // The first one that people could vote for is the first there is.
             let digests = head.approval.digests.saturating_add(u32::from(!is_first));
-            changed.approval =
-                ApprovalState { rule: self.rule, votes: Vec::new(), digest, digests };
+            changed.approval = ApprovalState {
+                rule: self.rule,
+                votes: Vec::new(),
+                digest,
+                digests,
+                involved: self.involved,
+            };
         }
         Event::RowsRead {
             intent: head.id,

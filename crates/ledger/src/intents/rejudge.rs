@@ -8,6 +8,8 @@ use types::{NamespaceId, Outcome, Phase, Stamp};
 
 use crate::admin::settings;
 use crate::event::Event;
+use crate::identities::Vote;
+use crate::intents::exclusions::replace_rule;
 use crate::intents::judge::{Judged, judge_again, policy_in_force};
 use crate::intents::preview;
 use crate::query::state;
@@ -77,6 +79,7 @@ pub(crate) fn judged_by_changed_policy(
     }
     let rule = judged.approvals.clone();
     let decision = Decision { destination, ..decision(judged, stamp, facts, standing) };
+    let rule = replace_rule(ledger, (namespace, head), (standing, &decision), rule, None)?;
     let has_other_lookups = decision.lookups() != standing.lookups();
     let mut done = verdict::ask_again(namespace, (head, &content), decision, rule);
     done.events.extend(verdict::evidence(head.id, Some(facts).filter(|_| has_other_lookups)));
@@ -104,13 +107,21 @@ fn decision(judged: Judged, stamp: Stamp, facts: &Facts, standing: &Decision) ->
     }
 }
 
-/// A more severe outcome, more people, or other groups than before.
+/// A more severe outcome, more people, other groups, or new demands on the approvals.
 fn is_stricter(judged: &Judged, head: &Head, standing: &Decision) -> bool {
     let (now, before): (&ApprovalRule, _) = (&judged.approvals, &head.approval.rule);
     judged.outcome > standing.outcome
         || now.count > before.count
         || (now.all_of != before.all_of && !now.all_of.is_empty())
         || has_other_groups(judged, head)
+        || (now.excludes_revisers && !before.excludes_revisers && head.revised.is_some())
+        || (now.requires_digest && !before.requires_digest && may_lack_digest(head))
+}
+
+/// Whether an approval without the digest has been given, or could still be given.
+fn may_lack_digest(head: &Head) -> bool {
+    let is_named = |vote: &Vote| vote.origin.is_some_and(|origin| origin.named_digest);
+    head.phase == Phase::Held || !head.approval.votes.iter().all(is_named)
 }
 
 /// A group that no rule names any more may be gone, and nobody could approve.

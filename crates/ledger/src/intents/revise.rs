@@ -6,8 +6,9 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use policy::{ApprovalRule, Facts};
 use types::limits::REVISIONS_MAX;
-use types::{NamespaceId, Outcome, Phase, Reason, Role, Stamp};
+use types::{Digest, NamespaceId, Outcome, Phase, Reason, Role, Stamp};
 
 use crate::admin::settings;
 use crate::admin::unknown_time::mind_unknown_windows;
@@ -17,6 +18,7 @@ use crate::credential::principal_who;
 use crate::event::Event;
 use crate::event::intent::{OpenEvent, Revision};
 use crate::intents::approve::check_digest;
+use crate::intents::exclusions::{Involved, replace_rule};
 use crate::intents::expired::too_late;
 use crate::intents::judge::{Judged, approval_digest, judge_revision, policy_in_force};
 use crate::intents::preview;
@@ -72,27 +74,24 @@ pub(crate) fn revise(
     }
     let serving = settings::serving(ledger, namespace, &proposal.destination)?;
     let reads_rows = preview::comes_first(serving.as_deref(), Outcome::Hold, facts);
+    let standing = before.decision.clone();
     let content = Content {
         proposal,
-        decision: Decision {
-            outcome: Outcome::Hold,
-            reasons: reasons(core::mem::take(&mut judged.reasons), reads_rows),
-            policy_version: judged.policy_version,
-            policy_digest: judged.policy_digest,
-            rules_digest: facts.rules_digest,
-            at: stamp.time,
-            destination: serving.map(|destination| destination.digest),
-            rows: None,
-            rate_limit_ends_at: None,
-            grounds: judged.grounds.take(),
-        },
+        decision: decision(
+            &mut judged,
+            (stamp, facts),
+            serving.map(|found| found.digest),
+            reads_rows,
+        ),
         risk: facts.risk.clone(),
         record_count: facts.record_count,
         counted: how_counted(ledger, facts)?,
         environment: facts.environment.clone(),
         ..before
     };
-    let head = next_head(namespace, head, &content, &judged);
+    let (decisions, rule) = ((&standing, &content.decision), judged.approvals.clone());
+    let rule = replace_rule(ledger, (namespace, &head), decisions, rule, Some(person.id))?;
+    let head = next_head(namespace, head, (&content, &judged), rule);
     let reply = Reply::Revised(OpenIntent::of(&head));
     let (payload, reason) = (command.payload.clone(), command.reason.clone());
     let (windows, by, name, credential) = (judged.windows, person.id, person.name, key.id);
@@ -116,6 +115,27 @@ fn fault(head: &Head, before: &Content, judged: &Judged) -> Option<RevisionFault
     judged.duplicate.as_ref().map(|of| RevisionFault::Duplicate(of.first))
 }
 
+/// A revised intent is held, whatever policy says of it.
+fn decision(
+    judged: &mut Judged,
+    (stamp, facts): (Stamp, &Facts),
+    destination: Option<Digest>,
+    reads_rows: bool,
+) -> Decision {
+    Decision {
+        outcome: Outcome::Hold,
+        reasons: reasons(core::mem::take(&mut judged.reasons), reads_rows),
+        policy_version: judged.policy_version,
+        policy_digest: judged.policy_digest,
+        rules_digest: facts.rules_digest,
+        at: stamp.time,
+        destination,
+        rows: None,
+        rate_limit_ends_at: None,
+        grounds: judged.grounds.take(),
+    }
+}
+
 /// The reasons of policy that hold it, then those of the ledger, then those that would allow it.
 fn reasons(mut reasons: Vec<Reason>, reads_rows: bool) -> Vec<Reason> {
     reasons.push(preview::revised());
@@ -124,12 +144,18 @@ fn reasons(mut reasons: Vec<Reason>, reads_rows: bool) -> Vec<Reason> {
     reasons
 }
 
-fn next_head(namespace: NamespaceId, head: Head, content: &Content, judged: &Judged) -> Head {
+fn next_head(
+    namespace: NamespaceId,
+    head: Head,
+    (content, judged): (&Content, &Judged),
+    (rule, involved): (ApprovalRule, Option<Involved>),
+) -> Head {
     let mut next = Head {
         revision: head.revision.saturating_add(1),
         revised: Some(head.revised.unwrap_or(0).saturating_add(1)),
         approval: ApprovalState {
-            rule: judged.approvals.clone(),
+            rule,
+            involved,
             votes: Vec::new(),
             digest: head.approval.digest,
             digests: head.approval.digests.saturating_add(1),

@@ -9,6 +9,7 @@ use policy::Facts;
 use types::{AgentId, DelegationId, Digest, IntentId, KeyId, LogTime, Role, Salt, StandingId};
 
 use crate::identities::Identities;
+use crate::intents::origin::VoteChannel;
 use crate::people::rows::{GroupRow, Identity, StandingLimits};
 
 /// See [`crate::Command::DecideMany`].
@@ -29,6 +30,12 @@ pub struct DecideMany {
     /// See [`Identities::same`].
     #[n(4)]
     pub same: Vec<AgentId>,
+    /// The channel that the client stated; from feature level 11 on.
+    #[n(5)]
+    pub channel: Option<VoteChannel>,
+    /// The rejection asks the agent for changes; from feature level 11 on.
+    #[n(6)]
+    pub requests_changes: Option<bool>,
 }
 
 /// One intent of a decision.

@@ -19,6 +19,7 @@ use crate::event::Event;
 use crate::identities::Identities;
 use crate::intents::approve::{Voter, cast};
 use crate::intents::end::reject_as;
+use crate::intents::origin::VoteChannel;
 use crate::people::commands::{DecideInSlack, DecideMany, Selected};
 use crate::people::events::{Actor, PeopleEvent};
 use crate::people::refusals::PeopleRefusal;
@@ -39,6 +40,8 @@ struct Verdict<'v> {
     reason: Option<&'v String>,
     on_behalf_of: Option<&'v String>,
     same: &'v [AgentId],
+    channel: Option<VoteChannel>,
+    requests_changes: Option<bool>,
 }
 
 /// Approves or rejects every intent of a list.
@@ -61,6 +64,8 @@ pub(crate) fn decide(
         approves: command.approves,
         reason: command.reason.as_ref(),
         on_behalf_of: command.on_behalf_of.as_ref(),
+        channel: command.channel,
+        requests_changes: command.requests_changes,
         same: &command.same,
     };
     let (mut counted, mut changed) = (Vec::new(), Vec::new());
@@ -167,6 +172,8 @@ pub(crate) fn in_slack(
         approves: command.approves,
         reason: command.reason.as_ref(),
         on_behalf_of: None,
+        channel: None,
+        requests_changes: None,
         same: &command.same,
     };
     let mut done =
@@ -189,7 +196,8 @@ impl Verdict<'_> {
         let (intent, digest, reason) =
             (selected.intent, Some(selected.digest), self.reason.cloned());
         if !self.approves {
-            let reject = Reject { intent, digest, reason, guard: None };
+            let Self { channel, requests_changes, .. } = *self;
+            let reject = Reject { intent, digest, reason, guard: None, channel, requests_changes };
             return reject_as(ledger, stamp, namespace, &self.voter, &reject);
         }
         let approve = Approve {
@@ -199,6 +207,7 @@ impl Verdict<'_> {
             reason,
             guard: None,
             on_behalf_of: self.on_behalf_of.cloned(),
+            channel: self.channel,
             who: Some(Identities { same: self.same.to_vec(), asked: selected.asked }),
         };
         cast(ledger, stamp, namespace, &self.voter, (&approve, pending))

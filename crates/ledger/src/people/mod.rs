@@ -7,7 +7,7 @@ pub(crate) mod escalation;
 pub(crate) mod events;
 mod grants;
 pub(crate) mod groups;
-mod keys;
+pub(crate) mod keys;
 pub(crate) mod kind;
 pub(crate) mod many;
 pub(crate) mod queries;

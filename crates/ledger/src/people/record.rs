@@ -30,6 +30,9 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         event: &PeopleEvent,
     ) -> Result<(), Fault> {
+        if let PeopleEvent::GroupChanged(ChangeGroup::Set(row), by) = event {
+            self.put_group(namespace, row, by.id)?;
+        }
         let entry = match self.grant_rows(namespace, event) {
             Some(entry) => Some(entry),
             None => self.other_rows(stamp, namespace, event)?,
@@ -50,7 +53,6 @@ impl<R: Read> Recorder<R> {
     fn grant_rows(&mut self, namespace: NamespaceId, event: &PeopleEvent) -> Option<Entry> {
         let (leaf, by) = match event {
             PeopleEvent::GroupChanged(ChangeGroup::Set(row), by) => {
-                self.ledger.put_encoded(group_key(namespace, &row.name), row);
                 (LeafPeople::GroupSet(row.clone()), by)
             }
             PeopleEvent::GroupChanged(ChangeGroup::Remove(name), by) => {

@@ -6,6 +6,8 @@ use minicbor::{Decode, Encode};
 use types::limits::{GRANTS_MAX, GRANTS_OF_ONE_MAX, GROUPS_MAX};
 use types::{AgentId, IntentId};
 
+use crate::intents::exclusions::Exclusion;
+
 /// See [`crate::Refusal::People`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, thiserror::Error)]
 pub enum PeopleRefusal {
@@ -52,6 +54,24 @@ pub enum PeopleRefusal {
     #[n(9)]
     #[error("a newer token of this subject has another role or other groups; get a new token")]
     Superseded,
+    /// The voter, or their delegator, has changed the intent or what it needs.
+    #[n(20)]
+    #[error("you {1}; ask another reviewer to decide {0}")]
+    Excluded(#[n(0)] IntentId, #[n(1)] Exclusion),
+    /// The node has found that somebody who may not approve the intent is behind the vote.
+    #[n(21)]
+    #[error(
+        "you, or whoever made your key, asked for this intent or changed it or its approvers; ask \
+         another reviewer to decide {0}"
+    )]
+    Involved(#[n(0)] IntentId),
+    /// Policy wants every approval to name the digest.
+    #[n(22)]
+    #[error(
+        "policy requires that an approval names what it approves; read {0} and send its \
+         `approval_digest` as `digest`"
+    )]
+    DigestRequired(#[n(0)] IntentId),
 }
 
 impl PeopleRefusal {

@@ -15,7 +15,7 @@ use crate::command::Envelope;
 use crate::credential::principal_who;
 use crate::event::Event;
 use crate::identities::Identities;
-use crate::intents::approve::{asked_for_it, check_digest, is_same_person};
+use crate::intents::approve::{check_digest, check_independent, is_same_person};
 use crate::intents::judge::policy_in_force;
 use crate::intents::preview;
 use crate::people::commands::{ChangeStanding, NewStanding};
@@ -185,9 +185,7 @@ fn approve(
         let why = "it was revised, rejected or redacted since; create another from a newer intent";
         return Err(PeopleRefusal::NotCoverable(like.id, why.into()).into());
     }
-    if who.asked || asked_for_it(ledger, namespace, &like, person, *key)? {
-        return Err(Refusal::SelfApproval { id: like.id }.into());
-    }
+    check_independent(ledger, (namespace, &like), (person, *key), who.asked)?;
     let mut roster = Roster::new(ledger, namespace);
     let ballot = Ballot { rule: &row.rule, since: None, votes: &row.votes };
     let mut tally = roster.tally(ballot)?;

@@ -81,6 +81,7 @@ impl<R: Read> Recorder<R> {
             credential: vote.credential,
             reason: commit_reason(&content.salt, reason.as_ref()),
             owner: vote.owner.as_ref().map(|owner| content.salt.commit(owner.as_bytes())),
+            origin: vote.origin,
         };
         let detail = LeafDetail {
             actor_name: Some(vote.shown_name().into()),
@@ -122,7 +123,7 @@ impl<R: Read> Recorder<R> {
         self.tell(stamp, namespace, &head, *phase, &Attribution::by(decided))?;
         self.change_phase(stamp, namespace, head, *phase)?;
         let reason = commit_reason(&content.salt, decided.reason.as_ref());
-        let body = LeafBody::Ended { phase: *phase, reason };
+        let body = LeafBody::Ended { phase: *phase, reason, rejection: decided.rejection };
         self.leaf(stamp, namespace, decided.by, Some(*intent), body, &detail_of(decided))
     }
 

@@ -1,5 +1,6 @@
 //! Durable rows. Fields are added with new numbers, never renumbered; golden tests hold the form.
 
+mod approval;
 pub(crate) mod audit;
 pub(crate) mod breaker;
 pub(crate) mod cluster;
@@ -18,7 +19,6 @@ use alloc::vec::Vec;
 
 use minicbor::bytes::ByteSlice;
 use minicbor::{Decode, Encode};
-use policy::ApprovalRule;
 use types::ids::ExecutionId;
 use types::{
     AgentId, AgentStatus, Digest, Effect, IntentId, KeyId, LogIndex, LogTime, NamespaceId, Outcome,
@@ -27,6 +27,7 @@ use types::{
 
 use crate::identities::{Vote, is_zero};
 use crate::people::rows::Identity;
+pub use crate::rows::approval::{ApprovalState, Decided};
 use crate::rows::link::{Factor, LinkMark};
 pub use crate::rows::namespace::NamespaceRow;
 pub(crate) use crate::rows::requests::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, StoredAnswer};
@@ -130,7 +131,17 @@ impl AgentRow {
     pub(crate) fn vote(&self, credential: KeyId, at: LogTime) -> Vote {
         let Self { id: agent, name, owner, changes, .. } = self;
         let (agent, name, owner, changes) = (*agent, name.clone(), owner.clone(), *changes);
-        Vote { agent, name, credential, owner, at, factor: None, changes, delegated: None }
+        Vote {
+            agent,
+            name,
+            credential,
+            owner,
+            at,
+            factor: None,
+            changes,
+            delegated: None,
+            origin: None,
+        }
     }
 
     /// Whether it is an active admin of its namespace.
@@ -252,40 +263,6 @@ impl Head {
     pub fn may_be_undone_by(&self, person: &AgentRow) -> bool {
         self.agent == person.id || person.role.may_decide()
     }
-}
-
-/// The approval of one intent.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct ApprovalState {
-    /// How many approvals are needed, and of whom.
-    #[n(0)]
-    pub rule: ApprovalRule,
-    /// The distinct people who approved the present digest.
-    #[n(1)]
-    pub votes: Vec<Vote>,
-    /// The digest that they approve.
-    #[n(2)]
-    pub digest: Digest,
-    /// How many digests there have been since it was held; above 1 a vote must name one.
-    #[n(3)]
-    pub digests: u32,
-}
-
-/// How an intent was decided.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Decided {
-    /// When.
-    #[n(0)]
-    pub at: LogTime,
-    /// By whom; `None` for policy and time.
-    #[n(1)]
-    pub by: Option<AgentId>,
-    /// The name at that time, or `system`.
-    #[n(2)]
-    pub name: String,
-    /// Their reason.
-    #[n(3)]
-    pub reason: Option<String>,
 }
 
 /// The proposal and its judgement, one row per revision. Only a change of policy rewrites the

@@ -12,6 +12,7 @@ use policy::{ApprovalRule, Facts, PolicySet, RuleKind};
 use types::{IntentId, NamespaceId, Outcome, Reason, Stamp};
 
 use crate::event::Event;
+use crate::intents::exclusions::Involved;
 use crate::intents::judge::{Judged, approval_digest, policy_head};
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -93,7 +94,7 @@ pub(crate) fn at_last_vote(
     let mut decision = Decision { at: stamp.time, ..content.decision.clone() };
     check::show(objections, &mut grounds, (&mut decision.outcome, &mut decision.reasons));
     decision.grounds = Some(grounds);
-    let rule = head.approval.rule.clone();
+    let rule = (head.approval.rule.clone(), head.approval.involved.clone());
     Ok(LastVote::AsksAgain(ask_again(namespace, (head, &content), decision, rule)))
 }
 
@@ -102,11 +103,11 @@ pub(crate) fn ask_again(
     namespace: NamespaceId,
     (head, content): (&Head, &Content),
     decision: Decision,
-    rule: ApprovalRule,
+    (rule, involved): (ApprovalRule, Option<Involved>),
 ) -> Transition {
     let (digest, digests) = (head.approval.digest, head.approval.digests.saturating_add(1));
     let mut changed = head.clone();
-    changed.approval = ApprovalState { rule, votes: Vec::new(), digest, digests };
+    changed.approval = ApprovalState { rule, votes: Vec::new(), digest, digests, involved };
     let digest = approval_digest(namespace, &changed, content, &decision);
     let approval = ApprovalState { digest, ..changed.approval };
     let (intent, decision) = (head.id, Box::new(decision));

@@ -73,6 +73,10 @@ pub(crate) struct Intent {
     rules: String,
     /// In the words of whoever rejected or cancelled it.
     remark: String,
+    /// Whether the reviewer who rejected it asks for a corrected call.
+    changes_requested: bool,
+    /// What a reviewer said of an equal call. A model that was not waiting learns it only so.
+    earlier_rejection: String,
     changed_nothing: bool,
 }
 
@@ -96,18 +100,20 @@ impl Intent {
             expires_at: text("expires_at").unwrap_or_default(),
             rules: rules(body),
             remark: remark.map(|remark| format!(" ({remark:?})")).unwrap_or_default(),
+            changes_requested: body["changes_requested"] == true,
+            earlier_rejection: earlier_rejection(&body["rejected_before"]).unwrap_or_default(),
             changed_nothing: body["effect"] == "none",
         }
     }
 
     /// Its state for a model. While it is pending, the caller adds how to learn more.
     pub(crate) fn described(&self) -> String {
-        let Self { id, rules, remark, expires_at, .. } = self;
+        let Self { id, rules, remark, expires_at, earlier_rejection, .. } = self;
         let stop = "Nothing was done. Do not repeat the call or work around it; tell the user.";
         match self.phase {
             Phase::Held => format!(
                 "Held for a person's approval as {id}, until {expires_at}: {rules}. \
-                 Nothing was done."
+                 Nothing was done.{earlier_rejection}"
             ),
             Phase::Allowed => {
                 let why = self.held_back.as_ref().map(|why| format!(" ({why})"));
@@ -124,6 +130,10 @@ impl Intent {
                 "Blocked by policy as {id}: {rules}. Nothing was done. Do not repeat the call or \
                  work around it. If a reason says how to correct the arguments, make a corrected \
                  call; otherwise tell the user."
+            ),
+            Phase::Rejected if self.changes_requested => format!(
+                "A reviewer requested changes to {id}{remark}. Nothing was done. Make a new call \
+                 with these changes; do not repeat this one unchanged."
             ),
             Phase::Rejected => format!("A reviewer rejected {id}{remark}. {stop}"),
             Phase::Cancelled => format!("The call {id} was cancelled{remark}. {stop}"),
@@ -168,6 +178,19 @@ pub(crate) fn not_asked(error: &Error) -> String {
 pub(crate) fn is_intent_id(text: &str) -> bool {
     let digits = text.strip_prefix("int_").unwrap_or_default();
     digits.len() == 16 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
+}
+
+fn earlier_rejection(before: &Value) -> Option<String> {
+    let id = before["intent"].as_str()?;
+    let remark = before["reason"].as_str().map(|text| format!(" ({text:?})")).unwrap_or_default();
+    Some(if before["changes_requested"] == true {
+        format!(
+            " A reviewer requested changes to an equal call, {id}{remark}. Make a new call with \
+             these changes."
+        )
+    } else {
+        format!(" A reviewer rejected an equal call, {id}{remark}.")
+    })
 }
 
 fn rules(body: &Value) -> String {

@@ -38,7 +38,8 @@ pub fn beyond_groups(
 ) -> Vec<Problem> {
     let alone = told_of(set, |rule| match &rule.kind {
         RuleKind::RequireApprovals(rule) if !rule.all_of.is_empty() => {
-            objection(&ApprovalRule { count: rule.count, all_of: rule.all_of.clone() })
+            let (count, all_of) = (rule.count, rule.all_of.clone());
+            objection(&ApprovalRule { count, all_of, ..ApprovalRule::default() })
         }
         _ => None,
     });

@@ -30,6 +30,7 @@ pub use node::plain_yaml;
 pub(crate) use node::{Node, position, read as read_tree};
 pub use problem::{Problem, distance, nearest};
 pub(crate) use report::{Fields, Report};
+pub use together::reviser_notes;
 
 use crate::conditions::Declarations;
 use crate::set::{Document, PolicySet, RuleList};

@@ -17,6 +17,8 @@ use crate::set::{PolicySet, Rule, RuleList};
 const PLACES_SHOWN: usize = 3;
 const LATE: &str = "nobody can meet this rule in time: it needs an escalation that begins only \
                     after `expires_after`; shorten `after`, or lengthen `expires_after`";
+const REVISER: &str = "a reviewer who revises the payload still counts as one of these approvers; \
+                       add `reviser_may_approve: false`, or `true` if that is intended";
 
 /// A list of rules, and the intents that it applies to.
 #[derive(Clone, Copy)]
@@ -34,7 +36,7 @@ pub(super) fn unmet_together(
     set: &PolicySet,
     mut objection: impl FnMut(&ApprovalRule) -> Option<String>,
 ) -> Vec<Problem> {
-    let scopes = scopes(set);
+    let scopes = scopes(set, counts);
     if !scopes.iter().flat_map(|scope| scope.list.all()).any(has_groups) {
         return Vec::new();
     }
@@ -73,8 +75,35 @@ pub(super) fn unmet_together(
     found
 }
 
-/// The lists that say who approves, or until when.
-fn scopes(set: &PolicySet) -> Vec<Scope<'_>> {
+/// A note for each rule that asks for a group or for several people, unless `reviser_may_approve`
+/// is written for every intent that the rule applies to.
+#[must_use]
+pub fn reviser_notes(set: &PolicySet) -> Vec<Problem> {
+    let is_choice = |rule: &Rule| matches!(rule.kind, RuleKind::ReviserMayApprove(_));
+    let needs_several = |rule: &&Rule| {
+        has_groups(rule) || matches!(&rule.kind, RuleKind::RequireApprovals(one) if one.count > 1)
+    };
+    let choosing = scopes(set, is_choice);
+    let mut places = BTreeSet::new();
+    for scope in scopes(set, counts) {
+        let overlays = scope.list.environments.iter().map(|one| Some(one.name.as_str()));
+        for environment in [None].into_iter().chain(overlays) {
+            let mut others = choosing.iter().filter(|other| other.includes(&scope));
+            if !others.any(|other| in_force(other.list, environment).iter().any(is_choice)) {
+                let rules = in_force(scope.list, environment).iter().filter(needs_several);
+                places.extend(rules.map(|rule| (scope.list.document, rule.line)));
+            }
+        }
+    }
+    let note = |(document, line)| {
+        let file = set.place(document, line).file;
+        Problem { file, line, column: 1, message: REVISER.into(), nearest: None }
+    };
+    places.into_iter().map(note).collect()
+}
+
+/// The lists that have a wanted rule.
+fn scopes(set: &PolicySet, is_wanted: impl Fn(&Rule) -> bool) -> Vec<Scope<'_>> {
     let gates = set.gates.iter().map(|gate| Scope {
         list: &gate.rules,
         resource: Some(&gate.resource),
@@ -104,7 +133,7 @@ fn scopes(set: &PolicySet) -> Vec<Scope<'_>> {
         .chain(entries)
         .chain(named)
         .chain(default)
-        .filter(|scope| scope.list.all().any(counts))
+        .filter(|scope| scope.list.all().any(&is_wanted))
         .collect()
 }
 
@@ -135,7 +164,7 @@ fn in_force<'s>(list: &'s RuleList, environment: Option<&str>) -> &'s [Rule] {
 
 /// What these rules ask for together, and after how long the intent expires.
 fn merged<'s>(rules: impl Iterator<Item = &'s Rule>) -> (ApprovalRule, u64) {
-    let (mut merged, mut expires_ms) = (ApprovalRule { count: 1, all_of: Vec::new() }, u64::MAX);
+    let (mut merged, mut expires_ms) = (ApprovalRule::default(), u64::MAX);
     for rule in rules {
         match &rule.kind {
             RuleKind::RequireApprovals(needed) => merged.add(needed.count, &needed.all_of),

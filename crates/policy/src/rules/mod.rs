@@ -52,6 +52,7 @@ pub use require_approval_if_clears::RequireApprovalIfClears;
 pub use require_approval_if_template_error::RequireApprovalIfTemplateError;
 pub use require_approval_over::RequireApprovalOver;
 pub use require_approvals::RequireApprovals;
+use require_approvals::{REQUIRE_DIGEST, REVISER_MAY_APPROVE};
 pub use require_profile::RequireProfile;
 pub(crate) use result::RuleResult;
 pub use threshold::Threshold;
@@ -133,6 +134,12 @@ pub enum RuleKind {
     /// Card numbers, account numbers and keys must not occur.
     #[n(21)]
     BlockIfPii(#[n(0)] BlockIfPii),
+    /// Whether a person who revised an intent may approve it; from feature level 11 on.
+    #[n(22)]
+    ReviserMayApprove(#[n(0)] bool),
+    /// Whether every approval must name the digest; from feature level 11 on.
+    #[n(23)]
+    RequireDigest(#[n(0)] bool),
 }
 
 impl RuleKind {
@@ -163,6 +170,8 @@ impl RuleKind {
             Self::HoldDuring(_) => HoldDuring::KEY,
             Self::AllowedRecipients(_) => AllowedRecipients::KEY,
             Self::BlockIfPii(_) => BlockIfPii::KEY,
+            Self::ReviserMayApprove(_) => REVISER_MAY_APPROVE,
+            Self::RequireDigest(_) => REQUIRE_DIGEST,
         }
     }
 
@@ -180,6 +189,7 @@ impl RuleKind {
             | Self::HoldDuring(_)
             | Self::AllowedRecipients(_)
             | Self::BlockIfPii(_) => 8,
+            Self::ReviserMayApprove(_) | Self::RequireDigest(_) => 11,
             _ => 1,
         }
     }
@@ -216,7 +226,9 @@ impl RuleKind {
             | Self::Order(_)
             | Self::HoldDuring(_)
             | Self::AllowedRecipients(_)
-            | Self::BlockIfPii(_) => None,
+            | Self::BlockIfPii(_)
+            | Self::ReviserMayApprove(_)
+            | Self::RequireDigest(_) => None,
         }
     }
 
@@ -279,7 +291,13 @@ impl RuleKind {
                 | Self::RequireApprovalIfChangesOver(_),
                 Finding::Found(found),
             ) => Ok(Some(RuleResult::found(Outcome::Hold, found))),
-            (Self::RequireApprovals(_) | Self::ExpiresAfter(_), Finding::Silent) => Ok(None),
+            (
+                Self::RequireApprovals(_)
+                | Self::ExpiresAfter(_)
+                | Self::ReviserMayApprove(_)
+                | Self::RequireDigest(_),
+                Finding::Silent,
+            ) => Ok(None),
             (
                 Self::Destinations(_)
                 | Self::AllowedTypes(_)

@@ -5,6 +5,7 @@
 
 use super::block_if_terms::FoldedTerms;
 use super::field_checks::Patterns;
+use super::require_approvals::{REQUIRE_DIGEST, REVISER_MAY_APPROVE};
 use super::{
     AllowedRecipients, AllowedTypes, AutoApproveUnder, BlockIfPii, BlockIfTerms, Destinations,
     ExpiresAfter, FieldChecks, HoldDuring, IdempotencyKey, RateLimits, RequireApproval,
@@ -90,6 +91,8 @@ impl Prepared {
                 RuleKind::RequireApproval(_)
                 | RuleKind::RequireApprovals(_)
                 | RuleKind::ExpiresAfter(_)
+                | RuleKind::ReviserMayApprove(_)
+                | RuleKind::RequireDigest(_)
                 | RuleKind::RateLimits(_),
                 _,
             ) => Finding::Silent,
@@ -104,7 +107,7 @@ impl Prepared {
 }
 
 /// Every rule that documents may use, for error messages too.
-pub(crate) const RULE_KEYS: [&str; 24] = [
+pub(crate) const RULE_KEYS: [&str; 26] = [
     RequireApprovalOver::KEY,
     AutoApproveUnder::KEY,
     RequireApproval::KEY,
@@ -129,6 +132,8 @@ pub(crate) const RULE_KEYS: [&str; 24] = [
     HoldDuring::KEY,
     AllowedRecipients::KEY,
     BlockIfPii::KEY,
+    REVISER_MAY_APPROVE,
+    REQUIRE_DIGEST,
 ];
 
 /// Reads one rule without expressions. `None` where the report says why, or where the rule is
@@ -173,6 +178,8 @@ pub(crate) fn parse_rule(
             AllowedRecipients::parse(node, report).map(RuleKind::AllowedRecipients)
         }
         BlockIfPii::KEY => BlockIfPii::parse(node, report).map(RuleKind::BlockIfPii),
+        REVISER_MAY_APPROVE => report.flag(node).map(RuleKind::ReviserMayApprove),
+        REQUIRE_DIGEST => report.flag(node).map(RuleKind::RequireDigest),
         _ => None,
     }
 }

@@ -2,13 +2,17 @@
 //! group: `{all_of: [{group: security, count: 2, escalate: {after: 4h, to: leads}}]}`.
 //!
 //! Everything that matched counts ([`crate::ApprovalRule::add`]). It never holds by itself, and no
-//! form of it approves anything when time runs out.
+//! form of it approves anything when time runs out. Two flags go with it: `reviser_may_approve` and
+//! `require_digest`. Of several that matched, the strictest counts.
 
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 
 use crate::approvals::GroupNeed;
+
+pub(super) const REVISER_MAY_APPROVE: &str = "reviser_may_approve";
+pub(super) const REQUIRE_DIGEST: &str = "require_digest";
 
 /// The rule.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -243,6 +247,25 @@ mod tests {
             assert!(judgement.reasons.iter().all(|reason| reason.rule != "require_approvals"));
         }
         assert_eq!(Ask::under(&cases[0].0).finding(&cases[0].0), Finding::Silent);
+    }
+
+    #[test]
+    fn the_strictest_of_the_flags_counts_and_none_holds() {
+        let cases = [
+            ("require_approvals: 2", (false, false)),
+            ("reviser_may_approve: true", (false, false)),
+            ("reviser_may_approve: false", (true, false)),
+            ("{reviser_may_approve: false}, {reviser_may_approve: true}", (true, false)),
+            ("require_digest: false", (false, false)),
+            ("{require_digest: true}, {require_digest: false}", (false, true)),
+        ];
+        for (rules, expected) in cases {
+            let engine = gate(rules);
+            let judgement = Ask::under(&engine).judged(&engine);
+            let rule = judgement.approvals;
+            assert_eq!((rule.excludes_revisers, rule.requires_digest), expected, "{rules}");
+            assert_eq!(judgement.outcome, Allow, "{rules}");
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use policy::{PolicySet, Problem, beyond_people};
+use policy::{PolicySet, Problem, beyond_people, reviser_notes};
 use serde_json::{Value, json};
 
 use crate::files;
@@ -86,6 +86,8 @@ fn look(args: &LintArgs) -> Result<LintReport, Failure> {
         match compiled {
             Ok(mut compiled) => {
                 found.warnings.append(&mut compiled.warnings);
+                let notes = reviser_notes(&compiled.set);
+                found.warnings.extend(notes.into_iter().map(|one| sources.placed(one)));
                 if let Some(people) = args.people {
                     let beyond = beyond_people(&compiled.set, people);
                     found.warnings.extend(beyond.into_iter().map(|one| sources.placed(one)));

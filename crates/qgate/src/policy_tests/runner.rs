@@ -117,7 +117,14 @@ impl<'a> Runner<'a> {
             Action::Reject(name) => {
                 let (intent, by) = (intent?, self.sandbox.principal(name, Role::Reviewer)?.id);
                 let digest = Some(self.head(intent)?.approval.digest);
-                let reject = Reject { intent, digest, reason: None, guard: None };
+                let reject = Reject {
+                    intent,
+                    digest,
+                    reason: None,
+                    guard: None,
+                    channel: None,
+                    requests_changes: None,
+                };
                 let reply = self.sandbox.send(Some(by), Command::Reject(reject))?;
                 self.observe(intent, &reply)?
             }
@@ -160,7 +167,10 @@ impl<'a> Runner<'a> {
         };
         let is_held = observed.state == State::Phase(Phase::Held);
         self.reached.add_applying(self.engine.set(), &facts, |kind| match kind {
-            RuleKind::RequireApprovals(_) | RuleKind::ExpiresAfter(_) => is_held,
+            RuleKind::RequireApprovals(_)
+            | RuleKind::ExpiresAfter(_)
+            | RuleKind::ReviserMayApprove(_)
+            | RuleKind::RequireDigest(_) => is_held,
             RuleKind::RequireProfile(_) => matches!(reply, Reply::Refused(Refusal::Profile(_))),
             _ => false,
         });
@@ -205,6 +215,7 @@ impl<'a> Runner<'a> {
                     guard: None,
                     on_behalf_of: None,
                     who: None,
+                    channel: None,
                 }))
             })?;
             match &reply {

@@ -102,6 +102,7 @@ impl Global {
         settings.key = self.key.clone().filter(|key| !key.is_empty());
         settings.idempotency_key.clone_from(&self.idempotency_key);
         settings.tls = self.tls();
+        settings.channel = Some("cli");
         settings
     }
 

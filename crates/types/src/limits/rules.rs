@@ -60,3 +60,8 @@ pub const BUDGET_KEYS_MAX: usize = 1_000;
 pub const BUDGET_VALUES_MAX: usize = 10_000;
 /// The largest amount of one intent in a budget, and the largest `max`.
 pub const BUDGET_AMOUNT_MAX: u64 = 1_000_000_000_000_000;
+/// Policy versions that are searched for the people who lowered a held intent's approval rule. If
+/// there were more since the intent was judged, its rule is not lowered.
+pub const LOWERING_VERSIONS_MAX: u64 = 256;
+/// Audit entries of an intent that are searched for revisers from before feature level 11.
+pub const REVISER_LEAVES_MAX: usize = 10_000;

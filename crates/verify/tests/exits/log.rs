@@ -87,6 +87,7 @@ pub(crate) fn approved(by: u64, votes: u32, digest: u8, owner: Option<u8>) -> St
         credential: KeyId(by),
         reason: None,
         owner: owner.map(|owner| Digest([owner; 32])),
+        origin: None,
     };
     step(HELD, Some(AgentId(by)), body)
 }
@@ -154,7 +155,11 @@ pub(crate) fn resolved(intent: IntentId) -> Step {
 }
 
 pub(crate) fn cancelled(intent: IntentId) -> Step {
-    step(intent, Some(AGENT), LeafBody::Ended { phase: Phase::Cancelled, reason: None })
+    step(
+        intent,
+        Some(AGENT),
+        LeafBody::Ended { phase: Phase::Cancelled, reason: None, rejection: None },
+    )
 }
 
 pub(crate) fn repeated(fingerprint: u8) -> Step {

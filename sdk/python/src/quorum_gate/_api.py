@@ -209,6 +209,14 @@ class Api:
         """Refuses a held intent."""
         return await self._act(intent_id, "reject", digest=digest, reason=reason)
 
+    async def request_changes(
+        self, intent_id: str, reason: str, *, digest: str | None = None
+    ) -> Intent:
+        """Refuses a held intent, and tells its agent what to change before it calls again."""
+        return await self._act(
+            intent_id, "reject", digest=digest, reason=reason, request_changes=True
+        )
+
     async def cancel(self, intent_id: str, *, reason: str | None = None) -> Intent:
         """Withdraws an intent that has not started."""
         return await self._act(intent_id, "cancel", reason=reason)

@@ -114,6 +114,17 @@ class Rejected(GateError):
     _next_for_model = "Nothing was written. Do not repeat this call or work around the decision."
 
 
+class ChangesRequested(Rejected):
+    """A reviewer refused the write as it is. `detail` says what to change."""
+
+    _what = "A reviewer requested changes"
+    _detail_chars_max = MESSAGES_CHARS_MAX
+    _next = "Nothing was written. Make a new call with these changes and a new key."
+    _next_for_model = (
+        "Nothing was written. Make a new call with these changes; do not repeat this one unchanged."
+    )
+
+
 class Cancelled(Rejected):
     """The intent was withdrawn, by its agent or a reviewer."""
 

@@ -55,8 +55,11 @@ class Intent:
         detail = ""
         if self.awaits_approval:
             detail = _messages(reason for reason in self.reasons if reason.outcome == "hold")
+            detail += _earlier_rejection(self.raw.get("rejected_before"))
         elif self.phase in ("held", "blocked"):
             kind, detail = errors.Blocked, _why_blocked(self.reasons)
+        if self.phase == "rejected" and self.raw.get("changes_requested"):
+            kind = errors.ChangesRequested
         if self.phase == "failed" and self.raw.get("effect") == "none":
             kind = errors.NotDone
         return self.explain(kind, detail or str(self.raw.get("block_reason") or ""))
@@ -64,6 +67,15 @@ class Intent:
     def explain(self, kind: type[GateError], detail: str) -> GateError:
         """An error of this kind that points to the intent."""
         return kind(detail, intent_id=self.id, url=self.url, reasons=self.reasons)
+
+
+def _earlier_rejection(before: Mapping[str, Any] | None) -> str:
+    """What a reviewer said of an equal call. A caller that was not waiting learns it only so."""
+    if not before:
+        return ""
+    verb = "requested changes to" if before.get("changes_requested") else "rejected"
+    reason = f": {before['reason']}" if before.get("reason") else ""
+    return f" (A reviewer {verb} an equal call, {before.get('intent')}{reason})"
 
 
 _ERRORS: dict[str, type[GateError]] = {

@@ -113,6 +113,15 @@ class Scenarios:
         assert "Rejected" in told and "wrong list" in told and "Nothing was written" in told
         assert crm.writes == []
 
+    def test_a_request_for_changes_is_text_for_the_model(self, crm):
+        def request(intent_id):
+            crm.dev.reviewer.request_changes(intent_id, "only the first two")
+
+        told = decided(crm, crm.agent(self.driver), contacts(3), request)
+        assert "requested changes" in told and "only the first two" in told
+        assert "Make a new call" in told
+        assert crm.writes == []
+
     def test_a_block_is_text_for_the_model(self, crm):
         told = crm.agent(self.driver).call({"records": [{"id": "confidential"}]})
         assert "Blocked by policy" in told and "Nothing was written" in told

@@ -32,7 +32,7 @@ fn of_decisions() -> Vec<LeafBody> {
     let windows = vec![DIGEST; WINDOWS];
     let lists = LeafLists { reasons: Vec::new(), windows: windows.clone() };
     let ended = [Phase::Rejected, Phase::Cancelled, Phase::Expired];
-    let ended = ended.map(|phase| LeafBody::Ended { phase, reason: SOME });
+    let ended = ended.map(|phase| LeafBody::Ended { phase, reason: SOME, rejection: None });
     let others = [
         LeafBody::Submitted {
             phase: Phase::Held,
@@ -73,6 +73,7 @@ fn of_decisions() -> Vec<LeafBody> {
             credential: KEY,
             reason: SOME,
             owner: SOME,
+            origin: None,
         },
         LeafBody::Allowed,
         LeafBody::PolicyChanged {

@@ -134,6 +134,7 @@ impl Scene {
             guard: None,
             on_behalf_of: None,
             who: None,
+            channel: None,
         };
         let reply = self.node.send(Some(self.person), Command::Approve(Box::new(approve)));
         assert_eq!(word(&reply), "approved");
@@ -377,7 +378,14 @@ fn however_an_intent_ended_nothing_of_it_is_left() {
         ("rejected", |scene| {
             let intent = scene.submit("phone", 2);
             let reason = Some(WORD.into());
-            let reject = ledger::Reject { intent, digest: None, reason, guard: None };
+            let reject = ledger::Reject {
+                intent,
+                digest: None,
+                reason,
+                guard: None,
+                channel: None,
+                requests_changes: None,
+            };
             scene.node.send(Some(scene.person), Command::Reject(reject));
             intent
         }),

@@ -84,9 +84,20 @@ fn commands(golden: &mut Golden, submit: &Submit) {
                 guard: None,
                 on_behalf_of: None,
                 who: None,
+                channel: None,
             })),
         ),
-        ("reject", Command::Reject(Reject { intent, digest, reason: reason.clone(), guard: None })),
+        (
+            "reject",
+            Command::Reject(Reject {
+                intent,
+                digest,
+                reason: reason.clone(),
+                guard: None,
+                channel: None,
+                requests_changes: None,
+            }),
+        ),
         ("cancel", Command::Cancel(Cancel { intent, reason, guard: None, withdraws: None })),
         (
             "register_agent",

@@ -42,6 +42,7 @@ fn commands(facts: &policy::Facts) -> Vec<(&'static str, Command)> {
             guard,
             on_behalf_of,
             who: None,
+            channel: None,
         }))
     };
     let token = Digest([6; 32]);
@@ -67,7 +68,17 @@ fn commands(facts: &policy::Facts) -> Vec<(&'static str, Command)> {
                 odd(NonceClaim::Unknown),
             ),
         ),
-        ("reject", Command::Reject(Reject { intent, digest, reason: None, guard: guard.clone() })),
+        (
+            "reject",
+            Command::Reject(Reject {
+                intent,
+                digest,
+                reason: None,
+                guard: guard.clone(),
+                channel: None,
+                requests_changes: None,
+            }),
+        ),
         (
             "cancel",
             Command::Cancel(Cancel { intent, reason: None, guard: guard.clone(), withdraws: None }),
@@ -91,6 +102,7 @@ fn commands(facts: &policy::Facts) -> Vec<(&'static str, Command)> {
                 reason,
                 guard,
                 who: None,
+                requests_changes: None,
             })),
         ),
     ]
@@ -120,6 +132,7 @@ fn history() -> (Node, policy::Facts) {
             reason: None,
             guard: Some(guard),
             who: None,
+            requests_changes: None,
         };
         // The second time it is refused, as a used link and as a used nonce.
         for _ in 0..2 {

@@ -173,6 +173,7 @@ fn run(steps: &[Step]) -> Node {
                     reason: None,
                     guard: None,
                     who: None,
+                    requests_changes: None,
                 };
                 node.send(None, Command::DecideByLink(Box::new(decide)));
             }

@@ -179,6 +179,7 @@ fn a_revoked_reviewer_does_not_count_even_if_an_edge_let_it_in() {
         guard: None,
         on_behalf_of: None,
         who: None,
+        channel: None,
     };
     let approve = node.envelope(Some(person), Command::Approve(Box::new(approve)));
     let replies = node.commit(&[revoke, approve]);

@@ -36,6 +36,7 @@ fn approve(intent: IntentId, guard: ReplayGuard) -> Command {
         guard: Some(guard),
         on_behalf_of: None,
         who: None,
+        channel: None,
     }))
 }
 
@@ -84,7 +85,14 @@ fn every_reason_is_given_in_order_and_leaves_the_intent_as_it_was() {
         (both, "nonce_unknown"),
     ];
     for (guard, expected) in cases {
-        let reject = Reject { intent: id, digest: None, reason: None, guard: Some(guard.clone()) };
+        let reject = Reject {
+            intent: id,
+            digest: None,
+            reason: None,
+            guard: Some(guard.clone()),
+            channel: None,
+            requests_changes: None,
+        };
         let cancel =
             Cancel { intent: id, reason: None, guard: Some(guard.clone()), withdraws: None };
         for command in [approve(id, guard), Command::Reject(reject), Command::Cancel(cancel)] {
@@ -118,6 +126,8 @@ fn a_refused_decision_uses_no_nonce_up() {
         digest: Some(Digest([1; 32])),
         reason: None,
         guard: Some(guard.clone()),
+        channel: None,
+        requests_changes: None,
     });
     assert_eq!(word(&node.send(Some(person), wrong)), "refused: DigestMismatch");
     assert_eq!(word(&node.send(Some(agent), approve(id, guard.clone()))), "refused: Role");
@@ -173,6 +183,7 @@ fn nobody_decides_for_a_principal_without_a_delegation() {
         guard: Some(with(nonce(&node, 8))),
         on_behalf_of: Some("cfo".into()),
         who: None,
+        channel: None,
     }));
     assert_eq!(word(&node.send(Some(person), command)), "refused: NoDelegation");
     let mut plain = with(nonce(&node, 8));

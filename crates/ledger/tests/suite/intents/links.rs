@@ -67,8 +67,16 @@ impl LedgerView {
         guard: Option<ReplayGuard>,
     ) -> Reply {
         let token = link.token_hash;
-        let command =
-            DecideByLink { token, approves, digest, facts: None, reason: None, guard, who: None };
+        let command = DecideByLink {
+            token,
+            approves,
+            digest,
+            facts: None,
+            reason: None,
+            guard,
+            who: None,
+            requests_changes: None,
+        };
         self.node.send(None, Command::DecideByLink(Box::new(command)))
     }
 
@@ -143,6 +151,7 @@ fn of_two_decisions_through_one_link_in_one_batch_the_first_counts() {
             reason,
             guard,
             who: None,
+            requests_changes: None,
         }))
     };
     let race = [false, true].map(|approves| world.node.envelope(None, command(approves)));
@@ -248,7 +257,16 @@ fn a_link_of_one_namespace_is_unknown_in_another() {
     assert_eq!(link.namespace, NS);
     let (token, approves) = (link.token_hash, true);
     let (digest, facts, reason, guard) = (None, None, None, None);
-    let command = DecideByLink { token, approves, digest, facts, reason, guard, who: None };
+    let command = DecideByLink {
+        token,
+        approves,
+        digest,
+        facts,
+        reason,
+        guard,
+        who: None,
+        requests_changes: None,
+    };
     let mut envelope = world.node.envelope(None, Command::DecideByLink(Box::new(command)));
     envelope.namespace = NamespaceId(2);
     assert_eq!(word(&world.node.commit(&[envelope])[0]), "refused: UnknownLink");
@@ -272,6 +290,7 @@ fn a_stricter_policy_uses_up_no_link() {
             reason,
             guard,
             who: None,
+            requests_changes: None,
         }))
     };
     let asked = world.node.send(None, command(None, None));

@@ -138,7 +138,7 @@ proptest! {
         }
         if is_rejected {
             let digest = Some(scene.node.head(intent).approval.digest);
-            let reject = ledger::Reject { intent, digest, reason: None, guard: None };
+            let reject = ledger::Reject { intent, digest, reason: None, guard: None, channel: None, requests_changes: None };
             scene.node.send(Some(scene.people[0]), Command::Reject(reject));
         }
         for lead in 0..30 {

@@ -4,7 +4,15 @@ use super::*;
 
 fn many(scene: &Scene, approves: bool, intents: &[IntentId]) -> Command {
     let intents = intents.iter().map(|intent| scene.selected(*intent)).collect();
-    let many = DecideMany { approves, intents, reason: None, on_behalf_of: None, same: vec![] };
+    let many = DecideMany {
+        approves,
+        intents,
+        reason: None,
+        on_behalf_of: None,
+        same: vec![],
+        channel: None,
+        requests_changes: None,
+    };
     Command::DecideMany(many.into())
 }
 

@@ -84,6 +84,7 @@ impl Scene {
             guard: None,
             on_behalf_of: for_whom.map(|at| id(self.people[at]).to_string()),
             who: None,
+            channel: None,
         }))
     }
 
@@ -196,8 +197,15 @@ pub(crate) fn golden_log() -> Node {
     let delegation = scene.delegate(1, 2, "*");
     scene.send(2, scene.approval(first, Some(1)));
     let intents = vec![scene.selected(first), scene.selected(second)];
-    let many =
-        DecideMany { approves: true, intents, reason: None, on_behalf_of: None, same: vec![] };
+    let many = DecideMany {
+        approves: true,
+        intents,
+        reason: None,
+        on_behalf_of: None,
+        same: vec![],
+        channel: None,
+        requests_changes: None,
+    };
     assert_eq!(scene.send(0, Command::DecideMany(many.into())), "done");
     scene.send(1, revoke_delegation(delegation));
     let (person, selected) = (id(scene.people[3]), scene.selected(third));

@@ -57,12 +57,22 @@ impl Scene {
                     reason: None,
                     on_behalf_of: None,
                     same: vec![],
+                    channel: None,
+                    requests_changes: None,
                 };
                 (people[2], Command::DecideMany(many.into()))
             }
-            Step::Veto => {
-                (people[3], Command::Reject(Reject { intent, digest, reason: None, guard: None }))
-            }
+            Step::Veto => (
+                people[3],
+                Command::Reject(Reject {
+                    intent,
+                    digest,
+                    reason: None,
+                    guard: None,
+                    channel: None,
+                    requests_changes: None,
+                }),
+            ),
             Step::Revise => {
                 (people[3], Command::Revise(self.node.revision(intent, &records(1)).into()))
             }

@@ -135,8 +135,15 @@ fn intents_of_one_decision_count_against_each_other() {
         Selected { intent, digest, asked: false, facts: None }
     };
     let intents = vec![selected(first), selected(second)];
-    let many =
-        DecideMany { approves: true, intents, reason: None, on_behalf_of: None, same: vec![] };
+    let many = DecideMany {
+        approves: true,
+        intents,
+        reason: None,
+        on_behalf_of: None,
+        same: vec![],
+        channel: None,
+        requests_changes: None,
+    };
     let reply = scene.node.send(Some(scene.person), Command::DecideMany(many.into()));
     let Reply::Refused(Refusal::SelectionChanged(changed)) = reply else { panic!("{reply:?}") };
     let [(_, Refusal::RuleBlocks(refusal))] = &changed[..] else { panic!("{changed:?}") };

@@ -228,6 +228,7 @@ impl Node {
                 guard: guard.cloned(),
                 on_behalf_of: None,
                 who: None,
+                channel: None,
             }))
         };
         let reply = self.send(Some(key), command(None));
@@ -343,7 +344,17 @@ impl Node {
 
     pub fn reject(&mut self, key: KeyId, intent: IntentId) -> Reply {
         let reason = Some("bad data".into());
-        self.send(Some(key), Command::Reject(Reject { intent, digest: None, reason, guard: None }))
+        self.send(
+            Some(key),
+            Command::Reject(Reject {
+                intent,
+                digest: None,
+                reason,
+                guard: None,
+                channel: None,
+                requests_changes: None,
+            }),
+        )
     }
 
     pub fn tick(&mut self) -> Reply {

@@ -17,6 +17,7 @@ impl Node {
             digest: payload.digest(),
             payload_type: None,
             record_count_claim: stored.record_count_claim,
+            drops_value: None,
         };
         Revise {
             intent,

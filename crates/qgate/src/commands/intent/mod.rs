@@ -161,7 +161,9 @@ pub(crate) struct ApproveArgs {
 
 /// Reject a held intent; one rejection ends it.
 #[derive(Debug, Args)]
-#[command(after_help = "Example: qgate intent reject int_2c2846cac3071a90 --reason 'wrong list'")]
+#[command(after_help = "Examples:\n  \
+    qgate intent reject int_2c2846cac3071a90 --reason 'wrong list'\n  \
+    qgate intent reject int_2c2846cac3071a90 --request-changes --reason 'refund only shipping'")]
 pub(crate) struct RejectArgs {
     #[command(flatten)]
     intent: IntentRef,
@@ -172,6 +174,9 @@ pub(crate) struct RejectArgs {
     /// Why, for the audit trail, e.g. 'would blank good values'
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
+    /// Ask the agent to make the changes that --reason describes and to submit again
+    #[arg(long, requires = "reason")]
+    request_changes: bool,
 }
 
 /// Withdraw an intent that is held, or allowed and not started; its own agent may.
@@ -210,7 +215,11 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
         IntentCommand::Reject(args) => {
             let decision =
                 Decision { digest: args.digest, reason: args.reason, ..Decision::default() };
-            let answer = global.client()?.reject(&args.intent.id, &decision).await;
+            let answer = if args.request_changes {
+                global.client()?.request_changes(&args.intent.id, &decision).await
+            } else {
+                global.client()?.reject(&args.intent.id, &decision).await
+            };
             let answer = answer.map_err(|error| decided_by_another(&args.intent.id, error))?;
             global.output().fields(&answer.body, DECIDED);
             Ok(Exit::Done)
