@@ -181,6 +181,7 @@ test("a reviewer edits a payload with the difference in view", async (t) => {
     const editor = page.getByLabel("Payload, as JSON");
     const edit = async (old, text) => editor.fill((await editor.inputValue()).replace(old, text));
     await press(page, "Revise the payload …");
+    await press(page, "Edit as JSON");
     await press(page, "Save the revision");
     await reads(page, "There is no difference to save");
     await edit("900.10", "90.1O");

@@ -1,4 +1,4 @@
-// Revising: an editor for the payload of a held intent, with the difference in view.
+// Revising: a form or a JSON editor for the payload of a held intent, with the difference in view.
 //
 // Promise: what is saved is the text whose difference is shown. Numbers keep their digits, and
 // invisible characters are written as escapes, so that they can be seen and edited.
@@ -7,13 +7,12 @@ import { Problem, ask, parse } from "../api.js";
 import { askPerson } from "../dialog.js";
 import { el, fill, notice, problem, table } from "../dom.js";
 import { count, counted } from "../words.js";
+import { FIELDS_MAX, editable, payloadForm } from "./revise-form.js";
 
 /** Characters that a text field still edits smoothly. */
 const EDITED_CHARS_MAX = 2_000_000;
 /** Pause in typing after which the difference is read. */
 const PAUSE_MS = 300;
-/** Control, format, private and unknown characters, but for the line ends of the layout. */
-const UNSEEN = /[^\P{C}\n]|[\u2028\u2029]/gu;
 
 /** How the payload differs from what the agent sent, if people have revised it. */
 export function revised({ intent, events }) {
@@ -37,7 +36,8 @@ export async function revise({ intent }) {
     const editor = new Editor(path, text);
     const answer = await askPerson({
         title: "Revise the payload", action: "Save the revision", isWide: true,
-        about: el("p", null, "Policy judges it again, earlier approvals are void, and it stays held. ",
+        about: el("p", null, "Policy checks the revision again, and it needs new approvals. ",
+            intent.approval?.reviser_may_approve === false && "You cannot approve your own revision. ",
             !intent.carried_out_by && "No destination serves it: "
                 + "the change takes effect only if its agent writes the approved payload, as the SDK does."),
         fields: editor.fields(), reason: "Reason, for the audit trail (optional)",
@@ -47,49 +47,84 @@ export async function revise({ intent }) {
             return ask("POST", path, { body: { payload, digest: intent.approval_digest, reason }, once });
         },
     });
-    return answer && `You revised it. Revision ${answer.revision} waits for approval.`;
+    return answer && `You revised it. Revision ${answer.revision} is awaiting approval.`;
 }
 
 class Editor {
     constructor(path, text) {
-        Object.assign(this, { path, timer: undefined, shown: null });
+        Object.assign(this, { path, timer: undefined, shown: null, form: null });
         this.input = el("textarea", {
             id: "payload-text", name: "payload", class: "editor", rows: 14, spellcheck: "false", wrap: "off",
-            oninput: () => {
-                clearTimeout(this.timer);
-                this.timer = setTimeout(() => this.compare(), PAUSE_MS);
-            },
         });
         this.input.value = text;
         this.input.setSelectionRange(0, 0);
+        this.json = el("div", null, el("label", { for: "payload-text" }, "Payload, as JSON"), this.input);
+        this.formPlace = el("div");
+        this.switcher = el("button", { type: "button", onclick: () => this.switchEditor() });
         this.difference = el("div", { class: "difference", role: "status", "aria-label": "Difference" },
             el("p", { class: "quiet" }, "Nothing is changed yet."));
+        this.show(payloadForm(parse(text) ?? null));
+        this.switcher.hidden = this.form === null;
     }
 
     fields() {
-        return [el("div", null, el("label", { for: "payload-text" }, "Payload, as JSON"), this.input), this.difference];
+        const oninput = () => {
+            clearTimeout(this.timer);
+            this.timer = setTimeout(() => this.compare(), PAUSE_MS);
+        };
+        return [el("div", { oninput }, this.formPlace, this.json), el("p", null, this.switcher), this.difference];
     }
 
-    /** Shows what the text would change, unless it was edited again meanwhile. */
-    async compare() {
-        const text = this.input.value;
-        let view, total = 0;
+    /** Shows a form, or the JSON if there is none. */
+    show(form) {
+        this.form = form;
+        this.json.hidden = form !== null;
+        fill(this.formPlace, form?.view);
+        fill(this.switcher, form ? "Edit as JSON" : "Edit in a form");
+    }
+
+    /** Changes between form and JSON, and keeps the edits. */
+    switchEditor() {
         try {
+            const payload = parsed(this.text()), form = this.form ? null : payloadForm(payload);
+            if (!this.form && !form) {
+                throw new Problem({ message: `The form takes 1 to ${FIELDS_MAX} values.`, next: "Go on in JSON." });
+            }
+            this.show(form);
+        } catch (error) {
+            this.shown = null;
+            fill(this.difference, problem(error));
+        }
+    }
+
+    /** The payload as JSON. The editor always has it, so that the dialog sees what a retry would send. */
+    text() {
+        if (this.form) this.input.value = editable(this.form.read());
+        return this.input.value;
+    }
+
+    /** Shows what the payload would change, unless a newer comparison has begun meanwhile. */
+    async compare() {
+        const turn = this.turn = {};
+        let view, text, total = 0;
+        try {
+            text = this.text();
             const found = await ask("POST", this.path, { body: { payload: parsed(text), dry_run: true } });
             total = found.changes_total;
             view = changes(found, "Now", "After the revision");
         } catch (error) {
             view = problem(error);
         }
-        if (text !== this.input.value) return;
+        if (turn !== this.turn) return;
         this.shown = { text, total };
         fill(this.difference, view);
     }
 
     /** The payload, once its difference is on the screen. */
     async shownPayload() {
-        const text = this.input.value, payload = parsed(text);
+        const text = this.text(), payload = parsed(text);
         if (this.shown?.text === text && this.shown.total > 0) return payload;
+        clearTimeout(this.timer);
         await this.compare();
         throw new Problem(this.shown?.total > 0
             ? { message: "Look at the difference above.", next: "Then save it." }
@@ -108,11 +143,6 @@ function changes({ changes: listed, changes_total: total }, before, after) {
         el("p", null, counted(total, "change"), total > listed.length && `, the first ${count(listed.length)} shown`),
         el("div", { class: "changes", tabindex: "0" }, table("Changes", ["Place", before, after], listed.map(row))),
     ];
-}
-
-function editable(payload) {
-    const escaped = (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
-    return JSON.stringify(payload, null, 2).replace(UNSEEN, (character) => character.split("").map(escaped).join(""));
 }
 
 function parsed(text) {

@@ -4,8 +4,8 @@
 
 use std::sync::Arc;
 
-use gate::{Audience, describe};
 use audit_json::votes::{with_origin, with_rejection};
+use gate::{Audience, describe};
 use ledger::query::{Holdup, TrailPage};
 use ledger::{Content, Delegated, Head, Vote};
 use policy::PolicySet;

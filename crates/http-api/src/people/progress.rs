@@ -70,6 +70,7 @@ fn progress(
         "approved": part.tally.seats.taken(),
         "you_approved": part.has_approved,
         "may_approve": part.may_approve,
+        "reviser_may_approve": !rule.excludes_revisers,
         "needs": needs.collect::<Value>(),
         "on_behalf_of": delegators_view(&delegators),
     });

@@ -174,3 +174,31 @@ fn merged<'s>(rules: impl Iterator<Item = &'s Rule>) -> (ApprovalRule, u64) {
     }
     (merged, expires_ms)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::reviser_notes;
+    use crate::common::compiled;
+
+    #[test]
+    fn a_rule_for_several_people_gets_a_note_unless_policy_speaks_of_revisers() {
+        let (two, choice) = ("{require_approvals: 2}", "{reviser_may_approve: false}");
+        let other = "{expires_after: 1h}";
+        // The rules of a gate for `a`, and the resource and rule of a second gate.
+        let cases = [
+            ("{require_approvals: 1}", "b", other, 0),
+            (two, "b", other, 1),
+            ("{require_approvals: {group: security}}", "b", other, 1),
+            (two, "b", choice, 1),
+            (two, "'*'", choice, 0),
+            (two, "a", "{reviser_may_approve: true}", 0),
+        ];
+        for (rule, resource, second, notes) in cases {
+            let gates = format!(
+                "gates: [{{name: a, resource: a, policies: [{rule}]}}, \
+                 {{name: b, resource: {resource}, policies: [{second}]}}]"
+            );
+            assert_eq!(reviser_notes(&compiled(&[("g.yaml", &gates)]).set).len(), notes, "{gates}");
+        }
+    }
+}

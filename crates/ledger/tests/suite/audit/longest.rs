@@ -32,7 +32,9 @@ fn of_decisions() -> Vec<LeafBody> {
     let windows = vec![DIGEST; WINDOWS];
     let lists = LeafLists { reasons: Vec::new(), windows: windows.clone() };
     let ended = [Phase::Rejected, Phase::Cancelled, Phase::Expired];
-    let ended = ended.map(|phase| LeafBody::Ended { phase, reason: SOME, rejection: None });
+    let origin = VoteOrigin { channel: VoteChannel::Slack, named_digest: true };
+    let rejection = Some(Rejection { credential: KEY, origin, requests_changes: true });
+    let ended = ended.map(|phase| LeafBody::Ended { phase, reason: SOME, rejection });
     let others = [
         LeafBody::Submitted {
             phase: Phase::Held,
@@ -73,7 +75,7 @@ fn of_decisions() -> Vec<LeafBody> {
             credential: KEY,
             reason: SOME,
             owner: SOME,
-            origin: None,
+            origin: Some(origin),
         },
         LeafBody::Allowed,
         LeafBody::PolicyChanged {

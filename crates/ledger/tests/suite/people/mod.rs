@@ -1,6 +1,7 @@
 //! People decide together: rules with groups, races, standing approvals, delegations, sessions.
 
 mod delegations;
+mod exclusions;
 mod many;
 mod races;
 mod rules;

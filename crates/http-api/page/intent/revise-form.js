@@ -1,0 +1,96 @@
+// A form with one field for each value of a payload.
+//
+// Promise: a value keeps its type, a number keeps the digits that were typed, and a value that
+// nobody edits stays exactly as it was.
+
+import { Problem, parse } from "../api.js";
+import { el } from "../dom.js";
+
+/** A payload with more values is edited as JSON. */
+export const FIELDS_MAX = 60;
+/** A longer text gets a field of several lines. */
+const LINE_CHARS_MAX = 80;
+const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/;
+/** Control, format, private and unknown characters, but for the line ends of the layout. */
+const UNSEEN = /[^\P{C}\n]|[\u2028\u2029]/gu;
+/** Those that a text field hides or changes: all of these but the tab. */
+const NEEDS_ESCAPES = /[^\P{C}\n\t]|[\u2028\u2029]/u;
+
+/** A value as JSON, in which invisible characters are escapes. */
+export function editable(value) {
+    const escaped = (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+    return JSON.stringify(value, null, 2).replace(UNSEEN, (character) => character.split("").map(escaped).join(""));
+}
+
+/**
+ * The form for a payload, or null if it has too many values or none to edit. `read()` returns the
+ * edited payload, and throws a problem that names the first invalid field.
+ */
+export function payloadForm(payload) {
+    const root = { payload: parse(JSON.stringify(payload)) };
+    const places = placesIn(root, "payload", "").take(FIELDS_MAX + 1).toArray();
+    if (places.length > FIELDS_MAX) return null;
+    const fields = places.map(field);
+    if (!fields.some(({ store }) => store)) return null;
+    const read = () => {
+        fields.forEach(({ store }) => store?.());
+        return root.payload;
+    };
+    return { view: el("div", { class: "payload-form" }, fields.map(({ view }) => view)), read };
+}
+
+/** Every value that has no values inside it, with what holds it and its name. */
+function* placesIn(holder, key, name) {
+    const value = holder[key];
+    const keys = typeof value === "object" && value !== null && !JSON.isRawJSON(value) ? Object.keys(value) : [];
+    if (keys.length === 0) yield { holder, key, name: name || "Payload" };
+    for (const inner of keys) {
+        const isPlain = /^[\p{L}_][\p{L}\p{N}_-]*$/u.test(inner);
+        const step = Array.isArray(value) ? `[${inner}]`
+            : isPlain ? `${name && "."}${inner}` : `[${JSON.stringify(inner)}]`;
+        yield* placesIn(value, inner, name + step);
+    }
+}
+
+function field({ holder, key, name }, at) {
+    const { tag, text, hint, valueOf, attributes, options } = kindOf(holder[key]);
+    const id = `payload-field-${at}`;
+    const control = el(tag, {
+        id, spellcheck: "false", autocomplete: "off", "aria-describedby": `${id}-hint`, ...attributes,
+    }, options?.map((option) => el("option", null, option)));
+    control.value = text;
+    const store = valueOf && (() => {
+        const value = valueOf(control.value);
+        control.setAttribute("aria-invalid", value === undefined);
+        if (value === undefined) throw new Problem({ message: `The value of ${name} is not valid.`, next: hint });
+        holder[key] = value;
+    });
+    const view = el("div", { class: tag === "textarea" && "long" },
+        el("label", { for: id, "data-sent": true }, name), control,
+        el("small", { id: `${id}-hint`, class: "quiet" }, hint));
+    return { view, store };
+}
+
+/** How a value is edited. `valueOf` returns undefined for a text that is no value of its type. */
+function kindOf(value) {
+    const json = editable(value);
+    if (typeof value === "boolean") {
+        return { tag: "select", text: json, options: ["true", "false"], valueOf: (text) => text === "true" };
+    }
+    if (typeof value === "number" || JSON.isRawJSON(value)) {
+        const valueOf = (text) => (NUMBER.test(text.trim()) ? JSON.rawJSON(text.trim()) : undefined);
+        return { tag: "input", text: json, hint: "A number, such as 1250.50.", valueOf };
+    }
+    if (typeof value !== "string") {
+        return { tag: "input", text: json, hint: "Edit as JSON to change this.", attributes: { readonly: true } };
+    }
+    if (NEEDS_ESCAPES.test(value)) {
+        const valueOf = (text) => [parse(text)].find((read) => typeof read === "string");
+        const hint = "A JSON string in quotes, since it has invisible characters.";
+        return { tag: "textarea", text: json, hint, valueOf, attributes: { rows: 2 } };
+    }
+    const lines = value.split("\n").length;
+    const isLong = lines > 1 || value.length > LINE_CHARS_MAX;
+    const attributes = isLong ? { rows: Math.min(lines + 2, 12) } : null;
+    return { tag: isLong ? "textarea" : "input", text: value, hint: "Text.", valueOf: (text) => text, attributes };
+}

@@ -1,0 +1,95 @@
+//! Revisers on the paths that only the ledger sees, data from before feature level 11, and the
+//! bytes of what that level adds to decisions.
+
+use ledger::*;
+use policy::{ApprovalRule, RuleKind};
+use types::codec::encode;
+use types::*;
+
+use super::{Scene, gates, id, records, said};
+use crate::support::{ADMIN, word};
+
+const NO_REVISER: &str = "1}, {reviser_may_approve: false";
+
+fn raise(scene: &mut Scene) {
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(REVIEW_LEVEL));
+}
+
+#[test]
+fn a_reviser_neither_delegates_nor_stands_in_nor_approves_in_slack() {
+    let mut scene = Scene::new(NO_REVISER);
+    raise(&mut scene);
+    scene.delegate(0, 1, "*");
+    scene.delegate(1, 0, "*");
+    let intent = scene.held();
+    scene.node.revise(scene.people[0], intent, &records(3));
+    for (voter, for_whom) in [(0, None), (0, Some(1)), (1, Some(0))] {
+        assert_eq!(scene.send(voter, scene.approval(intent, for_whom)), "refused: Excluded");
+    }
+    let in_slack = |scene: &mut Scene, person: usize| {
+        let (person, selected) = (id(scene.people[person]), scene.selected(intent));
+        let slack = DecideInSlack { person, approves: true, selected, reason: None, same: vec![] };
+        said(&scene.node.send(None, Command::DecideInSlack(slack.into())))
+    };
+    assert_eq!(in_slack(&mut scene, 0), "refused: Excluded");
+    in_slack(&mut scene, 2);
+    let origin = VoteOrigin { channel: VoteChannel::Slack, named_digest: true };
+    assert_eq!(scene.node.head(intent).approval.votes[0].origin, Some(origin));
+}
+
+#[test]
+fn a_reviser_from_before_the_level_was_raised_is_excluded_too() {
+    let mut scene = Scene::new("1");
+    let intent = scene.held();
+    scene.node.revise(scene.people[0], intent, &records(3));
+    assert_eq!(scene.node.head(intent).approval.involved, None);
+    raise(&mut scene);
+    scene.node.apply_policies(&[("gates.yaml", &gates(NO_REVISER))]);
+    scene.node.revise(scene.people[1], intent, &records(4));
+    for person in [0, 1] {
+        assert_eq!(scene.approve(person, intent), "refused: Excluded");
+    }
+}
+
+#[test]
+fn lowering_a_rule_excludes_only_from_its_feature_level_on() {
+    for (is_raised, phase) in [(false, Phase::Allowed), (true, Phase::Held)] {
+        let mut scene = Scene::new("{group: a}");
+        if is_raised {
+            raise(&mut scene);
+        }
+        let intent = scene.held();
+        scene.node.apply_policies(&[("gates.yaml", &gates("1"))]);
+        for _ in 0..2 {
+            let digest = scene.node.head(intent).approval.digest;
+            scene.node.approve(ADMIN, intent, Some(digest));
+        }
+        assert_eq!(scene.node.head(intent).phase, phase);
+        let again = scene.node.approve(scene.people[0], intent, None);
+        assert_eq!(word(&again) == "refused: DigestRequired", is_raised);
+    }
+}
+
+#[test]
+fn the_new_stored_forms_keep_their_bytes() {
+    let origin = VoteOrigin { channel: VoteChannel::Cli, named_digest: true };
+    let rejection = Rejection { credential: KeyId(7), origin, requests_changes: true };
+    let involved = Involved { revisers: vec![AgentId(1)], lowered_by: vec![AgentId(2)] };
+    let rule = |excludes_revisers, requires_digest| {
+        encode(&ApprovalRule { excludes_revisers, requires_digest, ..ApprovalRule::default() })
+    };
+    let cases = [
+        (encode(&origin), "8202f5"),
+        (encode(&rejection), "83078202f5f5"),
+        (encode(&involved), "8281018102"),
+        (rule(false, false), "820180"),
+        (rule(true, false), "830180f5"),
+        (rule(true, true), "840180f5f5"),
+        (encode(&RuleKind::ReviserMayApprove(false)), "821681f4"),
+        (encode(&RuleKind::RequireDigest(true)), "821781f5"),
+        (encode(&PeopleRefusal::Excluded(IntentId(3), Exclusion::Lowered)), "8214820301"),
+    ];
+    for (bytes, expected) in cases {
+        assert_eq!(hex(&bytes), expected);
+    }
+}
