@@ -18,7 +18,7 @@ test("the whole page", async (t) => {
 
     await t.test("it weighs less than 150 KB with its first queue, and loads nothing from elsewhere", async (t) => {
         const page = await openPage(t, gate);
-        await sees(page, "3 intents, 2 kinds");
+        await sees(page, "3 intents in 2 groups");
         const loaded = await page.evaluate(() => performance.getEntries()
             .filter((entry) => "transferSize" in entry).map(({ name, transferSize }) => [name, transferSize]));
         const bytes = loaded.reduce((sum, [, size]) => sum + size, 0);

@@ -8,8 +8,9 @@ import { startCrm } from "./support/crm.mjs";
 import { incident, startGate } from "./support/gate.mjs";
 import { BILLING_NEEDS_TWO, focusIsOn, ofKind, phases } from "./support/queue.mjs";
 
-const listed = (page) => page.getByRole("dialog").locator("ol code").allTextContents();
-const kinds = (page) => page.locator(".kinds a").allInnerTexts();
+const listed = (page) => page.getByRole("dialog").locator("ol li")
+    .evaluateAll((all) => all.map((item) => item.dataset.id));
+const kinds = (page) => page.locator(".kinds .resource").allInnerTexts();
 
 async function open(t, gate, resource, options) {
     const page = await openPage(t, gate, { hash: `#/queue?resource=${resource}`, ...options });
@@ -45,7 +46,7 @@ test("kinds", async (t) => {
         assert.deepEqual(await listed(page), [late]);
         await page.getByLabel("Include 1 repeat").check();
         await press(page, "Approve 2 intents");
-        await sees(page, "Nothing of this kind waits");
+        await sees(page, "Nothing in this group is awaiting approval");
     });
 
     await t.test("what changes while the dialog is open is named, and nothing is decided", async (t) => {
@@ -59,7 +60,7 @@ test("kinds", async (t) => {
         await gate.ask("POST", `/v1/intents/${ids[3]}/reject`, {});
         await press(page, "Approve 5 intents");
         await sees(page, `${ids[1]} has changed: stage from step 1 to lost.`);
-        await sees(page, `${ids[3]} is now rejected.`);
+        await sees(page, `${ids[3]} is now Rejected.`);
         assert.deepEqual(await phases(gate, ids), ["held", "held", "held", "rejected", "held"]);
         assert.equal(await page.getByLabel("Reason").inputValue(), "checked a sample");
         await checkScreen(page, "approve-many-changed");
@@ -89,8 +90,8 @@ test("kinds", async (t) => {
         await press(first, "Approve 3 …");
         await press(first, "Approve 3 intents");
         await sees(first, "3 still need the approval of others");
-        await sees(first, "1 of 2, you approved");
-        await sees(first, "These wait for the approval of others");
+        await sees(first, "1 of 2 approvals, including yours");
+        await sees(first, "You cannot approve these now");
         assert.equal(await first.locator("#do-approve").count(), 0);
         const second = await open(t, gate, "billing.refunds", { key: gate.keys.reviewers[1] });
         await press(second, "Approve 3 …");
@@ -111,7 +112,7 @@ test("kinds", async (t) => {
         await focusIsOn(page, "keys.first");
         await sees(page, "What differs");
         await type("j", "x", "j", "j", "j", "k", "x", "r");
-        await sees(page, "Reject exactly these?");
+        await sees(page, "Reject these intents?");
         assert.deepEqual(await listed(page), [ids[0], ids[2]]);
         await type("Enter", "Space");
         assert.deepEqual(await phases(gate, [ids[0]]), ["held"], "no single key confirms");
@@ -125,7 +126,7 @@ test("kinds", async (t) => {
         await type("n");
         await focusIsOn(page, "keys.second");
         await type("n");
-        await sees(page, "You have seen all that waits for you");
+        await sees(page, "You have seen everything");
         await type("/", "a");
         assert.equal(await page.getByLabel("Search").inputValue(), "a");
         await type("Backspace", "Tab", "?");
@@ -157,7 +158,7 @@ test("a mixed queue", async (t) => {
 
     await t.test("doubts come first, then kinds by their expiry", async (t) => {
         const page = await openPage(t, gate);
-        await sees(page, "153 intents, 4 kinds");
+        await sees(page, "153 intents in 4 groups");
         assert.deepEqual(await page.locator("main [data-row]").evaluateAll((all) => all.map((a) => a.dataset.row)),
             ["doubts", "kinds", "kinds", "kinds", "kinds", "recent"]);
         assert.deepEqual(await kinds(page), ["crm.contacts", "crm.deals", "billing.refunds", "email.batch"]);
@@ -179,12 +180,12 @@ test("a mixed queue", async (t) => {
             await page.getByLabel(name).focus();
             if (name === "Agent") await page.getByLabel(name).selectOption(value);
             else await page.getByLabel(name).fill(value).then(() => page.keyboard.press("Enter"));
-            await sees(page, expected.length === 0 ? "No held intent matches" : `, ${expected.length} kind`);
+            await sees(page, expected.length === 0 ? "No held intent matches" : ` in ${expected.length} group`);
             assert.deepEqual(await kinds(page), expected);
             await page.getByLabel(name).and(page.locator(":focus")).waitFor();
         }
         await page.getByRole("link", { name: "Show all" }).click();
-        await page.getByLabel("Only what I may approve").click();
+        await page.getByLabel("Only what I can approve").click();
         await sees(page, "152 of 153 intents");
         await page.getByRole("link", { name: "crm.deals" }).click();
         await page.getByLabel("Search").fill("step 3");
@@ -200,8 +201,8 @@ test("a mixed queue", async (t) => {
         assert.equal(await agent.getByText("crm.deals").count(), 0);
         await checkScreen(agent, "queue-of-an-agent");
         await agent.getByRole("link", { name: "Intents", exact: true }).click();
-        await agent.getByLabel("Phase").selectOption("rejected");
-        await agent.getByText("billing.refunds").waitFor({ state: "detached" });
+        await agent.getByLabel("Status").selectOption("rejected");
+        await agent.getByRole("row", { name: "billing.refunds" }).waitFor({ state: "detached" });
         await sees(agent, done);
     });
 

@@ -42,14 +42,14 @@ test("after a decision the queue is where it was left, with the focus on the nex
     await approve(page);
     await page.getByRole("dialog").waitFor({ state: "detached" });
     await page.goBack();
-    await sees(page, "Held for people");
+    await sees(page, "Awaiting approval");
     await painted(page);
     assert.deepEqual({
         scroll: await page.evaluate(() => scrollY),
-        focus: (await focused(page))?.split(" ")[0],
+        focus: await page.locator(":focus .resource").innerText(),
         notices: await page.locator("main .notice").allInnerTexts(),
     }, { scroll: before, focus: "crm.table_21_", notices: [] });
-    await page.getByRole("link", { name: "Next kinds" }).click();
+    await page.getByRole("link", { name: "Next page" }).click();
     await sees(page, "crm.table_51_");
 });
 
@@ -97,7 +97,8 @@ test("the queue says what is at stake, who has approved, and when it ends", asyn
     const page = await openPage(t, gate);
     await sees(page, "billing.refunds");
     const text = await page.locator("main").innerText();
-    const lacking = [/705 cleared/, /1 of 2, you approved/, /expires in [1-4] min/].filter((one) => !one.test(text));
+    const lacking = [/705 fields cleared/, /1 of 2 approvals, including yours/, /expires in [1-4] min/]
+        .filter((one) => !one.test(text));
     assert.deepEqual(lacking, []);
 });
 
@@ -131,6 +132,6 @@ test("when the node dies the rows stay, deciding is disabled, and other nodes ar
     await approve(one);
 
     await Promise.all([gate.kill(1), gate.kill(2)]);
-    await sees(queue, "does not reach a majority");
+    await sees(queue, "cannot reach a majority");
     await sees(queue, "crm.contacts");
 });

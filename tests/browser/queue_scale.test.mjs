@@ -18,7 +18,7 @@ test("one person decides 3,000 intents of 20 kinds, sees each kind, and clicks a
         window.clicks = 0;
         addEventListener("click", () => { window.clicks += 1; }, { capture: true });
     });
-    await sees(page, "3,000 intents, 20 kinds");
+    await sees(page, "3,000 intents in 20 groups");
     await page.locator(".kinds a").first().click();
     const seen = [];
     for (let turn = 0; turn < resources.length; turn += 1) {
@@ -29,7 +29,7 @@ test("one person decides 3,000 intents of 20 kinds, sees each kind, and clicks a
         await press(page, `${verb} 150 intents`);
         await page.getByRole("link", { name: turn < 19 ? "Next in queue" : "Back to the queue" }).click();
     }
-    await sees(page, "Nothing waits for people");
+    await sees(page, "Nothing is awaiting approval");
     const clicks = await page.evaluate(() => window.clicks);
     t.diagnostic(`${clicks} clicks, ${Math.round((performance.now() - began) / 1_000)} s`);
     assert.ok(clicks <= 100, `${clicks} clicks`);
@@ -42,7 +42,7 @@ test("10,000 held intents are one list, of which few are in the document", async
     const gate = await startGate(t, { policy: HOLD_ALL });
     const ids = await gate.submitAll(ofKind("crm.contacts", 10_000));
     const page = await openPage(t, gate);
-    await sees(page, "10,000 intents, 1 kind");
+    await sees(page, "10,000 intents in 1 group");
     await page.locator(".kinds a").click();
     await page.getByLabel(`Select ${ids[0]}`).check();
     for (const at of [1_000, 9_999, 5_432]) {

@@ -47,7 +47,7 @@ test("rules with conditions, look-ups and budgets", async (t) => {
     const gate = await startGate(t, { policy: HOLD_ALL });
     const orders = await startShop(t, gate);
     const page = await openPage(t, gate, { hash: "#/budgets" });
-    await reads(page, "The policies in force have no budgets.");
+    await reads(page, "The active policies have no budgets.");
     await gate.ask("PUT", "/v1/policies/gates", POLICY);
     const refund = (customer, amount, order = "A-1", context) =>
         gate.submit({ resource: "billing.refund", payload: { order_id: order, customer, amount }, context });
@@ -64,8 +64,8 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await reads(part(page, "Why it is held"), "hold Condition: Refunds over 200 need approval.");
         await reads(part(page, "Why it is held"), "hold Budget daily is exceeded");
         await reads(page.locator("tr.exceeded"),
-            /daily within .*ada.* 199.99 USD 350 USD 500 USD exceeded holds Room again in 23 hours/);
-        await reads(part(page, "Budgets"), /refunds this day \(Europe\/Berlin\).* not exceeded/);
+            /daily within .*ada.* 199.99 USD 350 USD 500 USD Exceeded Requires approval Available again in 23 hours/);
+        await reads(part(page, "Budgets"), /refunds this day \(Europe\/Berlin\).* Within limit/);
         await reads(part(page, "What the gate looked up"), `order for A-1 at shop-orders`);
         await reads(part(page, "What the gate looked up"), `note "${MARKUP}"`);
         await reads(part(page, "What the agent claims not verified"), `never arrived. ${MARKUP} ticket 4711`);
@@ -118,13 +118,17 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await reads(part(page, "Why it cannot be approved"), /block Condition: Refund at most.* Look-ups changed:/);
         await reads(part(page, "Decision"), "A rule blocks it now.");
         await checkScreen(page, "rules-blocked-now");
+        const queued = await gate.ask("GET", `/v1/queue/intents?search=${blocked}`, undefined,
+            { key: gate.keys.reviewer });
+        assert.equal(queued.intents[0].may_approve, false);
     });
 
     await t.test("the list has the gate's numbers, by budget and by page", async () => {
         const credit = (_, at) => ({ resource: "billing.credit", payload: { customer: `customer-${at}` } });
         await page.getByRole("link", { name: "Budgets", exact: true }).click();
-        await reads(page.getByRole("row", { name: /ada/ }), "199.99 USD 500 USD has room");
-        await reads(page.getByRole("row", { name: /\bcy\b/ }), "550 USD 500 USD used up holds Room again");
+        await reads(page.getByRole("row", { name: /ada/ }), "199.99 USD 500 USD Within limit");
+        await reads(page.getByRole("row", { name: /\bcy\b/ }),
+            "550 USD 500 USD Used up Requires approval Available again");
         await checkScreen(page, "budgets");
         await gate.submitAll(Array.from({ length: 101 }, credit));
         await page.getByRole("link", { name: "credits" }).first().click();

@@ -109,7 +109,8 @@ impl Number {
         Number::from(0).subtract(self)
     }
 
-    pub(crate) fn add(&self, other: &Number) -> Option<Number> {
+    /// The exact sum; `None` if it is beyond the limits.
+    pub fn add(&self, other: &Number) -> Option<Number> {
         match self.aligned(other) {
             Some((left, right, scale)) => Self::from_wide(left + right, scale),
             None => Self::from_long(&(self.long() + other.long())),
@@ -123,7 +124,8 @@ impl Number {
         }
     }
 
-    pub(crate) fn multiply(&self, other: &Number) -> Option<Number> {
+    /// The exact product; `None` if it is beyond the limits.
+    pub fn multiply(&self, other: &Number) -> Option<Number> {
         match (&self.0, &other.0) {
             (Form::Short { units, scale }, Form::Short { units: factor, scale: more }) => {
                 Self::from_wide(i128::from(*units) * i128::from(*factor), scale + more)

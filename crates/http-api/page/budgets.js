@@ -25,7 +25,7 @@ export async function budgets({ root, query, signal }) {
         if (text === drawn) return;
         drawn = text;
         const none = after || found.next ? "No key on this page has used anything."
-            : isFiltered ? "The policies in force have no such budget." : "The policies in force have no budgets.";
+            : isFiltered ? "The active policies have no such budget." : "The active policies have no budgets.";
         refill(node,
             found.budgets.length > 0 ? budgetTable("Budgets", found.budgets) : el("p", { class: "none" }, none),
             el("p", { class: "actions" }, after && pageLink("first-page", "First page"),
@@ -41,7 +41,7 @@ export async function budgets({ root, query, signal }) {
 
 /** Keys of budgets, from the list or, with what it asks for, from an intent. */
 export function budgetTable(label, rows) {
-    const columns = Object.entries(COLUMNS).filter(([title]) => title !== "Asked" || rows[0].asked !== null);
+    const columns = Object.entries(COLUMNS).filter(([title]) => title !== "Requested" || rows[0].asked !== null);
     return el("div", { class: "budgets" }, table(label, columns.map(([title]) => title), rows.map((row) => ({
         tone: row.exceeded && "exceeded", cells: columns.map(([, cell]) => cell(row)),
     }))));
@@ -54,20 +54,20 @@ const COLUMNS = {
         el("a", { href: address("budgets", { gate, budget }) }, el("strong", null, budget)), " ", window,
         el("p", { class: "fine" }, `gate ${gate} · `, el("code", null, `${file}:${line}`)),
     ],
-    Key: ({ key }) => (key === null ? el("span", { class: "quiet" }, "erased")
+    Key: ({ key }) => (key === null ? el("span", { class: "quiet" }, "Erased")
         : key && el("code", { class: "key" }, long(key, KEY_CHARS))),
     Used: ({ used, unit }) => amount(used, unit),
-    Asked: ({ asked, unit }) => amount(asked, unit),
-    Allowed: ({ max, unit }) => amount(max, unit) ?? el("span", { class: "quiet" }, "depends on the intent"),
-    State: state,
+    Requested: ({ asked, unit }) => amount(asked, unit),
+    Limit: ({ max, unit }) => amount(max, unit) ?? el("span", { class: "quiet" }, "Depends on the intent"),
+    Status: state,
 };
 
 function state({ exceeded, asked, outcome, room_at: at }) {
-    if (!exceeded) return el("span", { class: "quiet" }, asked === null ? "has room" : "not exceeded");
+    if (!exceeded) return el("span", { class: "quiet" }, "Within limit");
     const blocks = outcome === "block";
     return el("div", null,
-        el("span", { class: `mark ${blocks ? "bad" : "warn"}` }, asked === null ? "used up" : "exceeded"),
-        blocks ? " blocks" : " holds",
+        el("span", { class: `mark ${blocks ? "bad" : "warn"}` }, asked === null ? "Used up" : "Exceeded"),
+        blocks ? " Blocks requests" : " Requires approval",
         el("p", { class: "fine" },
-            at ? ["Room again ", when(at), ` (${localTime(at)})`] : "Waiting will not make room"));
+            at ? ["Available again ", when(at), ` (${localTime(at)})`] : "Waiting will not free up enough"));
 }

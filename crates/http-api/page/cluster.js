@@ -2,7 +2,7 @@
 
 import { ask, every } from "./api.js";
 import { el, facts, fill, table } from "./dom.js";
-import { bytes, count, counted } from "./words.js";
+import { bytes, capitalized, count, counted } from "./words.js";
 
 const LOOK_EVERY_MS = 5_000;
 
@@ -25,9 +25,10 @@ export async function cluster({ root, signal }) {
 function draw(node, found) {
     const { leader_id: leader, nodes, warnings, lead_given_away: over } = found;
     fill(node,
+        found.changing && el("p", { class: "notice" }, "The membership of the cluster is changing."),
         leader === null && el("div", { class: "notice bad" },
-            el("p", null, "No leader is known: nothing is decided and nothing is carried out."),
-            el("p", null, "A majority of the voters must run and reach each other.")),
+            el("p", null, "The cluster has no leader, so nothing is decided or carried out."),
+            el("p", null, "A majority of the voting nodes must be running and able to reach each other.")),
         warnings.map((warning) => el("div", { class: `notice ${warning.level === "info" ? "" : "warn"}` },
             el("p", null, warning.node !== null && `Node ${warning.node}: `, warning.message),
             el("p", { class: "fine" }, warning.code))),
@@ -37,33 +38,32 @@ function draw(node, found) {
         table("Nodes", Object.keys(COLUMNS), nodes.map((row) => ({
             cells: Object.values(COLUMNS).map((cell) => cell(row, found)),
         }))),
-        el("section", null, facts([
+        el("section", null, el("details", null, el("summary", null, "Technical details"), facts([
             ["Answered by", `node ${found.node_id}`],
             ["Term", count(found.term)],
             ["Committed", count(found.committed_index)],
             ["Applied", count(found.applied_index)],
-            ["Membership", found.changing && "is changing"],
             ["Profile", found.profile],
             ["Cluster", el("code", null, found.cluster_id)],
-        ])));
+        ]))));
 }
 
 const millis = (micros) => typeof micros === "number" ? `${(micros / 1_000).toFixed(1)} ms` : null;
 
 const COLUMNS = {
-    Node: (row) => el("strong", null, `node ${row.id}`),
+    Node: (row) => el("strong", null, `Node ${row.id}`),
     Role: (row, { leader_id: leader }) =>
-        row.id === leader ? el("span", { class: "mark good" }, "leader") : row.role,
-    State: ({ healthy, behind }) => healthy === true ? "healthy"
-        : behind === true ? el("span", { class: "mark bad" }, "behind")
-        : el("span", { class: "mark bad" }, healthy === false ? "out of service" : "does not answer"),
+        row.id === leader ? el("span", { class: "mark good" }, "Leader") : capitalized(row.role),
+    Status: ({ healthy, behind }) => healthy === true ? "Healthy"
+        : behind === true ? el("span", { class: "mark bad" }, "Lagging")
+        : el("span", { class: "mark bad" }, healthy === false ? "Out of service" : "Unreachable"),
     Lag: ({ lag }) => lag === null ? null : counted(lag, "entry", "entries"),
     "Round trip": (row) => millis(row.round_trip_us),
     "Clock offset": (row) => millis(row.clock_offset_us),
     "Disk free": (row) => row.disk_free_bytes === null ? null
-        : [bytes(row.disk_free_bytes), " ", row.disk_full && el("span", { class: "mark bad" }, "full"),
-            row.disk_slow && el("span", { class: "mark warn" }, "slow")],
-    Sync: (row) => millis(row.sync_us),
+        : [bytes(row.disk_free_bytes), " ", row.disk_full && el("span", { class: "mark bad" }, "Full"),
+            row.disk_slow && el("span", { class: "mark warn" }, "Slow")],
+    "Disk sync": (row) => millis(row.sync_us),
     Version: (row) => row.version,
     Region: (row) => row.region,
     Address: (row) => el("code", null, row.http),

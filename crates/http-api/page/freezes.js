@@ -5,7 +5,7 @@ import { ask, every, skip } from "./api.js";
 import { askPerson } from "./dialog.js";
 import { button, el, facts, fill, head, prose, refill, table } from "./dom.js";
 import { keepFocus, tell } from "./messages.js";
-import { count, counted, later, localTime, when } from "./words.js";
+import { capitalized, count, counted, later, localTime, when } from "./words.js";
 
 const LOOK_EVERY_MS = 10_000;
 const HOUR_MS = 3_600_000;
@@ -28,7 +28,7 @@ export async function freezes({ root, query, me, signal }) {
             ask("GET", ["v1", "freezes"], { signal }),
             me.seesDestinations ? ask("GET", ["v1", "destinations"], { signal }) : { destinations: [] },
         ]);
-        drawFreezes(found.freezes);
+        drawFreezes(await Promise.all(found.freezes.map((row) => withAgentName(row, me, signal))));
         drawPaused(paused, destinations.filter((one) => one.paused !== null));
     };
     let drawn;
@@ -37,7 +37,7 @@ export async function freezes({ root, query, me, signal }) {
         if (text === drawn) return;
         drawn = text;
         refill(standing, rows.length > 0 ? rows.map((row) => freeze(row, me, () => act(end, row)))
-            : el("p", { class: "none" }, "No freeze is active: what is allowed is carried out."));
+            : el("p", { class: "none" }, "There are no active freezes."));
     };
     const act = async (work, row) => {
         const answer = await work(row, me);
@@ -52,28 +52,36 @@ export async function freezes({ root, query, me, signal }) {
     fill(root,
         head("Freezes",
             me.freezes && button("Freeze …", () => act(begin, asked), { class: "bad", "data-decides": true })),
-        el("p", { class: "quiet" }, "What a freeze covers is still decided, but not carried out."),
+        el("p", { class: "quiet" }, "A freeze pauses execution. Intents can still be approved, and run once it ends."),
         standing, paused);
     every(LOOK_EVERY_MS, signal, read);
     if (asked.match && me.freezes) act(begin, asked);
 }
 
+/** The name stays unknown for those who may not read the agent. */
+async function withAgentName(row, me, signal) {
+    if (row.scope !== "agent" || !me.reads) return row;
+    const agent = await ask("GET", ["v1", "agents", row.match], { signal }).catch(skip);
+    return { ...row, name: agent?.name };
+}
+
 function freeze(row, me, end) {
-    const { scope, match, votes, persons_to_unfreeze: persons } = row;
-    const covers = match === null ? SCOPES[scope][0] : [`The ${scope} `, el("code", null, match)];
+    const { scope, match, name, votes, persons_to_unfreeze: persons } = row;
+    const covers = match === null ? SCOPES[scope][0] : [`${capitalized(scope)} `, name ?? el("code", null, match)];
     return el("article", { class: "sheet" },
         el("h2", null, covers, " ",
-            row.settled || el("span", { class: "mark warn" }, "a call may still start")),
+            row.settled || el("span", { class: "mark warn" }, "A call may still start")),
         el("p", null, row.reason),
         facts([
-            ["By", row.by_name ?? row.by],
+            ["Started by", row.by_name ?? row.by],
             ["Since", [when(row.since), ` (${localTime(row.since)})`]],
-            ["Until", row.until ? [when(row.until), ` (${localTime(row.until)})`] : "people end it"],
-            ["To end it", persons > 1 && `${votes.length} of ${persons} people have voted`],
-            ["Id", el("code", null, row.id)],
+            ["Ends", row.until ? [when(row.until), ` (${localTime(row.until)})`] : "Ended manually"],
+            ["Votes to end it", persons > 1 && `${votes.length} of ${persons}`],
         ]),
+        el("details", null, el("summary", null, "Technical details"),
+            facts([["Id", el("code", null, row.id)], ["Matches", match && el("code", null, match)]])),
         me.freezes && el("p", { class: "actions" },
-            button("End it …", end, { id: row.id, "data-decides": true })));
+            button("End freeze …", end, { id: row.id, "data-decides": true })));
 }
 
 async function begin({ scope, match }, me) {
@@ -89,13 +97,13 @@ async function begin({ scope, match }, me) {
         el("option", { value: name, selected: name === scope }, title)));
     choose();
     const span = el("select", { id: "hours", name: "hours" },
-        [["", "until people end it"], [1, "for an hour"], [4, "for 4 hours"], [24, "for a day"]]
+        [["", "Until it is ended manually"], [1, "1 hour"], [4, "4 hours"], [24, "1 day"]]
             .map(([value, title]) => el("option", { value }, title)));
     const answer = await askPerson({
         title: "Start a freeze?", tone: "bad", action: "Freeze it", isNeeded: true,
         about: el("p", null, "Until the freeze ends, nothing that it covers starts."),
-        fields: [el("label", { for: "scope" }, "What it covers"), what, label, which,
-            el("label", { for: "hours" }, "How long"), span],
+        fields: [el("label", { for: "scope" }, "Scope"), what, label, which,
+            el("label", { for: "hours" }, "Duration"), span],
         reason: "Reason, for those it affects",
         send: ({ hours, ...freeze }) => {
             const until = hours && later(hours * HOUR_MS);
@@ -104,10 +112,10 @@ async function begin({ scope, match }, me) {
     });
     if (answer === undefined) return undefined;
     const { running, running_more: isMore } = answer;
-    if (running.length === 0) return "It is frozen: nothing that it covers starts any more.";
+    if (running.length === 0) return "The freeze is active. Nothing that it covers will start.";
     const link = ({ intent_id: id }) => el("li", null, el("a", { href: `#/intent/${id}` }, id));
     return [
-        el("p", null, "It is frozen: nothing more starts. Already started: ",
+        el("p", null, "The freeze is active. Already running: ",
             `${count(running.length)}${isMore ? "+" : ""}.`),
         el("ul", null, running.map(link)),
     ];
@@ -116,23 +124,23 @@ async function begin({ scope, match }, me) {
 async function end(row) {
     const answer = await askPerson({
         title: "End this freeze?", action: "End the freeze", reason: "Reason, for the audit log (optional)",
-        about: el("p", null, "What was allowed meanwhile is carried out at once."),
+        about: el("p", null, "Intents that were allowed during the freeze will run immediately."),
         send: ({ reason }, once) =>
             ask("POST", ["v1", "freezes", row.id, "unfreeze"], { body: { reason }, once }),
     });
     if (answer === undefined) return undefined;
     const left = answer.persons_to_unfreeze - answer.votes.length;
     return answer.ended ? "The freeze has ended."
-        : `Your vote counts; ${counted(left, "more person", "more people")} needed to end it.`;
+        : `Your vote was recorded. Ending the freeze needs ${counted(left, "more vote")}.`;
 }
 
 /** Destinations with an open circuit breaker: the gate retries them by itself. */
 function drawPaused(node, rows) {
     if (rows.length === 0) return fill(node);
-    fill(node, el("h2", null, "Destinations that do not answer"),
+    fill(node, el("h2", null, "Unreachable destinations"),
         el("p", { class: "quiet" }, "Their circuit breaker is open: allowed intents wait. One call ",
             "is tried periodically, and the first success closes the breaker."),
-        table("Destinations that do not answer", ["Destination", "Why", "Since", "Next attempt"],
+        table("Unreachable destinations", ["Destination", "Reason", "Since", "Next attempt"],
             rows.map(({ name, paused }) => ({ cells: [
                 el("strong", null, name), prose(paused.why), when(paused.since), when(paused.next_try_at),
             ] }))));

@@ -102,7 +102,7 @@ async function admit() {
 function fail(error, signal) {
     if (error.isOffline) {
         connection.addEventListener("back", show, { signal });
-        return fill(main, el("p", { class: "none" }, "This view loads as soon as the node serves again."));
+        return fill(main, el("p", { class: "none" }, "This view loads as soon as the node is available again."));
     }
     if (error.status === 401 && !VIEWS[viewName()].isOpen) return leave(error);
     // Without `me` the bar has no such button.
@@ -216,7 +216,7 @@ if (isExact()) {
     finishSignIn().then(show, enter);
 } else {
     fill(main, problem({
-        message: "This browser rounds long numbers, so you would decide on other values than these.",
-        next: "Use one of 2025 or later, or the command line: `qgate intent show`.",
+        message: "This browser rounds long numbers, so it could show values that differ from those you approve.",
+        next: "Use a browser from 2025 or later, or the command line: `qgate intent show`.",
     }));
 }

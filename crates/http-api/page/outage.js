@@ -10,8 +10,8 @@ const PROBE_EVERY_MS = 2_000;
 const PROBE_MS_MAX = 8_000;
 
 const WHY = {
-    no_answer: "This node does not answer.",
-    no_quorum: "This node has no leader: it does not reach a majority of the cluster.",
+    no_answer: "This node is not responding.",
+    no_quorum: "This node cannot reach a majority of the cluster, so it has no leader.",
 };
 
 const banner = document.getElementById("outage");
@@ -72,7 +72,7 @@ function draw() {
         el("a", { href: `${url.origin}/${location.hash}` }, `node ${id} (${url.host})`)];
     fill(banner, el("div", { class: "notice bad" }, el("div", null,
         el("p", null, el("strong", null, WHY[connection.outage]),
-            " What you see may be out of date, and deciding is disabled. The page keeps trying."),
+            " What you see may be out of date, and you cannot approve or reject. Reconnecting …"),
         others.length > 0 && el("p", null, "Continue on ", others.map(link), "."))));
 }
 

@@ -17,9 +17,9 @@ const KEYS = new Map([
     ["a", ["Approve …", () => target("a")?.click()]],
     ["r", ["Reject …", () => target("r")?.click()]],
     ["n", ["Next in queue", (goNext) => goNext()]],
-    ["q", ["The queue", () => { location.hash = "#/queue"; }]],
-    ["/", ["Search, or filter", () => target("/")?.focus()]],
-    ["?", ["This help", showShortcuts]],
+    ["q", ["Go to the queue", () => { location.hash = "#/queue"; }]],
+    ["/", ["Search or filter", () => target("/")?.focus()]],
+    ["?", ["Show this help", showShortcuts]],
 ]);
 const MOVES = ["j", "k"];
 

@@ -37,6 +37,10 @@ export function counted(number, one, many = `${one}s`) {
     return `${count(number)} ${number === 1 ? one : many}`;
 }
 
+export function capitalized(word) {
+    return String(word ?? "").replace(/^./, (letter) => letter.toUpperCase());
+}
+
 /** A decimal with thousands separators and all of its digits: `58,000.50`. Any other text stays as it is. */
 export function decimal(text) {
     const [, sign, whole, fraction = ""] = /^(-?)([1-9]\d*)(\.\d+)?$/.exec(text) ?? [];

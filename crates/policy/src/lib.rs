@@ -90,7 +90,9 @@ pub use compile::{
 #[cfg(feature = "parse")]
 pub use engine::Engine;
 #[cfg(feature = "parse")]
-pub use outline::{Amount, Outline, Sample, Shown};
+pub use expression::Number;
+#[cfg(feature = "parse")]
+pub use outline::{Amount, Amounts, Figure, Outline, Sample, Shown};
 #[cfg(feature = "parse")]
 pub use payload::{AgentView, Inputs, Payload, Subject};
 #[cfg(feature = "parse")]

@@ -5,12 +5,15 @@
 //! values, except for unfilled placeholders. Equal samples without an `other` mean equal values.
 //! The cost is linear in the payload.
 
+mod amounts;
+
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use types::Digest;
 
+pub use self::amounts::{Amounts, Figure};
 use crate::declared::RecordDeclaration;
 use crate::facts::Shape;
 use crate::json;
@@ -45,6 +48,8 @@ pub struct Outline {
     pub values: Vec<Sample>,
     /// How many different placeholders are unfilled, by the default patterns.
     pub placeholders: usize,
+    /// The totals and ranges of its numbers.
+    pub amounts: Amounts,
 }
 
 /// The values of one field, over all records.
@@ -117,10 +122,10 @@ impl Outline {
     /// The outline of a payload, and of the metadata, which destinations may write too.
     #[must_use]
     pub fn of(payload: &Payload, metadata: Option<&Value>) -> Self {
-        Self::read(payload, metadata, |shape, placeholders, fields| {
-            let values = samples(fields);
+        Self::read(payload, metadata, |shape, placeholders, fields, (value, listed)| {
+            let (values, amounts) = (samples(fields), Amounts::new(value, metadata, listed));
             let mut outline =
-                Self { shape, fields: Vec::new(), fields_total: 0, values, placeholders };
+                Self { shape, fields: Vec::new(), fields_total: 0, values, placeholders, amounts };
             outline.list(fields, "");
             outline
         })
@@ -144,22 +149,23 @@ impl Outline {
             fields_total: 0,
             values: vec![Sample { path: LARGE.into(), first, other: None, largest: None }],
             placeholders: 0,
+            amounts: Amounts::default(),
         }
     }
 
     /// Only the shape of the outline that [`Self::of`] gives.
     #[must_use]
     pub fn shape_of(payload: &Payload, metadata: Option<&Value>) -> Shape {
-        Self::read(payload, metadata, |shape, _, _| shape)
+        Self::read(payload, metadata, |shape, _, _, _| shape)
             .unwrap_or_else(|| Self::oversized(payload, metadata).shape)
     }
 
-    /// Gives `make` the shape, the number of unfilled placeholders and the fields. Returns `None`
-    /// if there are too many fields.
+    /// Gives `make` the shape, the number of unfilled placeholders, the fields, and the opened
+    /// payload with its records. Returns `None` if there are too many fields.
     fn read<T>(
         payload: &Payload,
         metadata: Option<&Value>,
-        make: impl FnOnce(Shape, usize, &Fields<'_>) -> T,
+        make: impl FnOnce(Shape, usize, &Fields<'_>, (&Value, &Records)) -> T,
     ) -> Option<T> {
         let reading = Reading::of(match payload {
             Payload::Absent => Cow::Owned(Value::Null),
@@ -189,7 +195,7 @@ impl Outline {
         let placeholders = Placeholders::default().find(value).len();
         let digest = fields.digest();
         let digest = if placeholders == 0 { digest } else { Digest::of_parts(&[b"?", &digest.0]) };
-        Some(make(Shape { fields: digest, is_counted }, placeholders, &fields))
+        Some(make(Shape { fields: digest, is_counted }, placeholders, &fields, (value, &listed)))
     }
 
     fn list(&mut self, fields: &Fields<'_>, path: &str) {

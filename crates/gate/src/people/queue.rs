@@ -79,6 +79,8 @@ pub struct Summary {
     pub outline: Outline,
     /// What it would do.
     pub impact: Impact,
+    /// Whether policy has blocked it since it was held, so that it can only be rejected.
+    pub is_blocked: bool,
     sameness: Digest,
     /// The reading of its target that it was worked out with; it may change while the head stays.
     preview: Option<PreviewRow>,
@@ -261,6 +263,7 @@ impl Summary {
             description,
             outline,
             impact,
+            is_blocked: content.decision.outcome == types::Outcome::Block,
             sameness: Sameness::of(head.agent, &content.proposal, stored.as_deref()).by_value,
             preview,
         })

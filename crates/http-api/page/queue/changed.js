@@ -5,7 +5,8 @@ import { ask, sentence, skip } from "../api.js";
 import { el, prose } from "../dom.js";
 import { count, counted, mark } from "../words.js";
 import { askQueue } from "./filters.js";
-import { impactOf, shortName } from "./impact.js";
+import { impactOf } from "./impact.js";
+import { shortName } from "./request.js";
 
 /** Changed intents that are read again and named. */
 const NAMED_MAX = 10;
@@ -18,14 +19,15 @@ export async function whatChanged(changed, members, signal) {
     const lines = await Promise.all(changed.slice(0, NAMED_MAX).map(line));
     return el("div", { class: "notice warn", role: "alert" },
         el("p", null, el("strong", null, "Nothing was decided."), " ",
-            counted(changed.length, "intent is", "intents are"), " left out now:"),
+            counted(changed.length, "intent is", "intents are"), " now left out:"),
         el("ul", null, lines,
             changed.length > NAMED_MAX && el("li", null, `and ${count(changed.length - NAMED_MAX)} more`)));
 }
 
 /** Undefined where the gate's own message says it best. */
 async function explain({ id, code }, old, signal) {
-    if (code === "equal_intent_approved") return "repeats an intent that is approved.";
+    if (code === "equal_intent_approved") return "repeats an intent that is already approved.";
+    if (code === "rejected_before") return "is equal to an intent that was rejected.";
     const { phase } = await ask("GET", ["v1", "intents", id], { query: { view: "status" }, signal });
     if (phase !== "held") return ["is now ", mark(phase), "."];
     const { intents: [now] } = await askQueue(["queue", "intents"], { search: id, limit: 1 }, signal);

@@ -6,13 +6,18 @@
 
 import { ask } from "../api.js";
 import { askPerson } from "../dialog.js";
-import { el, fill } from "../dom.js";
+import { el, fill, labelled } from "../dom.js";
 import { count, counted } from "../words.js";
+import { OUTLIER_RULE, amountTable, orders, outlierWords, sorted, sumAmounts } from "./amounts.js";
 import { whatChanged } from "./changed.js";
-import { impactOf, repeatOf, sum, valuesOf } from "./impact.js";
+import { impactOf, isHarmful, sum, warningsOf } from "./impact.js";
+import { fieldsOf, isShortened, isUnread, titleOf } from "./request.js";
 
 /** The most intents of one request. */
 export const AT_ONCE_MAX = 1_000;
+const OUTLIERS_NAMED_MAX = 3;
+
+const isOutlier = ({ outliers }) => outliers.length > 0;
 
 /** What an approval leaves out unless it is asked for, by the name of its check box. */
 const RISKS = {
@@ -24,7 +29,22 @@ const RISKS = {
     repeats: {
         has: ({ repeats }) => repeats !== null,
         words: (many) => `${counted(many, "repeat")} of an equal intent`,
-        hint: "The same would be carried out again.",
+        hint: "The same action would be carried out again.",
+    },
+    rejected: {
+        has: ({ rejected_before: rejected }) => Boolean(rejected),
+        words: (many) => counted(many, "that was rejected before", "that were rejected before"),
+        hint: "A reviewer has rejected an equal request. The intent’s page says who, and why.",
+    },
+    broken: {
+        has: ({ impact }) => impact.template_errors > 0,
+        words: (many) => `${count(many)} with unfilled placeholders`,
+        hint: "They would be sent as they are, with the placeholders in them.",
+    },
+    shortened: {
+        has: isShortened,
+        words: (many) => `${count(many)} with values that are too long to show in full`,
+        hint: "You would approve text that you cannot see here. The intent’s page shows all of it.",
     },
 };
 
@@ -32,13 +52,13 @@ const RISKS = {
  * Asks, and decides. `shown` is how many the person expects, if known. Returns the `sentence` that says what
  * was decided, if anything was, and the `ids` of intents that turned out to have changed.
  */
-export async function decideMany({ decision, intents, total = intents.length, differs, shown, signal }) {
+export async function decideMany({ decision, intents, total = intents.length, differs = [], shown, signal }) {
     const delegators = decision === "approve" ? delegatorsOf(intents) : [];
-    const fields = differs?.length > 0 ? differs.map(({ field }) => field) : undefined;
+    const fields = differs.map(({ field }) => field);
     const ids = [];
     let members = intents, reason;
     let news = shown !== undefined && intents.length !== shown && el("div", { class: "notice warn" },
-        `The queue has changed: these are ${count(intents.length)}, not ${count(shown)}.`);
+        `The queue has changed: it now has ${counted(intents.length, "intent")}, not ${count(shown)}.`);
     while (!signal.aborted) {
         const question = new Question({ decision, members, fields, delegators, rest: total - intents.length, reason });
         try {
@@ -48,16 +68,18 @@ export async function decideMany({ decision, intents, total = intents.length, di
             const { changed } = error.body;
             news = await whatChanged(changed, members, signal);
             const codes = new Map(changed.map(({ id, code }) => [id, code]));
-            // That one is unchanged, and has become a repeat.
-            const isRepeat = ({ id }) => codes.get(id) === "equal_intent_approved";
-            members = members.filter((one) => !codes.has(one.id) || isRepeat(one))
-                .map((one) => (isRepeat(one) ? { ...one, repeats: one.repeats ?? one.id } : one));
+            const learned = ({ id }) => LEARNED[codes.get(id)];
+            members = members.filter((one) => !codes.has(one.id) || learned(one))
+                .map((one) => (learned(one) ? { ...one, [learned(one)]: one[learned(one)] ?? one.id } : one));
             ids.push(...codes.keys());
             ({ reason } = question);
         }
     }
     return { ids };
 }
+
+/** By the code of a refusal: what the gate knows of an unchanged intent that the list did not say. */
+const LEARNED = { equal_intent_approved: "repeats", rejected_before: "rejected_before" };
 
 /** Those in whose place this person may approve some of the intents. */
 function delegatorsOf(intents) {
@@ -72,21 +94,32 @@ class Question {
         this.summary = el("p", { class: "stakes", tabindex: "-1", autofocus: true });
         this.listing = el("ol", { class: "listing", tabindex: "0", "aria-label": "What is decided" });
         this.barred = el("p", { class: "quiet" });
+        this.totals = el("div", { class: "totals" });
+        this.order = el("select", { id: "listing-order" },
+            orders(sumAmounts(this.members)).map(([value, title]) => el("option", { value }, title)));
     }
 
     /** Returns what was decided, in words; undefined if the person goes back. */
     async ask(news) {
         const { isApproval, rest, summary, listing, barred } = this;
+        const sort = this.members.length > 1 && el("div", { class: "choice" }, labelled("Sort", this.order));
         const answer = await askPerson({
-            title: isApproval ? "Approve exactly these?" : "Reject exactly these?", isWide: true,
-            about: [news, summary, listing, barred, rest > 0 && el("p", { class: "quiet" },
-                `At most ${count(AT_ONCE_MAX)} are decided at once: ${count(rest)} more stay in the queue.`)],
-            fields: isApproval && [this.risks(), this.inWhoseName()],
-            reason: `Reason, for the audit trail of each${isApproval ? "" : " and the agent"} (optional)`,
+            title: isApproval ? "Approve these intents?" : "Reject these intents?", isWide: true,
+            about: [news, el("div", { class: "head" }, summary, sort), this.totals, listing, barred,
+                rest > 0 && el("p", { class: "quiet" }, `At most ${count(AT_ONCE_MAX)} can be decided at once. `,
+                    `${counted(rest, "more stays", "more stay")} in the queue.`)],
+            fields: isApproval && [this.outliers(), this.risks(), this.inWhoseName()],
+            reason: `Reason, for the audit trail${isApproval ? "" : " and the agent"} (optional)`,
             tone: isApproval ? "act" : "bad", changed: (form, go) => this.choose(form, go),
             endsWith: ({ code }) => code === "selection_changed", send: (values, once) => this.send(values, once),
         });
         return answer && this.outcome(answer);
+    }
+
+    outliers() {
+        const many = this.members.filter(isOutlier).length;
+        return many > 0 && el("label", { class: "choose" }, el("input", { type: "checkbox", name: "usual" }),
+            `Leave out ${counted(many, "outlier")}`);
     }
 
     risks() {
@@ -110,40 +143,54 @@ class Question {
 
     /** Lists what the form's present values decide. */
     choose(form, go) {
-        const { members, isApproval, listing } = this;
+        const { members, isApproval, order: { value: order } } = this;
         if (this.settings === undefined) form.elements.reason.value = this.reason ?? "";
         this.reason = form.elements.reason.value;
         const given = new FormData(form), behalf = given.get("behalf");
         const left = Object.keys(RISKS).filter((name) => !given.has(name));
-        const settings = JSON.stringify([behalf, left]);
+        const settings = JSON.stringify([behalf, left, given.has("usual"), order]);
         if (settings === this.settings) return;
         this.settings = settings;
         const counts = (one) => (behalf ? one.on_behalf_of.some(({ agent_id: id }) => id === behalf) : one.may_approve);
-        const open = members.filter((one) => !isApproval || counts(one));
-        const chosen = open.filter((one) => !isApproval || !left.some((name) => RISKS[name].has(one)));
+        const open = members.filter((one) => !isApproval || counts(one) && !isUnread(one));
+        const isLeftOut = (one) => left.some((name) => RISKS[name].has(one)) || given.has("usual") && isOutlier(one);
+        const chosen = open.filter((one) => !isApproval || !isLeftOut(one));
         this.chosen = chosen;
         const resources = new Set(chosen.map(({ resource }) => resource));
         const kinds = new Set(chosen.map(({ kind }) => kind)).size;
         const many = chosen.length < members.length ? `${count(chosen.length)} of ${counted(members.length, "intent")}`
             : counted(chosen.length, "intent");
-        const whose = kinds > 1 ? ` of ${kinds} kinds:` : kinds === 1 && [" to ", ...resources, ":"];
+        const whose = kinds > 1 ? ` in ${kinds} groups:` : kinds === 1 && [" to ", ...resources, ":"];
         fill(this.summary, el("span", null, el("strong", null, many), whose, " "),
             kinds > 0 && impactOf(sum(chosen.map(({ impact }) => impact))));
-        fill(listing, chosen.map((one) => el("li", null, el("code", null, one.id),
-            el("span", { class: "line quiet" }, resources.size > 1 && [el("strong", null, one.resource), " "],
-                valuesOf(one, this.fields)),
-            el("span", null, repeatOf(one), impactOf(one.impact)))));
-        listing.hidden = chosen.length === 0;
+        this.list(order);
+        fill(this.totals, chosen.length > 1 && amountTable(sumAmounts(chosen)), outlierNotice(chosen));
         fill(this.barred, barredOf(members, open));
         this.barred.hidden = open.length === members.length;
         fill(go, `${isApproval ? "Approve" : "Reject"} ${counted(chosen.length, "intent")}`);
         go.disabled = chosen.length === 0;
+        const isRisky = (one) => isHarmful(one.impact) || isOutlier(one) || one.rejected_before;
+        if (isApproval) go.classList.toggle("act", !chosen.some(isRisky));
+    }
+
+    list(order) {
+        const { chosen, listing, fields } = this;
+        const isMixed = chosen.some(({ resource }) => resource !== chosen[0].resource);
+        fill(listing, sorted(chosen, order).map((one) => el("li", { "data-id": one.id },
+            el("p", null, titleOf(one), isMixed && el("span", { class: "fine" }, ` ${one.resource}`)),
+            el("p", null, warningsOf(one), impactOf(one.impact)),
+            el("p", { class: "quiet" }, fieldsOf(one, fields)))));
+        listing.hidden = chosen.length === 0;
+        listing.scrollTop = 0;
     }
 
     send({ reason, behalf }, once) {
         const { decision, isApproval, chosen } = this;
-        const intents = chosen.map(({ id, approval_digest: digest, repeats }) =>
-            ({ id, digest, repeat: isApproval && repeats !== null || undefined }));
+        // They are decided in the order of the queue, however the list is sorted.
+        const intents = sorted(chosen, "expires").map((one) => ({
+            id: one.id, digest: one.approval_digest, repeat: isApproval && one.repeats !== null || undefined,
+            despite_rejection: isApproval && Boolean(one.rejected_before) || undefined,
+        }));
         const body = { decision, intents, reason, on_behalf_of_principal: behalf };
         return ask("POST", ["v1", "decisions"], { body, once });
     }
@@ -159,12 +206,24 @@ class Question {
     }
 }
 
+/** Names the first outliers, so that none depends on scrolling. */
+function outlierNotice(intents) {
+    const some = intents.filter(isOutlier), more = some.length - OUTLIERS_NAMED_MAX;
+    return some.length > 0 && el("div", { class: "notice warn" },
+        el("p", null, el("strong", null, `This includes ${counted(some.length, "outlier")}. `), OUTLIER_RULE),
+        el("ul", null, some.slice(0, OUTLIERS_NAMED_MAX).map((one) => el("li", null, outlierWords(one.outliers[0]))),
+            more > 0 && el("li", null, `and ${count(more)} more`)));
+}
+
 /** Why some cannot be approved by this person. */
 function barredOf(members, open) {
-    const done = members.filter((one) => one.you_approved).length;
-    const others = members.length - open.length - done;
+    const barred = members.filter((one) => !open.includes(one));
+    const done = barred.filter((one) => one.you_approved).length;
+    const large = barred.filter((one) => !one.you_approved && isUnread(one)).length;
+    const others = barred.length - done - large;
     return ["Left out: ", [
-        done > 0 && `${count(done)} that you have approved already`,
-        others > 0 && `${count(others)} that you may not approve now; each one’s page says why`,
-    ].filter(Boolean).join(", and "), "."];
+        done > 0 && `${count(done)} that you have already approved`,
+        large > 0 && `${count(large)} too large to show here`,
+        others > 0 && `${count(others)} that you cannot approve now`,
+    ].filter(Boolean).join(", and "), large + others > 0 ? ". Open an intent to see more." : "."];
 }

@@ -27,7 +27,7 @@ export async function filterFields(query, me, signal) {
         const known = new Map(pairs), chosen = query.get(name);
         if (chosen && !known.has(chosen)) known.set(chosen, chosen);
         const options = Array.from(known, ([value, words]) => [value, shortened(words)]);
-        return selectField(query, name, title, [["", "all"], ...options.sort(([, a], [, b]) => a.localeCompare(b))]);
+        return selectField(query, name, title, [["", "All"], ...options.sort(([, a], [, b]) => a.localeCompare(b))]);
     };
     const mine = el("input", {
         id: "mine", type: "checkbox", checked: query.get("mine") === "true",
@@ -37,7 +37,7 @@ export async function filterFields(query, me, signal) {
         resourceField(query),
         menu("agent", "Agent", groups.map(({ agent_id: id, agent_name: name }) => [id, name ?? id])),
         menu("rule", "Rule", groups.flatMap(({ rules }) => rules.map(({ rule }) => [rule, rule]))),
-        me.decides && el("label", { class: "choose" }, mine, "Only what I may approve"),
+        me.decides && el("label", { class: "choose" }, mine, "Only what I can approve"),
     ];
 }
 
@@ -46,13 +46,28 @@ function shortened(name) {
 }
 
 export function resourceField(query) {
-    return textField(query, "resource", "Resource", "all", "/");
+    return textField(query, "resource", "Resource", "All", "/");
 }
 
 export function textField(query, name, title, placeholder, key) {
     const field = el("input", {
         id: name, type: "search", value: query.get(name), placeholder, "data-key": key,
         spellcheck: "false", autocapitalize: "none", onchange: () => go({ [name]: field.value.trim(), after: null }),
+    });
+    return labelled(title, field);
+}
+
+/** A day that is picked applies at once. One that is typed applies with Enter, or when the field is left. */
+export function dayField(query, name, title) {
+    let isTyped = false;
+    const apply = () => field.value !== (query.get(name) ?? "") && go({ [name]: field.value });
+    const field = el("input", {
+        id: name, type: "date", value: query.get(name), max: "9999-12-31",
+        onpointerdown: () => { isTyped = false; }, onchange: () => isTyped || apply(), onblur: () => isTyped && apply(),
+        onkeydown: ({ key }) => {
+            isTyped = key !== "Enter";
+            if (!isTyped) apply();
+        },
     });
     return labelled(title, field);
 }
@@ -66,5 +81,5 @@ export function selectField(query, name, title, options) {
 }
 
 export function orderField(query) {
-    return selectField(query, "order", "Order", [["", "newest first"], ["oldest", "oldest first"]]);
+    return selectField(query, "order", "Order", [["", "Newest first"], ["oldest", "Oldest first"]]);
 }

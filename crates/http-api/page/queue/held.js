@@ -11,16 +11,20 @@ import { button, el, facts, fill, head, refill, table } from "../dom.js";
 import { keepFocus, say, tellProblem } from "../messages.js";
 import { askStanding } from "../people/standing.js";
 import { count, counted } from "../words.js";
+import { OUTLIER_RULE, amountTable, orders } from "./amounts.js";
 import { AT_ONCE_MAX, decideMany } from "./decide.js";
-import { askQueue, filterFields, filtersOf, textField } from "./filters.js";
-import { askerOf, expiry, impactOf, repeatOf, valuesOf, votesOf, votesOfKind, why } from "./impact.js";
+import { askQueue, filterFields, filtersOf, selectField, textField } from "./filters.js";
+import {
+    askerOf, expiry, impactOf, isHarmful, votesOf, votesOfKind, warningsOf, warningsOfKind, why,
+} from "./impact.js";
 import { continueOneByOne } from "./next.js";
 import { unsortedNote, ways } from "./queue.js";
+import { fieldsOf, isUnread, operationsOf, titleOf } from "./request.js";
 import { Windowed } from "./windowed.js";
 
 const LOOK_EVERY_MS = 5_000;
 
-/** `#/held?kind=…&search=ann`, with the filters of the queue. */
+/** `#/held?kind=…&search=ann&sort=largest:amount`, with the filters of the queue. */
 export async function held(view) {
     const { root, query, me, signal, back } = view;
     const page = new Held(view);
@@ -28,10 +32,12 @@ export async function held(view) {
     if (signal.aborted) return;
     const { kind, group, filters } = page;
     continueOneByOne(page.query);
-    const search = textField(query, "search", "Search", "id, value", "/");
+    const search = textField(query, "search", "Search", "Value or id", "/");
+    const chosen = new URLSearchParams({ sort: page.query.sort });
+    const sort = selectField(chosen, "sort", "Sort", orders(group?.amounts ?? []));
     fill(root,
-        kind && el("p", { class: "up" }, el("a", { href: address("queue", filters) }, "Queue"), " / one kind"),
-        kind ? head(group?.resource ?? "One kind", search) : head("Queue", search, fields),
+        kind && el("p", { class: "up" }, el("a", { href: address("queue", filters) }, "Queue"), " / Similar requests"),
+        kind ? head(group?.resource ?? "Similar requests", search, sort) : head("Queue", search, sort, fields),
         page.about, el("section", null, page.title, page.list.node), me.decides && page.bar);
     requestAnimationFrame(() => page.list.follow());
     every(LOOK_EVERY_MS, signal, () => isAsking() || page.read());
@@ -41,13 +47,15 @@ class Held {
     constructor({ query, me, signal, decided }) {
         const filters = filtersOf(query), kind = query.get("kind") || undefined;
         Object.assign(this, { filters, kind, me, signal, decided, selected: new Map(), drawn: {} });
-        this.query = { ...filters, kind, search: query.get("search") || undefined };
+        const sort = query.get("sort") || (kind ? "outliers" : "expires");
+        this.query = { ...filters, kind, sort, search: query.get("search") || undefined };
         Object.assign(this, { about: el("div"), title: el("div"), bar: el("div", { class: "deciding" }) });
         this.list = new Windowed({
             label: "Held intents", signal, drawRow: (member, at) => this.row(member, at),
             readPage: async (after, limit) => {
-                const { total, intents, differs, same } = await this.members({ after: after || null, limit });
-                Object.assign(this, { differs: differs ?? [], same: same ?? {} });
+                const { total, intents, differs, same, more_amounts: hasMoreAmounts } =
+                    await this.members({ after: after || null, limit });
+                Object.assign(this, { differs, same, hasMoreAmounts });
                 return { total, rows: intents };
             },
         });
@@ -60,7 +68,7 @@ class Held {
     async read(near) {
         const { query, kind, signal } = this;
         const [{ groups, unsorted }] = await Promise.all([
-            askQueue(["queue"], { ...query, limit: 1 }, signal), this.list.read(near),
+            askQueue(["queue"], { ...query, sort: null, limit: 1 }, signal), this.list.read(near),
         ]);
         Object.assign(this, { group: kind && groups[0], unsorted });
         this.draw();
@@ -74,16 +82,17 @@ class Held {
             if (text !== this.drawn[name]) refill(this[name], children());
             this.drawn[name] = text;
         };
-        part("about", [group, differs, same, total], () => group && [aboutKind(group), comparison(this)]);
+        part("about", [group, differs, same, total], () => group && [aboutKind(group), totals(this), comparison(this)]);
         part("title", [total, unsorted], () => [
             el("div", { class: "head" },
-                el("h2", null, "Held for people ", el("span", { class: "count" }, counted(total, "intent"))),
+                el("h2", null, "Awaiting approval ", el("span", { class: "count" }, counted(total, "intent"))),
                 !this.kind && ways(this.filters, "held")),
             unsortedNote(unsorted),
             total === 0 && el("p", { class: "none" }, this.query.search ? "No held intent matches."
-                : `Nothing ${this.kind ? "of this kind " : ""}waits for people.`),
+                : `Nothing ${this.kind ? "in this group " : ""}is awaiting approval.`),
         ]);
-        part("bar", [total, selected.size, Boolean(group), group && isOthers(group)], () => this.buttons());
+        const offered = group && [isOthers(group), isHarmful(group.impact)];
+        part("bar", [total, Array.from(selected.keys()), offered], () => this.buttons());
         this.bar.hidden = total === 0 && selected.size === 0;
     }
 
@@ -93,16 +102,15 @@ class Held {
             type: "checkbox", id: `select-${id}`, "aria-label": `Select ${id}`, checked: this.selected.has(id),
             onclick: (event) => this.select(member, at, event),
         });
-        const link = el("a", { href: intentAddress(id), id, "data-row": "held", "data-at": at },
-            this.kind ? el("code", null, id) : resource);
-        const differing = this.kind && this.differs.length > 0 ? this.differs.map(({ field }) => field) : undefined;
+        const link = el("a", { href: intentAddress(id), id, "data-row": "held", "data-at": at }, titleOf(member), " ",
+            el("span", { class: "fine" }, this.kind ? el("code", null, id) : `${resource} · ${agent}`));
         return [
             box && el("label", { class: "pick" }, box),
             el("div", { class: "what" },
-                el("p", { class: "names" }, link, !this.kind && el("span", { class: "quiet" }, agent)),
-                el("p", { class: "line quiet" }, valuesOf(member, differing))),
+                el("p", { class: "line" }, link),
+                el("p", { class: "line quiet" }, fieldsOf(member, this.differs.map(({ field }) => field), true))),
             el("div", { class: "stake" },
-                el("p", null, repeatOf(member), impactOf(member.impact)),
+                el("p", null, warningsOf(member), impactOf(member.impact)),
                 el("p", null, votesOf(member), expiry(member.expires_at))),
         ];
     }
@@ -136,16 +144,20 @@ class Held {
     /** They act on the selection; without one, on the whole kind. */
     buttons() {
         const { selected: { size }, group, list: { total } } = this;
-        const many = size || (this.kind ? Math.min(total, AT_ONCE_MAX) : 0);
+        const many = size || (group ? Math.min(total, AT_ONCE_MAX) : 0);
         if (many === 0) return el("p", { class: "quiet" }, "Select intents to decide several at once.");
         const decide = (decision, title, tone) => button(`${title} ${count(many)} …`, () => this.decide(decision),
             { id: `do-${decision}`, class: tone, "data-key": decision[0], "data-decides": true });
-        const whole = group && isOthers(group) ? "These wait for the approval of others."
-            : total > many ? `The first ${count(many)}, or select some` : "All listed, or select some";
+        const chosen = Array.from(this.selected.values());
+        const mayApprove = size > 0 ? chosen.some(isApprovable) : !isOthers(group);
+        const isRisky = (size > 0 ? chosen : [group]).some(({ impact }) => isHarmful(impact));
+        const whole = !mayApprove ? "You cannot approve these now."
+            : total > many ? `Applies to the first ${count(many)}, unless you select some`
+            : "Applies to all, unless you select some";
         return [
-            !(group && isOthers(group)) && decide("approve", "Approve", "act"), decide("reject", "Reject", "bad"),
-            el("p", { class: "quiet" }, size > 0 ? `${count(size)} selected` : whole),
-            size > 0 && button("Clear the selection", () => this.unselect(), { id: "unselect", class: "link" }),
+            mayApprove && decide("approve", "Approve", !isRisky && "act"), decide("reject", "Reject", "bad"),
+            el("p", { class: "quiet" }, size > 0 ? `${count(size)} selected${mayApprove ? "" : `. ${whole}`}` : whole),
+            size > 0 && button("Clear selection", () => this.unselect(), { id: "unselect", class: "link" }),
             size === 0 && group && button("Standing approval …", () => askStanding(standingFor(this.group)),
                 { id: "do-standing", class: "link", "data-decides": true }),
         ];
@@ -183,8 +195,12 @@ class Held {
 }
 
 /** Whether the person can approve none of a kind, in their own name or another's. */
-function isOthers({ may_approve: own, may_approve_on_behalf: delegated, impact }) {
-    return own + delegated === 0 && impact.preview !== "pending";
+function isOthers({ may_approve: own, may_approve_on_behalf: delegated, sample: [first] }) {
+    return own + delegated === 0 || isUnread(first);
+}
+
+function isApprovable(member) {
+    return (member.may_approve || member.on_behalf_of.length > 0) && !isUnread(member);
 }
 
 function standingFor({ resource, agent_name: agent, sample: [first] }) {
@@ -195,26 +211,35 @@ function aboutKind(group) {
     const { rules, fields, fields_total: total } = group;
     const names = (list) => list.map((name, at) => [at > 0 && ", ", el("code", null, name)]);
     return el("section", { class: "sheet" }, facts([
-        ["Agent", askerOf(group)],
-        ["Why held", [why(group), " ", el("span", { class: "quiet" }, "(", names(rules.map(({ rule }) => rule)), ")")]],
+        ["Action", group.operations?.length > 0 && operationsOf(group)],
+        ["Requested by", askerOf(group)],
+        ["Held because", [why(group), " ",
+            el("span", { class: "quiet" }, "(", names(rules.map(({ rule }) => rule)), ")")]],
         ["Fields", fields.length > 0 && [names(fields), total > fields.length && ` and ${total - fields.length} more`]],
-        ["In all", el("span", { class: "stakes" }, impactOf(group.impact), votesOfKind(group),
-            expiry(group.expires_at, group.count > 1 ? "first expires " : "expires "))],
+        ["In total", el("span", { class: "stakes" }, warningsOfKind(group), impactOf(group.impact),
+            votesOfKind(group), expiry(group.expires_at, group.count > 1 ? "first expires " : "expires "))],
     ]));
+}
+
+function totals({ group: { amounts, outliers }, hasMoreAmounts }) {
+    return amounts.length > 0 && el("section", null, el("h2", null, "Amounts"), amountTable(amounts),
+        outliers > 0 && el("p", { class: "fine" }, OUTLIER_RULE),
+        hasMoreAmounts && el("p", { class: "fine" }, "These intents have more amounts than are summed here."));
 }
 
 /** Field by field: the values that differ between the intents, then those that all have. */
 function comparison({ differs, same, list: { total } }) {
-    const value = (text) => [el("code", { class: "sample" }, text), " "];
-    const row = (field, ...cells) => ({ cells: [el("code", null, field), ...cells] });
+    const value = (text) => [el("code", { class: "sample", "data-sent": true }, text), " "];
+    const row = (field, ...cells) => ({ cells: [el("code", { "data-sent": true }, field), ...cells] });
     const rows = [
-        ...differs.map(({ field, distinct, may_have_more: more, examples, largest }) => row(field,
-            el("strong", null, `${more ? "at least " : ""}${count(distinct)} different`),
+        ...differs.map(({ field, distinct, may_have_more: more, examples, smallest, largest }) => row(field,
+            el("strong", null, `${more ? "At least " : ""}${count(distinct)} different`),
             [examples.map(value), (more || distinct > examples.length) && "… ",
+                smallest && !examples.includes(smallest) && ["smallest ", value(smallest)],
                 largest && !examples.includes(largest) && ["largest ", value(largest)]])),
-        ...Object.entries(same).map(([field, text]) => row(field, "same in all", value(text))),
+        ...Object.entries(same).map(([field, text]) => row(field, "Same in all", value(text))),
     ];
     return total > 1 && rows.length > 0 && el("section", { class: "comparison" },
         el("h2", null, "What differs"),
-        table("What differs", ["Field", "Values", "Sample"], rows));
+        table("What differs", ["Field", "Values", "Examples"], rows));
 }

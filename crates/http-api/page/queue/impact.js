@@ -2,11 +2,12 @@
 
 import { el, prose } from "../dom.js";
 import { count, counted, later, when } from "../words.js";
+import { outlierMark } from "./amounts.js";
 
 /** Less time than this to decide stands out. */
 const SOON_MS = 15 * 60_000;
 const SUMMED = ["records", "changed_fields", "cleared_fields", "missing_records", "template_errors"];
-const PREVIEWS = { pending: "reading the target", failed: "target not read" };
+const PREVIEWS = { pending: "Reading the target", failed: "Target not read" };
 
 const marked = (tone, words) => [el("span", { class: `mark ${tone}` }, words), " "];
 
@@ -14,11 +15,11 @@ const marked = (tone, words) => [el("span", { class: `mark ${tone}` }, words), "
 export function impactOf(impact) {
     const { records, cleared_fields: cleared, missing_records: missing, template_errors: broken, preview } = impact;
     return [
-        cleared > 0 && marked("bad", `${count(cleared)} cleared`),
+        cleared > 0 && marked("bad", `${counted(cleared, "field")} cleared`),
         missing > 0 && marked("bad", `${count(missing)} not found`),
         broken > 0 && marked("bad", counted(broken, "template error")),
         preview in PREVIEWS && marked("warn", PREVIEWS[preview]),
-        records === null ? marked("warn", "records unknown") : el("span", null, counted(records, "record"), " "),
+        records === null ? marked("warn", "Record count unknown") : el("span", null, counted(records, "record"), " "),
     ];
 }
 
@@ -33,21 +34,40 @@ export function sum(impacts) {
 /** The approvals of one intent, unless it is simply waiting for one. */
 export function votesOf({ votes, required_approvals: needed, you_approved: isMine }) {
     if (needed <= 1 && votes === 0) return null;
-    return marked(isMine ? "good" : "", `${votes} of ${needed}${isMine ? ", you approved" : " approvals"}`);
+    const words = `${votes} of ${counted(needed, "approval")}`;
+    return isMine ? marked("good", `${words}, including yours`) : marked("", words);
 }
 
 /** The same for a kind. */
-export function votesOfKind({ count: all, you_approved: mine, repeats, sample: [first] }) {
+export function votesOfKind({ count: all, you_approved: mine, sample: [first] }) {
     if (all === 1) return votesOf(first);
     return [
         first.required_approvals > 1 && marked("", `${first.required_approvals} approvals each`),
-        mine > 0 && marked("good", `you approved ${mine === all ? "all" : count(mine)}`),
+        mine > 0 && marked("good", `You approved ${mine === all ? "all" : count(mine)}`),
+    ];
+}
+
+/** Why an intent deserves a look before it is decided with others. */
+export function warningsOf(member) {
+    return [
+        member.rejected_before && marked("bad", "Rejected before"), outlierMark(member),
+        member.repeats && marked("warn", "Repeat"),
+    ];
+}
+
+/** The same for a kind. */
+export function warningsOfKind({ count: all, rejected_before: rejected, outliers, repeats, sample: [first] }) {
+    if (all === 1) return warningsOf(first);
+    return [
+        rejected > 0 && marked("bad", `${count(rejected)} rejected before`),
+        outliers > 0 && marked("bad", counted(outliers, "outlier")),
         repeats > 0 && marked("warn", counted(repeats, "repeat")),
     ];
 }
 
-export function repeatOf({ repeats }) {
-    return repeats && marked("warn", "repeat");
+/** Whether an approval would lose values or send something broken. */
+export function isHarmful({ cleared_fields: cleared, missing_records: missing, template_errors: broken }) {
+    return cleared + missing + broken > 0;
 }
 
 export function expiry(time, words = "expires ") {
@@ -55,20 +75,7 @@ export function expiry(time, words = "expires ") {
     return el("span", { class: isSoon ? "expiry soon" : "expiry" }, words, when(time));
 }
 
-/** The values of an intent: those of `fields`, or all that the queue knows. */
-export function valuesOf({ values }, fields = Object.keys(values)) {
-    const all = Object.keys(values);
-    return fields.filter((field) => all.includes(field)).map((field) =>
-        [el("span", { class: "value" }, `${shortName(field, all)} `, el("b", null, values[field])), " "]);
-}
-
-/** `phone` for `records[].set.phone`, unless another of `all` would get that name too. */
-export function shortName(field, all) {
-    const shorten = (path) => path.replace(/^[^[]*\[\]\.(set\.)?(?=.)/, "");
-    return all.some((other) => other !== field && shorten(other) === shorten(field)) ? field : shorten(field);
-}
-
-/** Who asks, and for what; an action is the resource unless the agent names one. */
+/** Who asks, and for what. The action is left out if it only repeats the resource. */
 export function askerOf({ agent_name: name, agent_id: id, resource, action, trigger }) {
     return [name ?? id, action !== resource && action, trigger].filter(Boolean).join(" · ");
 }

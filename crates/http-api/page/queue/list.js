@@ -5,12 +5,14 @@
 import { intentAddress } from "../address.js";
 import { ask } from "../api.js";
 import { button, el, fill, problem, prose, refill, table } from "../dom.js";
+import { keepFocus } from "../messages.js";
 import { count, mark, when } from "../words.js";
+import { titleOf } from "./request.js";
 
 const PAGE = 50;
 /** The most rows that the API gives at a time. */
 const PAGE_MAX = 1_000;
-/** The most pages searched for the oldest rows, or for the few of one resource. */
+/** The most pages that are searched before the person is asked whether to go on. */
 const PAGES_MAX = 10;
 /** The newest intents, among which a part is looked for. */
 const PART_OF = 100;
@@ -22,13 +24,13 @@ const clamped = (...children) => el("span", { class: "clamp" }, children);
 
 /** By title: what a cell shows of a row. */
 const COLUMNS = {
-    Phase: (row) => mark(row.phase),
+    Status: (row) => mark(row.phase),
     "Why it is held": (row) => clamped(prose(row.reason_detail)),
     Records: (row) => row.estimated_records === null ? null : count(row.estimated_records),
     Agent: (row) => clamped(row.agent_name ?? row.sender_agent_id),
-    Asked: (row) => when(row.created_at),
-    Changed: (row) => when(row.changed_at),
-    "In doubt since": (row) => when(row.changed_at),
+    Requested: (row) => when(row.created_at),
+    Updated: (row) => when(row.changed_at),
+    Since: (row) => when(row.changed_at),
     Expires: (row) => when(row.expires_at),
 };
 
@@ -41,7 +43,7 @@ export class List {
         const name = JSON.stringify([id, filter, resource]);
         Object.assign(this, { id, filter, resource, keeps, columns, signal, name }, more);
         this.most = more.most ?? left.get(name) ?? PAGE;
-        Object.assign(this, { rows: [], isMore: false, searched: 0, body: el("div"), trouble: el("div") });
+        Object.assign(this, { rows: [], isMore: false, isCut: false, depth: 1, body: el("div"), trouble: el("div") });
         this.node = el("section", null, this.body, this.trouble);
     }
 
@@ -68,9 +70,9 @@ export class List {
     async find(most) {
         const { oldest, isPart } = this;
         const isSearch = oldest || this.resource !== "";
-        const pagesMax = isPart ? 1 : PAGES_MAX + Math.floor(most / PAGE_MAX);
+        const pagesMax = isPart ? 1 : PAGES_MAX * this.depth + Math.floor(most / PAGE_MAX);
         const fits = (row) => matches(row.resource, this.resource) && this.keeps(row);
-        let rows = [], before = null, pages = 0, seen = 0;
+        let rows = [], before = null, pages = 0;
         do {
             const limit = isPart ? PART_OF : Math.min(PAGE_MAX, isSearch ? PAGE_MAX : most - rows.length);
             const query = { ...this.filter, before, limit };
@@ -78,13 +80,12 @@ export class List {
             rows = rows.concat(page.intents.filter(fits));
             before = page.next;
             pages += 1;
-            seen += page.intents.length;
             // A page may be short under a filter, and still have a next one.
         } while (before !== null && pages < pagesMax && (oldest || rows.length < most));
         if (oldest) rows.reverse();
-        const isCut = isSearch && !isPart && before !== null && (oldest || rows.length < most);
+        const isCut = !isPart && before !== null && (oldest || rows.length < most);
         const isMore = !isPart && (rows.length > most || before !== null && !oldest && !isCut);
-        return { rows: rows.slice(0, most), isMore, searched: isCut ? seen : 0 };
+        return { rows: rows.slice(0, most), isMore, isCut };
     }
 
     draw() {
@@ -92,18 +93,26 @@ export class List {
         this.node.hidden = rows.length === 0 && none === undefined;
         if (this.node.hidden) return fill(body);
         const name = (row, at) => el("a", { href: intentAddress(row.id), id: row.id, "data-row": id, "data-at": at },
-            el("strong", { class: "clamp" }, row.resource), " ", el("code", null, row.id));
+            el("strong", { class: "clamp" }, titleOf(row)), " ",
+            el("span", { class: "clamp fine" }, `${row.resource} · `, el("code", null, row.id)));
         const cells = (row, at) => ({ cells: [name(row, at), ...columns.map((column) => COLUMNS[column](row))] });
         const shown = rows.length > 0 && !isPart
             && el("span", { class: "count" }, `${count(rows.length)}${isMore ? "+" : ""}`);
         refill(body,
             title && el("h2", null, title, " ", shown),
             about && rows.length > 0 && el("p", { class: "quiet" }, about),
-            this.searched > 0 && el("p", { class: "notice warn" },
-                `Only the newest ${count(this.searched)} were searched.`),
+            this.isCut && el("p", { class: "notice warn" },
+                "Older intents have not been searched yet. ",
+                button("Search further", () => this.searchFurther(), { id: `further-${id}` })),
             rows.length === 0 ? el("p", { class: "none" }, none)
                 : table(title ?? "Intents", ["Intent", ...columns], rows.map(cells)),
             isMore && el("p", { class: "actions" }, button("Show more", () => this.more(), { id: `more-${id}` })));
+    }
+
+    async searchFurther() {
+        this.depth *= 2;
+        await this.read();
+        keepFocus();
     }
 
     /** Twice as many, up to a page more; the first new row gets the focus. */

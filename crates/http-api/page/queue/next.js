@@ -42,8 +42,9 @@ export async function offerNext(node, signal) {
 export async function goNext(signal) {
     try {
         const href = await findNext(signal);
+        const back = el("a", { href: queueAddress() }, "Back to the queue");
         if (href !== null) location.hash = href;
-        else tell("", "You have seen all that waits for you. ", el("a", { href: queueAddress() }, "Back to the queue"));
+        else tell("", "You have seen everything that is awaiting your approval. ", back);
     } catch (error) {
         skip(error);
         if (!signal.aborted && !error.isOffline) tellProblem(error);

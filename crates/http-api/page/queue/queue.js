@@ -4,10 +4,12 @@ import { address, intentAddress } from "../address.js";
 import { every } from "../api.js";
 import { el, fill, head, refill } from "../dom.js";
 import { count, counted } from "../words.js";
+import { amountsInShort } from "./amounts.js";
 import { askQueue, filterFields, filtersOf, orderField, resourceField } from "./filters.js";
-import { askerOf, expiry, impactOf, valuesOf, votesOfKind, why } from "./impact.js";
+import { askerOf, expiry, impactOf, votesOfKind, warningsOfKind, why } from "./impact.js";
 import { List } from "./list.js";
 import { beginRound, kindAddress } from "./next.js";
+import { fieldsOf, operationsOf, titleOf } from "./request.js";
 
 const LOOK_EVERY_MS = 5_000;
 /** Kinds of one page. */
@@ -21,19 +23,19 @@ export async function queue({ root, query, me, signal }) {
     const isOfAgent = (row) => !filters.agent || row.sender_agent_id === filters.agent;
     const lists = [
         new List({
-            id: "doubts", filter: { phase: "in_doubt" }, title: "In doubt", signal, resource, keeps: isOfAgent,
-            columns: ["Records", "Agent", "In doubt since"],
-            about: ["It is unknown whether these happened. ",
+            id: "doubts", filter: { phase: "in_doubt" }, title: "Outcome unknown", signal, resource, keeps: isOfAgent,
+            columns: ["Records", "Agent", "Since"],
+            about: ["The gate does not know whether these were carried out. ",
                 me.decides ? "Check the target, then resolve them." : "A reviewer resolves them."],
         }),
         me.reads ? new Kinds(filters, query.get("after"), signal) : new List({
-            id: "held", filter: { phase: "held" }, title: "Held for people", signal, resource,
-            columns: ["Why it is held", "Records", "Asked", "Expires"], oldest: query.get("order") === "oldest",
-            none: "Nothing of yours waits for people.",
+            id: "held", filter: { phase: "held" }, title: "Awaiting approval", signal, resource,
+            columns: ["Why it is held", "Records", "Requested", "Expires"], oldest: query.get("order") === "oldest",
+            none: "None of your intents is awaiting approval.",
         }),
         new List({
-            id: "recent", title: "Recent", signal, resource, most: RECENT, isPart: true,
-            columns: ["Phase", "Records", "Agent", "Changed"],
+            id: "recent", title: "Recent activity", signal, resource, most: RECENT, isPart: true,
+            columns: ["Status", "Records", "Agent", "Updated"],
             keeps: (row) => !["held", "in_doubt"].includes(row.phase) && isOfAgent(row),
         }),
     ];
@@ -53,13 +55,13 @@ export function ways(filters, current) {
         href: address(view, filters), id: `way-${view}`, "aria-current": view === current && "true",
     }, title);
     return el("nav", { class: "ways", "aria-label": "Held intents" },
-        way("queue", "By kind"), way("held", "One by one"));
+        way("queue", "Similar requests"), way("held", "One by one"));
 }
 
 /** Held intents that the node has not grouped yet. */
 export function unsortedNote(unsorted) {
     return unsorted > 0 && el("p", { class: "notice" },
-        `${counted(unsorted, "more intent")} ${unsorted === 1 ? "is" : "are"} still being sorted into kinds.`);
+        `${counted(unsorted, "more intent")} ${unsorted === 1 ? "is" : "are"} still being grouped.`);
 }
 
 /** One page of kinds, the soonest to expire first. */
@@ -80,37 +82,40 @@ class Kinds {
         const { filters, after } = this;
         const part = matching + unsorted < held ? `${count(matching)} of ${counted(held, "intent")}`
             : counted(matching, "intent");
-        const none = held === 0 ? "Nothing waits for people."
-            : [after ? "No more kinds. " : "No held intent matches. ", el("a", { href: "#/queue" }, "Show all")];
+        const none = held === 0 ? "Nothing is awaiting approval."
+            : [after ? "There are no more groups. " : "No held intent matches. ",
+                el("a", { href: "#/queue" }, "Show all")];
         const turn = (id, title, to) => el("a", { id, href: address("queue", { ...filters, after: to }) }, title);
         refill(this.node,
             el("div", { class: "head" },
-                el("h2", null, "Held for people ",
-                    matching > 0 && el("span", { class: "count" }, `${part}, ${counted(total, "kind")}`)),
+                el("h2", null, "Awaiting approval ",
+                    matching > 0 && el("span", { class: "count" }, `${part} in ${counted(total, "group")}`)),
                 held > 0 && ways(filters, "queue")),
             unsortedNote(unsorted),
             groups.length > 0 ? el("ul", { class: "kinds" }, groups.map((group, at) => kindRow(group, at, filters)))
                 : unsorted === 0 && el("p", { class: "none" }, none),
             (after || next !== null) && el("p", { class: "actions turns" },
-                after && turn("first-kinds", "First kinds", null),
-                next !== null && turn("next-kinds", "Next kinds", next)));
+                after && turn("first-kinds", "First page", null),
+                next !== null && turn("next-kinds", "Next page", next)));
     }
 }
 
 function kindRow(group, at, filters) {
-    const { kind, count: all, resource, sample: [first] } = group;
+    const { kind, count: all, resource, amounts, sample: [first] } = group;
     const isOne = all === 1;
     const href = isOne ? intentAddress(first.id) : kindAddress(group, filters);
-    const values = valuesOf(first);
     return el("li", null,
         el("p", { class: "many" }, el("strong", null, count(all)), isOne ? " intent" : " intents"),
         el("div", { class: "what" },
-            el("p", { class: "names" },
-                el("a", { href, id: `kind-${kind}`, "data-row": "kinds", "data-at": at }, resource),
-                el("span", { class: "quiet" }, askerOf(group))),
-            el("p", { class: "clamp" }, why(group)),
-            values.length > 0 && el("p", { class: "line quiet" }, "Sample: ", values)),
+            el("a", { href, id: `kind-${kind}`, "data-row": "kinds", "data-at": at },
+                el("span", { class: "clamp" }, titleOf(first),
+                    !isOne && el("span", { class: "quiet" }, ` and ${counted(all - 1, "similar request")}`)),
+                el("span", { class: "line fine" },
+                    el("span", { class: "resource" }, resource), ` · ${askerOf(group)}`)),
+            el("p", { class: "clamp quiet" }, !isOne && operationsOf(group),
+                !isOne && amounts.length > 0 ? amountsInShort(amounts) : [!isOne && "For example: ", fieldsOf(first)]),
+            el("p", { class: "clamp fine" }, "Held because: ", why(group))),
         el("div", { class: "stake" },
-            el("p", null, impactOf(group.impact)),
+            el("p", null, warningsOfKind(group), impactOf(group.impact)),
             el("p", null, votesOfKind(group), expiry(group.expires_at, isOne ? "expires " : "first expires "))));
 }

@@ -166,7 +166,8 @@ fn text<'c>(call: &'c Call, name: &'static str) -> Result<Option<&'c str>, Probl
     Ok(call.query(name)?.filter(|text| !text.is_empty()))
 }
 
-fn time(call: &Call, name: &'static str) -> Result<Option<LogTime>, Problem> {
+/// A query parameter that is a time or a date.
+pub(crate) fn time(call: &Call, name: &'static str) -> Result<Option<LogTime>, Problem> {
     let Some(text) = text(call, name)? else { return Ok(None) };
     let ms = read_text(text).and_then(|ms| u64::try_from(ms).ok());
     let message = "expected a time with its zone or a date, such as 2026-11-22T09:30:00Z";

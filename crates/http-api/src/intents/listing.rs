@@ -16,6 +16,7 @@ use types::limits::{LIST_DESCRIBED_BYTES_MAX, PAGE_ROWS_DEFAULT};
 use types::{AgentId, IntentId, NamespaceId, PayloadKind, Phase};
 
 use crate::intents::detail::reference;
+use crate::intents::search::Search;
 use crate::intents::view::Row;
 use crate::request::call::Authed;
 use crate::response::answer::Success;
@@ -90,6 +91,7 @@ async fn listed(call: &Authed, name: &'static str) -> Result<Success, Problem> {
     let phases = phases(call)?;
     let agent: Option<AgentId> = call.query_id("agent")?;
     let before: Option<IntentId> = call.query_id("before")?;
+    let search = Search::from_call(call)?;
     let namespace = call.namespace();
     call.answer_aside(move |state, reader, _| {
         let agent = match agent {
@@ -99,11 +101,11 @@ async fn listed(call: &Authed, name: &'static str) -> Result<Success, Problem> {
             None if !reader.role.may_read_all() => Some(reader.id),
             agent => agent,
         };
-        let IntentPage { heads, next } = match phases {
-            Some(phases) => {
-                query::intents(state, namespace, IntentFilter { agent, phases, before, limit })?
-            }
-            None => IntentPage::default(),
+        let filter = phases.map(|phases| IntentFilter { agent, phases, before, limit });
+        let IntentPage { heads, next } = match (filter, search) {
+            (Some(filter), Some(search)) => search.page(state, namespace, filter)?,
+            (Some(filter), None) => query::intents(state, namespace, filter)?,
+            (None, _) => IntentPage::default(),
         };
         let mut names: HashMap<AgentId, Option<String>> = HashMap::new();
         let mut rows = Vec::with_capacity(heads.len());

@@ -8,6 +8,8 @@ mod groups;
 mod nodes;
 pub(crate) mod progress;
 mod queue;
+mod queue_amounts;
+mod queue_order;
 mod queue_view;
 mod standing;
 
@@ -26,7 +28,7 @@ pub(crate) fn routes() -> Vec<Route> {
             .who(READERS)
             .query(&queue::QUERY)
             .answers(&[(200, "Queue")]),
-        get("/v1/queue/intents", queue::intents, "List held intents, the soonest to expire first")
+        get("/v1/queue/intents", queue::intents, "List held intents with their amounts")
             .who(READERS)
             .query(&queue::QUERY)
             .answers(&[(200, "QueueIntents")]),

@@ -2,16 +2,17 @@
 //!
 //! Promise: both lists are of one consistent view, and are worked out off the request threads.
 
-use std::collections::HashMap;
-
 use gate::{Approver, GateError, Held, Queue};
 use ledger::{Read, query};
 use serde_json::{Value, json};
 use types::limits::PAGE_ROWS_DEFAULT;
-use types::{AgentId, Digest, IntentId, NamespaceId, Role};
+use types::{AgentId, Digest, NamespaceId, Role};
 
 use crate::approvals::decide::parse_digest;
-use crate::people::queue_view::{Entry, differences, kind_view};
+use crate::intents::search::SearchText;
+use crate::people::queue_amounts::KindAmounts;
+use crate::people::queue_order::Order;
+use crate::people::queue_view::{Entry, Kinds, differences};
 use crate::request::call::Authed;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -21,9 +22,9 @@ const SEARCHED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// The query parameters of both lists.
 #[rustfmt::skip]
-pub(super) const QUERY: [&str; 10] = [
-    "kind", "agent", "resource", "rule", "mine", "search", "limit", "after", "consistency",
-    "min_index",
+pub(super) const QUERY: [&str; 11] = [
+    "kind", "agent", "resource", "rule", "mine", "search", "sort", "limit", "after",
+    "consistency", "min_index",
 ];
 
 /// Which intents are wanted, and which part of their list.
@@ -32,8 +33,8 @@ struct Filter {
     agent: Option<AgentId>,
     resource: Option<String>,
     rule: Option<String>,
-    /// In lower case.
-    search: Option<String>,
+    search: Option<SearchText>,
+    order: Order,
     is_mine: bool,
     after: usize,
     limit: usize,
@@ -42,17 +43,13 @@ struct Filter {
 /// `GET /v1/queue`.
 pub(super) async fn kinds(call: Authed) -> Result<Success, Problem> {
     listed(call, |queue, entries, filter| {
-        let (mut kinds, mut places) = (Vec::<Vec<&Entry<'_>>>::new(), HashMap::new());
-        for entry in entries {
-            let at = *places.entry(entry.held.summary.kind).or_insert(kinds.len());
-            kinds.resize_with(kinds.len().max(at + 1), Vec::new);
-            kinds[at].push(entry);
-        }
-        let (page, next) = filter.page(&kinds);
+        let kinds = Kinds::new(entries);
+        let listed = filter.order.sort_kinds(entries, &kinds);
+        let (page, next) = filter.page(&listed);
         json!({
             "held": queue.held, "matching": entries.len(), "unsorted": queue.unsorted,
-            "total": kinds.len(), "next": next,
-            "groups": page.iter().filter_map(|kind| kind_view(kind)).collect::<Value>(),
+            "total": kinds.list.len(), "next": next,
+            "groups": page.iter().filter_map(|kind| kind.view()).collect::<Value>(),
         })
     })
     .await
@@ -61,12 +58,22 @@ pub(super) async fn kinds(call: Authed) -> Result<Success, Problem> {
 /// `GET /v1/queue/intents`.
 pub(super) async fn intents(call: Authed) -> Result<Success, Problem> {
     listed(call, |queue, entries, filter| {
-        let (page, next) = filter.page(entries);
-        let (differs, same) = differences(if filter.kind.is_some() { entries } else { &[] });
+        let kinds = Kinds::new(entries);
+        let mut sorted: Vec<_> = entries.iter().collect();
+        filter.order.sort(&mut sorted, &kinds);
+        let (page, next) = filter.page(&sorted);
+        // Only the intents of one kind have the same fields.
+        let none = KindAmounts::default();
+        let (compared, amounts) = match (filter.kind, entries.first()) {
+            (Some(_), Some(first)) => (entries, kinds.amounts(first)),
+            _ => (&[][..], &none),
+        };
+        let (differs, same) = differences(compared, amounts);
         json!({
             "total": entries.len(), "unsorted": queue.unsorted, "next": next,
-            "intents": page.iter().map(Entry::view).collect::<Value>(),
+            "intents": page.iter().map(|entry| entry.view(kinds.amounts(entry))).collect::<Value>(),
             "differs": differs, "same": same,
+            "amounts": amounts.view(), "more_amounts": amounts.has_more,
         })
     })
     .await
@@ -117,26 +124,20 @@ fn too_much_to_search() -> Problem {
     Problem::field("search", message)
 }
 
-/// The entries that have a lower-case text, also in their payload or metadata; `None` if those are
+/// The entries that have a text, also in their payload or metadata; `None` if those are
 /// too large, since a partial result would look complete. An intent's id finds only that intent.
 fn searched<'q>(
     state: &dyn Read,
     namespace: NamespaceId,
     entries: Vec<Entry<'q>>,
-    text: &str,
+    text: &SearchText,
 ) -> Result<Option<Vec<Entry<'q>>>, GateError> {
-    if let Ok(id) = text.parse::<IntentId>() {
+    if let Some(id) = text.intent() {
         return Ok(Some(entries.into_iter().filter(|entry| entry.held.head.id == id).collect()));
     }
-    let quoted = Value::from(text).to_string();
-    let spellings = [text, &quoted[1..quoted.len() - 1]];
-    let has = |stored: &[u8]| {
-        let stored = String::from_utf8_lossy(stored).to_lowercase();
-        spellings.iter().any(|text| stored.contains(text))
-    };
     let (mut found, mut bytes) = (Vec::new(), 0);
     for entry in entries {
-        if !entry.has(text) {
+        if !entry.has(&text.text) {
             let head = &entry.held.head;
             let (content, payload) =
                 query::content_and_payload(state, namespace, head.id, head.revision)?;
@@ -145,7 +146,7 @@ fn searched<'q>(
             if bytes > SEARCHED_BYTES_MAX {
                 return Ok(None);
             }
-            if !stored.iter().flatten().any(|stored| has(stored)) {
+            if !stored.iter().flatten().any(|stored| text.is_in(stored)) {
                 continue;
             }
         }
@@ -167,7 +168,8 @@ impl Filter {
             agent: call.query_id("agent")?,
             resource: text("resource")?.map(Into::into),
             rule: text("rule")?.map(Into::into),
-            search: text("search")?.map(|text| text.trim().to_lowercase()),
+            search: text("search")?.and_then(SearchText::new),
+            order: Order::parse(text("sort")?.unwrap_or("expires"))?,
             is_mine,
             after: usize::try_from(call.query_number("after")?.unwrap_or(0)).unwrap_or(usize::MAX),
             limit: call.limit(PAGE_ROWS_DEFAULT)?,

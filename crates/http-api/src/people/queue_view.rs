@@ -1,13 +1,15 @@
 //! Held intents and their kinds as JSON.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use gate::{Held, Impact, Part};
 use policy::{Amount, Sample, Shown};
 use serde_json::{Map, Value, json};
-use types::{AgentId, Reason, RuleSource};
+use types::{AgentId, Digest, Reason, RuleSource};
 
 use crate::people::progress::delegators_view;
+use crate::people::queue_amounts::KindAmounts;
 use crate::response::times::iso;
 
 /// Members of a kind, and values of a field, that are shown as examples.
@@ -26,6 +28,57 @@ pub(super) struct Entry<'q> {
     has_approved: bool,
 }
 
+/// Entries by their kind.
+pub(super) struct Kinds<'e, 'q> {
+    /// The soonest to expire first.
+    pub(super) list: Vec<Kind<'e, 'q>>,
+    places: HashMap<Digest, usize>,
+}
+
+/// The entries of one kind, the soonest to expire first.
+#[derive(Default)]
+pub(super) struct Kind<'e, 'q> {
+    members: Vec<&'e Entry<'q>>,
+    /// Only worked out for the kinds that a request shows.
+    amounts: OnceCell<KindAmounts<'q>>,
+}
+
+impl<'e, 'q> Kinds<'e, 'q> {
+    pub(super) fn new(entries: &'e [Entry<'q>]) -> Self {
+        let (mut list, mut places) = (Vec::<Kind<'_, '_>>::new(), HashMap::new());
+        for run in entries.chunk_by(|one, next| one.held.summary.kind == next.held.summary.kind) {
+            let at = *places.entry(run[0].held.summary.kind).or_insert(list.len());
+            list.resize_with(list.len().max(at + 1), Kind::default);
+            list[at].members.extend(run);
+        }
+        Self { list, places }
+    }
+
+    /// The kind of one of the entries.
+    pub(super) fn kind_of(&self, entry: &Entry<'_>) -> &Kind<'e, 'q> {
+        match self.list.as_slice() {
+            [only] => only,
+            list => &list[self.places[&entry.held.summary.kind]],
+        }
+    }
+
+    /// The amounts of that kind.
+    pub(super) fn amounts(&self, entry: &Entry<'_>) -> &KindAmounts<'q> {
+        self.kind_of(entry).amounts()
+    }
+}
+
+impl<'q> Kind<'_, 'q> {
+    pub(super) fn view(&self) -> Option<Value> {
+        kind_view(&self.members, self.amounts())
+    }
+
+    fn amounts(&self) -> &KindAmounts<'q> {
+        let held = || self.members.iter().map(|entry| entry.held).collect::<Vec<_>>();
+        self.amounts.get_or_init(|| KindAmounts::new(&held()))
+    }
+}
+
 impl<'q> Entry<'q> {
     pub(super) fn new(
         held: &'q Held,
@@ -33,7 +86,7 @@ impl<'q> Entry<'q> {
         part: &Part,
         delegators: BTreeMap<AgentId, String>,
     ) -> Self {
-        let is_asked = held.summary.impact.preview != "pending";
+        let is_asked = held.summary.impact.preview != "pending" && !held.summary.is_blocked;
         let delegators = if is_asked { delegators } else { BTreeMap::new() };
         let (may_approve, votes) = (part.may_approve && is_asked, part.tally.seats.taken());
         Self { held, may_approve, delegators, agent_name, votes, has_approved: part.has_approved }
@@ -52,7 +105,7 @@ impl<'q> Entry<'q> {
         names.chain(values).any(|known| known.to_lowercase().contains(text))
     }
 
-    pub(super) fn view(&self) -> Value {
+    pub(super) fn view(&self, amounts: &KindAmounts<'q>) -> Value {
         let Held { head, summary, repeats } = self.held;
         let values = summary.outline.values.iter();
         let values = values.map(|one| (one.path.clone(), in_short(one).into()));
@@ -76,6 +129,8 @@ impl<'q> Entry<'q> {
             "may_approve": self.may_approve,
             "on_behalf_of": delegators_view(&self.delegators),
             "repeats": repeats.map(|id| id.to_string()),
+            "amounts": amounts.member_view(self.held),
+            "outliers": amounts.outliers(self.held).map(|one| one.view()).collect::<Value>(),
             "values": values.collect::<Map<_, _>>(),
         })
     }
@@ -96,7 +151,7 @@ fn in_short(sample: &Sample) -> String {
 }
 
 /// The intents of one kind, the soonest to expire first.
-pub(super) fn kind_view(members: &[&Entry<'_>]) -> Option<Value> {
+fn kind_view<'q>(members: &[&Entry<'q>], amounts: &KindAmounts<'q>) -> Option<Value> {
     let first = members.first()?;
     let Held { head, summary, .. } = first.held;
     let count = |is: fn(&Entry<'_>) -> bool| members.iter().filter(|entry| is(entry)).count();
@@ -120,9 +175,11 @@ pub(super) fn kind_view(members: &[&Entry<'_>]) -> Option<Value> {
         "fields": summary.outline.fields,
         "fields_total": summary.outline.fields_total,
         "impact": impact_view(impact),
+        "amounts": amounts.view(),
+        "outliers": members.iter().filter(|entry| amounts.has_outlier(entry.held)).count(),
         "created_at": iso(oldest),
         "expires_at": iso(head.expires_at),
-        "sample": sample.into_iter().map(|at| members[at].view()).collect::<Value>(),
+        "sample": sample.into_iter().map(|at| members[at].view(amounts)).collect::<Value>(),
     }))
 }
 
@@ -157,7 +214,10 @@ fn impact_view(impact: Impact) -> Value {
 
 /// The fields whose values differ, and those that have one value in all records of these intents.
 /// Of each intent two values of a field are known, so `distinct` may be a lower bound.
-pub(super) fn differences(entries: &[Entry<'_>]) -> (Vec<Value>, Map<String, Value>) {
+pub(super) fn differences(
+    entries: &[Entry<'_>],
+    amounts: &KindAmounts<'_>,
+) -> (Vec<Value>, Map<String, Value>) {
     let mut fields: Vec<Compared<'_>> = Vec::new();
     for sample in entries.iter().flat_map(|entry| &entry.held.summary.outline.values) {
         let at = fields.iter().position(|known| known.path == sample.path).unwrap_or(fields.len());
@@ -181,6 +241,7 @@ pub(super) fn differences(entries: &[Entry<'_>]) -> (Vec<Value>, Map<String, Val
             distinct => differs.push(json!({
                 "field": path, "distinct": distinct, "may_have_more": may_have_more,
                 "examples": examples, "largest": largest.map(|largest| &largest.text),
+                "smallest": amounts.smallest(path),
             })),
         }
     }

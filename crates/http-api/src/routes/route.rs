@@ -7,8 +7,11 @@ use axum::routing::{MethodFilter, MethodRouter, on};
 use crate::server::state::App;
 
 /// Query parameters of lists of intents.
-pub(crate) const LIST: &[&str] =
-    &["status", "phase", "agent", "limit", "before", "consistency", "min_index"];
+#[rustfmt::skip]
+pub(crate) const LIST: &[&str] = &[
+    "status", "phase", "agent", "search", "since", "until", "approver", "limit", "before",
+    "consistency", "min_index",
+];
 /// Query parameters of the trail of one intent.
 pub(crate) const TRAIL: &[&str] = &["limit", "after", "consistency", "min_index"];
 /// Answers to a submit.

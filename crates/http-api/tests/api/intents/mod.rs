@@ -14,4 +14,5 @@ pub(crate) mod proposals;
 pub(crate) mod reads;
 pub(crate) mod replays;
 pub(crate) mod rules;
+pub(crate) mod search;
 pub(crate) mod titles;

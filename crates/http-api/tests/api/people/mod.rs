@@ -1,6 +1,7 @@
 //! Deciding together over HTTP: the queue, decisions on many, groups, standing approvals and
 //! delegations.
 
+mod amounts;
 mod grants;
 mod queue;
 

@@ -35,7 +35,7 @@ async fn intents_of_equal_kind_stand_together_with_what_differs() {
     );
     let differs = json!([{
         "field": "records[].id", "distinct": 8, "may_have_more": true,
-        "examples": ["10", "11", "20"], "largest": "41",
+        "examples": ["10", "11", "20"], "largest": "41", "smallest": null,
     }]);
     assert_eq!((&page["differs"], &page["same"]["records[].set.phone"]), (&differs, &json!("555")));
 

@@ -108,6 +108,18 @@ pub(crate) struct ListArgs {
     /// Only of this agent, e.g. agt_45c0f6b0910eccd2
     #[arg(long)]
     agent: Option<String>,
+    /// Only with this text in a name, the payload or the metadata, e.g. ada@example.com
+    #[arg(long, value_name = "TEXT")]
+    search: Option<String>,
+    /// Only those submitted at or after this time, e.g. 2026-11-20T17:00:00Z
+    #[arg(long, value_name = "TIME")]
+    since: Option<String>,
+    /// Only those submitted before this time, e.g. 2026-11-21
+    #[arg(long, value_name = "TIME")]
+    until: Option<String>,
+    /// Only those that this person has approved, by name or id, e.g. rita
+    #[arg(long, value_name = "PERSON")]
+    approver: Option<String>,
     /// Continue before this one, where a page ended, e.g. int_2c2846cac3071a90
     #[arg(long, value_name = "INTENT")]
     before: Option<String>,
@@ -244,15 +256,26 @@ async fn list(global: &Global, args: ListArgs) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     let wanted = args.limit.unwrap_or(PAGE_ROWS_DEFAULT);
     let (mut rows, mut before) = (Vec::new(), args.before.clone());
+    let filters = [
+        ("status", &args.status),
+        ("phase", &args.phase),
+        ("agent", &args.agent),
+        ("search", &args.search),
+        ("since", &args.since),
+        ("until", &args.until),
+        ("approver", &args.approver),
+    ];
+    let filters = filters.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?)));
     // A page may be short, or empty, where the filter leaves few rows: continue until there are as
     // many as were asked for, or no more.
     let next = loop {
         let left = wanted.saturating_sub(rows.len() as u64);
-        let request = Request::get(&["v1", "intents"])
-            .query_if("status", args.status.as_deref())
+        let request = filters
+            .clone()
+            .fold(Request::get(&["v1", "intents"]), |request, (name, value)| {
+                request.query(name, value)
+            })
             .query("limit", left.to_string())
-            .query_if("phase", args.phase.as_deref())
-            .query_if("agent", args.agent.as_deref())
             .query_if("before", before.as_deref())
             .expecting(&[("intents", Shape::List), ("next", Shape::Any)]);
         let mut answer = client.send(request).await?;
@@ -266,13 +289,18 @@ async fn list(global: &Global, args: ListArgs) -> Outcome {
     };
     output.rows(&json!({ "intents": rows, "count": rows.len(), "next": next }), "intents", LIST);
     if let Some(next) = next {
-        let given = [("status", &args.status), ("phase", &args.phase), ("agent", &args.agent)];
-        let given = given.iter().filter_map(|(name, value)| Some((name, value.as_ref()?)));
         let filters: String =
-            given.map(|(name, value)| format!(" --{name} {}", harmless(value))).collect();
+            filters.map(|(name, value)| format!(" --{name} {}", shell_word(value))).collect();
         output.say(&format!("\nmore: qgate intent list{filters} --before {next}"));
     }
     Ok(Exit::Done)
+}
+
+/// A value in the form in which it can be pasted into a shell.
+fn shell_word(value: &str) -> String {
+    let is_plain = value.chars().all(|sign| sign.is_alphanumeric() || "_-.:@+".contains(sign));
+    let text = harmless(value);
+    if is_plain { text.to_string() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
 async fn show(global: &Global, args: ShowArgs) -> Outcome {

@@ -30,6 +30,7 @@ const KINDS: &[Column] = &[
     ("agent", &["agent_name"]),
     ("resource", &["resource"]),
     ("held by", &["held_by"]),
+    ("outliers", &["outliers"]),
     ("records", &["/impact/records"]),
     ("cleared", &["/impact/cleared_fields"]),
     ("not found", &["/impact/missing_records"]),
@@ -45,6 +46,7 @@ const MEMBERS: &[Column] = &[
     ("cleared", &["/impact/cleared_fields"]),
     ("approvals", &["approvals"]),
     ("as counted", &["shown"]),
+    ("outlier", &["stands_out"]),
     ("not approved with the rest", &["left_out"]),
 ];
 
@@ -94,6 +96,10 @@ pub(crate) struct SelectArgs {
     /// All but these, e.g. int_2c2846cac3071a90
     #[arg(long, value_name = "INTENTS", value_delimiter = ',', value_parser = id::<IntentId>)]
     except: Vec<String>,
+    /// The order: outliers, expires, oldest, newest, records, smallest:FIELD or largest:FIELD,
+    /// e.g. largest:amount
+    #[arg(long, value_name = "ORDER")]
+    sort: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -205,7 +211,10 @@ async fn selected(client: &Client, select: &SelectArgs) -> Result<Value, Failure
             format!("no held intents are of kind {}, or several kinds begin so", select.kind);
         return Err(Failure::refused(what).next("qgate queue list"));
     };
-    let request = || Request::get(&["v1", "queue", "intents"]).query("kind", text(kind, "kind"));
+    let request = || {
+        let request = Request::get(&["v1", "queue", "intents"]).query("kind", text(kind, "kind"));
+        request.query_if("sort", select.sort.as_deref())
+    };
     let mut body = all(client, request, "intents").await?;
     let is_in = |ids: &[String], one: &Value| ids.iter().any(|id| id == text(one, "id"));
     let mut intents: Vec<Value> = items(&mut body["intents"]).map(Value::take).collect();
@@ -281,6 +290,9 @@ fn show(output: Output, mut body: Value, flags: Flags<'_>) {
             value.as_str().unwrap_or_default()
         )));
     }
+    for amount in body["amounts"].as_array().into_iter().flatten() {
+        output.say(&harmless(&amount_line(amount)));
+    }
     let mut differing: Vec<String> =
         items(&mut body["differs"]).map(|one| text(one, "field").into()).collect();
     differing.retain(|field| !sent.has(field));
@@ -289,6 +301,7 @@ fn show(output: Output, mut body: Value, flags: Flags<'_>) {
         let value = |field: &String| Some(format!("{field} = {}", one["values"][field].as_str()?));
         one["shown"] = differing.iter().filter_map(value).take(FIELDS_SHOWN).collect();
         one["approvals"] = format!("{} of {}", one["votes"], one["required_approvals"]).into();
+        one["stands_out"] = items(&mut one["outliers"]).map(|one| outlier_words(one)).collect();
         one["left_out"] = left_out(one, flags).into();
     }
     output.say("");
@@ -301,6 +314,28 @@ fn show(output: Output, mut body: Value, flags: Flags<'_>) {
         output.say(&format!("{} more of this kind: left for the next decision", body["more"]));
     }
     output.say(&format!("selection {}", text(&body, "selection")));
+}
+
+/// The total and the range of one amount, over the whole kind.
+fn amount_line(amount: &Value) -> String {
+    let currency = amount["currency"].as_str().map(|code| format!(" ({code})")).unwrap_or_default();
+    let unread = amount["unread"].as_u64().filter(|unread| *unread > 0);
+    format!(
+        "  {}{currency} in the whole kind: total {}, smallest {}, largest {}{}",
+        text(amount, "field"),
+        amount["total"].as_str().unwrap_or("unknown"),
+        text(amount, "smallest"),
+        text(amount, "largest"),
+        if unread.is_some() { "; values that are not numbers are not included" } else { "" },
+    )
+}
+
+fn outlier_words(outlier: &Value) -> String {
+    let field = text(outlier, "field");
+    match outlier["value"].as_str() {
+        Some(value) => format!("{field} = {value} (median {})", text(outlier, "median")),
+        None => format!("{field} is not a number"),
+    }
 }
 
 async fn decide(

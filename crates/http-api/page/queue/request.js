@@ -1,0 +1,53 @@
+// What an agent sent, as the lists show it: a title and the values that matter.
+//
+// Promise: key fields are shown as they were sent, and whatever is left out is counted.
+
+import { el } from "../dom.js";
+import { counted } from "../words.js";
+
+/** The gate's name for the value of a payload that the queue does not read. */
+const UNREAD = "(large payload)";
+
+export function titleOf({ title, resource }) {
+    return el("span", { class: "title", "data-sent": true }, title ?? resource);
+}
+
+/**
+ * The key fields of an intent, and then those of the `differing` fields that they do not show. With
+ * `isDifferingFirst`, a short line begins with what tells similar intents apart.
+ */
+export function fieldsOf({ key_fields: keys, more_fields: more, values }, differing = [], isDifferingFirst = false) {
+    const pathOf = ({ name }) => name.replace(/(^|\.)\d+(?=\.|$)/g, "[]");
+    const differs = (one) => differing.includes(pathOf(one));
+    const all = Object.keys(values);
+    const isShown = (field) => keys.some((one) => pathOf(one) === field && one.value === values[field]);
+    const others = differing.filter((field) => all.includes(field) && !isShown(field))
+        .map((field) => ({ name: shortName(field, all), value: values[field] }));
+    const listed = isDifferingFirst ? [...keys.filter(differs), ...others, ...keys.filter((one) => !differs(one))]
+        : [...keys, ...others];
+    const field = ({ name, value, omitted_characters: omitted }) => [
+        el("span", { class: "value" }, el("span", { "data-sent": true }, `${name} `, el("b", null, value)),
+            omitted > 0 && ` (${counted(omitted, "more character")})`), " "];
+    return [listed.map(field), more > 0 && `and ${counted(more, "more value")}`];
+}
+
+/** Whether the lists show nothing of its payload. */
+export function isUnread({ values }) {
+    return Object.hasOwn(values, UNREAD);
+}
+
+/** Whether the lists show only the beginning of a key field. */
+export function isShortened({ key_fields: keys }) {
+    return keys.some(({ omitted_characters: omitted }) => omitted > 0);
+}
+
+/** What all intents of a kind do, such as `DELETE invoices`. */
+export function operationsOf({ operations = [] }) {
+    return operations.map((text) => [el("code", { class: "sample", "data-sent": true }, text), " "]);
+}
+
+/** `phone` for `records[].set.phone`, unless another of `all` would get that name too. */
+export function shortName(field, all) {
+    const shorten = (path) => path.replace(/^[^[]*\[\]\.(set\.)?(?=.)/, "");
+    return all.some((other) => other !== field && shorten(other) === shorten(field)) ? field : shorten(field);
+}

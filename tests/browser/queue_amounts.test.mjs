@@ -1,0 +1,97 @@
+// What the queue shows before many intents are approved: what was sent, amounts and outliers. And the search.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { checkScreen, openPage, press, sees } from "./support/browser.mjs";
+import { HOLD_ALL, startGate } from "./support/gate.mjs";
+import { reads } from "./support/intents.mjs";
+import { phases } from "./support/queue.mjs";
+
+const requests = (resource, payloads) => payloads.map((payload) => ({ resource, trigger: "write", payload }));
+const dialog = (page) => page.getByRole("dialog");
+
+test("similar requests", async (t) => {
+    const gate = await startGate(t, { policy: HOLD_ALL });
+    const page = await openPage(t, gate, { timezoneId: "Pacific/Kiritimati" });
+    const visit = (hash) => page.goto(`${gate.url}/#/${hash}`);
+    const openKind = async (resource) => {
+        await visit(`held?kind=${(await gate.ask("GET", `/v1/queue?resource=${resource}`)).groups[0].kind}`);
+        await page.getByRole("heading", { name: resource, exact: true }).waitFor();
+    };
+    const amounts = Array.from({ length: 40 }, (_, at) => ({ 20: 58_000, 30: 0.99 })[at] ?? 600.1);
+    const refunds = await gate.submitAll(requests("billing.refunds", [
+        ...amounts.map((amount, at) => ({ customer: `c${at}`, amount, currency: "EUR" })),
+        { customer: "kenji", amount: 70_000, currency: "JPY" },
+    ]));
+    await gate.submitAll(requests("shop.sql", [1041, 1042].map((id) =>
+        ({ sql: `DELETE FROM customers WHERE id = ${id}` }))));
+
+    await t.test("the queue, the group and the dialog show exact totals and both outliers", async () => {
+        await visit("queue?agent=");
+        await reads(page.locator(".kinds"), "amount (EUR): total 80,804.79, from 0.99 to 58,000");
+        await reads(page.locator(".kinds"), "DELETE FROM customers WHERE id = 1041");
+        await sees(page, "2 outliers");
+        await checkScreen(page, "queue-amounts");
+        await openKind("billing.refunds");
+        await reads(page.locator(".amounts"), "EUR 80,804.79 0.99 58,000 amount JPY 70,000");
+        await reads(page.locator(".windowed li").first(), /58,?000.*Unusually high/);
+        await checkScreen(page, "kind-amounts");
+        await page.getByLabel("Sort").selectOption("Smallest amount first");
+        await reads(page.locator(".windowed li").first(), /0\.99.*Unusually low/);
+
+        await press(page, "Approve 41 …");
+        await reads(dialog(page).locator(".totals"), /EUR 80,804.79 0.99 58,000 amount JPY 70,000.*2 outliers/);
+        await checkScreen(page, "approve-many-amounts");
+        await dialog(page).getByLabel("Sort").selectOption("Largest amount first");
+        await reads(dialog(page).locator("ol li").first(), "kenji");
+        await page.getByLabel("Leave out 2 outliers").check();
+        await reads(dialog(page).locator(".totals"), "EUR 22,803.80 600.10 600.10");
+        await press(page, "Approve 39 intents");
+        await sees(page, "You approved 39 intents");
+        assert.deepEqual(await phases(gate, [20, 30, 31].map((at) => refunds[at])), ["held", "held", "allowed"]);
+    });
+
+    await t.test("the dialog shows statements, and leaves out what it cannot show or was rejected", async () => {
+        const [rejected] = await gate.submitAll(requests("shop.sql", [{ sql: "DELETE FROM customers WHERE id = 7" }]));
+        await gate.ask("POST", `/v1/intents/${rejected}/reject`, { reason: "a key account" });
+        await gate.submitAll(requests("shop.sql", ["id = 7", `id = 8${" AND id = 8".repeat(40)} OR id > 0`]
+            .map((where) => ({ sql: `DELETE FROM customers WHERE ${where}` }))));
+        await visit("held?resource=shop.sql");
+        await sees(page, "Rejected before");
+        for (const box of await page.getByLabel(/^Select/).all()) await box.check();
+        await press(page, "Approve 4 …");
+        await reads(dialog(page), /2 of 4 intents.*DELETE FROM customers WHERE id = 1042/);
+        await sees(page, "Include 1 with values that are too long to show in full");
+        await page.getByLabel("Include 1 that was rejected before").check();
+        await checkScreen(page, "approve-many-sql");
+        await press(page, "Approve 3 intents");
+        await sees(page, "You approved 3 intents");
+    });
+
+    await t.test("Approve is not offered for a selection that the person cannot approve", async () => {
+        const { name } = await gate.ask("GET", "/v1/agents/self", undefined, { key: gate.keys.reviewer });
+        const own = await gate.submit({ resource: "own", payload: { n: 1 }, on_behalf_of: name });
+        await visit("held?resource=own");
+        await page.getByLabel(`Select ${own}`).check();
+        await sees(page, "You cannot approve these now");
+        assert.equal(await page.locator("#do-approve").count(), 0);
+    });
+
+    await t.test("intents are found by text, by approver, and by the reader's day", async () => {
+        const { name } = await gate.ask("GET", "/v1/agents/self", undefined, { key: gate.keys.reviewer });
+        const { created_at: created } = await gate.intent(refunds[40]);
+        const day = (later) => new Date(Date.parse(created) + (14 + 24 * later) * 3_600_000).toISOString().slice(0, 10);
+        await visit("intents");
+        for (const [label, value, rows] of [
+            ["Search", "KENJI", 1], ["Approved by", "nobody", 0], ["Approved by", name, 1],
+            ["From", day(1), 0], ["From", day(0), 1], ["To", day(-1), 0], ["To", day(0), 1],
+        ]) {
+            const field = page.getByLabel(label, { exact: true });
+            await field.fill(value);
+            if (label.length > "From".length) await field.press("Enter");
+            await page.locator(rows === 0 ? ".none" : "tbody tr:only-child").waitFor();
+        }
+        await checkScreen(page, "intents-search");
+    });
+});
