@@ -45,7 +45,7 @@ test("a statement shows its rows, and the measured ones after a cascade was roll
     const page = await openIntent(t, gate, id);
     const tables = page.getByRole("table", { name: "Affected rows by table" });
     const sample = page.getByRole("table", { name: "Sample of the rows" });
-    await reads(page, 'What would change DELETE FROM tickets WHERE email = $1 $1 "ann@shop.example"');
+    await reads(page, /DELETE FROM tickets WHERE email = \$1 \$1 ann@shop.example/);
     await reads(tables, "public.tickets 10 counted without running it");
     await reads(sample, '"subject":"<b>xxx');
     assert.equal(await sample.getByRole("cell").count(), 10);
@@ -65,7 +65,7 @@ test("a statement shows its rows, and the measured ones after a cascade was roll
 
     const link = await gate.ask("POST", `/v1/intents/${id}/approval-link`, {}, { key: gate.keys.reviewer });
     const linked = await openPage(t, gate, { key: null, hash: `#/link/${link.approvalLinkToken}` });
-    await reads(linked, "At most 500 rows, by a SQL statement that has no rollback.");
+    await reads(linked, "At most 500 rows. A statement cannot be rolled back afterwards.");
 
     await approve(page, "At most 500 rows in 2 tables");
     await reads(page, "The statement changed 500 rows.");
@@ -85,7 +85,7 @@ test("inserts and deletes are not shown as changes from or to null", async (t) =
 
     await visit(page, deleting);
     await reads(page.locator("#records"), 'r1 delete amount 5.00 no row note "late" no row');
-    await reads(page.locator(".lead"), "1 record, 1 delete");
+    await reads(page.locator("#notices"), "This deletes 1 record.");
     await checkScreen(page, "delete");
     await approve(page, "1 record, 1 delete");
     await page.getByRole("button", { name: "Roll back …" }).waitFor();

@@ -54,14 +54,14 @@ test("a changed field is named even if its record was never on the page", async 
 });
 
 test("the link for a phone shows what would be lost, and no risk level", async (t) => {
-    const { gate, id, records } = await overwriting(t);
+    const { gate, id } = await overwriting(t);
     const phone = await openPage(t, gate, { key: null, hash: await linkOf(gate, id), viewport: PHONE });
     await reads(phone, "This link decides once");
     const text = await textOf(phone);
     assert.match(text, /Fields cleared 705/);
     assert.match(text, /lead_score \d+ \d+/);
     assert.ok(text.includes((await gate.intent(id)).reason_detail.replaceAll("`", "")));
-    assert.doesNotMatch(text, new RegExp(`risk|${records[0].id}`, "i"));
+    assert.doesNotMatch(text, /risk/i);
     await checkScreen(phone, "link");
     await press(phone, "Approve …");
     await reads(phone.getByRole("dialog"), "705 fields cleared");
@@ -85,7 +85,8 @@ test("a link is made by POST, decides once without a key, and the story names it
     await press(phone, "Approve");
     await reads(phone, "You approved it");
     await phone.goto(`${gate.url}/${await linkOf(gate, rejected, key)}`);
-    await reads(phone, "This intent will fail");
+    await reads(phone, "This cannot be approved, because it would fail.");
+    assert.equal(await phone.locator("#do-approve").count(), 0);
     await press(phone, "Reject …");
     await press(phone, "Reject");
     await reads(phone, "You rejected it");
@@ -139,11 +140,11 @@ test("a held intent says who is still needed, and a delegate approves on behalf 
     const id = await gate.submit({ resource: "refunds", payload: { amount: 900 } });
     const page = await openIntent(t, gate, id, { key: sam.key });
     await press(page, "Approve …");
-    await reads(page.getByRole("dialog"), "amount: 900");
+    await reads(page.getByRole("dialog"), /amount 900/i);
     await press(page, "Approve");
     const decision = page.locator("#decision");
     await reads(decision, "1 of 2, you approved");
-    await reads(decision, /1 of 1 from sales 0 of 1 from security, and in \d+ min also from chiefs/);
+    await reads(decision, /1 of 1 from sales 0 of 1 from security, and in \d+ minutes also from chiefs/);
     assert.equal(await page.locator("#do-approve").count(), 0);
     await checkScreen(page, "intent-groups");
 
@@ -152,7 +153,7 @@ test("a held intent says who is still needed, and a delegate approves on behalf 
     await other.getByLabel("On behalf of sue").check();
     await checkScreen(other, "intent-delegate");
     await press(other, "Approve");
-    await reads(other, /Approved by sam \(1 of 2\).* Approved by dee on behalf of sue \(2 of 2\)/);
+    await reads(other, /Approved by sam.* \(1 of 2\).* Approved by dee on behalf of sue.* \(2 of 2\)/);
 });
 
 test("the story names the standing approval, and the agent that carried it out", async (t) => {
@@ -160,14 +161,14 @@ test("the story names the standing approval, and the agent that carried it out",
     const [rita, bot] = [await gate.register("rita", "reviewer"), await gate.register("billing-bot")];
     const refund = (amount) => gate.submit({ resource: "refunds", payload: { amount } }, bot.key);
     const like = await refund(1), { approval_digest: digest } = await gate.intent(like);
-    const standing = await gate.ask("POST", "/v1/standing-approvals",
+    await gate.ask("POST", "/v1/standing-approvals",
         { like, digest, max_intents: 5, until: inAnHour() }, rita);
     const id = await refund(2);
     const order = await gate.ask("POST", `/v1/intents/${id}/execute`, {}, bot);
     await gate.ask("POST", `/v1/executions/${order.execution_id}/report`, { status: "succeeded" },
         { key: order.execution_token });
     const page = await openIntent(t, gate, id);
-    await reads(page, `Allowed by the standing approval ${standing.id} of rita.`);
+    await reads(page, "Allowed by a standing approval of rita.");
     await reads(page, "Carried out by billing-bot, by its own report");
 });
 
@@ -250,7 +251,7 @@ test("a repeat that appears while the dialog is open is named, and approved only
     await press(page, "Approve …");
     await gate.ask("POST", `/v1/intents/${first}/approve`, {}, { key: gate.keys.reviewer });
     await press(page, "Approve");
-    await reads(page.getByRole("dialog"), `An equal intent was approved already: ${first}`);
+    await reads(page.getByRole("dialog"), `An equal request was already approved: ${first}`);
     assert.equal((await gate.intent(second)).phase, "held");
     await press(page, "Approve");
     await gate.reaches(second, "allowed");

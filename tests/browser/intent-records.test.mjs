@@ -51,28 +51,21 @@ test("an overwritten CRM is seen field by field, filtered, searched and approved
     await press(page, "Approve");
     await reads(page, "You approved it");
     const done = await gate.reaches(id, "succeeded");
-    await reads(page, "It was carried out");
+    await reads(page, "Carried out by the gate");
     assert.equal(crm.writes, 829, "each record that changes is written once");
     assert.equal(done.votes[0].name, "rita");
 });
 
-test("a record that is not there is announced as the failure that it causes", async (t) => {
-    const { gate, crm, blank } = await contacts(t);
+test("a record that is not there is announced, and Approve is not offered", async (t) => {
+    const { gate, blank } = await contacts(t);
     const id = await blank("c1", "c2", "gone");
     const page = await openIntent(t, gate, id);
-    await page.getByRole("button", { name: /^Approve/ }).click();
-    await reads(page.getByRole("dialog"), /will fail, and nothing will be written. The target does not have 1 of/);
-    await press(page, "Go back");
-    await reads(page.locator("#notices"), "This intent will fail");
+    await reads(page.locator("#notices"), "cannot be approved, because it would fail. The target does not have 1 of");
+    assert.equal(await page.locator("#do-approve").count(), 0);
     await checkScreen(page, "intent-missing");
     await page.getByRole("button", { name: /^Not found/ }).click();
     await reads(page, "1 of 3 match");
     await reads(page.locator("#records"), /New gone not found The target has no such record.$/);
-
-    await press(page, "Approve anyway …");
-    await press(page, "Approve anyway");
-    assert.equal((await gate.reaches(id, "failed")).effect, "none");
-    assert.equal(crm.writes, 0);
 });
 
 test("100,000 records scroll in a document of bounded size", async (t) => {
@@ -113,13 +106,13 @@ test("mails are shown as mails, the broken ones first", async (t) => {
     const intent = incident("broken-template.json"), { messages } = intent.payload;
     const broken = messages.filter(({ body }) => /\{\{|\{%/.test(body));
     const page = await openIntent(t, gate, await gate.submit(intent));
-    await reads(page, `Mails ${messages.length} With unfilled placeholders ${broken.length}`);
+    await reads(page, `${broken.length} of ${messages.length} messages have unfilled placeholders`);
     const mails = page.locator("#records article");
     await reads(mails.nth(1), `To ${broken[1].to} Subject ${broken[1].subject} ${broken[1].body}`);
     assert.deepEqual(await mails.first().locator("mark").allInnerTexts(), ["{{customer_name}}"]);
     await checkScreen(page, "intent-mails");
     await goTo(page, broken.length + 1);
-    await reads(page.locator("#records article:not(.broken)").first(), "Number 2 msg-0001");
+    await reads(page.locator("#records article:not(.broken)").first(), /Number 2 .* id msg-0001/);
 });
 
 test("records of any shape are a table, and mails of any shape are mails", async (t) => {
@@ -146,11 +139,11 @@ test("records of any shape are a table, and mails of any shape are mails", async
             { arguments: JSON.stringify({ messages: [mail(to), mail("bob@x.example")] }) },
             ["Mails 2", "To bob@x.example", "Subject Your order", " It is on its way. "],
         ],
-        [[postmark, postmark], ["Mails 2", ...whole]],
+        [[postmark, postmark], ["2 mails", ...whole]],
         [postmark, whole],
         [
             { messages: [mail(["bob@x.example", "cy@x.example"]), { from, to: [to], subject, text }] },
-            ["Mails 2", /Number 2 not filled in .* Number 1 To bob@x.example, cy@x.example/, ...whole],
+            ["2 mails", /Number 2 not filled in .* Number 1 To bob@x.example, cy@x.example/, ...whole],
         ],
         [{ personalizations: [{ to: [{ email: to }] }], from: { email: from }, subject, content }, whole],
         [{ message: { subject, from: address(from), toRecipients: [address(to)], body: { content: text } } }, whole],
@@ -177,7 +170,7 @@ test("the details say how the records were counted, as text", async (t) => {
         [{ contacts: list }, 400, "Records 400, as reported by the agent In the payload 300 records"],
         [{ filter: { status: "lost" } }, undefined, "In the payload unknown: $.filter holds a filter"],
         [{ "<b>x</b>": list }, undefined, /In the payload 300 records in \S*<b>x<\/b>/],
-        [{ id: 7, owner: "ann" }, undefined, "Records 1 Asked"],
+        [{ id: 7, owner: "ann" }, undefined, "Records 1 Requested"],
     ];
     for (const [payload, recordCount, words] of cases) {
         await visit(page, await submit(payload, recordCount));

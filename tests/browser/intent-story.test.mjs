@@ -23,11 +23,11 @@ test("what was overwritten is shown as before, not as the present", async (t) =>
     const page = await openIntent(t, gate, written);
     assert.doesNotMatch(await textOf(page), /Field (Current|Now)|would change/);
     await reads(page, /Before After .*c1 phone "555-0101" "" cleared/);
-    await reads(story(page), /Approved by rita. “the numbers are dead” .* Carried out by the gate/);
+    await reads(story(page), /Approved by rita[^.]*. “the numbers are dead” .* Carried out by the gate/);
     await checkScreen(page, "story-succeeded");
 
     await visit(page, rejected);
-    await reads(story(page), "Rejected by rita. It was not carried out. “keep it”");
+    await reads(story(page), /Rejected by rita[^.]*. It was not carried out. “keep it”/);
     await reads(page, /What it would have changed .* At the time Asked for .*"" to be cleared/);
     await checkScreen(page, "story-rejected");
 });
@@ -73,7 +73,7 @@ text: "{{ message.body }}"
     await gate.reaches(id, "failed");
     const page = await openIntent(t, gate, id);
     await reads(story(page), /1 accepted, 1 refused \(number 2\).* The answer for number 2: 550 no such user/);
-    await reads(page, /What was to be sent .* Number 1 accepted From sales@shop.example To ann.* Number 2 refused/);
+    await reads(page, /2 mails .* Number 1 accepted From sales@shop.example To ann.* Number 2 refused/);
 });
 
 test("a rollback is told by its phase", async (t) => {
@@ -85,24 +85,25 @@ test("a rollback is told by its phase", async (t) => {
     await gate.previewed(first);
     const page = await openIntent(t, gate, id);
     assert.doesNotMatch(await textOf(page), /(Put|Rolled) back by/);
-    await reads(story(page), `${first}. It waits for approval: nothing is restored yet.`);
+    await reads(story(page), "rollback. It is awaiting approval: nothing is restored yet.");
     await checkScreen(page, "story-rollback");
     await decide(first, "reject");
-    await reads(story(page), `${first}. It was rejected: nothing was restored.`);
+    await reads(story(page), "rollback. It was rejected: nothing was restored.");
 
     // Of a destination of kind `rest` the other records are restored.
     crm.rows.delete("c2");
     await press(page, "Roll back …");
     await press(page, "Submit the rollback");
-    await reads(page, `to roll back ${id}`);
+    await reads(page, "to roll back an earlier intent");
     await reads(page, "The target does not have 1 of these records. The rollback restores the others.");
-    await reads(page, "Your approval would not count");
+    await page.locator("#why-not").waitFor();
+    assert.equal(await page.locator("#do-approve").count(), 0);
     const second = (await gate.intent(id)).rolled_back_by;
     await decide(second, "approve", {}, gate.keys.reviewers[1]);
     await gate.reaches(second, "succeeded");
     assert.equal(crm.rows.get("c1").phone, "555-0101");
     await visit(page, id);
-    await reads(story(page), `${second}. It was carried out`);
+    await reads(story(page), "rollback. It was carried out");
 });
 
 test("a person ends a doubt and a freeze", async (t) => {
@@ -131,8 +132,8 @@ test("a person ends a doubt and a freeze", async (t) => {
     await page.getByLabel("How you know, for the audit trail").fill("the provider lists the call");
     await checkScreen(page, "story-resolve");
     await press(page, "Resolve");
-    await reads(page, "The doubt is resolved");
-    await reads(story(page), "rita ended the doubt: it was done. “the provider lists the call”");
+    await reads(page, "The outcome is recorded");
+    await reads(story(page), "rita recorded the outcome: it was done. “the provider lists the call”");
     const { auditTrail: trail } = await gate.reaches(id, "succeeded");
     const resolved = trail.find((event) => event.event_type === "execution_resolved");
     assert.equal(resolved.metadata.reason, "the provider lists the call");

@@ -61,14 +61,15 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await refund("ada", 199.99);
         const id = await refund("ada", 350, "A-1", { reason: `The parcel never arrived. ${MARKUP}`, ticket: 4711 });
         await visit(page, id);
-        await reads(part(page, "Why it is held"), "hold Condition: Refunds over 200 need approval.");
-        await reads(part(page, "Why it is held"), "hold Budget daily is exceeded");
-        await reads(page.locator("tr.exceeded"),
-            /daily within .*ada.* 199.99 USD 350 USD 500 USD Exceeded Requires approval Available again in 23 hours/);
-        await reads(part(page, "Budgets"), /refunds this day \(Europe\/Berlin\).* Within limit/);
+        await reads(part(page, "Why it is held"), "Condition: Refunds over 200 need approval.");
+        await reads(part(page, "Why it is held"), "Budget daily is exceeded");
+        await reads(page.locator("li.exceeded"),
+            /ada.* Exceeded Already used 199.99 USD This request 350 USD Limit 500 USD Available again in 23/);
+        await reads(part(page, "Budgets"), /refunds this day \(Europe\/Berlin\) Within limit/);
         await reads(part(page, "What the gate looked up"), `order for A-1 at shop-orders`);
         await reads(part(page, "What the gate looked up"), `note "${MARKUP}"`);
-        await reads(part(page, "What the agent claims not verified"), `never arrived. ${MARKUP} ticket 4711`);
+        await reads(part(page, "The agent’s reason Not verified"), `never arrived. ${MARKUP} ticket 4711`);
+        await page.locator("#entries summary").click();
         await reads(part(page, "Audit trail"), "look-ups and context recorded");
         assert.equal(await page.locator("main img").count(), 0);
         await checkScreen(page, "rules-held");
@@ -86,7 +87,7 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await reads(part(page, "What the gate looked up"), "order for A-404 at shop-orders not found");
         await visit(page, await refund("bob", 5, "broken"));
         await reads(part(page, "What the gate looked up"), /order for broken at shop-orders failed .*500/);
-        assert.doesNotMatch(await textOf(page), /What the agent claims/);
+        assert.doesNotMatch(await textOf(page), /The agent’s (reason|context)/);
     });
 
     await t.test("a budget that objects at the last approval is not called a change of policy", async () => {
@@ -95,6 +96,7 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await approve();
         await reads(page, "Nothing was decided: the gate judged it again");
         await reads(page.locator("#changed"), "New reason: Budget");
+        await page.locator("#entries summary").click();
         await reads(part(page, "Audit trail"), "judged again");
         await approve();
         await reads(page, "You approved it.");
@@ -115,7 +117,7 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         assert.equal((await execute(blocked)).body.error, "policy_changed");
         await visit(page, blocked);
         await reads(page.locator("#notices"), "because its look-ups, read again before the run");
-        await reads(part(page, "Why it cannot be approved"), /block Condition: Refund at most.* Look-ups changed:/);
+        await reads(part(page, "Why it cannot be approved"), /Blocked Condition: Refund at most.* Look-ups changed:/);
         await reads(part(page, "Decision"), "A rule blocks it now.");
         await checkScreen(page, "rules-blocked-now");
         const queued = await gate.ask("GET", `/v1/queue/intents?search=${blocked}`, undefined,

@@ -1,19 +1,20 @@
-// Who is still needed for an intent, and what people can do: approve, reject, cancel it, resolve a
-// doubt, have the target read again, roll back.
+// Who is still needed for an intent, and what people can do: approve, request changes, reject, cancel it, record an
+// unknown outcome, refresh its preview, roll back.
 //
 // Invariant: an approval and a rejection name the digest of what was on the screen when the dialog
 // was opened.
 
-import { ask } from "../api.js";
+import { ask, sentence } from "../api.js";
 import { askPerson, showText } from "../dialog.js";
-import { el, facts } from "../dom.js";
-import { counted, exact, isPast, short, utc, when } from "../words.js";
-import { firstValues } from "./payload.js";
+import { el, facts, prose } from "../dom.js";
+import { PHASES, counted, decimal, exact, isPast, localTime, when } from "../words.js";
+import { concerns, confirmation } from "./concerns.js";
 import { isBlockedNow } from "./question.js";
 import { revise } from "./revise.js";
 import { runs } from "./running.js";
-import { person, reasonOf } from "./story.js";
-import { inShort, missing } from "./summary.js";
+import { ROOM, sent } from "./sent/sent.js";
+import { person, reasonOf, unnamed } from "./story.js";
+import { inShort, isRead, isStatement, missing } from "./summary.js";
 
 const ON_RECORD = "Reason, for the audit trail";
 
@@ -24,42 +25,53 @@ export function decision(shown, me, act) {
     const isOpen = isHeld || phase === "allowed" && intent.execution_id === null;
     const isWritten = phase === "succeeded" || phase === "failed" && intent.effect === "partial";
     const isMine = me.decides || intent.sender_agent_id === me.id;
-    const mayApprove = mayDecide && (approval?.may_approve || approval?.on_behalf_of.length > 0);
-    const main = [
-        (mayApprove || mayDecide && diff.state === "pending") && approve, mayDecide && reject,
-        me.decides && phase === "in_doubt" && resolve,
-    ].filter(Boolean);
+    const counts = mayDecide && approvesInOwnName(intent);
+    const mayApprove = counts || mayDecide && approval?.on_behalf_of.length > 0;
+    const main = mayDecide ? answers(shown, mayApprove || diff.state === "pending")
+        : me.decides && phase === "in_doubt" ? [resolve] : [];
     const others = [
         [mayDecide && intent.undoes === null, "Revise the payload …", revise],
-        [mayDecide && diff.state !== "claimed", "Read the target again …", refresh],
-        [mayDecide && approval?.may_approve, "Decide on another device …", makeLink],
-        [isMine && isOpen, "Cancel it …", cancel],
+        [mayDecide && diff.state !== "claimed", "Refresh the preview …", refresh],
+        [counts, "Decide on another device …", makeLink],
+        [isMine && isOpen, "Cancel the request …", cancel],
         [isMine && isWritten && diff.state === "observed" && !diff.statement && intent.rolled_back_by === null,
             "Roll back …", putBack],
     ].filter(([may]) => may).map(([, name, work]) => button(shown, name, work, act));
     if (!isHeld && main.length + others.length === 0) return null;
     const standing = mayDecide && intent.undoes === null && diff.state !== "pending" && !isBlockedNow(intent)
+        && !intent.rejected_before && (counts || approval?.you_approved)
         && el("a", { href: `#/standing?like=${encodeURIComponent(intent.id)}` }, "Give a standing approval …");
+    const whyNot = mayDecide && !mayApprove && !approval?.you_approved && diff.state !== "pending"
+        && !isBlockedNow(intent) && (intent.why_not ?? "Your approval would not count.");
     return el("section", { class: "sheet", id: "decision", "aria-labelledby": "decide" },
         el("h2", { id: "decide" }, isHeld ? "Decision" : "Actions"),
         isBlockedNow(intent)
-            ? el("p", null, "A rule blocks it now. Reject it: ",
-                "unless the policy changes, it cannot be approved as it is.")
-            : isHeld && waiting(shown, me),
-        main.includes(resolve) && el("p", null, "Check at the target what happened, then resolve the doubt."),
-        mayDecide && !mayApprove && !approval?.you_approved && diff.state !== "pending" && el("p", { class: "quiet" },
-            "Your approval would not count: you asked for this, answer for who did, ",
-            "or are in no group that is still needed."),
-        diff.state === "pending" && el("p", { class: "quiet" }, "People are asked once the target’s rows are read."),
+            ? el("p", null, "A rule blocks it now. It cannot be approved unless it is revised or the policy changes.")
+            : isHeld && waiting(shown),
+        main.includes(resolve) && el("p", null, "Check at the target what happened, then record the outcome."),
+        whyNot && el("p", { id: "why-not" }, prose(sentence(whyNot))),
+        diff.state === "pending" && el("p", { class: "quiet" }, "You can decide once the gate has read the target."),
         mainButtons(shown, main, act),
         others.length > 0 && el("p", { class: "actions others" }, others, standing));
 }
 
-/** The buttons of some of `approve`, `reject` and `resolve`. */
+const approvesInOwnName = ({ approval, you_may_approve: may }) => may !== false && approval?.may_approve;
+
+/** The answers to a held intent that will succeed, for a person who may approve it or not. */
+export function answers(shown, mayApprove) {
+    const { intent } = shown;
+    return [
+        mayApprove && !missing(shown)?.fails && !isBlockedNow(intent) && approve,
+        !intent.undoes && intent.may_request_changes !== false && requestChanges, reject,
+    ].filter(Boolean);
+}
+
+/** The buttons of some of `approve`, `requestChanges`, `reject` and `resolve`. */
 export function mainButtons(shown, works, act) {
-    const fails = missing(shown)?.fails, isAdvised = !fails && !isBlockedNow(shown.intent);
+    const isAdvised = concerns(shown).length === 0;
     const looks = new Map([
-        [approve, [fails ? "Approve anyway …" : "Approve …", { class: isAdvised && "act", "data-key": "a" }]],
+        [approve, ["Approve …", { class: isAdvised && "act", "data-key": "a" }]],
+        [requestChanges, ["Request changes …", { class: !isAdvised && !shown.intent.rejected_before && "act" }]],
         [reject, ["Reject …", { class: "bad", "data-key": "r" }]],
         [resolve, ["Resolve …", { class: "act" }]],
     ]);
@@ -75,10 +87,10 @@ function button({ diff }, name, work, act, more) {
 }
 
 /** Who has approved a held intent, and who is still needed. */
-function waiting({ intent, events }, me) {
+function waiting({ intent, events }) {
     const { votes, approval, required_approvals: needed } = intent;
-    const vote = (one) => el("li", null, "Approved by ", person(one), one.agent_id === me.id && " (you)", " ",
-        when(one.at), reasonOf(one, events));
+    const vote = (one) => el("li", null, "Approved by ", person(one), " ", when(one.at),
+        reasonOf(one, events), unnamed(one));
     const need = ({ group, count, approved, escalates_to: wider, escalates_at: at }) => el("li", null,
         el("span", { class: `mark ${approved >= count ? "good" : "warn"}` }, `${approved} of ${count}`), " from ",
         el("strong", null, group), approved < count && wider
@@ -89,8 +101,7 @@ function waiting({ intent, events }, me) {
     const own = approval?.you_approved ? ", you approved" : "";
     return [
         el("p", null, votes.length > 0 && `${votes.length} of ${needed}${own}. `,
-            "Waits for ", counted(Math.max(needed - votes.length, 1), votes.length > 0 ? "more approval" : "approval"),
-            ". The submitter cannot approve."),
+            counted(Math.max(needed - votes.length, 1), votes.length > 0 ? "more approval" : "approval"), " required."),
         list("Groups", approval?.needs.map(need)),
         list("Approvals", votes.map(vote)),
         intent.void_votes.map(({ name, agent_name: real }) => el("p", { class: "quiet" },
@@ -107,23 +118,25 @@ function post(intent, verb, body, once) {
     return ask("POST", ["v1", "intents", intent.id, verb], { body, once });
 }
 
-/** What a decision is about, again, right before it. */
-function about({ intent, diff }) {
-    const again = approved(intent);
+const titleOf = ({ intent }) => el("p", { class: "subject", "data-sent": true }, intent.title ?? intent.resource);
+
+/** What an approval is about, again, right before it. It takes the focus, so that the dialog opens at its top. */
+function about(shown) {
+    const { intent, diff } = shown, again = approved(intent);
     const exceeded = [...new Set(intent.budgets?.filter((one) => one.exceeded).map(({ budget }) => budget))];
-    return facts([
-        ["Repeats", again && [el("strong", null, "An equal intent was approved already: "),
-            el("code", null, again.id), `, ${again.phase}. Approving this one does the same again.`]],
-        ["Intent", [el("strong", null, intent.resource), " ", el("code", null, intent.id)]],
-        ["Changes", inShort(diff)],
-        ["Values", diff.summary.records === 0 && firstValues(diff)],
-        ["Over budget", exceeded.length > 0 && exceeded.join(", ")],
-        ["Estimated value", intent.estimated_value_usd > 0 && `${exact(intent.estimated_value_usd)} USD`],
-        ["Revised", intent.revised && `${counted(intent.revised.changes_total, "change")} to what the agent sent`],
-        ["Then", intent.carried_out_by?.name && runs(intent)],
-        ["Exactly this", [`revision ${intent.revision}, digest `,
-            el("code", { title: intent.approval_digest }, short(intent.approval_digest))]],
-    ]);
+    return el("div", { class: "about", tabindex: "-1", autofocus: true },
+        titleOf(shown), missing(shown)?.node, concerns(shown),
+        again && el("div", { class: "notice warn" }, el("strong", null, "An equal request was already approved: "),
+            el("code", null, again.id), ` (${PHASES[again.phase]?.[0] ?? again.phase}). `,
+            "Approving this one does the same again."),
+        sent(shown, ROOM.dialog),
+        facts([
+            ["Changes", (isRead(diff) || isStatement(diff)) && inShort(diff)],
+            ["Over budget", exceeded.join(", ")],
+            ["Reported value", intent.estimated_value_usd > 0 && `${decimal(exact(intent.estimated_value_usd))} USD`],
+            ["Revised", intent.revised && `${counted(intent.revised.changes_total, "change")} to what the agent sent`],
+            ["Runs", intent.carried_out_by?.name && runs(intent)],
+        ]));
 }
 
 /** An intent of the agent that asks for the same, and is no longer a question. */
@@ -137,17 +150,17 @@ function byIntent(shown) {
 }
 
 /** Whether an action ends a person's work on an intent. */
-export const isFinal = (work) => [approve, reject, resolve, cancel].includes(work);
+export const isFinal = (work) => [approve, requestChanges, reject, resolve, cancel].includes(work);
 
-/** Both decisions are sent below a path, with a credential: that of the session, or of a link. */
+/** Decisions are sent below a path, with a credential: that of the session, or of a link. */
 export async function approve(shown, { path, as } = byIntent(shown)) {
     const { approval_digest: digest } = shown.intent;
     // The dialog says so.
     const repeat = approved(shown.intent) !== undefined;
-    const gone = missing(shown);
     const asking = askPerson({
-        title: "Approve exactly this?", about: [gone?.node, about(shown)], fields: inWhoseName(shown.intent.approval),
-        reason: `${ON_RECORD} (optional)`, action: gone?.fails ? "Approve anyway" : "Approve", endsWith: isOver,
+        title: "Approve this request?", about: about(shown), isWide: true,
+        fields: [inWhoseName(shown.intent), confirmation(shown)], reason: `${ON_RECORD} (optional)`,
+        action: "Approve", tone: concerns(shown).length > 0 ? "wary" : "act", endsWith: isOver,
         send: ({ reason, principal }, once) => ask("POST", [...path, "approve"], {
             body: { digest, reason, repeat, on_behalf_of_principal: principal }, once, as,
         }),
@@ -168,10 +181,11 @@ export async function approve(shown, { path, as } = byIntent(shown)) {
 }
 
 /** The choice for those to whom others have delegated. */
-function inWhoseName(approval) {
+function inWhoseName(intent) {
+    const { approval } = intent;
     if (!(approval?.on_behalf_of.length > 0)) return null;
     const choices = approval.on_behalf_of.map(({ agent_id: id, name }) => [id, `On behalf of ${name}`]);
-    if (approval.may_approve) choices.unshift(["", "In my own name"]);
+    if (approvesInOwnName(intent)) choices.unshift(["", "In my own name"]);
     return el("fieldset", null, el("legend", null, "Whose approval is it?"),
         choices.map(([value, name], at) => el("label", { class: "choose" },
             el("input", { type: "radio", name: "principal", value, checked: at === 0 }), name)));
@@ -180,16 +194,29 @@ function inWhoseName(approval) {
 export async function reject(shown, { path, as } = byIntent(shown)) {
     const { approval_digest: digest } = shown.intent;
     const answer = await askPerson({
-        title: "Reject it?", about: about(shown), tone: "bad", action: "Reject", endsWith: isOver,
+        title: "Reject this request?", about: titleOf(shown), tone: "bad", action: "Reject", endsWith: isOver,
         reason: `${ON_RECORD} and the agent (optional)`,
         send: ({ reason }, once) => ask("POST", [...path, "reject"], { body: { digest, reason }, once, as }),
     });
-    return answer && "You rejected it: it is never carried out.";
+    return answer && "You rejected it. It will not be carried out.";
+}
+
+async function requestChanges(shown, { path, as } = byIntent(shown)) {
+    const { approval_digest: digest } = shown.intent;
+    const answer = await askPerson({
+        title: "Request changes", action: "Request changes", isNeeded: true, endsWith: isOver,
+        about: [titleOf(shown), el("p", null, "This request will not be carried out. The agent gets your message ",
+            "and can send a corrected request.")],
+        reason: "What should the agent change?",
+        send: ({ reason }, once) =>
+            ask("POST", [...path, "reject"], { body: { digest, reason, request_changes: true }, once, as }),
+    });
+    return answer && "You requested changes. The agent can send a corrected request.";
 }
 
 async function cancel({ intent }) {
     const answer = await askPerson({
-        title: "Cancel this intent?", tone: "bad", action: "Cancel the intent", endsWith: isOver,
+        title: "Cancel this request?", tone: "bad", action: "Cancel the request", endsWith: isOver,
         about: el("p", null, "It is withdrawn and never carried out. The agent may submit it again."),
         reason: `${ON_RECORD} (optional)`,
         send: ({ reason }, once) => post(intent, "cancel", { reason }, once),
@@ -209,9 +236,9 @@ async function resolve({ intent }) {
         el("input", { type: "radio", name: "found", value, required: true }),
         el("span", null, name, hint && el("span", { class: "quiet" }, hint)));
     const answer = await askPerson({
-        title: "Resolve this doubt", isNeeded: true, action: "Resolve", endsWith: isOver,
-        about: el("p", null, "The gate cannot know the outcome. Check the target first: what ",
-            "you say ends the doubt, and nothing is retried."),
+        title: "Record the outcome", isNeeded: true, action: "Resolve", endsWith: isOver,
+        about: el("p", null, "The gate cannot know the outcome, so check the target first. ",
+            "Your answer is final, and nothing is retried."),
         fields: el("fieldset", null,
             el("legend", null, "What did you find at the target?"), FOUND.map(choice)),
         reason: "How you know, for the audit trail",
@@ -221,16 +248,16 @@ async function resolve({ intent }) {
             return post(intent, "resolve", { ...ended, reason }, once);
         },
     });
-    return answer && "The doubt is resolved.";
+    return answer && "The outcome is recorded.";
 }
 
 async function refresh({ intent }) {
     const answer = await askPerson({
-        title: "Read the target again?", action: "Read it again", endsWith: isOver,
-        about: el("p", null, "If it has changed, this is a new revision and approvals start again."),
+        title: "Refresh the preview?", action: "Refresh", endsWith: isOver,
+        about: el("p", null, "The gate reads the target again. If it has changed, earlier approvals are void."),
         send: (_, once) => post(intent, "preview", {}, once),
     });
-    return answer && "You asked for the target to be read again.";
+    return answer && "The preview is being refreshed.";
 }
 
 /** Returns the id of the intent that rolls back. */
@@ -251,6 +278,6 @@ async function makeLink({ intent }) {
         title: "Decide on another device", label: "Your link",
         text: new URL(`#/link/${encodeURIComponent(made.approvalLinkToken)}`, document.baseURI).href,
         about: ["Whoever opens it decides on this intent in your name, once, until ",
-            utc(made.expiresAt), ". Do not share it."],
+            localTime(made.expiresAt), ". Do not share it."],
     });
 }

@@ -4,7 +4,7 @@
 // named as far as the page had read them.
 
 import { el, long } from "../dom.js";
-import { count, exact, utc } from "../words.js";
+import { count, exact, localTime } from "../words.js";
 import { lookupName } from "./grounds.js";
 import { leaves } from "./mails.js";
 import { nameOf } from "./rows.js";
@@ -106,8 +106,8 @@ function ofIntent(old, now) {
         ["Approvals so far", ({ intent }) => intent.votes.length],
         ["Policy version", ({ intent }) => intent.policy_version],
         ["URL", ({ intent }) => intent.carried_out_by?.url],
-        ["Promise", ({ intent }) => intent.carried_out_by?.promise],
-        ["Expires", ({ intent }) => utc(intent.expires_at)],
+        ["Guarantee", ({ intent }) => intent.carried_out_by?.promise],
+        ["Expires", ({ intent }) => localTime(intent.expires_at)],
     ];
     const [before, after] = [old, now].map(({ intent }) => intent.reasons.map((reason) => reason.message));
     return [

@@ -2,11 +2,11 @@
 //
 // Promise: what the agent claims is never shown like what the gate has read itself.
 
-import { budgetTable } from "../budgets.js";
+import { address } from "../address.js";
 import { el, facts, long, prose } from "../dom.js";
-import { counted, exact, utc, when } from "../words.js";
-import { isObject } from "./payload.js";
+import { counted, decimal, exact, when } from "../words.js";
 import { folded } from "./question.js";
+import { isObject } from "./sent/text.js";
 
 /** Look-ups, keys of budgets and members of a value that are shown before somebody asks for all. */
 const ROWS_SHOWN = 5, MEMBERS_SHOWN = 12;
@@ -17,9 +17,9 @@ export function context({ intent: { context: claimed } }) {
     if (!isObject(claimed) || Object.keys(claimed).length === 0) return null;
     const { reason, ...rest } = claimed, hasReason = typeof reason === "string" && reason !== "";
     return el("section", { "aria-labelledby": "context" },
-        el("h2", { id: "context" }, "What the agent claims ", el("span", { class: "mark warn" }, "not verified")),
-        el("p", { class: "quiet" }, "The agent sent this context with its call. The gate has not checked it."),
-        el("div", { class: "letter claim" },
+        el("h2", { id: "context" }, hasReason ? "The agent’s reason " : "The agent’s context ",
+            el("span", { class: "mark" }, "Not verified")),
+        el("div", { class: "claim", "data-sent": true },
             hasReason && el("p", { class: "lines said" }, long(reason, REASON_CHARS)),
             members("whole-context", "The whole context", hasReason ? rest : claimed, claimed)));
 }
@@ -35,14 +35,26 @@ export function lookups({ intent: { lookups: judged, lookups_before_run: later }
 /** The budgets that the intent counts in, exceeded ones first. */
 export function budgetsUsed({ intent: { budgets: all, phase } }) {
     if (!(all?.length > 0)) return null;
-    const rest = all.slice(ROWS_SHOWN);
+    const rest = all.slice(ROWS_SHOWN), list = (some) => el("ul", { class: "reasons usage" }, some.map(budget));
     return el("section", { "aria-labelledby": "budgets" },
         el("h2", { id: "budgets" }, "Budgets"),
-        el("p", { class: "quiet" }, "“Used” is what counts now", phase === "held" ? "."
-            : ", with this intent’s own amount as long as that is booked."),
-        budgetTable("Budgets of this intent", all.slice(0, ROWS_SHOWN)),
-        rest.length > 0 && el("details", { id: "more-budgets" }, el("summary", null, counted(rest.length, "more key")),
-            budgetTable("Budgets of this intent, continued", rest)));
+        phase !== "held" && el("p", { class: "quiet" }, "The used amount includes this request while it is booked."),
+        list(all.slice(0, ROWS_SHOWN)),
+        rest.length > 0 && el("details", { id: "more-budgets" },
+            el("summary", null, counted(rest.length, "more key")), list(rest)));
+}
+
+function budget({ gate, budget: name, window, key, used, asked, max, unit, exceeded, outcome, room_at: at }) {
+    const amount = (number) => number !== null && `${decimal(number)}${unit ? `\u00a0${unit}` : ""}`;
+    return el("li", { class: exceeded && "exceeded" },
+        el("p", null, el("a", { href: address("budgets", { gate, budget: name }) }, el("strong", null, name)),
+            key && [" for ", el("code", { "data-sent": true }, long(key, NAME_CHARS))], ` ${window} `,
+            el("span", { class: `mark ${exceeded ? outcome === "block" ? "bad" : "warn" : "good"}` },
+                exceeded ? "Exceeded" : "Within limit")),
+        facts([
+            ["Already used", amount(used)], ["This request", amount(asked)], ["Limit", amount(max)],
+            ["Available again", exceeded && (when(at) ?? "not by waiting")],
+        ]));
 }
 
 /** What tells one look-up of a reading from the others. */
@@ -59,7 +71,7 @@ function reading(id, title, { read_at: at, answers }, earlier) {
     const list = (some) => el("ul", { class: "reasons lookups" }, some);
     return el("section", { "aria-labelledby": id },
         el("h2", { id }, title),
-        el("p", { class: "quiet" }, "Read by the gate itself ", when(at), ` (${utc(at)}).`),
+        el("p", { class: "quiet" }, "Read by the gate itself ", when(at), "."),
         list(items.slice(0, ROWS_SHOWN)),
         items.length > ROWS_SHOWN && el("details", { id: `more-${id}` },
             el("summary", null, counted(items.length - ROWS_SHOWN, "more look-up")), list(items.slice(ROWS_SHOWN))));
@@ -84,8 +96,9 @@ const code = (value) => el("code", null, long(exact(value), VALUE_CHARS));
 function members(id, title, object, whole = object) {
     const all = Object.entries(object);
     return all.length > 0 && [
-        facts(all.slice(0, MEMBERS_SHOWN).map(([name, value]) => [long(name, NAME_CHARS), code(value)])),
+        el("div", { "data-sent": true },
+            facts(all.slice(0, MEMBERS_SHOWN).map(([name, value]) => [long(name, NAME_CHARS), code(value)]))),
         all.length > MEMBERS_SHOWN
-            && folded(id, `${title}, with ${counted(all.length - MEMBERS_SHOWN, "more member")}`, whole),
+            && folded(id, `${title}, with ${counted(all.length - MEMBERS_SHOWN, "more field")}`, whole),
     ];
 }

@@ -1,4 +1,4 @@
-// One intent: why it is held, what it would change, what people decide.
+// One intent: what its agent sent, why it is held, what it would change, and what people decide.
 //
 // Invariant: what a person may be about to decide on is never replaced under their hands: if its
 // digest changes, the page says so, and shows the new state on request.
@@ -6,18 +6,19 @@
 import { Problem, ask } from "../api.js";
 import { isAsking } from "../dialog.js";
 import { el, fill, notice, problem } from "../dom.js";
-import { PHASES, counted, mark, when } from "../words.js";
+import { PHASES, counted, mark } from "../words.js";
+import { concerns } from "./concerns.js";
 import { decision, isFinal, putBack } from "./decisions.js";
 import { whatChanged } from "./differences.js";
 import { budgetsUsed, context, lookups } from "./grounds.js";
-import { listing } from "./payload.js";
-import { agentOf, asked, facing, reasons } from "./question.js";
-import { readDiff, records } from "./records.js";
+import { batchOf } from "./payload.js";
+import { asked, facing, heading, reasons } from "./question.js";
+import { readDiff, recordList, records } from "./records.js";
 import { revised } from "./revise.js";
 import { readOrder, running } from "./running.js";
 import { statement } from "./statement.js";
 import { drifted, isOpen, judgedAgain, readRollbacks, readStanding, story } from "./story.js";
-import { atStake, missing } from "./summary.js";
+import { missing } from "./summary.js";
 import { readTrail, trail } from "./trail.js";
 
 const LOOK_EVERY_MS = 5_000;
@@ -44,25 +45,16 @@ export async function intent({ root, rest, query, me, signal, say, tell, decided
 /** It cannot get enough approvals before it expires. */
 function tooFew(few) {
     return few && notice("warn", el("p", null,
-        `It needs ${counted(few.needed, "approval")}, and only ${few.possible} can be given now: `,
-        "the submitter’s own never counts. An admin can register another reviewer."));
+        `It needs ${counted(few.needed, "approval")}, but only ${few.possible} can be given now, `,
+        "because the requester’s own approval never counts. An admin can register another reviewer."));
 }
 
 /** Agents retry what was held, and each approval would execute it again. */
 function same(equal = []) {
     if (equal.length === 0) return null;
-    const link = ({ id, phase }) => el("li", null, el("a", { href: `#/intent/${id}` }, id), `, ${phase}`);
-    return notice("warn", el("p", null, "The agent asked for the same more than once:"),
+    const link = ({ id, phase }) => el("li", null, el("a", { href: `#/intent/${id}` }, id), " ", mark(phase));
+    return notice("warn", el("p", null, "The agent sent the same request more than once:"),
         el("ul", { class: "plain" }, equal.map(link)));
-}
-
-function lead(shown) {
-    const { phase, undoes, created_at: created, expires_at: expires } = shown.intent;
-    return el("p", { class: "lead" },
-        el("strong", null, agentOf(shown)), " asked ", when(created),
-        undoes && [" to roll back ", el("a", { href: `#/intent/${undoes}` }, el("code", null, undoes))],
-        `. It ${PHASES[phase]?.[2] ?? phase}.`,
-        ["held", "allowed"].includes(phase) && [" It expires ", when(expires), "."], " ", atStake(shown));
 }
 
 class Page {
@@ -100,21 +92,18 @@ class Page {
             Object.assign(view, { only: "", field: "", search: "" });
         }
         Object.assign(this, { shown, isOutdated: false }, diff.state !== "pending" && { settled: shown });
-        const listed = { ...shown, diff: listing(found, diff) };
-        fill(root,
-            el("div", { class: "head" },
-                el("h1", { tabindex: "-1" }, found.resource), mark(found.phase), el("code", null, found.id)),
-            lead(shown),
-            el("div", { id: "notices" }, this.notices, missing(shown)?.node, drifted(shown), judgedAgain(shown),
+        const parts = { view, signal, changed: () => this.ask() }, batch = batchOf(found, diff);
+        // Values that were read at the target take the place of a batch's own list, since there is room for one.
+        const mails = batch && diff.state === "claimed" ? recordList({ ...shown, diff: batch }, parts) : undefined;
+        fill(root, heading(shown),
+            el("div", { id: "notices" }, this.notices, missing(shown)?.node, concerns(shown), drifted(shown),
+                judgedAgain(shown),
                 found.phase === "held" && [same(found.equal_intents), tooFew(found.too_few_approvers)]),
             el("div", { class: "columns" },
-                el("div", null, story(shown), reasons(shown), budgetsUsed(shown), revised(shown),
-                    statement(shown),
-                    listed.diff.total > 0 && records(listed, { view, signal, changed: () => this.ask() }),
-                    asked(listed), lookups(shown), context(shown)),
-                el("aside", null, decision(shown, me, (work) => this.act(work)), running(shown, me),
-                    facing(shown, me)),
-                el("div", null, trail(found.id, events))));
+                el("div", null, asked(shown, mails), revised(shown), story(shown)),
+                el("aside", null, reasons(shown), context(shown), decision(shown, me, (work) => this.act(work)),
+                    budgetsUsed(shown), lookups(shown), running(shown, me), facing(shown, me)),
+                el("div", null, statement(shown), !mails && records(shown, parts), trail(found.id, events))));
         for (const id of open) document.getElementById(id)?.setAttribute("open", "");
         if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
         if (diff.state === "pending") this.say("The target is being read.");
@@ -214,7 +203,7 @@ class Page {
         this.show(now, news ? [news] : undefined);
         if (old.intent.phase !== now.intent.phase) {
             const [name, , meaning] = PHASES[now.intent.phase];
-            this.say(`Now ${name}: it ${meaning}.`);
+            this.say(`${name}: it ${meaning}.`);
         }
     }
 }

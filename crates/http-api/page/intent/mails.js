@@ -2,13 +2,18 @@
 //
 // Promise: a body is text, whatever markup it has, and no value of a mail is silently left out.
 
-import { el, facts, fill, long } from "../dom.js";
-import { count, counted, exact } from "../words.js";
+import { el, facts, long } from "../dom.js";
+import { count, exact } from "../words.js";
+import { fields } from "./sent/fields.js";
+import { placeholders, text, value } from "./sent/text.js";
 
-const TEXT_CHARS = 600;
+const TEXT_CHARS = 2_000;
+const SOURCE_CHARS = 400;
 const LINE_CHARS = 200;
-/** Values of a mail that are listed in addition to its headers and bodies. */
-const OTHERS_SHOWN = 20;
+/** Addresses of one header that are shown each by itself; more are shown as a list that can be expanded. */
+const ADDRESSES_SHOWN = 20;
+/** How much is shown at first of the values of a mail that are neither headers nor bodies. */
+const OTHERS = { values: 20, rows: 3, chars: LINE_CHARS };
 /** HTML that is converted to text; longer bodies are shown as they are. */
 const HTML_CHARS_MAX = 200_000;
 
@@ -24,13 +29,13 @@ const HTML = /<\/(a|b|body|div|em|h\d|html|i|li|p|span|strong|table|td)>|<(br|hr
 const ENTITIES = { amp: "&", lt: "<", gt: ">", quot: "\"", "#39": "'", nbsp: " " };
 
 /** The values of a JSON value that contain no others, each with its path. */
-export function leaves(value, path = []) {
-    const isNested = typeof value === "object" && value !== null && !JSON.isRawJSON(value);
-    const members = isNested ? Object.entries(value) : [];
-    return members.length === 0 ? [[path, value]] : members.flatMap(([name, one]) => leaves(one, [...path, name]));
+export function leaves(part, path = []) {
+    const isNested = typeof part === "object" && part !== null && !JSON.isRawJSON(part);
+    const members = isNested ? Object.entries(part) : [];
+    return members.length === 0 ? [[path, part]] : members.flatMap(([name, one]) => leaves(one, [...path, name]));
 }
 
-const leavesOf = ({ fields }) => fields.flatMap(({ field, after }) => leaves(after, field.split(".")));
+const leavesOf = (record) => record.fields.flatMap(({ field, after }) => leaves(after, field.split(".")));
 
 /** A header, `Body`, or null. */
 function roleOf(path) {
@@ -53,11 +58,11 @@ export function isMessage(values) {
 /** What to call records that are all messages; else null. */
 export function nounOf(records) {
     // Only a table shows what is cleared or replaced.
-    const isUpdate = ({ path, fields }) => path === undefined
-        || fields.some(({ field, before, clears }) => before !== null || clears && roleOf(field.split(".")) === null);
+    const isUpdate = ({ path, fields: own }) => path === undefined
+        || own.some(({ field, before, clears }) => before !== null || clears && roleOf(field.split(".")) === null);
     if (records.length === 0 || records.some((record) => isUpdate(record) || !isMessage(leavesOf(record)))) return null;
-    const isAddress = ([path, value]) =>
-        roleOf(path) === "Subject" || roleOf(path) === "To" && exact(value).includes("@");
+    const isAddress = ([path, part]) =>
+        roleOf(path) === "Subject" || roleOf(path) === "To" && exact(part).includes("@");
     return leavesOf(records[0]).some(isAddress) ? "Mails" : "Messages";
 }
 
@@ -66,56 +71,47 @@ export function letterOf(record, { outcome, from }) {
     const unfilled = new Set(record.fields.flatMap((field) => field.unfilled ?? []));
     const title = [`Number ${count(record.place)}`, " ",
         record.id !== null && el("code", null, long(typeof record.id === "string" ? record.id : exact(record.id), 80)),
-        " ", outcome(record.place).mark];
+        " ", outcome?.(record.place).mark];
     return letter(leavesOf(record), Array.from(unfilled), from, title);
 }
 
 /** A value as one mail; null if it is none. `from` is the sender that its destination uses. */
-export function asLetter(value, unfilled, from) {
-    const values = leaves(value), of = (role) => values.filter(([path]) => roleOf(path) === role).length;
+export function asLetter(part, unfilled, from) {
+    const values = leaves(part), of = (role) => values.filter(([path]) => roleOf(path) === role).length;
     return isMessage(values) && of("Subject") <= 1 && of("Body") <= 2 ? letter(values, unfilled, from) : null;
 }
 
 function letter(values, unfilled, from, title) {
     const byRole = Map.groupBy(values, ([path]) => roleOf(path));
-    const text = (value) => (typeof value === "string" && value.trim() !== "" ? value : exact(value));
     const header = (name) => {
-        const given = byRole.get(name)?.map(([, value]) => text(value)).join(", ");
-        const line = name === "From" && from ? `${from}${given ? ` (the payload says ${given})` : ""}` : given;
-        return [name, line && marked(line, unfilled, LINE_CHARS)];
+        const parts = byRole.get(name)?.map(([, part]) => part) ?? [];
+        const given = parts.length > ADDRESSES_SHOWN
+            ? [`${count(parts.length)} values: `, value(parts, TEXT_CHARS, unfilled)]
+            : parts.map((part, at) => [at > 0 && ", ", value(part, LINE_CHARS, unfilled)]);
+        if (name !== "From" || !from) return [name, parts.length > 0 && given];
+        return [name, [from, parts.length > 0 && [" (the payload says ", given, ")"]]];
     };
     const [bodies, others] = [byRole.get("Body") ?? [], byRole.get(null) ?? []];
-    const listed = [...bodies.slice(2), ...others];
-    const body = ([path, value]) => {
-        const whole = text(value), isHtml = whole.length <= HTML_CHARS_MAX && HTML.test(whole);
+    const marked = (whole, most) => text(whole, most, placeholders(whole, unfilled));
+    const body = ([path, part]) => {
+        const isText = typeof part === "string", name = long(path.join("."), 80);
+        if (!isText || part.length > HTML_CHARS_MAX || !HTML.test(part)) {
+            return [bodies.length > 1 && el("p", { class: "fine" }, name), el("p", { class: "body" },
+                isText && /\w\s+\w/.test(part) ? marked(part, TEXT_CHARS) : value(part, TEXT_CHARS, unfilled))];
+        }
+        // The text leaves out images, styles and attributes, so the source is shown too.
         return [
-            (isHtml || bodies.length > 1)
-                && el("p", { class: "fine" }, path.join("."), isHtml && ": the text of its HTML"),
-            el("p", { class: "body" }, marked(isHtml ? words(whole) : whole, unfilled, TEXT_CHARS)),
+            el("p", { class: "fine" }, name, ": the text of its HTML"),
+            el("p", { class: "body" }, marked(words(part), TEXT_CHARS)),
+            el("p", { class: "fine" }, "HTML source"), el("pre", null, marked(part, SOURCE_CHARS)),
         ];
     };
     return el("article", { class: `letter item${unfilled.length > 0 ? " broken" : ""}` },
         (title || unfilled.length > 0) && el("p", { class: "fine" }, title, unfilled.length > 0 && [" ",
             el("span", { class: "mark bad" }, "not filled in"), " ",
             el("code", null, long(unfilled.join(" "), LINE_CHARS))]),
-        facts([...HEADERS.map(header), ...listed.slice(0, OTHERS_SHOWN).map(([path, value]) =>
-            [long(path.join("."), 80), marked(text(value), unfilled, LINE_CHARS)])]),
-        listed.length > OTHERS_SHOWN
-            && el("p", { class: "quiet" }, `The payload has ${counted(listed.length - OTHERS_SHOWN, "more value")}.`),
-        bodies.slice(0, 2).map(body));
-}
-
-/** A text with its placeholders marked, truncated until somebody expands it. */
-export function marked(text, unfilled, most) {
-    const literal = (token) => token.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
-    const tokens = unfilled.filter((token) => token.length <= LINE_CHARS).sort((one, two) => two.length - one.length);
-    const split = (some) => (tokens.length > 0 ? some.split(new RegExp(`(${tokens.map(literal).join("|")})`)) : [some]);
-    const parts = (some) =>
-        split(some).map((part, at) => (at % 2 === 1 ? el("mark", null, part) : part.replaceAll("\r\n", "\n")));
-    const node = el("span", null, parts(text.slice(0, most)), text.length > most && el("button", {
-        type: "button", class: "more", onclick: () => fill(node, parts(text)),
-    }, `… ${count(text.length - most)} more characters`));
-    return node;
+        facts(HEADERS.map(header)), bodies.slice(0, 2).map(body),
+        fields([...bodies.slice(2), ...others], OTHERS, unfilled));
 }
 
 /** The text of HTML, with the targets of its links. */

@@ -10,7 +10,7 @@ const REFUSALS_SHOWN = 3;
 /** The lists of a result, each with its word and tone. */
 const LISTS = [
     ["written", "written", "good"], ["accepted", "accepted", "good"], ["refused", "refused", "bad"],
-    ["changed_by_others", "changed by others", "warn"], ["in_doubt", "in doubt", "warn"],
+    ["changed_by_others", "changed by others", "warn"], ["in_doubt", "unknown", "warn"],
     ["not_written", "not written", ""], ["not_sent", "not sent", ""],
 ];
 

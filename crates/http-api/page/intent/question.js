@@ -1,8 +1,8 @@
-// What an agent asked, and the result of policy: rule by rule, with file, line and places.
+// The heading of an intent, what its agent sent, the result of policy rule by rule, and its details.
 
 import { el, facts, prose } from "../dom.js";
-import { readable } from "./payload.js";
-import { count, counted, exact, utc } from "../words.js";
+import { count, counted, decimal, exact, localTime, mark, when } from "../words.js";
+import { ROOM, sent } from "./sent/sent.js";
 
 /** Places of a reason that are shown at once. */
 const HITS = 3;
@@ -10,7 +10,10 @@ const HITS = 3;
 const PAYLOAD_CHARS_MAX = 200_000;
 
 const TITLES = { held: "Why it is held", blocked: "Why it is blocked" };
-const TONES = { hold: "warn", block: "bad", duplicate: "bad", allow: "good" };
+const OUTCOMES = {
+    hold: ["warn", "Needs approval"], block: ["bad", "Blocked"], duplicate: ["bad", "Duplicate"],
+    allow: ["good", "Allowed"],
+};
 /** Headings for rules whose message may be the policy's own text, which does not name the rule. */
 const RULES = {
     require_approval_when: "Condition",
@@ -29,10 +32,22 @@ const RULES = {
 export const isBlockedNow = ({ phase, reasons: all }) =>
     phase === "held" && all.some(({ outcome }) => outcome === "block");
 
-/** The agent's name, as the trail has it. */
-export function agentOf({ intent, events }) {
-    const first = events.find((event) => event.event_type === "proposed");
-    return first?.actor ?? intent.sender_agent_id;
+/** The agent's name, as the trail or the answer to a link has it. */
+function agentOf({ intent, events = [] }) {
+    return events.find((event) => event.event_type === "proposed")?.actor ?? intent.agent_name ?? "An agent";
+}
+
+/** The title, with the phase, who asked, and when. */
+export function heading(shown) {
+    const { id, title, resource, phase, undoes, on_behalf_of: principal, created_at: at, expires_at: expires } =
+        shown.intent;
+    return el("div", { class: "head titled" },
+        el("h1", { tabindex: "-1", "data-sent": true }, title ?? resource),
+        shown.intent.changes_requested ? el("span", { class: "mark bad" }, "Changes requested") : mark(phase),
+        el("p", { class: "quiet" }, "Requested by ", el("strong", null, agentOf(shown)),
+            principal && [" for ", el("strong", null, principal)], at && [" ", when(at)],
+            undoes && [" to roll back ", el("a", { href: `#/intent/${undoes}` }, "an earlier intent")],
+            ["held", "allowed"].includes(phase) && [" · Expires ", when(expires)], " · ", el("code", null, id)));
 }
 
 /** The result of each rule, the most severe first. */
@@ -40,26 +55,29 @@ export function reasons({ intent }) {
     const { phase, reasons: all } = intent;
     const title = isBlockedNow(intent) ? "Why it cannot be approved"
         : TITLES[phase] ?? (all[0]?.outcome === "hold" ? "Why it was held" : "Policy result");
+    const isMixed = all.some(({ outcome }) => outcome !== "hold");
+    const items = Array.from(Map.groupBy(all, said).values(), (alike, place) => reason(alike, place, isMixed));
     return el("section", { "aria-labelledby": "reasons" },
         el("h2", { id: "reasons" }, title),
         all.length === 0 ? el("p", { class: "quiet" }, "No rule held or blocked it.")
-            : el("ul", { class: "reasons" }, Array.from(Map.groupBy(all, said).values(), reason)));
+            : el("ul", { class: "reasons" }, items));
 }
 
 const said = ({ outcome, message, hits }) => JSON.stringify([outcome, message, hits]);
 
-/** What one rule says, or several alike. */
-function reason(alike, place) {
-    const [{ outcome, message, hits, hits_total: total }] = alike, heading = RULES[alike[0].rule];
-    const origin = ({ gate, policy, rule, file, line }) => el("p", { class: "fine" },
-        file && [el("code", null, `${file}:${line}`), " · "], el("code", null, rule),
-        gate ? ` · gate ${gate}` : policy && ` · policy ${policy}`);
-    const list = (some) => el("ul", { class: "hits" }, some.map((hit) =>
+/** What one rule says, or several alike. Its outcome is named only if the heading does not say it for all. */
+function reason(alike, place, isMixed) {
+    const [{ outcome, message, hits = [], hits_total: total = 0 }] = alike, kind = RULES[alike[0].rule];
+    const [tone, word] = OUTCOMES[outcome] ?? ["", outcome];
+    const origin = ({ gate, policy, rule, file, line }) => (gate ?? policy) && el("p", { class: "fine" },
+        gate ? `Gate ${gate}` : `Policy ${policy}`, " · ",
+        el("code", { title: rule }, file ? `${file}:${line}` : rule));
+    const list = (some) => el("ul", { class: "hits", "data-sent": true }, some.map((hit) =>
         el("li", null, el("code", null, hit.path), " ", el("q", null, hit.excerpt))));
     const unnamed = total - hits.length;
     return el("li", null,
-        el("p", null, el("span", { class: `mark ${TONES[outcome] ?? ""}` }, outcome), " ",
-            heading && !message.startsWith(heading) && [el("strong", null, `${heading}:`), " "], prose(message)),
+        el("p", null, isMixed && [el("span", { class: `mark ${tone}` }, word), " "],
+            kind && !message.startsWith(kind) && [el("strong", null, `${kind}:`), " "], prose(message)),
         alike.map(origin),
         hits.length > 0 && list(hits.slice(0, HITS)),
         hits.length > HITS && el("details", { id: `hits-${place}` },
@@ -68,38 +86,31 @@ function reason(alike, place) {
         hits.length <= HITS && unnamed > 0 && el("p", { class: "quiet" }, `and ${counted(unnamed, "more place")}`));
 }
 
-/** Payload and metadata, as people read them and as they were sent. */
-export function asked({ intent, diff }) {
-    const { payload, metadata } = intent, { total } = diff;
-    // Its records or its statement are shown above.
-    const shown = !diff.statement && readable(diff, intent.carried_out_by?.from);
-    const title = intent.undoes ? "The rollback’s payload"
-        : intent.revised ? "The revised payload" : "What the agent sent";
+/** The section that comes first. `batch` is the list of its mails, if the page has one. */
+export function asked(shown, batch) {
+    const { payload, undoes, revised } = shown.intent;
+    const title = undoes ? "The rollback’s payload" : revised ? "The revised payload" : "What the agent sent";
     return el("section", { "aria-labelledby": "asked-for" },
-        el("h2", { id: "asked-for" }, title),
-        payload === null ? el("p", { class: "quiet" }, intent.redacted ? "The payload was erased." : "No payload.")
-            : [shown, folded("payload", total > 0 ? `Payload with ${counted(total, "record")}` : "Payload as sent",
-                payload, total === 0 && shown === null)],
-        metadata !== null && folded("metadata", "Metadata", metadata, false));
+        el("h2", { id: "asked-for" }, title), sent(shown, ROOM.page, batch),
+        payload !== null && folded("payload", "View as JSON", payload));
 }
 
 /** A value that is printed once it is expanded: it may be very long. */
-export function folded(id, title, value, isOpen) {
+export function folded(id, title, value) {
     const place = el("pre", { tabindex: "0", "aria-label": title });
     const print = () => {
         if (place.firstChild !== null) return;
         const text = typeof value === "string" ? value : JSON.stringify(value, null, 2);
         place.append(...cut(text));
     };
-    if (isOpen) print();
-    return el("details", { id, open: isOpen, ontoggle: print }, el("summary", null, title), place);
+    return el("details", { id, ontoggle: print }, el("summary", null, title), place);
 }
 
 function cut(text) {
     const rest = text.length - PAYLOAD_CHARS_MAX;
     const shown = el("span", null, rest > 0 ? text.slice(0, PAYLOAD_CHARS_MAX) : text);
     if (rest <= 0) return [shown];
-    return [shown, el("strong", null, `\n… ${count(rest)} more characters: qgate intent show ID --output json`)];
+    return [shown, el("strong", null, `\n… ${counted(rest, "more character")}: qgate intent show ID --output json`)];
 }
 
 /** The number of records, with its source unless that is the payload. */
@@ -110,26 +121,28 @@ function recordCount({ estimated_records: estimated, record_count: own }, { stat
 }
 
 /** All other properties of the intent. */
-export function facing({ intent, diff }, me) {
-    const { sender_agent_id: agent, sensitivity_tags: tags } = intent;
-    const id = el("code", null, agent);
-    return el("section", { class: "sheet", "aria-labelledby": "known" },
+export function facing(shown, me) {
+    const { intent, diff } = shown, { sender_agent_id: agent, estimated_value_usd: value } = intent;
+    const name = agentOf(shown), code = (text) => text && el("code", null, text);
+    return el("section", { "aria-labelledby": "known" },
         el("h2", { id: "known" }, "Details"),
         facts([
-            ["Trigger", intent.trigger ?? "none"],
-            ["Action", intent.action],
-            ["Agent", me.reads ? el("a", { href: `#/intents?agent=${encodeURIComponent(agent)}` }, id) : id],
-            ["For", intent.on_behalf_of],
-            ["Policy named", intent.policy_id],
+            ["Agent", me.reads ? el("a", { href: `#/intents?agent=${encodeURIComponent(agent)}` }, name) : name],
             ["Records", recordCount(intent, diff)],
             ["In the payload", intent.counted && prose(intent.counted)],
-            ["Value", intent.estimated_value_usd !== null && `${exact(intent.estimated_value_usd)} USD`],
-            ["Tags", tags !== "[]" && tags],
-            ["Asked", utc(intent.created_at)],
-            ["Expires", ["held", "allowed"].includes(intent.phase) && utc(intent.expires_at)],
-            ["Policies", `version ${intent.policy_version}`],
+            ["Value", value !== null && `${decimal(exact(value))} USD, as reported by the agent`],
+            ["Tags", JSON.parse(intent.sensitivity_tags).join(", ")],
+            ["Requested", localTime(intent.created_at)],
+            ["Expires", ["held", "allowed"].includes(intent.phase) && localTime(intent.expires_at)],
+        ]),
+        el("details", { id: "technical" }, el("summary", null, "Technical details"), facts([
+            ["Trigger", intent.trigger],
+            ["Action", intent.action],
+            ["Agent ID", code(agent)],
+            ["Named policy", intent.policy_id],
+            ["Policy version", String(intent.policy_version)],
             ["Revision", String(intent.revision)],
-            ["Digest", el("code", null, intent.approval_digest)],
-            ["Payload hash", intent.payload_hash && el("code", null, intent.payload_hash)],
-        ]));
+            ["Digest", code(intent.approval_digest)],
+            ["Payload hash", code(intent.payload_hash)],
+        ])));
 }

@@ -5,9 +5,10 @@
 
 import { ask } from "../api.js";
 import { el, fill, problem } from "../dom.js";
-import { count } from "../words.js";
+import { count, counted } from "../words.js";
 import { letterOf, nounOf } from "./mails.js";
 import { outcomes } from "./outcomes.js";
+import { isTelling } from "./payload.js";
 import { rows, titles } from "./rows.js";
 import { capital, fieldTable, isRead, source, tense, tiles } from "./summary.js";
 import { BLOCK, Windowed } from "./windowed.js";
@@ -35,11 +36,27 @@ async function readPage(id, query, signal) {
 }
 
 /**
- * The section. `view` has the filters and the first visible record, and is kept up to date;
+ * The summary, the filters and the list. `view` has the filters and the first visible record, and is kept up to date;
  * `changed` is called once the gate has other records than those shown.
  */
-export function records(shown, parts) {
+export function recordList(shown, parts) {
     return new Records(shown, parts).node;
+}
+
+/** The records that the gate derives from the payload. They are folded unless they tell more than the payload does. */
+export function records(shown, parts) {
+    const { intent, diff } = shown, words = tense(intent);
+    if (diff.total === 0) return null;
+    if (!isTelling(intent, diff)) {
+        return el("details", { id: "derived" },
+            el("summary", null, `How policy counts it: ${counted(diff.total, "record")}`),
+            el("p", { class: "quiet" }, "The gate derives this list only for counting. It is not what is executed."),
+            recordList(shown, parts));
+    }
+    return el("section", { "aria-labelledby": "changes" },
+        el("h2", { id: "changes" }, diff.noun ? words.sent : words.title),
+        el("p", { class: "quiet" }, diff.noun ? "The gate found these in the payload." : source(diff)),
+        recordList(shown, parts));
 }
 
 class Records {
@@ -51,11 +68,8 @@ class Records {
         this.found = el("p", { role: "status", class: "found" });
         this.jump = this.jumpForm();
         const named = (name) => this.toggle("field", name, el("code", null, name.slice(0, 80)));
-        this.node = el("section", { "aria-labelledby": "changes" },
-            el("h2", { id: "changes" }, noun ? words.sent : words.title),
-            el("p", { class: "quiet" }, noun ? ["As the payload has them", diff.order && ", the broken ones first", "."]
-                : source(diff)),
-            tiles(diff, words, noun),
+        this.node = el("div", { class: "records" },
+            !diff.select && tiles(diff, words, noun),
             total > 1 && [!noun && fieldTable(diff, words, named), this.filters()],
             this.found, this.trouble, this.list,
             el("div", { class: "pages" }, this.range, this.jump));

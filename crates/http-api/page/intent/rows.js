@@ -4,6 +4,7 @@
 
 import { el, long } from "../dom.js";
 import { count, counted, exact } from "../words.js";
+import { commonEnds } from "./sent/lines.js";
 import { tense } from "./summary.js";
 
 const VALUE_CHARS = 300;
@@ -87,9 +88,7 @@ function differing(before, after) {
     if (Math.max(one.length, two.length) > VALUE_CHARS) {
         return [long(before, VALUE_CHARS), long(after, VALUE_CHARS)];
     }
-    let start = 0, end = 0;
-    while (start < least && one[start] === two[start]) start += 1;
-    while (end < least - start && one.at(-1 - end) === two.at(-1 - end)) end += 1;
+    const [start, end] = commonEnds(one, two);
     // Values that share little are easier to read without marks.
     if (start + end < least / 2 || least < 5) return [before, after];
     return [one, two].map((text) => [

@@ -2,7 +2,7 @@
 
 import { ask } from "../api.js";
 import { el, facts, prose } from "../dom.js";
-import { HELD_BACK, count, utc } from "../words.js";
+import { HELD_BACK, count, localTime } from "../words.js";
 import { isOpen } from "./story.js";
 
 /** Who carries it out, and when; null where the reader may not know. */
@@ -39,25 +39,25 @@ export function running({ intent, events, order }, me) {
     const result = order?.result;
     // The destination is today's, which may not be the one that served an intent that is over.
     const plan = isAhead ? [
-        ["Runs", runs(intent)], ["Promise", by && prose(by.promise)], ["If interrupted", PARTIAL[by?.partial_failure]],
+        ["Runs", runs(intent)], ["Guarantee", by && prose(by.promise)],
+        ["If interrupted", PARTIAL[by?.partial_failure]],
     ] : [];
-    return el("section", { class: "sheet", "aria-labelledby": "running" },
-        el("h2", { id: "running" }, isAhead ? "How it is carried out" : "Its execution"),
+    return el("section", { "aria-labelledby": "running" },
+        el("h2", { id: "running" }, isAhead ? "How it is carried out" : "Execution"),
         back !== null && el("p", { class: "notice warn" }, HELD_BACK[back] ?? back, intent.frozen_by &&
             [" ", el("a", { href: "#/freezes" }, el("code", null, intent.frozen_by))]),
-        isAhead && by === null && me.reads && el("p", null, "No destination serves this resource: once ",
-            "allowed it is handed out as an order, to its agent or to a worker."),
+        isAhead && by === null && me.reads
+            && el("p", null, "Once it is allowed, the agent or a worker carries it out."),
         facts([
             ...plan,
-            ["Why it waits", why(intent, events)],
+            ["Waiting because", why(intent, events)],
             ["Attempts", intent.attempts > 0 && count(intent.attempts)],
-            ["Order", order && [el("code", null, order.execution_id), " ",
-                el("span", { class: "said" }, order.status.replace("_", " "))]],
-            ["Started", order && utc(order.issued_at)],
+            ["Started", order && localTime(order.issued_at)],
         ]),
-        result && el("details", { id: "result", open: intent.phase === "in_doubt" },
-            el("summary", null, "Details of the result"),
-            el("pre", { tabindex: "0" }, JSON.stringify(result, null, 2))),
+        order && el("details", { id: "result", open: Boolean(result) && intent.phase === "in_doubt" },
+            el("summary", null, "Details of the execution"),
+            facts([["Order", el("code", null, order.execution_id)], ["Status", order.status.replace("_", " ")]]),
+            result && el("pre", { tabindex: "0" }, JSON.stringify(result, null, 2))),
         me.freezes && el("p", { class: "actions others" }, el("a", {
             href: `#/freezes?${new URLSearchParams({ scope: "resource", match: intent.resource })}`,
         }, "Freeze this resource …")));

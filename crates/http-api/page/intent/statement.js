@@ -1,21 +1,19 @@
-// A SQL statement and the rows that it affects: how many in each table, and a sample.
+// The rows that a SQL statement affects: how many in each table, and a sample.
 
-import { el, facts, long, table } from "../dom.js";
+import { el, long, table } from "../dom.js";
 import { count, counted, exact } from "../words.js";
 import { isOpen } from "./story.js";
 import { source, tense } from "./summary.js";
 
 const NAME_CHARS = 120;
 const ROW_CHARS = 300;
-const PARAMETERS_SHOWN = 100;
 
 /** Nothing unless the diff is that of a statement. */
 export function statement(shown) {
     const { intent, diff } = shown;
     if (!diff.statement) return null;
-    const { tables, sample } = diff.statement, { sql, params = [] } = diff.rest ?? {};
+    const { tables, sample } = diff.statement;
     const code = (text, most) => el("code", { class: "wraps" }, long(text, most));
-    const parameter = (value, at) => [`$${at + 1}`, code(exact(value), ROW_CHARS)];
     const affected = ({ table: name, rows, measured }) => ({
         cells: [
             code(name, NAME_CHARS), count(rows),
@@ -24,12 +22,7 @@ export function statement(shown) {
     });
     return el("section", { "aria-labelledby": "affected" },
         el("h2", { id: "affected" }, tense(intent).title),
-        // The text is never shortened, because its end decides which rows it affects.
-        sql && el("pre", { class: "statement" }, sql),
-        params.length > 0 && facts(params.slice(0, PARAMETERS_SHOWN).map(parameter)),
-        params.length > PARAMETERS_SHOWN
-            && el("p", { class: "quiet" }, `and ${counted(params.length - PARAMETERS_SHOWN, "more parameter")}`),
-        el("p", null, ceilings(shown)),
+        el("p", null, limits(shown)),
         table("Affected rows by table", ["Table", "Rows", "Source"], tables.map(affected)),
         el("p", { class: "quiet" }, source(diff)),
         sample.length > 0 && table("Sample of the rows", ["Sample of the rows, before the statement"],
@@ -37,12 +30,13 @@ export function statement(shown) {
 }
 
 /** What the numbers of rows mean. A run may have changed fewer rows than they allow. */
-function ceilings({ intent, events }) {
+function limits({ intent, events }) {
     if (isOpen(intent)) {
-        return "These numbers are ceilings. If the statement affects more rows or another table, cascades included, "
-            + "nothing is written and it is judged again. A statement has no rollback.";
+        return "These numbers are upper limits. If the statement affects more rows or another table, "
+            + "cascades included, nothing is written and it needs a new approval. "
+            + "A statement cannot be rolled back afterwards.";
     }
     const changed = events.findLast((event) => event.event_type === "execution_succeeded")?.metadata.result?.records;
     return [changed !== undefined && `The statement changed ${counted(changed, "row")}. `,
-        "These numbers were its ceilings."];
+        "These numbers were its upper limits."];
 }

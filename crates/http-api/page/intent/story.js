@@ -5,14 +5,19 @@
 
 import { ask } from "../api.js";
 import { el, prose } from "../dom.js";
-import { EFFECTS, counted, utc, when } from "../words.js";
+import { EFFECTS, counted, localTime, when } from "../words.js";
 import { refusals, tally } from "./outcomes.js";
 
 /** The newest rollbacks that are told. */
 const ROLLBACKS_MAX = 5;
 /** The name under which the gate lists decisions through a link. */
 const LINK_NAME = "approval_link";
-const FACTORS = { "link.single_use.v1": " through a link", "slack.button.v1": " in Slack" };
+const CHANNELS = {
+    page: " on the review page", cli: " on the command line", api: " through the API", link: " through a link",
+    slack: " in Slack",
+};
+/** Older votes and rejections have no channel, only a factor. */
+const FACTORS = { "link.single_use.v1": CHANNELS.link, "slack.button.v1": CHANNELS.slack };
 /** What the gate stores where a person gave no reason. */
 const DEFAULT_REASONS = ["Rejected by reviewer", "Approval request cancelled", "Withdrawn before it ran"];
 const OPEN = ["held", "allowed", "claimed", "in_doubt"];
@@ -20,10 +25,10 @@ const OPEN = ["held", "allowed", "claimed", "in_doubt"];
 const JUDGEMENTS = ["policy_changed", "intent_revised", "execution_drifted"];
 
 const ROLLBACKS = {
-    held: ["warn", "It waits for approval: nothing is restored yet."],
+    held: ["warn", "It is awaiting approval: nothing is restored yet."],
     allowed: ["warn", "It is allowed and has not started: nothing is restored yet."],
     claimed: ["warn", "It is being carried out."],
-    in_doubt: ["bad", "It is in doubt: values may or may not be restored."],
+    in_doubt: ["bad", "Its outcome is unknown: values may or may not be restored."],
     succeeded: ["good", "It was carried out: the earlier values were restored, unless others had changed them."],
     failed: ["bad", "It failed"],
     rejected: ["", "It was rejected: nothing was restored."],
@@ -61,17 +66,21 @@ export async function readStanding({ standing_approval_id: id }, me, signal) {
 }
 
 const strong = (name) => el("strong", null, name);
-const linked = (id) => el("a", { href: `#/intent/${encodeURIComponent(id)}` }, el("code", null, id));
 const quoted = (reason) => reason && el("span", { class: "said" }, `“${reason}”`);
 
 /** Who voted or decided, and by which means. */
-export function person({ name, agent_name: own, agent_id: id, by, factor, on_behalf_of: principal }) {
+export function person({ name, agent_name: own, agent_id: id, by, factor, channel, on_behalf_of: principal }) {
     const isLink = name === LINK_NAME;
     return [
-        strong(own ?? (isLink ? id ?? by : name)), FACTORS[factor] ?? (isLink && " through a link"),
+        strong(own ?? (isLink ? id ?? by : name)),
         principal && [" on behalf of ", strong(principal.name ?? principal.agent_id)],
+        CHANNELS[channel] ?? FACTORS[factor] ?? (isLink && CHANNELS.link),
     ];
 }
+
+/** A warning for a vote that was not tied to one state of the intent. */
+export const unnamed = (vote) => vote.named_digest === false
+    && el("span", { class: "said quiet" }, "This approval did not name the version that it was given for.");
 
 /** The reason that was given with a vote. */
 export function reasonOf(vote, events) {
@@ -87,7 +96,7 @@ export function story(shown) {
     return el("section", { "aria-labelledby": "story" },
         el("h2", { id: "story" }, "What happened"),
         el("ol", { class: "story" }, steps.filter(Boolean).map(([tone, at, ...text]) => el("li", { class: tone },
-            el("p", null, text), at && el("p", { class: "fine" }, when(at), ` · ${utc(at)}`)))));
+            el("p", null, text), at && el("p", { class: "fine" }, when(at), ` · ${localTime(at)}`)))));
 }
 
 /** Each step is its tone, its time and its text. */
@@ -102,18 +111,20 @@ function approvals({ intent, events, standing }) {
     if (id) {
         const joint = (place, { length }) => (place === 0 ? " of " : place === length - 1 ? " and " : ", ");
         const givers = standing?.approved_by.map(({ name }, place, all) => [joint(place, all), strong(name)]);
-        return [["good", at, "Allowed by the standing approval ", el("code", null, id), givers, "."]];
+        return [["good", at, "Allowed by a ", el("a", { href: "#/standing", title: id }, "standing approval"), givers,
+            "."]];
     }
     if (votes.length === 0) return at ? [["good", at, "Allowed by policy, without a person."]] : [];
     return votes.map((vote, place) => ["good", vote.at, "Approved by ", person(vote),
-        needed > 1 && ` (${place + 1} of ${needed})`, ".", reasonOf(vote, events)]);
+        needed > 1 && ` (${place + 1} of ${needed})`, ".", reasonOf(vote, events), unnamed(vote)]);
 }
 
 /** How it ended without being carried out. */
-function ending({ intent: { phase, decided, approved_at: allowed, changed_at: at } }) {
+function ending({ intent }) {
+    const { phase, decided, approved_at: allowed, changed_at: at } = intent;
     const by = decided?.by && [" by ", person(decided)];
     const told = {
-        rejected: ["bad", "Rejected", by],
+        rejected: ["bad", intent.changes_requested ? "Changes requested" : "Rejected", by],
         cancelled: ["", "Cancelled", by],
         superseded: ["", "Replaced by another intent"],
         blocked: ["bad", "Blocked by policy"],
@@ -144,7 +155,7 @@ function execution(shown) {
     if (resolved) {
         const found = phase === "succeeded" ? "it was done" : `it failed, and ${EFFECTS[effect]}`;
         return [inDoubt, [phase === "succeeded" ? "good" : "bad", resolved.created_at, strong(resolved.actor),
-            ` ended the doubt: ${found}.`, quoted(resolved.metadata.reason)]];
+            ` recorded the outcome: ${found}.`, quoted(resolved.metadata.reason)]];
     }
     const { error, left } = order?.result ?? {};
     switch (phase) {
@@ -162,7 +173,8 @@ function execution(shown) {
 
 function rollback({ id, actor, at, phase, effect }, { rolled_back_by: valid }) {
     const [tone, text] = ROLLBACKS[phase] ?? ["", null];
-    return [tone, at, strong(actor), " asked for the rollback ", linked(id), ". ", text,
+    return [tone, at, strong(actor), " requested a ",
+        el("a", { href: `#/intent/${encodeURIComponent(id)}` }, "rollback"), ". ", text,
         phase === "succeeded" && id !== valid && " It was rolled back itself since.",
         phase === "failed" && `: ${EFFECTS[effect] ?? EFFECTS.unknown}.`];
 }

@@ -4,7 +4,7 @@
 // not happen never like what did.
 
 import { el, long, prose } from "../dom.js";
-import { count, counted, utc, when } from "../words.js";
+import { count, counted, localTime, when } from "../words.js";
 
 /** Fields that are listed before somebody asks for all. */
 const FIELDS_SHOWN = 8;
@@ -52,10 +52,10 @@ const withOperation = ({ records = [] }, name) => records.filter(({ op }) => op 
 /** The source of the numbers. */
 export function source({ state, read_at: at, error }) {
     switch (state) {
-        case "observed": return ["Read at the target ", when(at), ` (${utc(at)}).`];
-        case "pending": return "The target is being read. People are asked once that is done.";
+        case "observed": return ["The gate read the current values at the target ", when(at), ` (${localTime(at)}).`];
+        case "pending": return "The gate is reading the current values at the target.";
         case "failed": return ["The target could not be read: ", prose(error), "."];
-        default: return "The target was not read: all values are reported by the agent.";
+        default: return "The gate has not read the target, so all values are as the agent reports them.";
     }
 }
 
@@ -82,11 +82,10 @@ export function inShort(diff) {
     ];
 }
 
-/** What is at stake, for the top of a page: on a phone the numbers are far below. */
-export function atStake({ intent, diff }) {
-    const { cleared_fields: cleared, unfilled_records: unfilled } = diff.summary;
-    return intent.phase === "held" && (cleared + unfilled + withOperation(diff, "delete") > 0 || isStatement(diff))
-        && el("span", { class: "said" }, inShort(diff), ".");
+/** `3 records` if it deletes as many, else null. */
+export function deletions(diff) {
+    const number = withOperation(diff, "delete");
+    return number > 0 ? `${diff.next === null ? "" : "at least "}${counted(number, "record")}` : null;
 }
 
 /** The numbers; `noun` is given where the records are messages. */
@@ -152,9 +151,9 @@ export function missing({ intent, diff }) {
     if (isRollback && kind === "rest") return say(false, found, " The rollback restores the others.");
     if (isRollback && kind !== "postgres") return say(false, found, " What is gone cannot be restored.");
     const them = gone === 1 ? "it" : "them";
-    return say(true, el("strong", null, "This intent will fail, and nothing will be written. "), found,
-        isRollback ? " Restore what is missing at the target, then have it read again."
-            : ` Revise the payload without ${them}, or create ${them} and have the target read again.`);
+    return say(true, el("strong", null, "This cannot be approved, because it would fail. "), found,
+        isRollback ? " Restore what is missing at the target, then refresh the preview."
+            : ` Revise the payload without ${them}, or create ${them} and refresh the preview.`);
 }
 
 export const capital = (text) => text[0].toUpperCase() + text.slice(1);

@@ -3,7 +3,7 @@
 
 import { ask } from "../api.js";
 import { el, fill, long, problem, table } from "../dom.js";
-import { count, exact, short, utc } from "../words.js";
+import { count, counted, exact, short, utc } from "../words.js";
 
 /** Rows that are shown at once; people want the newest. */
 const SHOWN = 40;
@@ -39,7 +39,7 @@ export function trail(id, all) {
         const earlier = el("button", { type: "button", onclick: () => draw(events) },
             `Show ${count(hidden)} earlier`);
         fill(node, hidden > 0 && el("p", null, earlier),
-            table("Audit trail", ["When", "What", "Who", "More", "Leaf"], rows.map((event) => ({
+            table("Audit trail", ["Time", "Event", "Actor", "Details", "Leaf"], rows.map((event) => ({
                 cells: [
                     el("time", { datetime: event.created_at, class: "fixed" }, utc(event.created_at)),
                     KINDS[event.event_type]?.(event.metadata) ?? inWords(event.event_type),
@@ -58,10 +58,12 @@ export function trail(id, all) {
     };
     draw(events.slice(-SHOWN));
     return el("section", { "aria-labelledby": "trail" },
-        el("h2", { id: "trail" }, "Audit trail"), node, trouble,
+        el("h2", { id: "trail" }, "Audit trail"),
+        el("details", { id: "entries" }, el("summary", null, counted(events.length, "entry", "entries")), node),
+        trouble,
         el("p", { class: "actions" },
-            el("button", { type: "button", id: "receipt", onclick: save }, "Save the receipt"),
-            el("span", { class: "quiet" }, "Others can check it with ", el("code", null, "qgate-verify"), ".")));
+            el("button", { type: "button", id: "receipt", onclick: save }, "Download receipt"),
+            el("span", { class: "quiet" }, "Anybody can check it with ", el("code", null, "qgate-verify"), ".")));
 }
 
 /** Has the browser save a text as a file. */

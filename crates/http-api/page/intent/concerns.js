@@ -1,0 +1,55 @@
+// What a person should know before approving: an earlier rejection, broken mails, and values that would be lost.
+
+import { el } from "../dom.js";
+import { count, counted, localTime } from "../words.js";
+import { batchOf, unfilledOf } from "./payload.js";
+import { deletions, isRead } from "./summary.js";
+
+const TEMPLATE_RULE = "require_approval_if_template_error";
+
+/** A notice for each concern about a held intent. While there is one, Approve is not the primary button. */
+export function concerns(shown) {
+    if (shown.intent.phase !== "held") return [];
+    return [rejectedBefore(shown), placeholders(shown), losses(shown)].filter(Boolean)
+        .map((words) => el("div", { class: "notice bad" }, el("p", null, words)));
+}
+
+/** The box that confirms an approval of what somebody has rejected; null if nobody has. */
+export function confirmation({ intent: { rejected_before: before } }) {
+    return before && el("label", { class: "choose" },
+        el("input", { type: "checkbox", name: "despite", required: true }),
+        el("span", null, "I know that ", rejecter(before), " rejected the same request, and I approve it anyway."));
+}
+
+const rejecter = ({ by_name: name }) => (name ? el("bdi", null, name) : "a reviewer");
+
+function rejectedBefore({ intent: { rejected_before: before } }) {
+    return before && [
+        el("strong", null, "The same request was rejected before"), " by ", rejecter(before),
+        ` on ${localTime(before.at)}. `,
+        el("a", { href: `#/intent/${encodeURIComponent(before.intent)}` }, "View the rejected request"),
+        before.reason && el("span", { class: "said", "data-sent": true }, `“${before.reason}”`),
+    ];
+}
+
+function placeholders({ intent, diff }) {
+    const batch = batchOf(intent, diff), own = batch?.summary.unfilled_records > 0;
+    const { records, unfilled_records: broken } = own ? batch.summary : diff.summary;
+    const isFound = broken > 0 || intent.reasons.some(({ rule }) => rule === TEMPLATE_RULE);
+    if (!isFound && !(intent.view?.kind === "mail" && unfilledOf(diff).length > 0)) return null;
+    const noun = batch || diff.noun ? "message" : "record";
+    const which = broken > 0 && records > 1
+        ? `${count(broken)} of ${counted(records, noun)} ${broken === 1 ? "has" : "have"}` : "It has";
+    return [el("strong", null, `${which} unfilled placeholders.`), " They would be sent as they are."];
+}
+
+function losses({ diff }) {
+    const { cleared_fields: cleared } = diff.summary, deleted = deletions(diff);
+    if (deleted) return el("strong", null, `This deletes ${deleted}.`);
+    if (!(cleared > 0)) return null;
+    return isRead(diff)
+        ? [el("strong", null, `This clears ${counted(cleared, "field")}`),
+            ` that ${cleared === 1 ? "has" : "have"} a value now.`]
+        : [el("strong", null, `This sets ${counted(cleared, "field")} to an empty value.`),
+            " The gate has not read the current values."];
+}

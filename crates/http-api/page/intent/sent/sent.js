@@ -1,0 +1,64 @@
+// What an agent sent, as it was sent: on the page of an intent, in the Approve dialog and behind a link.
+//
+// Promise: everything here is drawn from the payload itself, never from the form that the gate derives for counting.
+// Every value is visible, or a button says how much more there is.
+
+import { el } from "../../dom.js";
+import { counted } from "../../words.js";
+import { letterOf } from "../mails.js";
+import { mailsOf, singleMail, unfilledOf } from "../payload.js";
+import { Parts, entries, fields } from "./fields.js";
+import { code } from "./lines.js";
+import { isObject, paged } from "./text.js";
+import { VIEWS } from "./views.js";
+
+/** How much is shown before somebody asks for more. */
+export const ROOM = {
+    page: { values: 40, rows: 5, chars: 1_000, lines: 80, codeLines: 300, lineChars: 10_000 },
+    dialog: { values: 16, rows: 3, chars: 400, lines: 16, codeLines: 40, lineChars: 2_000 },
+};
+
+/** The card. `batch` is shown in place of the first mails of a batch, if it is given. */
+export function sent({ intent, diff }, room, batch) {
+    const { payload, metadata, resource, key_fields: keyFields = [] } = intent;
+    const parts = new Parts(payload), unfilled = unfilledOf(diff);
+    const { label, body } = layout({ intent, diff }, parts, { room, batch });
+    const names = keyFields.map(({ name }) => name);
+    const rank = ([path]) => (names.includes(path.join(".")) ? names.indexOf(path.join(".")) : names.length);
+    const rest = payload === null ? [] : parts.rest().sort((one, other) => rank(one) - rank(other));
+    return el("div", { class: "sent" },
+        el("p", { class: "top" }, el("strong", null, label), " ",
+            el("span", null, "Resource ", el("code", { "data-sent": true }, resource))),
+        body, fields(rest, room, unfilled),
+        (metadata ?? null) !== null && fields(entries(metadata, ["metadata"]), room));
+}
+
+function layout({ intent, diff }, parts, { room, batch }) {
+    const { payload, view, redacted, estimated_records: claimed } = intent;
+    const note = (...words) => el("p", { class: "note" }, words);
+    if (payload === null) {
+        const words = redacted ? "The payload was erased." : "The agent did not send the values that it will write.";
+        const reported = claimed > 0 && ` It reports ${counted(claimed, "record")}.`;
+        return { label: "No payload", body: note(words, !redacted && reported) };
+    }
+    const fitting = Object.hasOwn(VIEWS, view?.kind) && VIEWS[view.kind](parts, view, room);
+    if (fitting) return fitting;
+    if (typeof payload === "string") {
+        const body = code(parts.take(""), [], room);
+        if (!intent.payload_path) return { label: "Text", body };
+        return { label: "Reference to a file", body: [body, note("The gate has not opened this file.")] };
+    }
+    const from = intent.carried_out_by?.from, mails = mailsOf(intent, diff);
+    if (mails) {
+        parts.take(mails.pointer, Array.isArray);
+        const letters = (some) => el("div", { class: "letters" }, some.map((mail) => letterOf(mail, { from })));
+        return {
+            label: counted(mails.records.length, mails.noun),
+            body: batch ?? paged(mails.records, room.rows, mails.noun, letters),
+        };
+    }
+    const letter = singleMail(intent, diff);
+    if (!letter) return { label: view?.kind === "records" ? "Records" : "Fields" };
+    parts.take("", isObject);
+    return { label: "Message", body: letter };
+}

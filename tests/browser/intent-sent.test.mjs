@@ -1,0 +1,148 @@
+// What an agent sent is what a person sees before approving: on the page, in the dialog and behind a link.
+
+import assert from "node:assert/strict";
+import test from "node:test";
+
+import { PHONE, checkScreen, openPage, press } from "./support/browser.mjs";
+import { HOLD_ALL, startGate } from "./support/gate.mjs";
+import { openIntent, reads, visit } from "./support/intents.mjs";
+import { Digits, Draws, PAYLOADS, asJson, changed, pathsOf } from "./support/payloads.mjs";
+
+/** Set QGATE_SEED and QGATE_ROUNDS to try other payloads, and more of them. */
+const SEED = Number(process.env.QGATE_SEED ?? 1), ROUNDS = Number(process.env.QGATE_ROUNDS ?? 1);
+const CHANGES = 3;
+
+const isPrimary = (button) => button.evaluate((node) => node.classList.contains("act"));
+
+async function openLink(page, gate, id) {
+    const { page: path } = await gate.ask("POST", `/v1/intents/${id}/approval-link`, {}, { key: gate.keys.reviewer });
+    await page.evaluate((hash) => { location.hash = hash; }, path.slice(1));
+    await page.locator("main .linked .head", { hasText: id }).waitFor();
+}
+
+/**
+ * Runs in the page. Returns what the payload's card shows, what it says about more, and what it shows once all of that
+ * is opened: on the page, and then in the Approve dialog.
+ */
+function readCards() {
+    const read = (card) => {
+        const more = () => card.querySelectorAll("button.more, button.rest");
+        const seen = { first: card.innerText, more: Array.from(more(), (button) => button.innerText) };
+        while (more().length > 0) more()[0].click();
+        return { ...seen, opened: card.innerText };
+    };
+    const page = read(document.querySelector("main .sent"));
+    document.getElementById("do-approve").click();
+    const open = document.querySelector("dialog[open]"), dialog = read(open.querySelector(".sent"));
+    open.close();
+    return { page, dialog };
+}
+
+test("what the agent sent", async (t) => {
+    const gate = await startGate(t, { policy: HOLD_ALL });
+    const submit = async (payload, more) => (await gate.ask("POST", "/v1/intents",
+        asJson({ resource: "tool", payload, ...more }), { key: gate.keys.agent, type: "application/json" })).intentId;
+    const page = await openIntent(t, gate, await submit(undefined, { recordCount: 7 }));
+    const card = page.locator("main .sent");
+    await reads(card, "The agent did not send the values that it will write. It reports 7 records.");
+
+    await t.test("a change to any value changes what is visible, or the page says how much more there is", async () => {
+        const draws = new Draws(SEED);
+        const shown = async (payload) => {
+            await visit(page, await submit(payload));
+            return page.evaluate(readCards);
+        };
+        for (const [kind, generate] of Array(ROUNDS).fill(Object.entries(PAYLOADS)).flat()) {
+            const payload = generate(draws), before = await shown(payload);
+            for (let turn = 0; turn < CHANGES; turn += 1) {
+                const path = draws.pick(...pathsOf(payload)), other = changed(payload, path, draws);
+                for (const [place, after] of Object.entries(await shown(other))) {
+                    const which = `${kind}, ${place}, ${path.join(".")} of ${asJson(other).slice(0, 2_000)}`;
+                    const isCounted = after.more.some((words) => /\d more /.test(words));
+                    assert.ok(after.first !== before[place].first || isCounted, `not visible: ${which}`);
+                    assert.ok(after.opened !== before[place].opened, `not visible when opened: ${which}`);
+                }
+            }
+        }
+    });
+
+    await t.test("each kind has its view on the page, in the dialog and behind a link", async () => {
+        for (const [name, payload, words, marked] of [
+            [
+                "sql", { sql: "DELETE FROM customers WHERE id IN (1041, 1042)" },
+                "Destructive: DELETE DELETE FROM customers WHERE id IN (1041, 1042)", ["DELETE"],
+            ],
+            ["shell", { command: "cd /srv\nrm old", cwd: "/" }, "cd /srv rm old cwd /", ["rm"]],
+            ["file", { content: "a\nb", path: "/etc/x" }, "/etc/x 2 lines a b No newline at end of file", []],
+            [
+                "edit", { file_path: "a.py", old_string: "a\nb = 1\nc", new_string: "a\nb = 2\nc\nd" },
+                /a.py 2 added, 1 removed a - ?b = 1 \+ ?b = 2 c \+ ?d/, [],
+            ],
+            [
+                "money", { amount: new Digits("60000.10"), currency: "EUR", customer: "cus\u202e9" },
+                "Amount 60,000.10 EUR Payee customer cus\\u202e9", [],
+            ],
+            ["cents", { amount_cents: 600, currency: "EUR" }, "Amount amount_cents 600 Currency EUR", []],
+            ["http", { method: "DELETE", url: "https://p\u0430y.example/1" }, "DELETE https://p\\u0430y.example/1", []],
+        ]) {
+            const id = await submit(payload);
+            await visit(page, id);
+            assert.equal(await page.locator("h1").textContent(), (await gate.intent(id)).title);
+            await reads(card, words);
+            assert.deepEqual(await card.locator("mark").allInnerTexts(), marked);
+            if (["sql", "edit"].includes(name)) await checkScreen(page, `sent-${name}`);
+            await openLink(page, gate, id);
+            await reads(card, words);
+            await press(page, "Approve …");
+            await reads(page.getByRole("dialog"), words);
+            await page.keyboard.press("Escape");
+        }
+    });
+
+    await t.test("Approve is not the primary button for broken mails or emptied fields", async () => {
+        const mail = (body) => ({ to: "ann@x.example", subject: "Hello", body });
+        for (const [payload, notice] of [
+            [{ messages: [mail("Hi Ann"), mail("Hi Bob")] }, null],
+            [{ messages: [mail("Hi Ann"), mail("Hi {{name}}")] }, "1 of 2 messages has unfilled placeholders."],
+            [mail("Hi {{name}}"), "It has unfilled placeholders."],
+            [{ records: [{ id: 1, set: { phone: "" } }] }, "This sets 1 field to an empty value."],
+        ]) {
+            await visit(page, await submit(payload));
+            if (notice) await reads(page.locator("#notices"), notice);
+            assert.equal(await isPrimary(page.locator("#do-approve")), notice === null, notice);
+        }
+    });
+
+    await t.test("a request for changes needs a message, which the agent gets", async (t) => {
+        const id = await submit({ amount: 5_000, currency: "USD", customer: "ada" });
+        const phone = await openPage(t, gate, { key: null, viewport: PHONE });
+        await openLink(phone, gate, id);
+        await press(phone, "Request changes …");
+        await press(phone, "Request changes");
+        await phone.getByLabel("What should the agent change?").fill("Refund only the shipping.");
+        await press(phone, "Request changes");
+        const found = await gate.reaches(id, "rejected");
+        assert.deepEqual([found.changes_requested, found.decided.reason], [true, "Refund only the shipping."]);
+        await visit(page, id);
+        await reads(page, /Changes requested by .* through a link/);
+    });
+
+    await t.test("what was rejected before is approved only with a confirmation", async () => {
+        const refund = () => submit({ amount: 7_000, currency: "USD", customer: "eve" });
+        const rita = await gate.register("rita", "reviewer");
+        await gate.ask("POST", `/v1/intents/${await refund()}/reject`, { reason: "Fraud" }, rita);
+        const id = await refund();
+        await openLink(page, gate, id);
+        await reads(page, /rejected before by rita .*“Fraud”/);
+        await visit(page, id);
+        await reads(page.locator("#notices"), /rejected before by rita .*“Fraud”/);
+        assert.equal(await isPrimary(page.locator("#do-approve")), false);
+        await press(page, "Approve …");
+        await press(page, "Approve");
+        assert.equal((await gate.intent(id)).phase, "held");
+        await checkScreen(page, "rejected-before");
+        await page.getByLabel(/^I know that rita rejected/).check();
+        await press(page, "Approve");
+        await reads(page, /Approved by \S+ on the review page/);
+    });
+});
