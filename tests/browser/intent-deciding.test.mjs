@@ -143,7 +143,7 @@ test("a held intent says who is still needed, and a delegate approves on behalf 
     await reads(page.getByRole("dialog"), /amount 900/i);
     await press(page, "Approve");
     const decision = page.locator("#decision");
-    await reads(decision, "1 of 2, you approved");
+    await reads(decision, "1 of 2 given, you approved");
     await reads(decision, /1 of 1 from sales 0 of 1 from security, and in \d+ minutes also from chiefs/);
     assert.equal(await page.locator("#do-approve").count(), 0);
     await checkScreen(page, "intent-groups");

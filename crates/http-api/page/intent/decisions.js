@@ -100,7 +100,7 @@ function waiting({ intent, events }) {
         items?.length > 0 && el("ul", { class: "plain needs", "aria-label": label }, items);
     const own = approval?.you_approved ? ", you approved" : "";
     return [
-        el("p", null, votes.length > 0 && `${votes.length} of ${needed}${own}. `,
+        el("p", null, votes.length > 0 && `${votes.length} of ${needed} given${own}. `,
             counted(Math.max(needed - votes.length, 1), votes.length > 0 ? "more approval" : "approval"), " required."),
         list("Groups", approval?.needs.map(need)),
         list("Approvals", votes.map(vote)),

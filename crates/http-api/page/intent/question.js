@@ -63,6 +63,11 @@ export function reasons({ intent }) {
             : el("ul", { class: "reasons" }, items));
 }
 
+/** A budget's message says in UTC when it has room again. */
+const inLocalTime = (message) =>
+    message.replace(/(?<=room again at )\d{4}-\d\d-\d\dT[\d:.]+Z$/, (time) =>
+        (Number.isNaN(Date.parse(time)) ? time : localTime(time)));
+
 const said = ({ outcome, message, hits }) => JSON.stringify([outcome, message, hits]);
 
 /** What one rule says, or several alike. Its outcome is named only if the heading does not say it for all. */
@@ -77,7 +82,7 @@ function reason(alike, place, isMixed) {
     const unnamed = total - hits.length;
     return el("li", null,
         el("p", null, isMixed && [el("span", { class: `mark ${tone}` }, word), " "],
-            kind && !message.startsWith(kind) && [el("strong", null, `${kind}:`), " "], prose(message)),
+            kind && !message.startsWith(kind) && [el("strong", null, `${kind}:`), " "], prose(inLocalTime(message))),
         alike.map(origin),
         hits.length > 0 && list(hits.slice(0, HITS)),
         hits.length > HITS && el("details", { id: `hits-${place}` },

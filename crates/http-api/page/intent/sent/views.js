@@ -41,7 +41,7 @@ function program(label, role) {
         const words = Array.from(new Set(marks.filter(({ kind }) => kind === "destructive")
             .map(({ start, end }) => whole.slice(start, end))));
         const warning = words.length > 0 && el("p", { class: "bar destructive" }, el("strong", null, "Destructive:"),
-            words.slice(0, WORDS_SHOWN).map((word) => [" ", el("code", null, text(word, WORD_CHARS))]),
+            words.slice(0, WORDS_SHOWN).map((word, at) => [at > 0 ? " · " : " ", el("code", null, text(word, WORD_CHARS))]),
             words.length > WORDS_SHOWN && ` and ${count(words.length - WORDS_SHOWN)} more`);
         return { label, body: [warning, code(whole, marks, { ...room, lines: room.codeLines })] };
     };
@@ -122,7 +122,8 @@ function money(parts, { parts: places }, room) {
         label: "Money",
         body: el("dl", { class: "money" },
             cell("amount", isText ? "Amount, sent as text" : "Amount",
-                text(isText ? amount : decimal(exact(amount)), room.chars), isWhole && unit && [" ", unit]),
+                text(isText ? amount : decimal(exact(amount)), room.chars), isWhole && unit && [" ", unit],
+                /(\b|_)cents$/i.test(places.amount) && " cents"),
             !isWhole && unit && cell("currency", "Currency", unit),
             payee !== undefined && cell("payee", "Payee", value(payee, room.chars))),
     };
