@@ -56,7 +56,7 @@ export function difference(before, after) {
 
 export function block(lines, room) {
     const one = ({ line, marks, number, tone, sign }) => el("span", { class: `line ${tone ?? ""}`, "data-n": number },
-        sign && el("span", { class: "sign" }, sign), text(line, room.lineChars, marks), "\n");
+        sign && el("span", { class: "sign" }, sign), line === "" ? el("br") : text(line, room.lineChars, marks));
     return paged(lines, room.lines, "line", (some) => el("pre", { class: "code" }, some.map(one)));
 }
 
