@@ -41,7 +41,8 @@ function program(label, role) {
         const words = Array.from(new Set(marks.filter(({ kind }) => kind === "destructive")
             .map(({ start, end }) => whole.slice(start, end))));
         const warning = words.length > 0 && el("p", { class: "bar destructive" }, el("strong", null, "Destructive:"),
-            words.slice(0, WORDS_SHOWN).map((word, at) => [at > 0 ? " · " : " ", el("code", null, text(word, WORD_CHARS))]),
+            words.slice(0, WORDS_SHOWN).map((word, at) =>
+                [at > 0 ? " · " : " ", el("code", null, text(word, WORD_CHARS))]),
             words.length > WORDS_SHOWN && ` and ${count(words.length - WORDS_SHOWN)} more`);
         return { label, body: [warning, code(whole, marks, { ...room, lines: room.codeLines })] };
     };
