@@ -71,7 +71,7 @@ fn metadata(body: &LeafBody) -> Value {
         | LeafBody::SinksApplied(version, digest) => {
             json!({ "version": version, "digest": digest.to_string() })
         }
-        LeafBody::FeatureLevelRaised { level } => json!({ "level": level }),
+        LeafBody::FeatureLevelRaised(level) => json!({ "level": level }),
         LeafBody::ExecutorTookOver { epoch, node } => {
             json!({ "epoch": epoch.0, "node_id": node.0 })
         }
@@ -81,7 +81,7 @@ fn metadata(body: &LeafBody) -> Value {
             "attempts": attempts,
         }),
         LeafBody::LinkIssued(expires_at) => json!({ "expires_at": iso(*expires_at) }),
-        LeafBody::LinkUsed { credential } => json!({ "key_id": credential.to_string() }),
+        LeafBody::LinkUsed(credential) => json!({ "key_id": credential.to_string() }),
         LeafBody::NodeAdmitted { node, incarnation } => {
             json!({ "node_id": node.0, "incarnation": types::hex(incarnation) })
         }

@@ -86,7 +86,8 @@ pub use event::namespace::NamespaceEvent;
 pub use event::parts::{FreezeEnd, Judgement, RefusedBy};
 pub use event::retention::{Justification, RetentionEvent};
 pub use identities::{Delegated, Identities, Vote};
-pub use intents::exclusions::{Exclusion, Exclusions, Involved};
+pub use intents::exclusions::Exclusions;
+pub use intents::involved::{Exclusion, Involved};
 pub use intents::origin::{Rejection, VoteChannel, VoteOrigin};
 pub use people::commands::{
     ChangeDelegation, ChangeGroup, ChangeStanding, DecideInSlack, DecideMany, NewDelegation,

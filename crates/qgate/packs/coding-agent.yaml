@@ -277,6 +277,7 @@ gates:
               || !("-i" in c.flags && c.program == "scp") && shell.exists(s, (s == c || s.program in c.piped_from)
                 && (s.args + s.reads).exists(a, !a.contains(" ")
                   && a.matches(r"\.ssh(/id_\w+|/)?$|\.aws/credentials$|/etc/(shadow|passwd)$|@\.env$")))))
+      - reviser_may_approve: false
 
   - name: file-writes
     resource: claude.Write
@@ -288,6 +289,7 @@ gates:
               path.matches(r"""(?x) (^|/)\.\.(/|$) | ^/(etc|boot|bin|sbin|lib|dev|proc|sys|usr/(s?bin|lib)|var/lib)/
                 | (^|/)\.(git|ssh|aws|kube|gnupg)/ | (^|/)\.(bashrc|bash_profile|zshrc|profile|netrc|gitconfig|mcp\.json)$
                 | (^|/)\.claude/settings[\w.]*\.json$ | \.(tfstate|pem|key)$"""))
+      - reviser_may_approve: false
 
   - name: file-edits
     resource: claude.*Edit

@@ -16,6 +16,7 @@ gates:
       - require_approval_if_template_error
       - block_if_pii: [card_number, api_key]
         message: Card numbers and keys do not belong in the CRM.
+      - reviser_may_approve: false
 
   - name: crm-deletions
     resource: crm.*delete*

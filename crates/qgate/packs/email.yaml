@@ -27,3 +27,4 @@ gates:
             max: 100
             within: 1h
             message: Mail to more than 100 people in an hour needs approval.
+      - reviser_may_approve: false

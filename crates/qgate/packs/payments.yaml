@@ -20,6 +20,7 @@ gates:
       - budgets:
           - { name: customer, sum: record.amount, currency: USD, max: 500, per: [record.customer_id], within: 24h }
           - { name: total, sum: record.amount, currency: USD, max: 5000, within: 24h }
+      - reviser_may_approve: false
 
   - name: payouts
     resource: payments.payout
@@ -40,6 +41,7 @@ gates:
           same: record.payee_id
           within: 7d
           message: This payee's bank details have just changed.
+      - reviser_may_approve: false
 
   - name: large-payouts
     resource: payments.payout
@@ -52,3 +54,4 @@ gates:
     policies:
       - require_approval: always
         message: Confirm new bank details with the payee.
+      - reviser_may_approve: false

@@ -24,3 +24,4 @@ gates:
           message: This changes a protected table.
       - require_approval_over: 50
         message: Change at most 50 rows at a time, and select them by id.
+      - reviser_may_approve: false

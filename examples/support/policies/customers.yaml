@@ -6,6 +6,7 @@ gates:
           over: 100
           within: 1h
           message: Changing more than 100 customers in an hour needs approval, also in several calls.
+      - reviser_may_approve: false
 
   - name: friday-night
     resource: shop.customers
@@ -17,3 +18,4 @@ gates:
           to: "06:00"
           timezone: Europe/Berlin
           message: On Friday night, changing more than 10 customers at once needs approval.
+      - reviser_may_approve: false

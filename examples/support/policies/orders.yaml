@@ -54,6 +54,7 @@ gates:
       - block_when:
           if: now - timestamp(lookup.order.placed_at) > duration("365d")
           message: An order can be refunded for one year. Transfer the customer to a human agent.
+      - reviser_may_approve: false
 
   - name: mail
     resource: shop.mail

@@ -53,14 +53,14 @@ function* placesIn(holder, key, name) {
 }
 
 function field({ holder, key, name }, at) {
-    const { tag, text, hint, valueOf, attributes, options } = kindOf(holder[key]);
+    const { tag, text, hint, toValue, attributes, options } = kindOf(holder[key]);
     const id = `payload-field-${at}`;
     const control = el(tag, {
         id, spellcheck: "false", autocomplete: "off", "aria-describedby": `${id}-hint`, ...attributes,
     }, options?.map((option) => el("option", null, option)));
     control.value = text;
-    const store = valueOf && (() => {
-        const value = valueOf(control.value);
+    const store = toValue && (() => {
+        const value = toValue(control.value);
         control.setAttribute("aria-invalid", value === undefined);
         if (value === undefined) throw new Problem({ message: `The value of ${name} is not valid.`, next: hint });
         holder[key] = value;
@@ -71,26 +71,26 @@ function field({ holder, key, name }, at) {
     return { view, store };
 }
 
-/** How a value is edited. `valueOf` returns undefined for a text that is no value of its type. */
+/** How a value is edited. `toValue` returns undefined for a text that is no value of its type. */
 function kindOf(value) {
     const json = editable(value);
     if (typeof value === "boolean") {
-        return { tag: "select", text: json, options: ["true", "false"], valueOf: (text) => text === "true" };
+        return { tag: "select", text: json, options: ["true", "false"], toValue: (text) => text === "true" };
     }
     if (typeof value === "number" || JSON.isRawJSON(value)) {
-        const valueOf = (text) => (NUMBER.test(text.trim()) ? JSON.rawJSON(text.trim()) : undefined);
-        return { tag: "input", text: json, hint: "A number, such as 1250.50.", valueOf };
+        const toValue = (text) => (NUMBER.test(text.trim()) ? JSON.rawJSON(text.trim()) : undefined);
+        return { tag: "input", text: json, hint: "A number, such as 1250.50.", toValue };
     }
     if (typeof value !== "string") {
         return { tag: "input", text: json, hint: "Edit as JSON to change this.", attributes: { readonly: true } };
     }
     if (NEEDS_ESCAPES.test(value)) {
-        const valueOf = (text) => [parse(text)].find((read) => typeof read === "string");
+        const toValue = (text) => [parse(text)].find((read) => typeof read === "string");
         const hint = "A JSON string in quotes, since it has invisible characters.";
-        return { tag: "textarea", text: json, hint, valueOf, attributes: { rows: 2 } };
+        return { tag: "textarea", text: json, hint, toValue, attributes: { rows: 2 } };
     }
     const lines = value.split("\n").length;
     const isLong = lines > 1 || value.length > LINE_CHARS_MAX;
     const attributes = isLong ? { rows: Math.min(lines + 2, 12) } : null;
-    return { tag: isLong ? "textarea" : "input", text: value, hint: "Text.", valueOf: (text) => text, attributes };
+    return { tag: isLong ? "textarea" : "input", text: value, hint: "Text.", toValue: (text) => text, attributes };
 }

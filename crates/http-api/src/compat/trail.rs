@@ -118,7 +118,7 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
         LeafBody::LinkIssued(expires_at) => {
             vec![line(leaf.body.kind(), actor, json!({ "expires_at": iso(*expires_at) }))]
         }
-        LeafBody::LinkUsed { .. } => {
+        LeafBody::LinkUsed(..) => {
             let issued_to = leaf.actor.map(|id| id.to_string());
             vec![line(leaf.body.kind(), actor, json!({ "issued_to": issued_to }))]
         }

@@ -212,13 +212,9 @@ pub enum LeafBody {
         #[n(1)]
         digest: Digest,
     },
-    /// See [`crate::Event::FeatureLevelRaised`].
+    /// See [`crate::Event::FeatureLevelRaised`]: the new level.
     #[n(13)]
-    FeatureLevelRaised {
-        /// The level in force now.
-        #[n(0)]
-        level: u32,
-    },
+    FeatureLevelRaised(#[n(0)] u32),
     /// See [`crate::Event::OrderIssued`].
     #[n(14)]
     OrderIssued {
@@ -374,13 +370,9 @@ pub enum LeafBody {
     /// See [`crate::Event::LinkIssued`]: when it expires.
     #[n(27)]
     LinkIssued(#[n(0)] LogTime),
-    /// See [`crate::Event::LinkUsed`]; the decision has a leaf of its own.
+    /// See [`crate::Event::LinkUsed`]: the link's key. The decision has a leaf of its own.
     #[n(28)]
-    LinkUsed {
-        /// The key that had asked for the link.
-        #[n(0)]
-        credential: KeyId,
-    },
+    LinkUsed(#[n(0)] KeyId),
     /// See [`crate::Event::NodeAdmitted`].
     #[n(30)]
     NodeAdmitted {

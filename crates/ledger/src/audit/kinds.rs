@@ -66,7 +66,7 @@ impl LeafBody {
             Self::Temporary(leaf) if leaf.expires_at.is_some() => "temporary_namespace_created",
             Self::Temporary(_) => "namespace_removed",
             Self::PoliciesApplied { .. } => "policies_applied",
-            Self::FeatureLevelRaised { .. } => "feature_level_raised",
+            Self::FeatureLevelRaised(..) => "feature_level_raised",
             Self::OrderIssued { .. } => "execution_requested",
             Self::ExecutionClaimed { .. } => "execution_claimed",
             Self::Reported { phase: Phase::Succeeded, .. } => "execution_succeeded",
@@ -91,7 +91,7 @@ impl LeafBody {
             }
             Self::DeliveryReported { status: DeliveryStatus::Failed, .. } => "webhook_failed",
             Self::LinkIssued(_) => "approval_link_issued",
-            Self::LinkUsed { .. } => "approval_link_used",
+            Self::LinkUsed(..) => "approval_link_used",
             Self::NodeAdmitted { .. } => "node_admitted",
             Self::NodeRemoved(_) => "node_removed",
             Self::ClusterChangeRequested { .. } => "cluster_change_requested",

@@ -6,7 +6,7 @@ use minicbor::{Decode, Encode};
 use types::limits::{GRANTS_MAX, GRANTS_OF_ONE_MAX, GROUPS_MAX};
 use types::{AgentId, IntentId};
 
-use crate::intents::exclusions::Exclusion;
+use crate::intents::involved::Exclusion;
 
 /// See [`crate::Refusal::People`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, thiserror::Error)]

@@ -34,7 +34,7 @@ impl<R: Read> Recorder<R> {
                 self.put_link(stamp, row, false, body, name)
             }
             Event::LinkUsed { row, rejected } => {
-                let body = LeafBody::LinkUsed { credential: row.credential };
+                let body = LeafBody::LinkUsed(row.credential);
                 self.put_link(stamp, row, *rejected, body, LINK_NAME)
             }
             _ => Ok(()),

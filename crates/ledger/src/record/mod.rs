@@ -200,7 +200,7 @@ impl<R: Read> Recorder<R> {
             }
             Event::FeatureLevelRaised { level, by } => {
                 self.ledger.put(table::meta(Meta::FeatureLevel), encode(level));
-                let body = LeafBody::FeatureLevelRaised { level: *level };
+                let body = LeafBody::FeatureLevelRaised(*level);
                 self.leaf(stamp, namespace, Some(*by), None, body, &LeafDetail::default())?;
             }
             _ => {}

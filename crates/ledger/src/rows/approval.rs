@@ -8,7 +8,7 @@ use policy::ApprovalRule;
 use types::{AgentId, Digest, LogTime};
 
 use crate::identities::Vote;
-use crate::intents::exclusions::{Exclusion, Involved};
+use crate::intents::involved::{Exclusion, Involved};
 use crate::intents::origin::Rejection;
 
 /// The approval of one intent.

@@ -12,7 +12,7 @@ use policy::{ApprovalRule, Facts, PolicySet, RuleKind};
 use types::{IntentId, NamespaceId, Outcome, Reason, Stamp};
 
 use crate::event::Event;
-use crate::intents::exclusions::Involved;
+use crate::intents::involved::Involved;
 use crate::intents::judge::{Judged, approval_digest, policy_head};
 use crate::query::state;
 use crate::read::{Fault, Read};

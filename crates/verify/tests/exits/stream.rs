@@ -51,7 +51,7 @@ impl Log {
             namespace: NamespaceId::DEFAULT,
             actor: None,
             intent: None,
-            body: LeafBody::FeatureLevelRaised { level: 1 },
+            body: LeafBody::FeatureLevelRaised(1),
             previous: None,
         };
         let bytes = encode(&leaf);

@@ -36,7 +36,7 @@ async fn revise(api: &TestApi, key: &str, id: &str, amount: u64) {
 async fn approve(api: &TestApi, key: &str, id: &str) -> String {
     let before = detail(api, id, key).await;
     let got = act(api, key, ("approve", id), json!({})).await;
-    let said = got.text(if got.status == 200 { "phase" } else { "code" }).to_owned();
+    let said = got.text(if got.status == 200 { "phase" } else { "error" }).to_owned();
     if said != "policy_changed" {
         assert_eq!(before["you_may_approve"], got.status == 200, "{said}");
         assert_eq!(before["why_not"].is_null(), got.status == 200, "{said}");

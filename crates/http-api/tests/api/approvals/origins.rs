@@ -59,7 +59,7 @@ async fn policy_can_require_the_digest_of_approvals() {
     let (path, detail) = held(&api, 1).await;
     let approve = format!("{path}/approve");
     let refused = api.post(&approve, &api.reviewer, json!({})).await.is(409);
-    assert_eq!(refused.text("code"), "digest_required");
+    assert_eq!(refused.text("error"), "digest_required");
     let named = json!({ "digest": detail["approval_digest"] });
     api.post(&approve, &api.reviewer, named).await.is(200);
     let (other, _) = held(&api, 2).await;

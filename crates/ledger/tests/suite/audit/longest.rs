@@ -85,7 +85,7 @@ fn of_decisions() -> Vec<LeafBody> {
             approval_digest: DIGEST,
         },
         LeafBody::LinkIssued(TIME),
-        LeafBody::LinkUsed { credential: KEY },
+        LeafBody::LinkUsed(KEY),
         LeafBody::LeftToPeople,
         LeafBody::Expiring,
     ];
@@ -191,7 +191,7 @@ fn of_settings() -> Vec<LeafBody> {
             quota: Quota::of([Some(u64::MAX); 4]),
         })),
         LeafBody::SinksApplied(version, digest),
-        LeafBody::FeatureLevelRaised { level: u32::MAX },
+        LeafBody::FeatureLevelRaised(u32::MAX),
     ]
 }
 

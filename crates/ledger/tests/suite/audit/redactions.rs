@@ -378,15 +378,8 @@ fn however_an_intent_ended_nothing_of_it_is_left() {
         ("rejected", |scene| {
             let intent = scene.submit("phone", 2);
             let reason = Some(WORD.into());
-            let reject = ledger::Reject {
-                intent,
-                digest: None,
-                reason,
-                guard: None,
-                channel: None,
-                requests_changes: None,
-            };
-            scene.node.send(Some(scene.person), Command::Reject(reject));
+            let reject = crate::support::decisions::rejection(intent, None, reason);
+            scene.node.send(Some(scene.person), reject);
             intent
         }),
         ("cancelled", |scene| {

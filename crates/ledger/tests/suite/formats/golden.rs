@@ -60,8 +60,7 @@ fn commands(golden: &mut Golden, submit: &Submit) {
         command,
     };
     let (intent, reason) = (IntentId(77), Some(String::from("why")));
-    let digest = Some(Digest([5; 32]));
-    let facts = Some(submit.facts.clone());
+    let (digest, facts) = (Some(Digest([5; 32])), Some(submit.facts.clone()));
     let (admin, cluster_id) = (first_key(), String::from("c0"));
     let first = |node| Bootstrap {
         cluster_id: cluster_id.clone(),
@@ -87,17 +86,7 @@ fn commands(golden: &mut Golden, submit: &Submit) {
                 channel: None,
             })),
         ),
-        (
-            "reject",
-            Command::Reject(Reject {
-                intent,
-                digest,
-                reason: reason.clone(),
-                guard: None,
-                channel: None,
-                requests_changes: None,
-            }),
-        ),
+        ("reject", crate::support::decisions::rejection(intent, digest, reason.clone())),
         ("cancel", Command::Cancel(Cancel { intent, reason, guard: None, withdraws: None })),
         (
             "register_agent",

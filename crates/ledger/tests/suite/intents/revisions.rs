@@ -138,8 +138,8 @@ proptest! {
         }
         if is_rejected {
             let digest = Some(scene.node.head(intent).approval.digest);
-            let reject = ledger::Reject { intent, digest, reason: None, guard: None, channel: None, requests_changes: None };
-            scene.node.send(Some(scene.people[0]), Command::Reject(reject));
+            let reject = crate::support::decisions::rejection(intent, digest, None);
+            scene.node.send(Some(scene.people[0]), reject);
         }
         for lead in 0..30 {
             let is_held = !is_rejected && payloads.last().unwrap().contains(&lead);

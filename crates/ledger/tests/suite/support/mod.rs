@@ -1,6 +1,7 @@
 //! A ledger in memory, driven with real commands, real policies and real facts.
 #![allow(unreachable_pub, reason = "the tests have it as a module")]
 
+pub mod decisions;
 pub mod crm;
 mod effects;
 pub mod phone;
