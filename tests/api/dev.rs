@@ -206,6 +206,17 @@ fn approving(dev: &Dev) {
     assert!(taken_back.status.success(), "{taken_back:?}");
     let taken_back: Value = serde_json::from_slice(&taken_back.stdout).unwrap();
     assert_eq!(taken_back["phase"], "cancelled", "{taken_back}");
+    // An approval says that an equal request was rejected.
+    let [first, again] = [(); 2].map(|()| {
+        let words = ["--output", "json", "intent", "submit", file.to_str().unwrap()];
+        let submitted: Value =
+            serde_json::from_slice(&dev.qgate("/agent_key", &words).stdout).unwrap();
+        submitted["intentId"].as_str().unwrap().to_owned()
+    });
+    assert_eq!(reviewer(&["intent", "reject", &first, "--reason", "fraud"]).0, 0);
+    let (code, _, said) = reviewer(&["intent", "approve", &again, "--yes"]);
+    assert!(code == 0 && said.contains(&first) && said.contains("fraud"), "{code}: {said}");
+    assert!(dev.qgate("/agent_key", &["intent", "cancel", &again]).status.success());
 }
 
 /// A legal hold prevents redaction until it is lifted.

@@ -26,11 +26,11 @@ test("people", async (t) => {
         await first.getByRole("link", { name: "billing.refunds" }).click();
         await press(first, "Standing approval …");
         const day = new Date(Date.now() + 3 * 86_400_000).toISOString().slice(0, 10);
-        await first.getByLabel("At most this many records").fill("5000");
+        await first.getByLabel("Maximum number of records").fill("5000");
         await first.getByLabel("Until").fill(`${day}T17:00`);
         await first.getByLabel("Reason").fill("refunds of the recall");
         await checkScreen(first, "standing-new");
-        await press(first, "Approve in advance");
+        await press(first, "Create standing approval");
         await sees(first, "needs 1 more approval");
         assert.deepEqual(await phases(gate, [await more(10)]), ["held"]);
 
@@ -42,17 +42,17 @@ test("people", async (t) => {
         await press(second, "Approve …");
         await checkScreen(second, "standing-approve");
         await press(second, "Approve");
-        await sees(second, "is active, for up to 20 intents");
+        await sees(second, "is active, for up to 20 requests");
         await gate.reaches(await more(11), "allowed");
 
         await first.getByRole("link", { name: "See standing approvals" }).click();
-        await sees(first, "1 of 20 intents, 1 of 5,000 records");
+        await sees(first, "1 of 20 requests, 1 of 5,000 records");
         await gate.ask("PUT", "/v1/policies/refunds", ALSO_REFUNDS);
         await sees(first, "It covers nothing");
         await checkScreen(first, "standing-outdated");
         await press(first, "Revoke …");
         await press(first, "Revoke");
-        await sees(first, "None is active");
+        await sees(first, "No standing approval is active");
         assert.deepEqual(await phases(gate, [await more(12)]), ["held"]);
         await checkScreen(first, "standing-ended");
     });

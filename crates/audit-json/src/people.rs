@@ -19,6 +19,9 @@ pub fn of_people(leaf: &LeafPeople) -> Value {
             "max_intents": limits.intents, "max_records": limits.records,
             "until": iso(limits.until), "required": required,
         }),
+        LeafPeople::StandingBounded(id, _, max) => json!({
+            "standing_approval_id": id.to_string(), "max_total": max.map(|max| max.to_string()),
+        }),
         LeafPeople::StandingApproved(id, votes, key) => json!({
             "standing_approval_id": id.to_string(), "votes": votes, "key_id": key.to_string(),
         }),

@@ -97,8 +97,11 @@ pub use people::events::{LeafPeople, PeopleEvent};
 pub use people::kind::KindOf;
 pub use people::many::NO_KEY;
 pub use people::refusals::PeopleRefusal;
+pub use people::rejections::RequestDigests;
 pub use people::roster::{Ballot, Roster, Tally};
-pub use people::rows::{DelegationRow, GroupRow, Identity, StandingLimits, StandingRow};
+pub use people::rows::{
+    DelegationRow, GroupRow, Identity, StandingBounds, StandingLimits, StandingRow, StandingTotal,
+};
 pub use people::standing_use::STANDING_RULE;
 pub use policy::PolicySet;
 pub use query::tree::TreeFault;

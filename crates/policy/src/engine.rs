@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use types::limits::ENVIRONMENT_CHARS_MAX;
-use types::{Digest, Proposal, codec};
+use types::{Digest, Proposal, StandingId, codec};
 
-use crate::conditions::{Declarations, Evaluator, Expression};
+use crate::conditions::{CompiledBounds, Declarations, Evaluator, Expression};
 use crate::coverage::{Coverage, coverage};
 use crate::declared::RecordDeclaration;
 use crate::expressions::{RuleExpressions, Watchers};
@@ -119,6 +119,29 @@ impl Engine {
     /// agent's.
     #[must_use]
     pub fn facts_in(&self, subject: &Subject<'_>, declared: Option<&str>) -> Facts {
+        self.facts_with_bounds(subject, declared, &[])
+    }
+
+    /// Why an expression cannot be compiled with the lists and look-ups of this set.
+    #[must_use]
+    pub fn expression_fault(&self, source: &str) -> Option<String> {
+        self.declarations.fault(source)
+    }
+
+    /// Compiles the condition and the summed amount of a standing approval.
+    #[must_use]
+    pub fn bounds(&self, id: StandingId, sources: (Option<&str>, Option<&str>)) -> CompiledBounds {
+        CompiledBounds::new(id, sources, &self.declarations)
+    }
+
+    /// Extracts the facts like [`Self::facts_in`], and checks the bounds of standing approvals.
+    #[must_use]
+    pub fn facts_with_bounds(
+        &self,
+        subject: &Subject<'_>,
+        declared: Option<&str>,
+        bounds: &[&CompiledBounds],
+    ) -> Facts {
         let view = View::of(subject);
         let proposal = subject.proposal;
         let near = self.watched.near(&self.set, &proposal.destination);
@@ -146,8 +169,10 @@ impl Engine {
             needs_evidence |= in_force.ready.needs_evidence;
             uses_before |= in_force.ready.wants_rows;
         }
-        evaluator.use_view(&view);
         let counting = self.counting_view(&view, &declared, &findings);
+        evaluator.use_view(counting);
+        let bounds: Vec<_> = bounds.iter().map(|bounds| bounds.check(&evaluator)).collect();
+        evaluator.use_view(&view);
         let evidence = self.evidence(evaluator, &proposal.destination, needs_evidence);
         let required = self.required_profiles(&findings);
         let wants_rows = !subject.has_rows && (uses_before || self.wants_rows(&findings));
@@ -190,6 +215,8 @@ impl Engine {
             environment: sent.filter(|name| name.len() <= ENVIRONMENT_CHARS_MAX).map(Into::into),
             evidence,
             counted: counting.counted(),
+            bounds: (!bounds.is_empty()).then_some(bounds),
+            by_value: None,
         }
     }
 

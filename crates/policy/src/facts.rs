@@ -9,9 +9,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::{Digest, Hit, LogTime, LookupAnswer, LookupRequest, Risk};
+use types::{Digest, Hit, LogTime, LookupAnswer, LookupRequest, Risk, StandingId};
 
-use crate::budgets::{Charge, Mark};
+use crate::budgets::{Charge, Mark, Quantity};
 
 /// What the rules asked of one intent.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -79,6 +79,24 @@ pub struct Facts {
     /// How [`Facts::record_count`] came about, unless the payload is simply one record.
     #[n(19)]
     pub counted: Option<String>,
+    /// One entry for each standing approval with bounds that the agent has for this resource.
+    #[n(20)]
+    pub bounds: Option<Vec<BoundsCheck>>,
+    /// The digest of the payload with its numbers in canonical spelling, if some have another.
+    #[n(21)]
+    pub by_value: Option<Digest>,
+}
+
+/// Whether an intent is within the bounds of one standing approval.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct BoundsCheck {
+    /// The standing approval.
+    #[n(0)]
+    pub standing: StandingId,
+    /// What the intent adds to its total. It is `None` if the condition is not true, or if the
+    /// amount is unknown.
+    #[n(1)]
+    pub amount: Option<Quantity>,
 }
 
 /// What the rules of an intent depend on, besides its payload and the ledger.
@@ -111,6 +129,9 @@ pub struct Shape {
     /// It is about the records that it lists and no others, and their fields have names.
     #[n(1)]
     pub is_counted: bool,
+    /// Digest of its SQL verbs and tables, mutations, programs and HTTP methods, if it has any.
+    #[n(2)]
+    pub operations: Option<Digest>,
 }
 
 /// What is wrong with an intent's typed profile.

@@ -24,8 +24,8 @@ pub mod set;
 pub use approvals::{ApprovalRule, Escalation, GroupNeed, Seats};
 pub use coverage::{Coverage, coverage};
 pub use facts::{
-    Applies, Evidence, Facts, Finding, KeyFact, Objection, ProfileFault, ScopeFacts, ScopeRef,
-    Shape,
+    Applies, BoundsCheck, Evidence, Facts, Finding, KeyFact, Objection, ProfileFault, ScopeFacts,
+    ScopeRef, Shape,
 };
 pub use judge::{Context, DuplicateOf, Judgement, LedgerView, OpenWindow, WindowToOpen, judge};
 pub use rules::RuleKind;
@@ -57,6 +57,8 @@ pub mod listing;
 #[cfg(feature = "parse")]
 mod near;
 #[cfg(feature = "parse")]
+mod operations;
+#[cfg(feature = "parse")]
 mod outline;
 #[cfg(feature = "parse")]
 mod payload;
@@ -87,6 +89,8 @@ pub use compile::{
     is_policy_file, nearest, needs_level, people_needed, plain_yaml, policy_id, reindented,
     reviser_notes,
 };
+#[cfg(feature = "parse")]
+pub use conditions::CompiledBounds;
 #[cfg(feature = "parse")]
 pub use engine::Engine;
 #[cfg(feature = "parse")]

@@ -2,8 +2,8 @@
 //! that rules judge.
 //!
 //! Invariant: the shape does not depend on the order of members, on the number of records, or on
-//! values, except for unfilled placeholders. Equal samples without an `other` mean equal values.
-//! The cost is linear in the payload.
+//! values, except for unfilled placeholders and [operations](crate::operations). Equal samples
+//! without an `other` mean equal values. The cost is linear in the payload.
 
 mod amounts;
 
@@ -18,6 +18,7 @@ use crate::declared::RecordDeclaration;
 use crate::facts::Shape;
 use crate::json;
 use crate::listing::Placeholders;
+use crate::operations::Operations;
 use crate::payload::Payload;
 use crate::reading::sent::Originals;
 use crate::reading::{Reading, Tally, records};
@@ -26,6 +27,7 @@ use crate::text::path::Path;
 /// The path of the metadata.
 const METADATA: &str = "(metadata)";
 const FIELDS_SHOWN: usize = 20;
+const OPERATIONS_SHOWN: usize = 8;
 /// The path of the sample that stands for all fields which are not shown.
 const FURTHER: &str = "(further fields)";
 /// The path of the sample that stands for a payload which was not read.
@@ -50,6 +52,8 @@ pub struct Outline {
     pub placeholders: usize,
     /// The totals and ranges of its numbers.
     pub amounts: Amounts,
+    /// The first of its operations, such as `DELETE invoices` or `git push`.
+    pub operations: Vec<String>,
 }
 
 /// The values of one field, over all records.
@@ -122,13 +126,25 @@ impl Outline {
     /// The outline of a payload, and of the metadata, which destinations may write too.
     #[must_use]
     pub fn of(payload: &Payload, metadata: Option<&Value>) -> Self {
-        Self::read(payload, metadata, |shape, placeholders, fields, (value, listed)| {
-            let (values, amounts) = (samples(fields), Amounts::new(value, metadata, listed));
-            let mut outline =
-                Self { shape, fields: Vec::new(), fields_total: 0, values, placeholders, amounts };
-            outline.list(fields, "");
-            outline
-        })
+        Self::read(
+            payload,
+            metadata,
+            |shape, placeholders, (fields, operations), (value, listed)| {
+                let operations = operations.iter().take(OPERATIONS_SHOWN).map(cut).collect();
+                let (values, amounts) = (samples(fields), Amounts::new(value, metadata, listed));
+                let mut outline = Self {
+                    shape,
+                    fields: Vec::new(),
+                    fields_total: 0,
+                    values,
+                    placeholders,
+                    amounts,
+                    operations,
+                };
+                outline.list(fields, "");
+                outline
+            },
+        )
         .unwrap_or_else(|| Self::oversized(payload, metadata))
     }
 
@@ -144,12 +160,17 @@ impl Outline {
     pub fn unread(content: Digest, bytes: usize) -> Self {
         let first = Shown { text: format!("{bytes} bytes"), digest: content };
         Self {
-            shape: Shape { fields: Digest::of_parts(&[b"unread", &content.0]), is_counted: false },
+            shape: Shape {
+                fields: Digest::of_parts(&[b"unread", &content.0]),
+                is_counted: false,
+                operations: None,
+            },
             fields: Vec::new(),
             fields_total: 0,
             values: vec![Sample { path: LARGE.into(), first, other: None, largest: None }],
             placeholders: 0,
             amounts: Amounts::default(),
+            operations: Vec::new(),
         }
     }
 
@@ -160,12 +181,12 @@ impl Outline {
             .unwrap_or_else(|| Self::oversized(payload, metadata).shape)
     }
 
-    /// Gives `make` the shape, the number of unfilled placeholders, the fields, and the opened
-    /// payload with its records. Returns `None` if there are too many fields.
+    /// Gives `make` the shape, the number of unfilled placeholders, the fields with the operations,
+    /// and the opened payload with its records. Returns `None` if there are too many fields.
     fn read<T>(
         payload: &Payload,
         metadata: Option<&Value>,
-        make: impl FnOnce(Shape, usize, &Fields<'_>, (&Value, &Records)) -> T,
+        make: impl FnOnce(Shape, usize, (&Fields<'_>, &Operations), (&Value, &Records)) -> T,
     ) -> Option<T> {
         let reading = Reading::of(match payload {
             Payload::Absent => Cow::Owned(Value::Null),
@@ -195,7 +216,9 @@ impl Outline {
         let placeholders = Placeholders::default().find(value).len();
         let digest = fields.digest();
         let digest = if placeholders == 0 { digest } else { Digest::of_parts(&[b"?", &digest.0]) };
-        Some(make(Shape { fields: digest, is_counted }, placeholders, &fields, (value, &listed)))
+        let operations = Operations::find(&reading, metadata);
+        let shape = Shape { fields: digest, is_counted, operations: operations.digest() };
+        Some(make(shape, placeholders, (&fields, &operations), (value, &listed)))
     }
 
     fn list(&mut self, fields: &Fields<'_>, path: &str) {

@@ -16,6 +16,7 @@ use types::{Digest, IntentId, LogTime, LookupAnswer, Proposal};
 use crate::errors::GateError;
 use crate::ids::{random, salt, unix_ms};
 use crate::intents::engines::InForce;
+use crate::intents::sameness::by_value;
 use crate::people::caller::Caller;
 
 /// An agent as expressions see it.
@@ -65,7 +66,7 @@ impl Candidate {
         proposal.payload_digest = bytes.as_deref().map(Digest::of);
         proposal.metadata = metadata.as_ref().map(policy::json::canonical);
         let (agent, now) = (caller.agent.clone(), LogTime(unix_ms()));
-        let mut facts = in_force.facts(&Subject {
+        let subject = Subject {
             namespace,
             proposal: &proposal,
             payload: &payload,
@@ -77,9 +78,11 @@ impl Candidate {
                 context: context.as_ref(),
                 answers: &[],
             },
-        });
+        };
+        let mut facts = in_force.facts_for(&subject, Some(agent.id));
+        facts.by_value = by_value(&proposal, bytes.as_deref());
         facts.shape = in_force
-            .may_cover(caller.agent.id)
+            .may_cover(caller.agent.id, &proposal.destination)
             .then(|| Outline::shape_of(&payload, metadata.as_ref()));
         let request_digest = request_digest(caller, &proposal, random());
         let (salt, joins) = (salt(), request.joins.then_some(true));
@@ -153,15 +156,17 @@ impl Candidate {
         answers: &[LookupAnswer],
     ) -> Box<Self> {
         let (agent, context) = (Some(agent_view(&self.agent)), self.context.as_ref());
-        let facts = in_force.facts(&Subject {
+        let subject = Subject {
             namespace: self.envelope.namespace,
             proposal: &self.submit().proposal,
             payload: &self.payload,
             metadata: self.metadata.as_ref(),
             has_rows: false,
             inputs: Inputs { now: self.now, agent, context, answers },
-        });
-        self.submit_mut().facts = Facts { shape: self.facts().shape, ..facts };
+        };
+        let facts = in_force.facts_for(&subject, Some(self.agent.id));
+        let Facts { shape, by_value, .. } = *self.facts();
+        self.submit_mut().facts = Facts { shape, by_value, ..facts };
         self.made_for = in_force.versions();
         self
     }
@@ -207,6 +212,11 @@ impl Candidate {
         if self.is_behind(in_force) {
             // A destination may have changed too, so the look-ups are read again.
             self = self.with_answers(in_force, &[]);
+        }
+        let resource = &self.submit().proposal.destination;
+        if in_force.has_unchecked_bounds(self.agent.id, resource, self.facts()) {
+            let answers = self.facts().answers().to_vec();
+            self = self.with_answers(in_force, &answers);
         }
         if self.submit().facts.shape.is_none() {
             // A standing approval may be newer than what this node had applied.

@@ -1,13 +1,15 @@
 //! A cache of each namespace's active policies and destinations, compiled for extracting facts.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
-use ledger::{Read, query};
+use ledger::{Read, StandingBounds, query};
 use parking_lot::Mutex;
-use policy::{Engine, Facts, PolicySet, Subject};
+use policy::{CompiledBounds, Engine, Facts, PolicySet, Subject};
 use types::limits::NAMESPACES_MAX;
-use types::{AgentId, Destination, Digest, LogIndex, LogTime, NamespaceId, destination};
+use types::{
+    AgentId, Destination, Digest, LogIndex, LogTime, NamespaceId, StandingId, destination,
+};
 
 use crate::errors::GateError;
 use crate::ids::unix_ms;
@@ -29,8 +31,26 @@ pub(crate) struct InForce {
     pub(crate) engine: Arc<Engine>,
     destinations: Option<Destinations>,
     has_freezes: bool,
-    /// When the last standing approval of each agent ends.
-    covered_until: Arc<HashMap<AgentId, LogTime>>,
+    /// The standing approvals of each agent that had not ended when this was read.
+    standing: Arc<HashMap<AgentId, Vec<Standing>>>,
+}
+
+/// What facts need to know of a standing approval.
+struct Standing {
+    id: StandingId,
+    resource: String,
+    until: LogTime,
+    bounds: Option<StandingBounds>,
+    /// The bounds are compiled when the first intent needs them.
+    compiled: OnceLock<CompiledBounds>,
+}
+
+impl Standing {
+    fn compiled(&self, engine: &Engine) -> Option<&CompiledBounds> {
+        let StandingBounds { condition, total } = self.bounds.as_ref()?;
+        let sources = (condition.as_deref(), total.as_ref().map(|total| total.sum.as_str()));
+        Some(self.compiled.get_or_init(|| engine.bounds(self.id, sources)))
+    }
 }
 
 impl InForce {
@@ -42,7 +62,7 @@ impl InForce {
     ) -> Result<Self, GateError> {
         let engine = engine_of(state, namespace, policies)?;
         let destinations = destinations_of(state, namespace, destinations)?;
-        Ok(Self { engine, destinations, has_freezes: false, covered_until: Arc::default() })
+        Ok(Self { engine, destinations, has_freezes: false, standing: Arc::default() })
     }
 
     /// The destination that serves a resource.
@@ -65,16 +85,39 @@ impl InForce {
         self.has_freezes || self.destinations.is_some()
     }
 
-    /// Whether a standing approval may cover what an agent submits now.
-    pub(crate) fn may_cover(&self, agent: AgentId) -> bool {
-        self.covered_until.get(&agent).is_some_and(|until| unix_ms() < until.0)
+    /// Whether a standing approval may cover what an agent submits to a resource now.
+    pub(crate) fn may_cover(&self, agent: AgentId, resource: &str) -> bool {
+        self.standing_of(agent, resource).any(|standing| unix_ms() < standing.until.0)
+    }
+
+    fn standing_of(&self, agent: AgentId, resource: &str) -> impl Iterator<Item = &Standing> {
+        self.standing.get(&agent).into_iter().flatten().filter(move |one| one.resource == resource)
+    }
+
+    /// Whether some facts lack the check of a standing approval's bounds.
+    pub(crate) fn has_unchecked_bounds(
+        &self,
+        agent: AgentId,
+        resource: &str,
+        facts: &Facts,
+    ) -> bool {
+        let is_checked = |id| facts.bounds.iter().flatten().any(|check| check.standing == id);
+        self.standing_of(agent, resource).any(|one| one.bounds.is_some() && !is_checked(one.id))
     }
 
     /// Extracts the facts, in the environment that the destination declares, if any.
     pub(crate) fn facts(&self, subject: &Subject<'_>) -> Facts {
+        self.facts_for(subject, None)
+    }
+
+    /// Extracts the facts, and checks the bounds of this agent's standing approvals.
+    pub(crate) fn facts_for(&self, subject: &Subject<'_>, agent: Option<AgentId>) -> Facts {
+        let resource = &subject.proposal.destination;
+        let standing = agent.into_iter().flat_map(|agent| self.standing_of(agent, resource));
+        let bounds: Vec<_> = standing.filter_map(|one| one.compiled(&self.engine)).collect();
         let serving = self.serving(&subject.proposal.destination);
         let declared = serving.and_then(|found| found.environment.as_deref());
-        let mut facts = self.engine.facts_in(subject, declared);
+        let mut facts = self.engine.facts_with_bounds(subject, declared, &bounds);
         facts.destinations_version = self.versions().1;
         facts.order_key = serving.and_then(|found| order_key(found, subject));
         facts
@@ -124,20 +167,25 @@ fn look_up(
     let version = query::settings_head(state, namespace)?.destinations.map(|head| head.version);
     let destinations = destinations_of(state, namespace, version)?;
     let has_freezes = query::has_freezes(state, namespace)?;
-    let mut covered_until = HashMap::new();
+    let mut standing: HashMap<AgentId, Vec<Standing>> = HashMap::new();
+    let now = query::log_time(state)?;
     for row in query::standing_approvals(state, namespace, None)? {
-        if row.revoked_at.is_none() && !row.is_used_up() {
-            let until: &mut LogTime = covered_until.entry(row.agent).or_default();
-            *until = row.limits.until.max(*until);
+        if row.is_open(now) {
+            standing.entry(row.agent).or_default().push(Standing {
+                id: row.id,
+                resource: row.resource,
+                until: row.limits.until,
+                bounds: row.bounds,
+                compiled: OnceLock::new(),
+            });
         }
     }
-    let covered_until = Arc::new(covered_until);
     let version = query::policy_head(state, namespace)?.map_or(0, |head| head.version);
     let engine = match kept.filter(|engine| engine.version() == version) {
         Some(engine) => engine.clone(),
         None => engine_of(state, namespace, version)?,
     };
-    Ok(InForce { engine, destinations, has_freezes, covered_until })
+    Ok(InForce { engine, destinations, has_freezes, standing: Arc::new(standing) })
 }
 
 fn engine_of(

@@ -10,6 +10,7 @@ use types::{Digest, IntentId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::sameness::by_value;
 use crate::intents::stored::Material;
 use crate::intents::submit::TRIES_MAX;
 use crate::people::caller::{Caller, CommandReply};
@@ -67,9 +68,13 @@ impl Gate {
                 return Ok(CommandReply { reply, index: point.index, term: point.term });
             };
             let (own, bytes) = (request.clone(), request.body_bytes);
-            let (material, change, payload) =
-                self.pool().run(bytes, move || own.apply(material, old)).await?;
-            let facts = self.facts_from(material, bytes, Vec::new()).await?;
+            let apply = move || {
+                let (material, change, payload) = own.apply(material, old);
+                (by_value(&material.proposal, payload.as_deref()), material, change, payload)
+            };
+            let (plain, material, change, payload) = self.pool().run(bytes, apply).await?;
+            let mut facts = self.facts_from(material, bytes, Vec::new()).await?;
+            facts.by_value = plain;
             let (digest, reason) = (request.digest, request.reason.clone());
             let revise =
                 Box::new(Revise { intent: id, digest, based_on, change, payload, facts, reason });

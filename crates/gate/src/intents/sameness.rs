@@ -28,8 +28,7 @@ impl Sameness {
         let mut alike =
             Proposal { expires_in_ms: 0, metadata: metadata.map(plain), ..proposal.clone() };
         let as_sent = Digest::of(&encode(&(agent, &alike)));
-        let json = payload.filter(|bytes| is_json(proposal, bytes));
-        let by_value = json.and_then(digest_with_plain_numbers).map_or(as_sent, |plain| {
+        let by_value = by_value(proposal, payload).map_or(as_sent, |plain| {
             alike.payload_digest = Some(plain);
             Digest::of(&encode(&(agent, &alike)))
         });
@@ -41,6 +40,11 @@ impl Sameness {
     pub fn matches(&self, other: &Self) -> bool {
         self.as_sent == other.as_sent || self.by_value == other.by_value
     }
+}
+
+/// The value of [`policy::Facts::by_value`] for the bytes of a payload.
+pub(crate) fn by_value(proposal: &Proposal, payload: Option<&[u8]>) -> Option<Digest> {
+    payload.filter(|bytes| is_json(proposal, bytes)).and_then(digest_with_plain_numbers)
 }
 
 /// Older clients send JSON as a text.

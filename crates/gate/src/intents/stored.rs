@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ledger::{AgentRow, Content, Head, Read, TargetRow, query};
 use policy::{Facts, Inputs, Outline, Payload, Subject};
 use serde_json::Value;
-use types::{IntentId, LogTime, LookupAnswer, NamespaceId, PayloadKind, Proposal};
+use types::{IntentId, LogTime, LookupAnswer, NamespaceId, PayloadKind, Phase, Proposal};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -24,6 +24,8 @@ pub(crate) struct Material {
     /// The value that `now` had at the submit.
     now: LogTime,
     has_rows: bool,
+    /// Whether it is held, so that a standing approval may cover it once its rows are read.
+    is_held: bool,
 }
 
 /// Which answers of look-ups new facts are made with.
@@ -52,20 +54,23 @@ impl Material {
             agent: query::agent(state, namespace, head.agent)?,
             now: content.decision.grounds.map_or(head.submitted_at, |grounds| grounds.now),
             has_rows: false,
+            is_held: head.phase == Phase::Held,
             proposal: content.proposal,
         })
     }
 
     pub(crate) fn facts(&self, in_force: &InForce, answers: &[LookupAnswer]) -> Facts {
         let (agent, context) = (self.agent.as_ref().map(agent_view), self.context.as_ref());
-        in_force.facts(&Subject {
+        let subject = Subject {
             namespace: self.namespace,
             proposal: &self.proposal,
             payload: &self.payload,
             metadata: self.metadata.as_ref(),
             has_rows: self.has_rows,
             inputs: Inputs { now: self.now, agent, context, answers },
-        })
+        };
+        let covered = self.agent.as_ref().filter(|_| self.is_held && self.has_rows);
+        in_force.facts_for(&subject, covered.map(|agent| agent.id))
     }
 }
 

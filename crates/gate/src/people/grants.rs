@@ -1,8 +1,8 @@
 //! Groups, standing approvals and delegations: requests become commands.
 
 use ledger::{
-    ChangeDelegation, ChangeGroup, ChangeStanding, Command, NewDelegation, NewStanding, Reply,
-    RequestKey, SaltedReason, StandingLimits, query,
+    ChangeDelegation, ChangeGroup, ChangeStanding, Command, NewDelegation, NewStanding,
+    REVIEW_LEVEL, Reply, RequestKey, SaltedReason, StandingBounds, StandingLimits, query,
 };
 use types::{AgentId, DelegationId, Digest, IntentId, LogTime, StandingId};
 
@@ -50,10 +50,13 @@ impl Gate {
         &self,
         caller: &Caller,
         like: (IntentId, Digest),
-        limits: StandingLimits,
+        (limits, bounds): (StandingLimits, Option<StandingBounds>),
         request: GrantRequest,
     ) -> Result<CommandReply, GateError> {
         self.need_level(7, "a standing approval")?;
+        if bounds.is_some() {
+            self.need_level(REVIEW_LEVEL, "a standing approval with `where` or `total`")?;
+        }
         for _ in 0..TRIES_MAX {
             let mut like = self.selected(caller.acting(None), &[like]).await?.1.remove(0);
             like.facts = self
@@ -61,7 +64,8 @@ impl Gate {
                 .await?
                 .map(Box::new);
             let id = StandingId(self.ids.next());
-            let new = NewStanding { id, like, limits, reason: request.salted() };
+            let new =
+                NewStanding { id, like, limits, reason: request.salted(), bounds: bounds.clone() };
             let answer =
                 self.change_standing(caller, ChangeStanding::Create(new.into()), &request).await?;
             if !matches!(answer.reply, Reply::FactsNeeded { .. } | Reply::IdTaken) {
@@ -69,6 +73,19 @@ impl Gate {
             }
         }
         Err(GateError::PolicyMoving)
+    }
+
+    /// Why an expression cannot be a bound of a standing approval, under the active policies.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn expression_fault(
+        &self,
+        caller: &Caller,
+        source: &str,
+    ) -> Result<Option<String>, GateError> {
+        let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
+        Ok(in_force.engine.expression_fault(source))
     }
 
     /// Adds the caller's approval to a standing approval.

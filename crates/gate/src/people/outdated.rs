@@ -1,5 +1,6 @@
 //! Whether a standing approval is outdated: the rules or the destination of its kind differ from
-//! those that it was given under, so that it covers nothing.
+//! those that it was given under, so that it covers nothing. So is one from before feature
+//! level 11 whose intent has operations, since it was given without regard to them.
 //!
 //! Its intent may have been judged again since, so the audit log says which versions were in force.
 //! Invariant: this only informs people; the ledger alone decides what is covered.
@@ -9,9 +10,9 @@ use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
 use ledger::query::{self, LeafSearch};
-use ledger::{Direction, LeafBody, LeafPeople, Read, StandingRow, Term};
-use policy::Payload;
+use ledger::{Direction, LeafBody, LeafPeople, REVIEW_LEVEL, Read, StandingRow, Term};
 use policy::json::parse;
+use policy::{Outline, Payload};
 use types::limits::PAGE_LOOKS_MAX;
 use types::{Digest, NamespaceId, Proposal};
 
@@ -37,6 +38,9 @@ impl Gate {
         let read = self.read_aside((namespace, None), move |_, state, _| {
             let mut earlier = HashMap::new();
             let is_outdated = |row: &StandingRow| {
+                if lacks_operations(state, namespace, row)? {
+                    return Ok(Some(true));
+                }
                 let Some(versions) = given_under(state, namespace, row)? else { return Ok(None) };
                 if versions == now.versions() {
                     return Ok(Some(false));
@@ -53,6 +57,21 @@ impl Gate {
         });
         read.await
     }
+}
+
+/// Whether it was given before operations were part of a kind, from an intent that has some.
+fn lacks_operations(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    row: &StandingRow,
+) -> Result<bool, GateError> {
+    if row.knows_operations || query::feature_level(state)? < REVIEW_LEVEL {
+        return Ok(false);
+    }
+    let (content, bytes) = query::content_and_payload(state, namespace, row.like, row.revision)?;
+    let payload = Payload::of_stored(content.proposal.payload_kind, &bytes.unwrap_or_default());
+    let metadata = content.proposal.metadata.and_then(|text| parse(text.as_bytes()).ok());
+    Ok(Outline::shape_of(&payload, metadata.as_ref()).operations.is_some())
 }
 
 /// The versions of policies and destinations that were in force when it was created.

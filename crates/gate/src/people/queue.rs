@@ -7,7 +7,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use ledger::{Content, Direction, Fault, Head, KindOf, PreviewRow, Read, query};
+use ledger::query::LeafSearch;
+use ledger::{
+    Content, Direction, Fault, Head, KindOf, PreviewRow, Read, RequestDigests, Term, query,
+};
 use parking_lot::Mutex;
 use policy::describe::{Audience, Description};
 use policy::json::parse;
@@ -28,6 +31,8 @@ const OUTLINE_BYTES_MAX: usize = 1024 * 1024;
 const KEPT_MAX: usize = 2 * QUEUE_INTENTS_MAX;
 /// New leaves per known intent up to which reading them costs less than looking at every intent.
 const LEAVES_PER_INTENT_MAX: u64 = 3;
+/// New rejections up to which they are compared with the known intents, instead of looking up each.
+const REJECTIONS_MAX: usize = 100;
 /// Reasons that are kept of an intent, and characters of each.
 const REASONS_MAX: usize = 8;
 const MESSAGE_CHARS_MAX: usize = 200;
@@ -56,6 +61,8 @@ pub struct Held {
     pub summary: Arc<Summary>,
     /// The oldest held intent that is equal to it, if that is another.
     pub repeats: Option<IntentId>,
+    /// The newest rejected intent with an equal request.
+    pub rejected_before: Option<IntentId>,
 }
 
 /// What people need to know of an intent before they open it.
@@ -82,6 +89,7 @@ pub struct Summary {
     /// Whether policy has blocked it since it was held, so that it can only be rejected.
     pub is_blocked: bool,
     sameness: Digest,
+    request: RequestDigests,
     /// The reading of its target that it was worked out with; it may change while the head stays.
     preview: Option<PreviewRow>,
 }
@@ -181,6 +189,8 @@ impl Queue {
         let counts = query::phase_counts(state, namespace)?;
         let held = counts.iter().find(|(phase, _)| *phase == Phase::Held).map_or(0, |(_, n)| *n);
         let mut next = Self { held, tree_size, presentations, ..Self::default() };
+        let now = query::log_time(state)?;
+        let rejected = rejected_between(state, namespace, (self.tree_size, tree_size))?;
         let (mut first_equal, mut bytes) = (HashMap::with_capacity(known.len()), 0);
         for id in query::held(state, namespace, (None, Direction::Ascending), QUEUE_INTENTS_MAX)? {
             let found = match known.get(&id).copied() {
@@ -193,8 +203,22 @@ impl Queue {
                 next.unsorted += 1;
                 continue;
             };
+            // A known rejection may have been erased or forgotten since.
+            let had_none = known.get(&id).is_some_and(|known| {
+                known.rejected_before.is_none() && Arc::ptr_eq(&known.summary, &summary)
+            });
+            let is_equal = |request: &RequestDigests| request.matches(&summary.request);
+            let rejected_before = match &rejected {
+                Some(rejected) if had_none && !rejected.iter().any(is_equal) => None,
+                _ => query::rejected_before(state, namespace, &summary.request, now)?,
+            };
             let first = *first_equal.entry(summary.sameness).or_insert(head.id);
-            next.intents.push(Held { repeats: (first != head.id).then_some(first), head, summary });
+            next.intents.push(Held {
+                repeats: (first != head.id).then_some(first),
+                head,
+                summary,
+                rejected_before,
+            });
         }
         next.intents.sort_by_key(|held| (held.head.expires_at, held.head.id));
         Ok(next)
@@ -206,6 +230,27 @@ fn presentations(state: &dyn Read, namespace: NamespaceId) -> Result<Digest, Fau
     let set = query::policy_set(state, namespace)?;
     let gates: Vec<_> = set.gates.iter().filter(|gate| gate.presentation.is_some()).collect();
     Ok(Digest::of(&encode(&gates)))
+}
+
+/// The requests that were rejected between two sizes of the audit tree; `None` if there are many.
+fn rejected_between(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    (from, to): (u64, u64),
+) -> Result<Option<Vec<RequestDigests>>, GateError> {
+    let (namespaces, terms) = (&[namespace], &[Term::kind("rejected")]);
+    let (order, limit) = (Direction::Ascending, REJECTIONS_MAX);
+    let search = LeafSearch { namespaces, terms, intent: None, from, to, order, limit };
+    let page = query::search(state, search)?;
+    if page.next.is_some() {
+        return Ok(None);
+    }
+    let mut requests = Vec::new();
+    for id in page.entries.iter().filter_map(|entry| entry.leaf.intent) {
+        let Some(head) = query::head(state, namespace, id)? else { continue };
+        requests.extend(query::rejected_requests(state, namespace, &head)?);
+    }
+    Ok(Some(requests))
 }
 
 /// An intent that is new or may have changed; `None` if its payload waits for the next request.
@@ -227,7 +272,7 @@ fn look_at(
         }
         _ => return Ok(None),
     };
-    Ok(Some(Held { head: Arc::new(head), summary, repeats: None }))
+    Ok(Some(Held { head: Arc::new(head), summary, repeats: None, rejected_before: None }))
 }
 
 impl Summary {
@@ -265,6 +310,7 @@ impl Summary {
             impact,
             is_blocked: content.decision.outcome == types::Outcome::Block,
             sameness: Sameness::of(head.agent, &content.proposal, stored.as_deref()).by_value,
+            request: RequestDigests::new(head.agent, &content),
             preview,
         })
     }

@@ -3,16 +3,17 @@
 import { intentAddress } from "../address.js";
 import { ask } from "../api.js";
 import { askPerson } from "../dialog.js";
-import { button, el, facts, fill, head, table } from "../dom.js";
-import { tell } from "../messages.js";
-import { count, counted, when } from "../words.js";
+import { button, el, facts, fill, head, notice, table } from "../dom.js";
+import { tell, tellProblem } from "../messages.js";
+import { count, counted, decimal, when } from "../words.js";
+import { proposeBounds } from "./bounds.js";
 import { live, stateMark } from "./live.js";
 import { untilField, untilShown, untilValue } from "./until.js";
 
 const PATH = ["v1", "standing-approvals"];
 const OPEN = ["pending", "active"];
-const OUTDATED = "It covers nothing: its rules or its destination have changed since it was given. "
-    + "Revoke it, and give another from a newer held intent.";
+const OUTDATED = "It covers nothing, because its rules or its destination have changed, or because it predates "
+    + "the check of tables, programs and methods. Revoke it, and create another from a newer request.";
 
 /** `#/standing`; `?like=int_1` asks for one like that held intent at once. */
 export async function standing({ root, query, me, signal }) {
@@ -24,44 +25,82 @@ export async function standing({ root, query, me, signal }) {
     const agent = sample && await ask("GET", ["v1", "agents", sample.sender_agent_id], { signal });
     if (signal.aborted) return;
     fill(root, head("Standing approvals"),
-        el("p", { class: "quiet" }, "Each approves later intents of one kind, up to its limits. ",
-            "To give one, open that kind in the queue."),
+        el("p", { class: "quiet" }, "A standing approval allows similar requests without a review, within its limits. ",
+            "To create one, open a request in the queue."),
         node);
     if (!sample) return;
     history.replaceState(null, "", "#/standing");
-    act(() => create({ like, digest: sample.approval_digest, resource: sample.resource, agent: agent.name }));
+    act(() => create({ like, digest: sample.approval_digest, resource: sample.resource, agent: agent.name }, sample));
 }
 
 /** Asks for one like a held intent, from another view. */
-export async function askStanding(sample) {
-    const sentence = await create(sample);
+export async function askStanding(about) {
+    const sentence = await ask("GET", ["v1", "intents", about.like])
+        .then((sample) => create(about, sample), (error) => void tellProblem(error));
     if (sentence) tell("good", sentence, " ", el("a", { href: "#/standing" }, "See standing approvals"));
 }
 
-async function create({ like, digest, resource, agent }) {
-    const number = (name, title, more) => el("div", { class: "entry" }, el("label", { for: name }, title),
-        el("input", { id: name, name, type: "number", min: 1, step: 1, inputmode: "numeric", ...more }));
+async function create({ like, digest, resource, agent }, sample) {
+    const proposals = proposeBounds(sample.payload), amount = proposals.find(({ sum }) => sum);
+    const unbounded = notice("warn", "Without a condition, these requests are approved ",
+        el("strong", null, "whatever their values"), ".");
     const made = await askPerson({
-        title: "Give a standing approval?", action: "Approve in advance",
-        about: el("p", null, "Later intents of this kind, by ", el("strong", null, agent), " to ",
-            el("strong", null, resource), ", pass without anybody seeing them, ",
-            el("strong", null, "whatever their values"), ". Those held now stay held."),
-        fields: el("div", { class: "entries" },
-            number("intents", "At most this many intents", { required: true, value: 20 }),
-            number("records", "At most this many records in all", { placeholder: "no limit" }), untilField(1)),
+        title: "Create a standing approval", action: "Create standing approval",
+        about: el("p", null, "Future requests from ", el("strong", null, agent), " to ", el("strong", null, resource),
+            " that are similar to ",
+            sample.title ? ["“", el("span", { "data-sent": true }, sample.title), "”"] : "this one",
+            " will be approved without a review. They must have the same fields, and the same tables, programs ",
+            "or methods. Requests that are already waiting still need a decision."),
+        fields: [
+            conditionFields(proposals), unbounded,
+            el("div", { class: "entries" },
+                numberField("intents", "Maximum number of requests", { required: true, value: 20 }),
+                numberField("records", "Maximum number of records", { placeholder: "No limit" }),
+                amount && numberField("total", ["Maximum total of ", el("code", null, amount.name)],
+                    { placeholder: "No limit", min: 0, step: "any", inputmode: "decimal" }),
+                untilField(1)),
+        ],
         reason: "Reason, for the audit log (optional)",
-        send: ({ intents, records, until, reason }, once) => ask("POST", PATH, {
+        changed: (form) => {
+            unbounded.hidden = conditionOf(proposals, Object.fromEntries(new FormData(form))) !== undefined;
+        },
+        send: (values, once) => ask("POST", PATH, {
             once, body: {
-                like, digest, reason, until: untilValue(until),
-                max_intents: Number(intents), max_records: records && Number(records),
+                like, digest, reason: values.reason, until: untilValue(values.until),
+                max_intents: Number(values.intents), max_records: values.records && Number(values.records),
+                where: conditionOf(proposals, values), total: values.total && { sum: amount.sum, max: values.total },
             },
         }),
     });
     return made && standsAs(made);
 }
 
+function numberField(name, title, more) {
+    return el("div", { class: "entry" }, el("label", { for: name }, title),
+        el("input", { id: name, name, type: "number", min: 1, step: 1, inputmode: "numeric", ...more }));
+}
+
+function conditionFields(proposals) {
+    const choice = ({ label }, at) => el("label", { class: "choose" },
+        el("input", { type: "checkbox", name: `bound${at}`, checked: true }), el("span", { "data-sent": true }, label));
+    return el("fieldset", null, el("legend", null, "Approve only if"), proposals.map(choice),
+        el("label", { for: "where" }, "Custom condition ", el("span", { class: "quiet" }, "(CEL, optional)")),
+        el("textarea", {
+            id: "where", name: "where", rows: 1, spellcheck: "false", placeholder: "record.amount <= 500",
+        }));
+}
+
+/** The chosen proposals and the custom condition as one expression; undefined if there are none. */
+function conditionOf(proposals, values) {
+    const chosen = proposals.filter((_, at) => values[`bound${at}`]).map(({ condition }) => condition);
+    const own = values.where?.trim();
+    // The line break ends a comment, which would otherwise take the parenthesis.
+    if (own) chosen.push(chosen.length === 0 ? own : `(${own}${own.includes("//") ? "\n" : ""})`);
+    return chosen.join(" && ") || undefined;
+}
+
 function standsAs({ state, max_intents: most, required_approvals: needed, approved_by: given }) {
-    if (state === "active") return `The standing approval is active, for up to ${counted(most, "intent")}.`;
+    if (state === "active") return `The standing approval is active, for up to ${counted(most, "request")}.`;
     const missing = Math.max(1, needed - given.length);
     return `Your approval counts; the standing approval needs ${counted(missing, "more approval")}.`;
 }
@@ -75,10 +114,10 @@ function draw(rows, me, act) {
         when(row.created_at),
     ] });
     return [
-        open.length === 0 ? el("p", { class: "none" }, "None is active: people see every held intent.")
+        open.length === 0 ? el("p", { class: "none" }, "No standing approval is active.")
             : el("div", { class: "cards" }, open.map((row) => card(row, me, act))),
         ended.length > 0 && el("section", null, el("h2", null, "Ended"),
-            table("Ended", ["Resource", "State", "Agent", "Used", "Approved by", "Given"], ended.map(cells))),
+            table("Ended", ["Resource", "State", "Agent", "Used", "Approved by", "Created"], ended.map(cells))),
     ];
 }
 
@@ -99,7 +138,10 @@ function terms(row) {
     const { like, required_approvals: needed, approved_by: given } = row;
     return facts([
         ["Agent", row.agent_name ?? row.agent_id],
-        ["Intents like", el("a", { href: intentAddress(like) }, el("code", null, like))],
+        ["Similar to", el("a", { href: intentAddress(like) }, "The original request")],
+        ["Only if", row.where ? el("code", { "data-sent": true }, row.where) : "No condition: any values are approved"],
+        ["Total", row.total && [`${decimal(row.total.used)} of ${decimal(row.total.max)}, counting `,
+            el("code", { "data-sent": true }, row.total.sum)]],
         ["Held by", row.rules.map((rule, at) => [at > 0 && ", ", el("code", null, rule)])],
         ["Used", used(row)],
         ["Ends", untilShown(row.until)],
@@ -108,7 +150,7 @@ function terms(row) {
 }
 
 function used(row) {
-    const intents = `${count(row.used_intents)} of ${counted(row.max_intents, "intent")}`;
+    const intents = `${count(row.used_intents)} of ${counted(row.max_intents, "request")}`;
     if (row.max_records === null) return intents;
     return `${intents}, ${count(row.used_records)} of ${counted(row.max_records, "record")}`;
 }
@@ -119,9 +161,9 @@ function approvers({ approved_by: given }) {
 
 async function approve(row) {
     const answer = await askPerson({
-        title: "Approve these in advance?", action: "Approve",
-        about: [el("p", null, "Such intents to ", el("strong", null, row.resource),
-            " then pass in your name, without anybody seeing them, whatever their values."), terms(row)],
+        title: "Approve this standing approval?", action: "Approve",
+        about: [el("p", null, "Similar requests to ", el("strong", null, row.resource),
+            " will be approved in your name without a review, within these limits."), terms(row)],
         send: (_, once) => ask("POST", [...PATH, row.id, "approve"], { body: {}, once }),
     });
     return answer && standsAs(answer);
@@ -130,8 +172,8 @@ async function approve(row) {
 async function revoke(row) {
     const answer = await askPerson({
         title: "Revoke this standing approval?", action: "Revoke", tone: "bad",
-        about: el("p", null, "From now on such intents to ", el("strong", null, row.resource),
-            " are held for people again. What it has approved stays approved."),
+        about: el("p", null, "Similar requests to ", el("strong", null, row.resource),
+            " will need a review again. Requests that it has already approved stay approved."),
         reason: "Reason, for the audit log (optional)",
         send: ({ reason }, once) => ask("POST", [...PATH, row.id, "revoke"], { body: { reason }, once }),
     });

@@ -28,6 +28,7 @@ use crate::intents::equals::refuse_unseen_repeat;
 use crate::intents::grounds::{GroundsRows, GroundsView};
 use crate::intents::payload_changes::{PayloadChanges, stored_value};
 use crate::intents::read::intent_id;
+use crate::intents::rejections::rejected_before;
 use crate::intents::view::{approval_state, explanation, message_id, score};
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call, bounded};
@@ -172,6 +173,8 @@ struct LinkBody<'a> {
     description: Map<String, Value>,
     payload: Box<RawValue>,
     revised: Option<&'a PayloadChanges>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rejected_before: Option<&'a Value>,
     metadata: Box<RawValue>,
     context: Box<RawValue>,
     #[serde(flatten)]
@@ -183,6 +186,7 @@ struct LinkView {
     source: Source,
     policies: Arc<PolicySet>,
     revised: Option<PayloadChanges>,
+    rejected_before: Option<Value>,
     grounds: GroundsRows,
     agent_name: Option<String>,
     reviewer_name: Option<String>,
@@ -210,8 +214,10 @@ impl LinkView {
         let trail = query::trail_of(state, namespace, head, None, limit)?;
         let grounds = GroundsRows::read(state, (namespace, now), (head, content), &trail)?;
         let policies = query::policy_set(state, namespace)?;
+        let rejected_before = rejected_before(state, (namespace, now), head, content)?;
         Ok(Some(Self {
             source,
+            rejected_before,
             policies,
             revised,
             grounds,
@@ -229,6 +235,7 @@ impl LinkView {
             description: description.members_with_view(),
             payload: payload_value(content.proposal.payload_kind, payload),
             revised: self.revised.as_ref(),
+            rejected_before: self.rejected_before.as_ref(),
             metadata: raw(content.proposal.metadata.clone()),
             context: raw(content.context.clone()),
             grounds: self.grounds.view(),

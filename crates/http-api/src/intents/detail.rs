@@ -45,6 +45,8 @@ pub(crate) struct Rows {
     pub(crate) rolled_back_by: Option<IntentId>,
     /// The agent's equal intents.
     pub(crate) equal: Vec<Head>,
+    /// The rejection of an equal request.
+    pub(crate) rejected_before: Option<Value>,
     /// Approvals that are no longer valid.
     pub(crate) void_votes: Vec<Vote>,
     /// Set if fewer people may approve it than required.
@@ -113,6 +115,8 @@ struct IntentDetail<'a> {
     rolled_back_by: Option<String>,
     /// Equal intents of the agent that were held at the same time.
     equal_intents: Value,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rejected_before: Option<&'a Value>,
     /// `GET …/diff` returns it record by record.
     preview: Option<&'a Value>,
     manifest: Option<Value>,
@@ -171,6 +175,7 @@ impl Rows {
             undoes: proposal.undoes.map(|id| id.to_string()),
             rolled_back_by: self.rolled_back_by.map(|id| id.to_string()),
             equal_intents: equals::view(&self.equal),
+            rejected_before: self.rejected_before.as_ref(),
             preview: self.preview.as_ref(),
             manifest: None,
             approval_evidence: evidence.as_ref(),

@@ -11,6 +11,7 @@ use ledger::{Content, Head, Read};
 use serde_json::{Value, json};
 use types::{IntentId, LogIndex, NamespaceId, Phase};
 
+use crate::intents::rejections::rejected_before;
 use crate::request::call::bounded;
 use crate::response::problem::Problem;
 
@@ -23,8 +24,8 @@ pub(crate) fn view(equal: &[Head]) -> Value {
     equal.iter().map(shown).collect()
 }
 
-/// Notes for the response to an intent that was just held: equal ones, and too few approvers.
-/// Omitted if they cannot be read.
+/// Notes for the response to an intent that was just held: equal ones, an earlier rejection, and
+/// too few approvers. Omitted if they cannot be read.
 pub(crate) async fn notes_at(
     gate: &Gate,
     namespace: NamespaceId,
@@ -36,13 +37,15 @@ pub(crate) async fn notes_at(
         return Vec::new();
     }
     let freshness = Freshness { consistency: Consistency::Stale, min_index };
-    let read = gate.read(freshness, |state, _| {
+    let read = gate.read(freshness, |state, progress| {
         let equal = gate.equals().of(state, namespace, (head, content)).unwrap_or_default();
-        Ok((equal, too_few(state, namespace, head, content)?))
+        let rejected = rejected_before(state, (namespace, progress.time), head, content)?;
+        Ok((equal, rejected, too_few(state, namespace, head, content)?))
     });
-    let Ok(((equal, too_few), _)) = bounded(read).await else { return Vec::new() };
+    let Ok(((equal, rejected, too_few), _)) = bounded(read).await else { return Vec::new() };
     let equal = (!equal.is_empty()).then(|| ("equal_intents", view(&equal)));
-    equal.into_iter().chain(too_few.map(|few| ("too_few_approvers", few))).collect()
+    let rejected = rejected.map(|rejected| ("rejected_before", rejected));
+    equal.into_iter().chain(rejected).chain(too_few.map(|few| ("too_few_approvers", few))).collect()
 }
 
 /// How many people may approve a held intent, if fewer than required.

@@ -12,6 +12,7 @@ pub(crate) mod listing;
 pub(crate) mod offline;
 pub(crate) mod payload_changes;
 pub(crate) mod read;
+pub(crate) mod rejections;
 pub(crate) mod search;
 pub(crate) mod simulate;
 pub(crate) mod status;

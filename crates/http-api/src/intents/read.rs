@@ -20,6 +20,7 @@ use crate::intents::detail::Rows;
 use crate::intents::diff;
 use crate::intents::equals;
 use crate::intents::grounds::GroundsRows;
+use crate::intents::rejections::rejected_before;
 use crate::intents::status::StatusView;
 use crate::people::progress as people;
 use crate::request::call::{Authed, bounded, read_problem};
@@ -158,6 +159,12 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
                     && reader.role.may_decide()
                     && query::feature_level(state)? >= ledger::REVIEW_LEVEL,
                 decider,
+                rejected_before: rejected_before(
+                    state,
+                    (namespace, progress.time),
+                    &head,
+                    &content,
+                )?,
                 head,
                 content,
                 payload,

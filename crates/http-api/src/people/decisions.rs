@@ -1,7 +1,7 @@
 //! One decision on many intents.
 //!
 //! Promise: it decides exactly the intents that it lists, as they were seen, or none; and it
-//! approves no repeat of an equal intent unless the list says so.
+//! approves no repeat of an approved or a rejected intent unless the list says so.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -15,6 +15,7 @@ use types::limits::SELECTION_MAX;
 use types::{Digest, IntentId, NamespaceId, Phase, Role};
 
 use crate::approvals::decide::{Verb, parse_digest, refusal_of, requests_changes};
+use crate::intents::rejections::rejected_equal;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path};
@@ -34,6 +35,8 @@ struct Listed {
     digest: Digest,
     /// It is to be carried out although an equal one is.
     repeats: bool,
+    /// It is to be approved although an equal request was rejected.
+    despite_rejection: bool,
 }
 
 /// `POST /v1/decisions`.
@@ -97,15 +100,25 @@ fn read_list(value: Option<Value>) -> Result<Vec<Listed>, Problem> {
     let read = |(at, item): (usize, Value)| {
         let expected = || {
             let message = "expected `id` and `digest` (the intent's `approval_digest`) as text, \
-                           and at most `repeat` as true or false";
+                           and at most `repeat` and `despite_rejection` as true or false";
             Problem::field(format!("{}[{at}]", path("intents")), message)
         };
-        let is_known = |name: &String| ["id", "digest", "repeat"].contains(&name.as_str());
+        let is_known = |name: &String| {
+            ["id", "digest", "repeat", "despite_rejection"].contains(&name.as_str())
+        };
         item.as_object().filter(|members| members.keys().all(is_known)).ok_or_else(expected)?;
         let id = item["id"].as_str().and_then(|id| id.parse().ok()).ok_or_else(expected)?;
         let digest = item["digest"].as_str().map(parse_digest).ok_or_else(expected)?;
-        let repeats = if item["repeat"].is_null() { Some(false) } else { item["repeat"].as_bool() };
-        Ok(Listed { id, digest, repeats: repeats.ok_or_else(expected)? })
+        let flag = |name: &str| match &item[name] {
+            Value::Null => Ok(false),
+            value => value.as_bool().ok_or_else(expected),
+        };
+        Ok(Listed {
+            id,
+            digest,
+            repeats: flag("repeat")?,
+            despite_rejection: flag("despite_rejection")?,
+        })
     };
     items.into_iter().enumerate().map(read).collect()
 }
@@ -135,8 +148,15 @@ fn selection_changed(changed: Vec<Value>) -> Problem {
 async fn refuse_unseen_repeats(call: &Authed, listed: Vec<Listed>) -> Result<(), Problem> {
     let namespace = call.namespace();
     let fresh = gate::Freshness::default();
-    let read = call.read_aside(fresh, move |state, _, _| repeats(state, namespace, &listed));
-    let (found, _) = read.await?;
+    let read = call.read_aside(fresh, move |state, _, progress| {
+        let mut rejected = Vec::new();
+        for Listed { id, .. } in listed.iter().filter(|one| !one.despite_rejection) {
+            let other = rejected_equal(state, (namespace, progress.time), *id)?;
+            rejected.extend(other.map(|other| equal_to_rejected(*id, other)));
+        }
+        Ok((repeats(state, namespace, &listed)?, rejected))
+    });
+    let ((found, rejected), _) = read.await?;
     let one = |(id, other): &(IntentId, IntentId)| {
         let message = format!(
             "{id} repeats {other}, which is approved too; list it with `repeat: true` to execute \
@@ -144,7 +164,16 @@ async fn refuse_unseen_repeats(call: &Authed, listed: Vec<Listed>) -> Result<(),
         );
         changed(*id, "equal_intent_approved", &message)
     };
-    if found.is_empty() { Ok(()) } else { Err(selection_changed(found.iter().map(one).collect())) }
+    let all: Vec<Value> = found.iter().map(one).chain(rejected).collect();
+    if all.is_empty() { Ok(()) } else { Err(selection_changed(all)) }
+}
+
+fn equal_to_rejected(id: IntentId, other: IntentId) -> Value {
+    let message = format!(
+        "{id} is equal to {other}, which was rejected; review it on its own, or list it with \
+         `despite_rejection: true`"
+    );
+    changed(id, "rejected_before", &message)
 }
 
 /// Held intents of a list that are equal to one before them in it, or to one that was approved

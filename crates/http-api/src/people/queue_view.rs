@@ -106,7 +106,7 @@ impl<'q> Entry<'q> {
     }
 
     pub(super) fn view(&self, amounts: &KindAmounts<'q>) -> Value {
-        let Held { head, summary, repeats } = self.held;
+        let Held { head, summary, repeats, rejected_before } = self.held;
         let values = summary.outline.values.iter();
         let values = values.map(|one| (one.path.clone(), in_short(one).into()));
         let mut described = summary.description.members();
@@ -129,6 +129,7 @@ impl<'q> Entry<'q> {
             "may_approve": self.may_approve,
             "on_behalf_of": delegators_view(&self.delegators),
             "repeats": repeats.map(|id| id.to_string()),
+            "rejected_before": rejected_before.map(|id| id.to_string()),
             "amounts": amounts.member_view(self.held),
             "outliers": amounts.outliers(self.held).map(|one| one.view()).collect::<Value>(),
             "values": values.collect::<Map<_, _>>(),
@@ -166,6 +167,8 @@ fn kind_view<'q>(members: &[&Entry<'q>], amounts: &KindAmounts<'q>) -> Option<Va
         "may_approve_on_behalf": count(|entry| !entry.delegators.is_empty()),
         "you_approved": count(|entry| entry.has_approved),
         "repeats": count(|entry| entry.held.repeats.is_some()),
+        "rejected_before": count(|entry| entry.held.rejected_before.is_some()),
+        "operations": summary.outline.operations,
         "agent_id": head.agent.to_string(),
         "agent_name": first.agent_name,
         "resource": summary.resource,

@@ -5,7 +5,8 @@ use std::cmp::Reverse;
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::{Approver, CommandReply};
-use ledger::{Ballot, Reply, StandingLimits, StandingRow, query};
+use ledger::{Ballot, Reply, StandingBounds, StandingLimits, StandingRow, StandingTotal, query};
+use policy::budgets::Quantity;
 use serde_json::{Value, json};
 use types::{AgentId, LogTime};
 
@@ -15,7 +16,7 @@ use crate::people::grants::{
 };
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::path;
+use crate::request::fields::{Fields, path};
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
@@ -55,12 +56,41 @@ pub(super) async fn create(
     let (intents, records) =
         (fields.whole("max_intents", LIMIT_MAX)?, fields.whole("max_records", LIMIT_MAX)?);
     let until = read_until(&mut fields)?;
+    let bounds = read_bounds(&call, &mut fields)?;
     fields.nothing_else(&[])?;
     let intents = intents.ok_or_else(|| Problem::field(path("max_intents"), "required"))?;
     let (like, limits) =
         ((like, parse_digest(&digest)), StandingLimits { intents, records, until });
-    let answer = app.gate.create_standing(&call.caller, like, limits, request).await?;
+    let answer = app.gate.create_standing(&call.caller, like, (limits, bounds), request).await?;
     answered(&call, &answer, StatusCode::CREATED).await
+}
+
+/// `where` and `total`. An empty `where` is an error, since leaving it out would cover more.
+fn read_bounds(call: &Authed, fields: &mut Fields) -> Result<Option<StandingBounds>, Problem> {
+    let checked =
+        |name: &str, source: String| match call.app.gate.expression_fault(&call.caller, &source)? {
+            Some(fault) => {
+                Err(Problem::field(path(name), format!("invalid expression at {fault}")))
+            }
+            None => Ok(source.trim().to_owned()),
+        };
+    let condition = fields.string("where")?.map(|source| checked("where", source)).transpose()?;
+    let total = match fields.value("total") {
+        None => None,
+        Some(total) => {
+            let has_both = total.as_object().is_some_and(|members| members.len() == 2);
+            let (true, Some(sum), Some(max)) = (has_both, total["sum"].as_str(), total.get("max"))
+            else {
+                let message =
+                    r#"expected `sum` and `max`, as in {"sum": "record.amount", "max": 5000}"#;
+                return Err(Problem::field(path("total"), message));
+            };
+            let max = Quantity::from_json(max)
+                .map_err(|why| Problem::field(path("total"), format!("`max` {why}")))?;
+            Some(StandingTotal { sum: checked("total", sum.to_owned())?, max })
+        }
+    };
+    Ok((condition.is_some() || total.is_some()).then_some(StandingBounds { condition, total }))
 }
 
 /// `POST /v1/standing-approvals/{id}/approve`.
@@ -143,6 +173,10 @@ fn view(
     let votes = if row.is_open(now) { &tally.counted } else { &row.votes };
     let by =
         votes.iter().map(|vote| json!({ "agent_id": vote.agent.to_string(), "name": vote.name }));
+    let total = row.total().map(|StandingTotal { sum, max }| {
+        let used = row.used_total.unwrap_or_default();
+        json!({ "sum": sum, "max": max.to_string(), "used": used.to_string() })
+    });
     Ok(json!({
         "id": row.id.to_string(),
         "state": state,
@@ -155,6 +189,8 @@ fn view(
         "used_intents": row.used_intents,
         "max_records": row.limits.records,
         "used_records": row.used_records,
+        "where": row.bounds.as_ref().and_then(|bounds| bounds.condition.as_ref()),
+        "total": total,
         "until": iso(row.limits.until),
         "created_at": iso(row.created_at),
         "revoked_at": row.revoked_at.map(iso),

@@ -14,6 +14,7 @@ use tokio::time::{Instant, sleep};
 use types::{AgentId, LogIndex, NamespaceId, Phase};
 
 use crate::intents::equals::refuse_unseen_repeat;
+use crate::intents::rejections::was_rejected_before;
 use crate::request::call::bounded;
 use crate::response::problem::Problem;
 
@@ -77,6 +78,14 @@ async fn decide(
             "{NOTHING}: this message does not show the values of {}, or its channel no longer \
              shows values. Open the intent on the review page to approve it.",
             click.intent
+        ));
+    }
+    if click.approves
+        && was_rejected_before(gate, namespace, click.intent).await.map_err(Unanswered::NotSent)?
+    {
+        return Ok(format!(
+            "{NOTHING}: an equal request was rejected before. Open the review page to see who \
+             rejected it and why, and decide there."
         ));
     }
     if click.approves

@@ -12,7 +12,7 @@ use crate::rows::outward::DeliveryStatus;
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 80] = [
+    pub const KINDS: [&str; 81] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -33,7 +33,7 @@ impl LeafBody {
         "approval_escalated", "delegation_created", "delegation_revoked", "delegation_used",
         "group_removed", "group_set", "signed_in", "signed_out", "slack_button_used",
         "standing_approval_applied", "standing_approval_approved", "standing_approval_created",
-        "standing_approval_revoked", "evidence_recorded",
+        "standing_approval_revoked", "evidence_recorded", "standing_approval_bounded",
     ];
 
     /// The kind of [`LeafBody::Revised`].

@@ -21,7 +21,7 @@ use crate::execution::orders;
 use crate::intents::expired::expired;
 use crate::intents::request_keys;
 use crate::intents::windows::is_open;
-use crate::people::escalation;
+use crate::people::{escalation, rejections};
 use crate::query::state;
 use crate::query::windows;
 use crate::read::{Direction, Fault, Read};
@@ -140,6 +140,10 @@ fn end_of(
         }
         DueKind::Escalation => {
             done.events.extend(escalation::due(ledger, namespace, IntentId(number()), (at, now))?);
+            None
+        }
+        DueKind::Rejection => {
+            done.events.extend(rejections::forget(ledger, namespace, IntentId(number()))?);
             None
         }
         DueKind::FreezeEnd => {

@@ -255,7 +255,7 @@ pub(crate) fn end(
         let kind =
             KindOf { decision: &judged.decision, ..KindOf::stored(head.agent, &content, counts) };
         if let Cover::By(covering) =
-            standing_use::cover(ledger, stamp.time, namespace, (kind, facts))?
+            standing_use::cover(ledger, stamp.time, namespace, (kind, &content, facts))?
         {
             covering.allow(&mut judged.decision);
             used = Some(covering.event(head.id));

@@ -24,6 +24,7 @@ use crate::intents::involved::Involved;
 use crate::intents::judge::{Judged, approval_digest, judge_revision, policy_in_force};
 use crate::intents::preview;
 use crate::intents::submit::how_counted;
+use crate::people::rejections;
 use crate::query::state;
 use crate::read::Read;
 use crate::reply::{Effect, OpenIntent, Refusal, Reply};
@@ -87,6 +88,7 @@ pub(crate) fn revise(
         risk: facts.risk.clone(),
         record_count: facts.record_count,
         counted: how_counted(ledger, facts)?,
+        by_value: rejections::by_value(ledger, facts)?,
         environment: facts.environment.clone(),
         ..before
     };

@@ -28,6 +28,7 @@ use crate::intents::judge::{
 use crate::intents::preview;
 use crate::intents::rollback;
 use crate::people::kind::KindOf;
+use crate::people::rejections;
 use crate::people::standing_use::{self, Cover};
 use crate::query::state;
 use crate::quota;
@@ -121,9 +122,12 @@ fn admitted(
     let is_counted = !scopes.is_empty() && judged.outcome != Outcome::Block;
     let by = (&agent, &key);
     let (mut content, reads_rows) = content(stamp, command, &mut judged, serving.as_deref());
+    if content.decision.outcome == Outcome::Hold {
+        content.by_value = rejections::by_value(ledger, facts)?;
+    }
     let kind = KindOf::stored(agent.id, &content, None);
-    let used = match standing_use::cover(ledger, stamp.time, namespace, (kind, facts))? {
-        Cover::ShapeNeeded => {
+    let used = match standing_use::cover(ledger, stamp.time, namespace, (kind, &content, facts))? {
+        Cover::FactsNeeded => {
             return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
         }
         Cover::By(used) => Some(used).inspect(|used| used.allow(&mut content.decision)),
@@ -358,6 +362,7 @@ fn content(
         redacted: None,
         context: command.context.clone(),
         counted: None,
+        by_value: None,
     };
     (content, reads_rows)
 }

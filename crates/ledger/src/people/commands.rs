@@ -10,7 +10,7 @@ use types::{AgentId, DelegationId, Digest, IntentId, KeyId, LogTime, Role, Salt,
 
 use crate::identities::Identities;
 use crate::intents::origin::VoteChannel;
-use crate::people::rows::{GroupRow, Identity, StandingLimits};
+use crate::people::rows::{GroupRow, Identity, StandingBounds, StandingLimits};
 
 /// See [`crate::Command::DecideMany`].
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
@@ -126,6 +126,9 @@ pub struct NewStanding {
     /// Why.
     #[n(3)]
     pub reason: Option<SaltedReason>,
+    /// Which values it covers; from feature level 11 on.
+    #[n(4)]
+    pub bounds: Option<StandingBounds>,
 }
 
 /// See [`crate::Command::ChangeDelegation`].

@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
+use policy::budgets::Quantity;
 use types::{AgentId, DelegationId, Digest, IntentId, KeyId, LogTime, Role, StandingId};
 
 use crate::people::commands::{ChangeGroup, SaltedReason};
@@ -18,6 +19,9 @@ pub enum PeopleEvent {
     GroupChanged(ChangeGroup, Actor),
     /// A standing approval was created; its first approval follows.
     StandingCreated(StandingRow, Actor),
+    /// It has bounds, whose text is the actor's reason. The leaf belongs to the trail of the intent
+    /// that it was made from, so that values of that intent in the text are erased with it.
+    StandingBounded(StandingRow, Actor),
     /// A person has approved it, with this key.
     StandingApproved(StandingRow, Actor, KeyId),
     /// It was revoked.
@@ -84,6 +88,9 @@ pub enum LeafPeople {
         #[n(4)]
         reason: Option<Digest>,
     },
+    /// It has bounds: a commitment to their text, and the limit of its total.
+    #[n(20)]
+    StandingBounded(#[n(0)] StandingId, #[n(1)] Option<Digest>, #[n(2)] Option<Quantity>),
     /// It has this many approvals now, the last of them given with this key.
     #[n(3)]
     StandingApproved(#[n(0)] StandingId, #[n(1)] u32, #[n(2)] KeyId),
@@ -154,6 +161,7 @@ impl LeafPeople {
             Self::GroupSet(_) => "group_set",
             Self::GroupRemoved(_) => "group_removed",
             Self::StandingCreated { .. } => "standing_approval_created",
+            Self::StandingBounded(..) => "standing_approval_bounded",
             Self::StandingApproved(..) => "standing_approval_approved",
             Self::StandingRevoked(..) => "standing_approval_revoked",
             Self::StandingApplied(..) => Self::STANDING_APPLIED,

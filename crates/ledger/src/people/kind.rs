@@ -1,8 +1,8 @@
 //! The kind of a held intent: what is equal in intents that people may decide together, and that
 //! one standing approval covers.
 //!
-//! Invariant: an intent that another rule holds, that has other fields, or that would clear a field
-//! or miss a record where others would not, is of another kind.
+//! Invariant: an intent that another rule holds, that has other fields or operations, or that would
+//! clear a field or miss a record where others would not, is of another kind.
 
 use alloc::vec::Vec;
 
@@ -11,6 +11,7 @@ use policy::declared::REQUIRE_APPROVAL_WHEN;
 use types::codec::encode;
 use types::{AgentId, Digest, Outcome, Proposal, Reason, RuleSource};
 
+use crate::command::codec::REVIEW_LEVEL;
 use crate::rows::preview::DiffCounts;
 use crate::rows::{Content, Decision};
 
@@ -76,7 +77,12 @@ impl<'k> KindOf<'k> {
     }
 
     /// What a standing approval covers: the kind, for the same person, who never approves.
-    pub(crate) fn scope(&self, shape: Shape) -> Digest {
+    ///
+    /// Operations count from [`REVIEW_LEVEL`] on. A standing approval from before was given without
+    /// them, so from then on it covers no intent that has any.
+    pub(crate) fn scope(&self, shape: Shape, level: u32) -> Digest {
+        let shape =
+            Shape { operations: shape.operations.filter(|_| level >= REVIEW_LEVEL), ..shape };
         Digest::of(&encode(&(self.digest(shape), &self.proposal.on_behalf_of)))
     }
 

@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 
+use types::limits::REJECTION_KEPT_MS;
 use types::{Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Stamp};
 
 use crate::audit::LeafBody;
@@ -11,6 +12,7 @@ use crate::execution::deliveries::Attribution;
 use crate::people::commands::ChangeGroup;
 use crate::people::events::{Actor, LeafPeople, PeopleEvent};
 use crate::people::keys::{group_key, identity_key};
+use crate::people::rejections;
 use crate::people::rows::DelegationRow;
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -123,6 +125,14 @@ impl<R: Read> Recorder<R> {
                     Some(*intent),
                 )
             }
+            PeopleEvent::StandingBounded(row, by) => {
+                let max = row.total().map(|total| total.max);
+                (
+                    LeafPeople::StandingBounded(row.id, committed(by), max),
+                    Some(by.clone()),
+                    Some(row.like),
+                )
+            }
             PeopleEvent::DelegationUsed(intent, id, from, by) => {
                 (LeafPeople::DelegationUsed(*id, *from), Some(by.clone()), Some(*intent))
             }
@@ -173,6 +183,23 @@ impl<R: Read> Recorder<R> {
             }
             _ => return Ok(None),
         }))
+    }
+
+    /// Lets equal requests find an intent that was just rejected.
+    pub(crate) fn remember_rejection(
+        &mut self,
+        now: LogTime,
+        namespace: NamespaceId,
+        intent: IntentId,
+    ) -> Result<(), Fault> {
+        let head = state::expect_head(&self.ledger, namespace, intent)?;
+        let keys = rejections::keys(&self.ledger, namespace, &head)?;
+        if !keys.is_empty() {
+            let until = now.plus_ms(REJECTION_KEPT_MS);
+            self.schedule.add(until, namespace, DueKind::Rejection, &intent.0.to_be_bytes());
+        }
+        keys.into_iter().for_each(|key| self.ledger.put(key, []));
+        Ok(())
     }
 
     fn change_head(

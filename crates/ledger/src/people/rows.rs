@@ -1,11 +1,13 @@
 //! Durable rows of groups, standing approvals, delegations and identities. The rules of
 //! [`crate::rows`] hold.
 
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use policy::ApprovalRule;
+use policy::budgets::Quantity;
 use types::{AgentId, DelegationId, Digest, IntentId, LogTime, StandingId};
 
 use crate::identities::Vote;
@@ -58,6 +60,28 @@ pub struct StandingLimits {
     pub until: LogTime,
 }
 
+/// The values that a standing approval covers. It has a condition, a total, or both.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct StandingBounds {
+    /// An expression that must be true for every record of an intent.
+    #[n(0)]
+    pub condition: Option<String>,
+    /// The limit on the sum of an amount over all intents that it allows.
+    #[n(1)]
+    pub total: Option<StandingTotal>,
+}
+
+/// The limit on the sum of an amount.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct StandingTotal {
+    /// The expression of the amount.
+    #[n(0)]
+    pub sum: String,
+    /// The largest sum.
+    #[n(1)]
+    pub max: Quantity,
+}
+
 /// An approval of later intents of one kind.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct StandingRow {
@@ -106,6 +130,15 @@ pub struct StandingRow {
     /// The revision of `like` that it was made from.
     #[n(14)]
     pub revision: u32,
+    /// Whether `scope` includes the operations of the payload, as it does from feature level 11 on.
+    #[cbor(n(15), skip_if = "types::codec::is_false")]
+    pub knows_operations: bool,
+    /// Which values it covers. Without bounds it covers all.
+    #[n(16)]
+    pub bounds: Option<StandingBounds>,
+    /// The sum of the amounts that it has allowed, if it has a total and was used.
+    #[n(17)]
+    pub used_total: Option<Quantity>,
 }
 
 /// One reviewer may approve in the place of another.
@@ -140,12 +173,28 @@ pub struct DelegationRow {
     pub reason: Option<String>,
 }
 
+impl StandingBounds {
+    /// The text for the audit log. Each expression has its own lines.
+    pub(crate) fn text(&self) -> String {
+        let condition = self.condition.iter().map(|condition| format!("where: {condition}"));
+        let sum = self.total.iter().map(|total| format!("sum: {}", total.sum));
+        condition.chain(sum).collect::<Vec<_>>().join("\n")
+    }
+}
+
 impl StandingRow {
+    /// The limit on the sum of an amount, if it has one.
+    #[must_use]
+    pub fn total(&self) -> Option<&StandingTotal> {
+        self.bounds.as_ref()?.total.as_ref()
+    }
+
     /// Whether it has allowed all that it may.
     #[must_use]
     pub fn is_used_up(&self) -> bool {
         self.used_intents >= self.limits.intents
             || self.limits.records.is_some_and(|max| self.used_records >= max)
+            || self.total().is_some_and(|total| self.used_total >= Some(total.max))
     }
 
     /// Whether it is neither revoked, expired nor used up.

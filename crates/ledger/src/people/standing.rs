@@ -7,18 +7,20 @@ use alloc::boxed::Box;
 use alloc::format;
 use alloc::vec::Vec;
 
+use policy::budgets::Quantity;
 use policy::{Facts, Shape};
 use types::{AgentId, KeyId, LogTime, NamespaceId, Phase, Role, Stamp, StandingId};
 
 use crate::admin::settings;
 use crate::command::Envelope;
+use crate::command::codec::REVIEW_LEVEL;
 use crate::credential::principal_who;
 use crate::event::Event;
 use crate::identities::Identities;
 use crate::intents::approve::{check_digest, check_independent, is_same_person};
 use crate::intents::judge::policy_in_force;
 use crate::intents::preview;
-use crate::people::commands::{ChangeStanding, NewStanding};
+use crate::people::commands::{ChangeStanding, NewStanding, SaltedReason};
 use crate::people::events::{Actor, PeopleEvent};
 use crate::people::grants::{Grant, check_end, make_room};
 use crate::people::kind::{KindOf, UNCOUNTED};
@@ -80,9 +82,8 @@ fn create(
     (new, stored): (&NewStanding, &[StandingRow]),
 ) -> Result<Transition, Stop> {
     let (id, limits) = (new.like.intent, new.limits);
-    check_end(now, limits.until)?;
-    PeopleRefusal::unless(limits.intents > 0, "max_intents", "expected at least 1")?;
-    PeopleRefusal::unless(limits.records != Some(0), "max_records", "expected at least 1")?;
+    check_limits(now, new)?;
+    let level = state::feature_level(ledger)?;
     let head = state::head(ledger, namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
     if head.phase != Phase::Held {
         return Err(Refusal::NotHeld { id, phase: head.phase }.into());
@@ -114,7 +115,7 @@ fn create(
         agent: head.agent,
         resource: content.proposal.destination.clone(),
         rules,
-        scope: kind.scope(shape),
+        scope: kind.scope(shape, level),
         limits,
         used_intents: 0,
         used_records: 0,
@@ -123,13 +124,30 @@ fn create(
         created_at: now,
         revoked_at: None,
         reason: new.reason.as_ref().map(|reason| reason.text.clone()),
+        knows_operations: level >= REVIEW_LEVEL,
+        bounds: new.bounds.clone(),
+        used_total: None,
     };
     let room = room_for(head.agent, stored, namespace, now)?;
     let created = PeopleEvent::StandingCreated(row.clone(), Actor::of(&by.0, new.reason.as_ref()));
+    let bounded = new.bounds.as_ref().map(|bounds| {
+        let text = SaltedReason { text: bounds.text(), salt: content.salt };
+        PeopleEvent::StandingBounded(row.clone(), Actor::of(&by.0, Some(&text)))
+    });
     let who = Identities { same: Vec::new(), asked: new.like.asked };
     let mut done = approve(ledger, now, namespace, by, (row, &who))?;
-    done.events.splice(0..0, [room, created].map(|event| Event::People(Box::new(event))));
+    let first = [room, created].into_iter().chain(bounded);
+    done.events.splice(0..0, first.map(|event| Event::People(Box::new(event))));
     Ok(done)
+}
+
+fn check_limits(now: LogTime, new: &NewStanding) -> Result<(), PeopleRefusal> {
+    check_end(now, new.limits.until)?;
+    PeopleRefusal::unless(new.limits.intents > 0, "max_intents", "expected at least 1")?;
+    PeopleRefusal::unless(new.limits.records != Some(0), "max_records", "expected at least 1")?;
+    let total = new.bounds.as_ref().and_then(|bounds| bounds.total.as_ref());
+    let has_room = total.is_none_or(|total| total.max > Quantity::ZERO);
+    PeopleRefusal::unless(has_room, "total", "expected a `max` above 0")
 }
 
 fn room_for(

@@ -1,7 +1,7 @@
 //! Using a standing approval: an intent that policy would hold is allowed, and counted.
 //!
 //! Invariant: checking and counting are one step of the log, so its limits are exact on any number
-//! of nodes, and no intent after its revocation is covered.
+//! of nodes, and no intent after its revocation, or equal to a rejected one, is covered.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -9,15 +9,18 @@ use alloc::format;
 use policy::Facts;
 use types::{IntentId, LogTime, NamespaceId, Outcome, Reason};
 
+use crate::command::codec::REVIEW_LEVEL;
 use crate::event::Event;
 use crate::intents::preview;
 use crate::people::events::PeopleEvent;
 use crate::people::kind::KindOf;
 use crate::people::queries::standing_approvals;
+use crate::people::rejections::{RequestDigests, rejected_before, rejected_requests};
 use crate::people::roster::{Ballot, Roster};
 use crate::people::rows::StandingRow;
+use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::rows::Decision;
+use crate::rows::{Content, Decision};
 
 /// The rule of the reason that names a standing approval.
 pub const STANDING_RULE: &str = "standing_approval";
@@ -26,8 +29,8 @@ pub const STANDING_RULE: &str = "standing_approval";
 pub(crate) enum Cover {
     /// People decide.
     None,
-    /// One may, and the facts lack the payload's shape.
-    ShapeNeeded,
+    /// One may, and the facts lack the payload's shape or the check of its bounds.
+    FactsNeeded,
     /// This one does.
     By(Box<Use>),
 }
@@ -44,30 +47,62 @@ pub(crate) fn cover(
     ledger: &impl Read,
     now: LogTime,
     namespace: NamespaceId,
-    (kind, facts): (KindOf<'_>, &Facts),
+    (kind, content, facts): (KindOf<'_>, &Content, &Facts),
 ) -> Result<Cover, Fault> {
     if kind.needs_people().is_some() {
         return Ok(Cover::None);
     }
     let mut open = standing_approvals(ledger, namespace, Some(kind.agent))?;
     open.retain(|row| row.is_open(now) && row.resource == kind.proposal.destination);
-    let scope = match facts.shape {
+    let shape = match facts.shape {
         _ if open.is_empty() => return Ok(Cover::None),
-        None => return Ok(Cover::ShapeNeeded),
-        Some(shape) => kind.scope(shape),
+        None => return Ok(Cover::FactsNeeded),
+        Some(shape) => shape,
     };
+    let level = state::feature_level(ledger)?;
+    let scope = kind.scope(shape, level);
+    open.retain(|row| row.scope == scope);
+    if level >= REVIEW_LEVEL && was_rejected(ledger, (namespace, now), content, &open)? {
+        return Ok(Cover::None);
+    }
     let records = facts.count().unwrap_or(u64::MAX).max(1);
     let mut roster = Roster::new(ledger, namespace);
-    for mut row in open.into_iter().filter(|row| row.scope == scope) {
+    for mut row in open {
+        if row.bounds.is_some() {
+            let check = facts.bounds.iter().flatten().find(|check| check.standing == row.id);
+            let Some(check) = check else { return Ok(Cover::FactsNeeded) };
+            let Some(amount) = check.amount else { continue };
+            row.used_total = row.total().map(|_| row.used_total.unwrap_or_default().plus(amount));
+        }
         row.used_intents = row.used_intents.saturating_add(1);
         row.used_records = row.used_records.saturating_add(records);
         let ballot = Ballot { rule: &row.rule, since: None, votes: &row.votes };
-        let has_room = row.limits.records.is_none_or(|max| row.used_records <= max);
+        let has_room = row.limits.records.is_none_or(|max| row.used_records <= max)
+            && row.total().is_none_or(|total| row.used_total <= Some(total.max));
         if has_room && roster.tally(ballot)?.seats.are_full() {
             return Ok(Cover::By(Box::new(Use { row, records })));
         }
     }
     Ok(Cover::None)
+}
+
+/// Whether people have rejected an equal request of the agent that these standing approvals are for.
+fn was_rejected(
+    ledger: &impl Read,
+    (namespace, now): (NamespaceId, LogTime),
+    content: &Content,
+    candidates: &[StandingRow],
+) -> Result<bool, Fault> {
+    let Some(first) = candidates.first() else { return Ok(false) };
+    let request = RequestDigests::new(first.agent, content);
+    // Their own samples may have been rejected before rejections were remembered.
+    for row in candidates.iter().filter(|row| !row.knows_operations) {
+        let sample = state::expect_head(ledger, namespace, row.like)?;
+        if rejected_requests(ledger, namespace, &sample)?.iter().any(|one| one.matches(&request)) {
+            return Ok(true);
+        }
+    }
+    Ok(rejected_before(ledger, namespace, &request, now)?.is_some())
 }
 
 impl Use {

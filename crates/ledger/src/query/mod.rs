@@ -24,6 +24,7 @@ pub use crate::intents::judge::policy_set;
 pub use crate::intents::request_keys::is_known as knows_request_key;
 pub use crate::intents::turn::before_it;
 pub use crate::people::queries::{delegations, group, groups, principal_of, standing_approvals};
+pub use crate::people::rejections::{rejected_before, rejected_requests};
 pub use crate::query::audit::{LeafEntry, TrailPage, leaf, shown_to, trail, trail_of};
 pub use crate::query::feed::{FeedPage, PhaseChange, feed};
 pub use crate::query::freezes::{
@@ -45,9 +46,9 @@ pub use crate::query::previews::{
 pub use crate::query::sealed::sealed;
 pub use crate::query::state::{
     agent, agents, approval_waits, cluster, content, content_and_payload, duplicate_count,
-    feature_level, find_order, head, key, key_by_hash, namespace, namespace_by_name, namespaces,
-    next_due, order, payload, phase_counts, policy_head, policy_source, settings_head, submitted,
-    tree, tree_size,
+    feature_level, find_order, head, key, key_by_hash, log_time, namespace, namespace_by_name,
+    namespaces, next_due, order, payload, phase_counts, policy_head, policy_source, settings_head,
+    submitted, tree, tree_size,
 };
 pub use crate::query::tree::{
     consistency_proof, end_within, proven_leaf, root_at, tree_hashes, tree_leaves,

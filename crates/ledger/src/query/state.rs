@@ -38,6 +38,15 @@ pub fn cluster(ledger: &(impl Read + ?Sized)) -> Result<Option<ClusterRow>, Faul
     row(ledger, &table::meta(Meta::Cluster), |bytes| decode(bytes, "cluster"))
 }
 
+/// The log time of the last applied entry.
+///
+/// # Errors
+/// See [`cluster`].
+pub fn log_time(ledger: &(impl Read + ?Sized)) -> Result<LogTime, Fault> {
+    let time = row(ledger, &table::meta(Meta::LogTime), |bytes| decode(bytes, "log time"))?;
+    Ok(time.unwrap_or_default())
+}
+
 /// Feature level in force.
 ///
 /// # Errors

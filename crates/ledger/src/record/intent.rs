@@ -122,6 +122,9 @@ impl<R: Read> Recorder<R> {
         head.decided = Some(decided.clone());
         self.tell(stamp, namespace, &head, *phase, &Attribution::by(decided))?;
         self.change_phase(stamp, namespace, head, *phase)?;
+        if *phase == Phase::Rejected {
+            self.remember_rejection(stamp.time, namespace, *intent)?;
+        }
         let reason = commit_reason(&content.salt, decided.reason.as_ref());
         let body = LeafBody::Ended { phase: *phase, reason, rejection: decided.rejection };
         self.leaf(stamp, namespace, decided.by, Some(*intent), body, &detail_of(decided))

@@ -14,6 +14,7 @@ use crate::audit::leaf::{Leaf, LeafDetail, LeafRetention};
 use crate::event::retention::{Justification, RetentionEvent};
 use crate::execution::deliveries;
 use crate::intents::preview;
+use crate::people::rejections;
 use crate::query::audit;
 use crate::query::outward;
 use crate::query::state;
@@ -111,6 +112,9 @@ impl<R: Read> Recorder<R> {
         let body = LeafBody::Retention(Box::new(LeafRetention::Redacted { reason }));
         // Before the intent changes: the leaf gets its search terms from it.
         self.leaf(stamp, namespace, redaction.by, Some(intent), body, &said(by))?;
+        for key in rejections::keys(&self.ledger, namespace, &head)? {
+            self.ledger.delete(key);
+        }
         for revision in 1..=head.revision {
             self.erase_revision(namespace, (intent, revision), redaction)?;
         }

@@ -179,6 +179,7 @@ pub(crate) fn content_without_words(content: Content, redaction: Redaction) -> C
         redacted,
         context,
         counted,
+        by_value: None,
     }
 }
 

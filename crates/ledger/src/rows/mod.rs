@@ -297,6 +297,9 @@ pub struct Content {
     /// See [`policy::Facts::counted`]. Kept for held intents, from feature level 9 on.
     #[n(8)]
     pub counted: Option<String>,
+    /// See [`policy::Facts::by_value`]. Kept for held intents, from feature level 11 on.
+    #[n(9)]
+    pub by_value: Option<Digest>,
 }
 
 /// The decision of policy.

@@ -47,6 +47,8 @@ pub enum DueKind {
     Expiring = 44,
     /// More people may approve a held intent; subject: intent id.
     Escalation = 45,
+    /// A rejection is no longer remembered; subject: intent id.
+    Rejection = 60,
     /// A temporary namespace expires; subject: its number.
     NamespaceEnd = 48,
     /// A removed namespace has more rows; subject: its number.
@@ -77,6 +79,7 @@ impl DueKind {
             Self::FirstAnswer,
             Self::Expiring,
             Self::Escalation,
+            Self::Rejection,
             Self::NamespaceEnd,
             Self::NamespaceRows,
             Self::Account,
@@ -99,6 +102,7 @@ impl DueKind {
             | Self::NamespaceEnd
             | Self::NamespaceRows
             | Self::Escalation
+            | Self::Rejection
             | Self::Expiring => 8,
             Self::Reply | Self::Words => 16,
             Self::WindowEnd

@@ -137,6 +137,8 @@ pub enum Table {
     Delegations = 86,
     /// Principals of the identity provider, by the digest of issuer and subject.
     Identities = 87,
+    /// Rejected intents, by the digest of their request and the time of the rejection.
+    Rejections = 104,
     /// Cluster: the cursor of each sink, by namespace and name.
     SinkCursors = 76,
     /// Sets of sinks by version.

@@ -30,6 +30,16 @@ pub(super) fn read(value: &Operand<'_>, currency: Option<&str>) -> Result<Quanti
     if amount > Quantity::from_whole(BUDGET_AMOUNT_MAX) { Err(too_exact()) } else { Ok(amount) }
 }
 
+impl Quantity {
+    /// Reads a JSON number, or a text of one.
+    ///
+    /// # Errors
+    /// What is wrong with it, as the end of a sentence that begins with its name.
+    pub fn from_json(value: &Value) -> Result<Self, String> {
+        read(&Operand::from_json(value), None)
+    }
+}
+
 /// Whether a field such as `currency` names another currency: in the value itself or, with
 /// `is_deep`, anywhere below it.
 pub(super) fn has_other_currency(value: &Value, currency: &str, is_deep: bool) -> bool {

@@ -71,13 +71,13 @@ impl CompiledBudget {
     }
 
     pub(crate) fn facts(&self, budget: &Budget, evaluator: &Evaluator<'_>) -> Finding {
-        let mut charges = Charges::default();
+        let (mut charges, currency) = (Charges::default(), budget.currency.as_deref());
         let error = evaluator.for_each(self.fields.as_ref(), &mut |position, _, steps| {
             // All three are evaluated first, so that their look-ups are wanted together.
             let key = key_of(&self.per, self.group, evaluator, position, steps);
             let asked = self.asked(budget, evaluator, position, steps);
             let max =
-                self.max.as_ref().map(|max| amount_of(max, budget, evaluator, position, steps));
+                self.max.as_ref().map(|max| amount_of(max, currency, evaluator, position, steps));
             let (key, asked) = (key?, asked?);
             check_currency(budget, evaluator, position)?;
             let known_max = budget.fixed_max.or_else(|| max.clone()?.ok());
@@ -105,7 +105,8 @@ impl CompiledBudget {
         if let Measure::Distinct(_) = budget.measure {
             return Ok(Demand::Values(measure, evaluator.value(measure, position, steps)?));
         }
-        amount_of(measure, budget, evaluator, position, steps).map(Demand::Amount)
+        amount_of(measure, budget.currency.as_deref(), evaluator, position, steps)
+            .map(Demand::Amount)
     }
 
     fn add(
@@ -209,14 +210,13 @@ fn canonical(expression: &Expression, value: &Value) -> Result<String, String> {
     Ok(key::canonical(value, &[]))
 }
 
-fn amount_of(
+pub(super) fn amount_of(
     expression: &Expression,
-    budget: &Budget,
+    currency: Option<&str>,
     evaluator: &Evaluator<'_>,
     position: Position<'_>,
     steps: &mut Steps,
 ) -> Result<Quantity, String> {
-    let currency = budget.currency.as_deref();
     let amount = evaluator.converted(expression, position, steps, |value, steps| {
         // Anything but a number is copied, which takes steps in proportion to its size.
         let copy = value.as_number().is_none().then(|| value.to_json(steps)).transpose()?;

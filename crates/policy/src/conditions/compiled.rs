@@ -112,6 +112,14 @@ impl Declarations {
         self.compile_with(source, None)
     }
 
+    /// Why an expression does not compile, with the position.
+    pub(crate) fn fault(&self, source: &str) -> Option<String> {
+        let declared = self.definitions.keys().map(String::as_str);
+        let names: Vec<&str> = VARIABLES.into_iter().chain(declared).collect();
+        let error = Program::compile(source, &names).err()?;
+        Some(format!("line {}, column {}: {}", error.line, error.column, error.message))
+    }
+
     /// The definitions of the lists and look-ups that an expression depends on.
     pub(crate) fn definitions_of<'d>(
         &'d self,

@@ -32,7 +32,7 @@ pub(crate) struct Evaluator<'a> {
     constant: RefCell<BTreeMap<&'a str, Resolved>>,
     /// The weight of the answers that were copied into lists.
     copied: Cell<u64>,
-    has_failed: Cell<bool>,
+    pub(super) has_failed: Cell<bool>,
 }
 
 /// One read of a destination.
@@ -177,7 +177,7 @@ impl<'a> Evaluator<'a> {
         self.evaluate(expression, position, steps, convert).map_err(Unresolved::into_message)
     }
 
-    fn test(
+    pub(super) fn test(
         &self,
         expression: &Expression,
         position: Position<'_>,

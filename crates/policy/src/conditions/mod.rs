@@ -6,12 +6,14 @@
 //! that was looked up.
 
 mod amount;
+mod bounds;
 mod charges;
 mod compiled;
 mod evaluator;
 mod records;
 mod variables;
 
+pub use bounds::CompiledBounds;
 pub(crate) use charges::{CompiledBudget, CompiledOrder};
 pub(crate) use compiled::{Declarations, Expression, ITEM, VARIABLES};
 pub(crate) use evaluator::Evaluator;

@@ -32,6 +32,7 @@ use serde_json::Value;
 
 pub(crate) use gap::Gap;
 pub(crate) use open::Texts;
+pub(crate) use shell::begins as begins_command_line;
 use survey::Survey;
 
 use crate::declared::RecordDeclaration;

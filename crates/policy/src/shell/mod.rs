@@ -63,6 +63,17 @@ pub(crate) fn commands(lines: &[impl AsRef<str>]) -> Result<Vec<Command>, Unread
     walk::commands(lines.iter().map(AsRef::as_ref))
 }
 
+/// The command lines of one field of an object, with the arguments that stand next to it.
+pub(crate) fn lines_in_field(
+    members: &Map<String, Value>,
+    name: &str,
+    value: &Value,
+) -> Vec<String> {
+    let mut lines = Vec::new();
+    field(value, name == "commands", arguments(members).as_deref(), &mut lines);
+    lines
+}
+
 /// Collects the command lines of all [`FIELDS`] at or below a value.
 fn find(value: &Value, lines: &mut Vec<String>) {
     match value {

@@ -294,3 +294,26 @@ async fn new_policies_warn_of_empty_totals_and_of_lookups_that_will_fail() {
         assert!(expected.map_or(warnings == "[]", |text| warnings.contains(text)), "{warnings}");
     }
 }
+
+#[tokio::test]
+async fn the_condition_of_a_standing_approval_reads_lookups_of_its_own() {
+    let (api, _) = open().await;
+    let notes = "gates: [{name: notes, resource: note, policies: [{require_approval: always}]}]";
+    let policies = json!({ "policies": { "refunds": REFUNDS, "notes": notes } });
+    api.put("/v1/policies", &api.admin, policies).await.is(200);
+    let note = |order: &str| json!({ "resource": "note", "payload": { "order": order } });
+    let like = api.submit(note("A")).await;
+    let new = json!({
+        "like": like, "digest": shown(&api, &like).await["approval_digest"], "max_intents": 9,
+        "until": api.log.leader_ms() + 3_600_000, "where": "lookup.order.total < 200",
+    });
+    api.post("/v1/standing-approvals", &api.reviewer, new).await.is(201);
+    for (order, phase) in [("B", "allowed"), ("unknown", "held"), ("broken", "held")] {
+        let id = api.submit(note(order)).await;
+        assert_eq!(shown(&api, &id).await["phase"], phase, "{order}");
+        if phase == "held" {
+            act(&api, &id, "approve", &api.reviewer).await.is(200);
+        }
+        execute(&api, &id).await.is(201);
+    }
+}

@@ -2,6 +2,7 @@
 //! delegations.
 
 mod amounts;
+mod bounds;
 mod grants;
 mod queue;
 

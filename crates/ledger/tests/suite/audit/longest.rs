@@ -274,6 +274,11 @@ fn of_people() -> Vec<LeafBody> {
             reason: SOME,
         },
         LeafPeople::StandingApproved(standing, u32::MAX, KEY),
+        LeafPeople::StandingBounded(
+            standing,
+            SOME,
+            Some(policy::budgets::Quantity::from_units(u128::MAX)),
+        ),
         LeafPeople::StandingRevoked(standing, SOME),
         LeafPeople::StandingApplied(standing, u64::MAX, u64::MAX),
         LeafPeople::DelegationCreated {

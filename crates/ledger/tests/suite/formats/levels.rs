@@ -11,7 +11,7 @@ use crate::support::phone::{Scene, issue};
 use crate::support::{ADMIN, NS, Node, accepted, channel, http_destination, postgres_destination};
 
 /// One log for each level, with its name among the golden bytes.
-pub(crate) fn all(gates: &str) -> [(&'static str, Node); 9] {
+pub(crate) fn all(gates: &str) -> [(&'static str, Node); 10] {
     [
         ("reminded.", reminded(gates)),
         ("interrupted.", interrupted()),
@@ -22,6 +22,7 @@ pub(crate) fn all(gates: &str) -> [(&'static str, Node); 9] {
         ("budgeted.", crate::rules::golden_log()),
         ("counted.", counted(gates, 9).0),
         ("rotated.", crate::execution::secrets::golden_log()),
+        ("bounded.", crate::people::rejections::golden_log()),
     ]
 }
 

@@ -4,6 +4,7 @@ mod delegations;
 mod exclusions;
 mod many;
 mod races;
+pub(crate) mod rejections;
 mod rules;
 mod sessions;
 mod standing;
@@ -119,8 +120,13 @@ impl Scene {
         let id = StandingId(self.node.draw());
         let limits = StandingLimits { intents, records, until: self.node.now.plus_ms(HOUR_MS) };
         let reason = Some(SaltedReason { text: "quarter end".into(), salt: Salt([3; 32]) });
-        let new =
-            NewStanding { id, like: Selected { facts, ..self.selected(like) }, limits, reason };
+        let new = NewStanding {
+            id,
+            like: Selected { facts, ..self.selected(like) },
+            limits,
+            reason,
+            bounds: None,
+        };
         (id, Command::ChangeStanding(ChangeStanding::Create(new.into()).into()))
     }
 

@@ -163,7 +163,13 @@ fn a_standing_approval_never_covers_an_exceeded_budget() {
         let like = Selected { intent, digest, asked: false, facts };
         let limits =
             StandingLimits { intents: 9, records: None, until: scene.node.now.plus_ms(HOUR_MS) };
-        let new = NewStanding { id: StandingId(scene.node.draw()), like, limits, reason: None };
+        let new = NewStanding {
+            id: StandingId(scene.node.draw()),
+            like,
+            limits,
+            reason: None,
+            bounds: None,
+        };
         let command = Command::ChangeStanding(ChangeStanding::Create(new.into()).into());
         matches!(scene.node.send(Some(scene.person), command), Reply::Standing(_))
     };

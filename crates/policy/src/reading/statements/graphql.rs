@@ -14,6 +14,8 @@ use crate::describe::marks::Canvas;
 use crate::reading::names::{Name, QUERIES};
 
 const DEPTH_MAX: usize = 64;
+/// Bytes of the name of a field, and of the path to it.
+const NAME_BYTES_MAX: usize = 256;
 
 /// The member that holds the calls of a mutation.
 pub(crate) const CALLS: &str = "calls";
@@ -96,6 +98,61 @@ pub(crate) fn paint(text: &str, canvas: &mut Canvas) {
         };
         canvas.paint(token.index()..token.index() + word.len(), kind);
     }
+}
+
+/// What a document calls, such as `mutation deleteContact`: the fields at the top of each
+/// definition, and those below that take arguments. Returns `None` if it is not GraphQL.
+pub(crate) fn called_fields(text: &str) -> Option<Vec<String>> {
+    if !text.contains('{') {
+        return None;
+    }
+    let mut operations = Vec::new();
+    for definition in parse(text)?.definitions() {
+        let (verb, selections) = match definition {
+            Definition::OperationDefinition(operation) => {
+                let verb = match operation.operation_type() {
+                    Some(verb) if verb.mutation_token().is_some() => "mutation",
+                    Some(verb) if verb.subscription_token().is_some() => "subscription",
+                    _ => "query",
+                };
+                (verb, operation.selection_set()?)
+            }
+            Definition::FragmentDefinition(fragment) => ("fragment", fragment.selection_set()?),
+            _ => return None,
+        };
+        add_calls(&selections, (&format!("{verb} "), true), &mut operations)?;
+    }
+    Some(operations)
+}
+
+/// Aliases are left out, because the caller chooses them.
+fn add_calls(
+    selections: &cst::SelectionSet,
+    (path, is_top): (&str, bool),
+    calls: &mut Vec<String>,
+) -> Option<()> {
+    for selection in selections.selections() {
+        match selection {
+            Selection::Field(field) => {
+                let name = field.name()?.text().to_string();
+                if name.len() > NAME_BYTES_MAX || path.len() > NAME_BYTES_MAX {
+                    return None;
+                }
+                if let Some(below) = field.selection_set() {
+                    add_calls(&below, (&format!("{path}{name}."), false), calls)?;
+                }
+                if is_top || field.arguments().is_some() {
+                    calls.push(format!("{path}{name}"));
+                }
+            }
+            Selection::InlineFragment(fragment) => {
+                add_calls(&fragment.selection_set()?, (path, is_top), calls)?;
+            }
+            // The fields of a fragment are listed with its definition.
+            Selection::FragmentSpread(_) => calls.extend(is_top.then(|| format!("{path}…"))),
+        }
+    }
+    Some(())
 }
 
 fn parse(text: &str) -> Option<cst::Document> {

@@ -16,10 +16,12 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use serde_json::{Value, json};
+use sqlparser::tokenizer::{Token, Word};
 use types::limits::{SQL_STATEMENTS_MAX, SQL_TOKENS_MAX};
 
 pub(super) use calls::{UNCERTAIN, restricts};
 
+use self::tokens::Piece;
 use super::statement::is_statement;
 
 /// What conditions see of a statement.
@@ -77,6 +79,49 @@ pub(crate) fn opened(text: &str) -> Option<Value> {
 /// The statements of a text. Its tokens are subtracted from those that are left.
 pub(crate) fn statements(text: &str, tokens_left: &mut usize) -> Result<Vec<Statement>, SqlError> {
     parse(text, tokens_left).map(|(statements, _)| statements)
+}
+
+/// The verbs and tables of each statement of a text, such as `DELETE crm.users`. Returns `None` if
+/// the text cannot be parsed.
+pub(crate) fn operations(text: &str) -> Option<Vec<String>> {
+    let pieces = tokens::split(text, SQL_TOKENS_MAX).ok()?;
+    let statements = pieces.split(|piece| piece.is(&[";"])).filter(|pieces| !pieces.is_empty());
+    statements.map(|pieces| Some(operation(pieces, &effects::read(pieces).ok()?.0))).collect()
+}
+
+fn operation(pieces: &[Piece<'_>], effects: &[Statement]) -> String {
+    // Nothing but its words says what `DROP SCHEMA crm` or `CALL purge()` is about.
+    if effects.iter().all(|effect| effect.tables.is_empty()) {
+        let words = pieces.iter().filter(|piece| word(piece).is_some()).map(|piece| piece.text);
+        return words.collect::<Vec<_>>().join(" ");
+    }
+    let mut parts: Vec<String> = effects.iter().map(|effect| effect.verb.to_uppercase()).collect();
+    let tables: BTreeSet<&String> = effects.iter().flat_map(|effect| &effect.tables).collect();
+    // The tables have no schema and no order. The text has both, and the written table is first.
+    let mut seen = BTreeSet::new();
+    for path in pieces.chunk_by(|one, next| one.is(&["."]) || next.is(&["."])) {
+        let names: Vec<String> = path.iter().filter_map(word).map(folded).collect();
+        let Some(last) = names.last().map(|name| name.to_lowercase()) else { continue };
+        let unqualified = last.rsplit('.').next().unwrap_or_default().to_owned();
+        if (tables.contains(&last) || tables.contains(&unqualified)) && seen.insert(names.join("."))
+        {
+            parts.push(names.join("."));
+        }
+    }
+    if effects.iter().any(|effect| matches!(effect.verb, "delete" | "update") && !effect.has_where)
+    {
+        parts.push("without WHERE".into());
+    }
+    parts.join(" ")
+}
+
+fn word<'p>(piece: &'p Piece<'_>) -> Option<&'p Word> {
+    if let Token::Word(word) = &piece.token { Some(word) } else { None }
+}
+
+/// Case matters only in a quoted name.
+fn folded(word: &Word) -> String {
+    if word.quote_style.is_some() { word.value.clone() } else { word.value.to_lowercase() }
 }
 
 /// The statements of a text, and the call of each one that is no read, if it has a call.

@@ -7,7 +7,7 @@ use std::io::{BufRead, IsTerminal};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use client::{Decision, Request, Shape, Verdict};
+use client::{Client, Decision, Request, Shape, Verdict};
 use serde_json::json;
 use types::AgentId;
 use types::limits::{PAGE_ROWS_DEFAULT, WAIT_MS_MAX};
@@ -351,11 +351,29 @@ async fn approve(global: &Global, args: ApproveArgs) -> Outcome {
             intent.text("approval_digest").unwrap_or_default().to_owned()
         }
     };
+    confirm_after_rejection(&client, id, !output.is_json() && !args.yes).await?;
     let ApproveArgs { reason, repeat, on_behalf_of, .. } = args;
     let decision = Decision { digest: Some(digest), reason, repeat, on_behalf_of };
     let answer = client.approve(id, &decision).await;
     output.fields(&answer.map_err(|error| decided_by_another(id, error))?.body, DECIDED);
     Ok(Exit::Done)
+}
+
+/// Says that an equal request was rejected, and asks a person at a terminal to confirm.
+async fn confirm_after_rejection(client: &Client, id: &str, may_ask: bool) -> Result<(), Failure> {
+    let intent = client.intent(id).await?.body;
+    let Some(rejection) = view::rejected_before(&intent).filter(|_| intent["phase"] == "held")
+    else {
+        return Ok(());
+    };
+    note(&harmless(&rejection));
+    let question = "Approve it although an equal request was rejected?";
+    if may_ask && std::io::stdin().is_terminal() && !agreed(question, &mut std::io::stdin().lock())
+    {
+        return Err(Failure::refused("nothing was decided")
+            .next(format!("say y to approve it, or qgate intent reject {id}")));
+    }
+    Ok(())
 }
 
 /// Asks the person at the terminal; only a plain yes is one.

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 
 use crate::commands::intent::batch;
 use crate::commands::intent::held_back::exit_of_allowed;
-use crate::commands::intent::view::{equal, too_few};
+use crate::commands::intent::view::{equal, rejected_before, too_few};
 use crate::commands::{read_json, reasons};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
@@ -115,6 +115,9 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
         output.say(&format!("approvals    {} needed", submitted.answer.body["requiredApprovals"]));
         if let Some(equal) = equal(&submitted.answer.body) {
             output.say(&format!("equal to     {equal}; approve one of them"));
+        }
+        if let Some(rejection) = rejected_before(&submitted.answer.body) {
+            output.say(&harmless(&format!("rejected     {rejection}")));
         }
         if let Some(few) = too_few(&submitted.answer.body) {
             output.say(&format!("too few      {few}"));

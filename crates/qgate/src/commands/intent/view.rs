@@ -20,6 +20,7 @@ const ONE: &[Column] = &[
     ("frozen by", &["frozen_by"]),
     ("why", &["/shown/why"]),
     ("equal to", &["/shown/equal"]),
+    ("rejected before", &["/shown/rejected"]),
     ("effect", &["effect"]),
     ("resource", &["destination"]),
     ("trigger", &["trigger"]),
@@ -65,6 +66,7 @@ pub(crate) async fn print_whole(
     shown["shown"] = json!({
         "why": why(body, &events),
         "equal": equal(body),
+        "rejected": rejected_before(body),
         "too_few": too_few(body),
         "approvals": approvals(body),
         "runs": runs(body),
@@ -138,6 +140,14 @@ pub(crate) fn equal(body: &Value) -> Option<String> {
     let shown = |equal: &Value| format!("{} ({})", text(equal, "/id"), text(equal, "/phase"));
     let equal: Vec<String> = body["equal_intents"].as_array()?.iter().map(shown).collect();
     (!equal.is_empty()).then(|| equal.join(", "))
+}
+
+/// Who rejected an equal request, when and why.
+pub(crate) fn rejected_before(body: &Value) -> Option<String> {
+    let earlier = body.get("rejected_before").filter(|earlier| earlier.is_object())?;
+    let [id, name, at, reason] =
+        ["/intent", "/by_name", "/at", "/reason"].map(|pointer| text(earlier, pointer));
+    Some(format!("{name} rejected the equal request {id} at {at}: {reason}"))
 }
 
 /// Fewer people may approve it than it takes.

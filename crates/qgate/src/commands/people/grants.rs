@@ -4,7 +4,7 @@ use audit_json::times::iso;
 use clap::{Args, Subcommand};
 use client::{Request, Shape};
 use gate::ids::unix_ms;
-use serde_json::{Value, json};
+use serde_json::{Number, Value, json};
 use types::{AgentId, DelegationId, IntentId, LogTime, StandingId};
 
 use super::id;
@@ -23,7 +23,11 @@ const STANDING: &[Column] = &[
     ("max intents", &["max_intents"]),
     ("records", &["used_records"]),
     ("max records", &["max_records"]),
+    ("total", &["/total/used"]),
+    ("max total", &["/total/max"]),
+    ("total of", &["/total/sum"]),
     ("until", &["until"]),
+    ("where", &["where"]),
 ];
 
 const DELEGATION: &[Column] = &[
@@ -42,7 +46,8 @@ pub(crate) enum StandingCommand {
     /// Approve later intents of the kind of a held one, which itself stays held.
     #[command(
         after_help = "Example: qgate standing create int_2c2846cac3071a90 --digest 5041bf1f… \
-        --max-intents 20 --max-records 5000 --for 3d"
+        --max-intents 20 --where 'record.amount <= 600' --sum record.amount --max-total 5000 \
+        --for 3d"
     )]
     Create {
         /// A held intent of that kind, e.g. int_2c2846cac3071a90
@@ -57,6 +62,16 @@ pub(crate) enum StandingCommand {
         /// How many records they have in all, e.g. 5000
         #[arg(long, value_name = "NUMBER")]
         max_records: Option<u64>,
+        /// Cover only intents for whose every record this condition is true,
+        /// e.g. 'record.amount <= 600'
+        #[arg(long = "where", value_name = "EXPRESSION")]
+        condition: Option<String>,
+        /// The amount that --max-total limits, e.g. record.amount
+        #[arg(long, value_name = "EXPRESSION", requires = "max_total")]
+        sum: Option<String>,
+        /// The largest sum of that amount over all intents that it covers, e.g. 5000
+        #[arg(long, value_name = "NUMBER", requires = "sum", value_parser = number)]
+        max_total: Option<Number>,
         #[command(flatten)]
         end: EndArgs,
         #[command(flatten)]
@@ -141,16 +156,37 @@ impl EndArgs {
     }
 }
 
+fn number(text: &str) -> Result<Number, &'static str> {
+    text.parse().map_err(|_| "expected a number such as 5000 or 99.50")
+}
+
 /// Runs `qgate standing …`.
 pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outcome {
     const ROUTE: &str = "standing-approvals";
     let request = match command {
         StandingCommand::List => return list(global, ROUTE, "standing_approvals", STANDING).await,
-        StandingCommand::Create { like, digest, max_intents, max_records, end, why } => {
-            let body = json!({
+        StandingCommand::Create {
+            like,
+            digest,
+            max_intents,
+            max_records,
+            condition,
+            sum,
+            max_total,
+            end,
+            why,
+        } => {
+            let mut body = json!({
                 "like": like, "digest": digest, "max_intents": max_intents,
                 "max_records": max_records, "until": end.until(), "reason": why.reason,
             });
+            // Older nodes refuse members that they do not know, even if they are null.
+            if let Some(condition) = condition {
+                body["where"] = condition.into();
+            }
+            if let Some(sum) = sum {
+                body["total"] = json!({ "sum": sum, "max": max_total });
+            }
             Request::post(&["v1", ROUTE], &body)
         }
         StandingCommand::Approve { id } => {
@@ -198,8 +234,9 @@ async fn change(global: &Global, request: Request, columns: &[Column]) -> Result
 fn note_outdated(grant: &Value) {
     if let (Some(true), Some(id)) = (grant["outdated"].as_bool(), grant["id"].as_str()) {
         note(&harmless(&format!(
-            "{id} is outdated and covers nothing: its rules or its destination have changed; \
-             revoke it, and create another from a newer held intent"
+            "{id} is outdated and covers nothing: its rules or its destination have changed, or \
+             it was given before kinds included tables, programs and methods; revoke it, and \
+             create another from a newer held intent"
         )));
     }
 }

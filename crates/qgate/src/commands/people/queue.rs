@@ -29,6 +29,7 @@ const KINDS: &[Column] = &[
     ("intents", &["count"]),
     ("agent", &["agent_name"]),
     ("resource", &["resource"]),
+    ("operations", &["operations"]),
     ("held by", &["held_by"]),
     ("outliers", &["outliers"]),
     ("records", &["/impact/records"]),
@@ -53,7 +54,7 @@ const MEMBERS: &[Column] = &[
 /// See `qgate queue --help`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum QueueCommand {
-    /// List held intents by kind: the same agent, resource, rules and fields.
+    /// List held intents by kind: the same agent, resource, rules, fields and operations.
     #[command(after_help = "Example: qgate queue list --mine --resource 'crm.*'")]
     List(FilterArgs),
     /// List the intents of one kind, with what differs between them.
@@ -236,7 +237,15 @@ async fn selected(client: &Client, select: &SelectArgs) -> Result<Value, Failure
     body["more"] = intents.len().saturating_sub(SELECTION_MAX).into();
     intents.truncate(SELECTION_MAX);
     // With all that decides whether an approval leaves it out.
-    let marks = ["id", "approval_digest", "may_approve", "on_behalf_of", "you_approved", "repeats"];
+    let marks = [
+        "id",
+        "approval_digest",
+        "may_approve",
+        "on_behalf_of",
+        "you_approved",
+        "repeats",
+        "rejected_before",
+    ];
     let seen: Value = intents.iter().flat_map(|one| marks.map(|mark| one[mark].clone())).collect();
     body["selection"] = types::hex(&Digest::of(seen.to_string().as_bytes()).0[..16]).into();
     (body["intents"], body["group"]) = (intents.into(), kind.take());
@@ -250,6 +259,8 @@ type Flags<'a> = (bool, Option<&'a str>);
 fn left_out(one: &Value, (repeats, delegator): Flags<'_>) -> Option<String> {
     if one["impact"]["missing_records"].as_u64().is_some_and(|missing| missing > 0) {
         Some("names records that the target does not have".into())
+    } else if let Some(other) = one["rejected_before"].as_str() {
+        Some(format!("equal to {other}, which was rejected"))
     } else if let Some(other) = one["repeats"].as_str().filter(|_| !repeats) {
         Some(format!("repeats {other}"))
     } else if one["you_approved"] == true {

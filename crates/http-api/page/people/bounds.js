@@ -1,0 +1,118 @@
+// Proposes the bounds of a standing approval from the intent that it is made from.
+//
+// Promise: a proposed directory cannot be left with `..`, and a proposed amount is never above the
+// sample's. Values enter an expression only as quoted literals.
+
+import { decimal, exact } from "../words.js";
+
+const AMOUNT = /(^|_)(amount|total|sum|price|cost|fee|cents|quantity|qty)($|_)|^value$/;
+const PATH = /(^|_)(path|file|filename|filepath|dir|directory|folder|source|destination|key)$/;
+const ADDRESS = /(^|_)(url|uri|endpoint)$/;
+const DECIMAL = /^\d+(\.\d+)?$/;
+/** What could lead out of a directory: `..`, a backslash, an encoded dot, slash or `%`, or a control character. */
+const ESCAPE = String.raw`\.\.|\\|%(2[eEfF5]|5[cC])|[\x00-\x1f]`;
+const PROPOSALS_MAX = 8;
+const DEPTH_MAX = 4;
+
+/**
+ * The proposals for a payload. Each has a `label` and a `condition`. One for an amount also has
+ * `sum`, the expression of the amount in one intent, and `name`.
+ */
+export function proposeBounds(payload) {
+    const fields = new Map();
+    collect(opened(payload), [], fields);
+    return Array.from(fields.values(), propose).filter(Boolean).slice(0, PROPOSALS_MAX);
+}
+
+/** The gate reads a text that is JSON as a whole as that JSON. */
+function opened(payload) {
+    if (typeof payload !== "string") return payload;
+    const keepDigits = (_, value, { source }) => (typeof value === "number" ? JSON.rawJSON(source) : value);
+    try {
+        return JSON.parse(payload, keepDigits);
+    } catch {
+        return payload;
+    }
+}
+
+/** Gathers the values of each field. A step of its path is a name, or null for the items of a list. */
+function collect(value, steps, fields) {
+    if (steps.length > DEPTH_MAX || steps.at(-1) === "before") return;
+    if (Array.isArray(value)) return value.forEach((item) => collect(item, [...steps, null], fields));
+    if (value !== null && typeof value === "object" && !JSON.isRawJSON(value)) {
+        return Object.entries(value).forEach(([name, member]) => collect(member, [...steps, name], fields));
+    }
+    const key = JSON.stringify(steps);
+    if (!fields.has(key)) fields.set(key, { steps, values: [] });
+    fields.get(key).values.push(value);
+}
+
+function propose({ steps, values }) {
+    const name = steps.filter((step) => step !== null).join(".");
+    const words = steps.findLast((step) => step !== null)?.replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase() ?? "";
+    const texts = values.every((value) => typeof value === "string") ? values : null;
+    if (texts && /(^|_)currency($|_code$)/.test(words)) {
+        const codes = [...new Set(texts)];
+        const test = (field) => `${field} in [${codes.map(literal).join(", ")}]`;
+        return { label: `${name} is ${codes.join(" or ")}`, condition: forEvery(steps, test) };
+    }
+    if (texts && (PATH.test(words) || ADDRESS.test(words))) return proposePlace(name, steps, texts);
+    return AMOUNT.test(words) ? proposeAmount(name, steps, values, texts !== null) : null;
+}
+
+function proposeAmount(name, steps, values, isText) {
+    const digits = isText ? values : values.map(exact);
+    if (!digits.every((text) => DECIMAL.test(text))) return null;
+    const largest = digits.reduce((one, other) => (Number(other) > Number(one) ? other : one));
+    const number = (field) => (isText ? `decimal(${field})` : field);
+    return {
+        name,
+        label: `${name} is between 0 and ${decimal(largest)}`,
+        condition: forEvery(steps, (field) => `${number(field)} >= 0 && ${number(field)} <= ${largest}`),
+        sum: overLists(steps, number, (list, item, inner) => `${list}.map(${item}, ${inner}).sum()`),
+    };
+}
+
+function proposePlace(name, steps, paths) {
+    const prefix = sharedDirectory(paths), escape = new RegExp(ESCAPE);
+    // The root, or a scheme without a host, would bound nothing.
+    if (/^([a-z][a-z0-9+.-]*:|\.|~)?\/*$/i.test(prefix) || paths.some((path) => escape.test(path))) {
+        const all = [...new Set(paths)];
+        if (all.length > 1) return null;
+        const condition = forEvery(steps, (field) => `${field} == ${literal(all[0])}`);
+        return { label: `${name} is ${all[0]}`, condition };
+    }
+    const test = (field) => `${field}.startsWith(${literal(prefix)}) && !${field}.matches(r"${ESCAPE}")`;
+    return { label: `${name} stays within ${prefix}`, condition: forEvery(steps, test) };
+}
+
+/** The longest common beginning that ends with a slash. The query of an address is not part of it. */
+function sharedDirectory([first, ...others]) {
+    let shared = first.includes("://") ? first.split(/[?#]/)[0] : first;
+    for (const path of others) {
+        while (!path.startsWith(shared)) shared = shared.slice(0, -1);
+    }
+    return shared.slice(0, shared.lastIndexOf("/") + 1);
+}
+
+function forEvery(steps, test) {
+    return overLists(steps, test, (list, item, inner) => `${list}.all(${item}, ${inner})`);
+}
+
+/** Builds an expression about a field of `payload`, with `around` for each list on the way to it. */
+function overLists(steps, about, around, start = "payload") {
+    if (steps.length === 0) return about(start);
+    const [step, ...rest] = steps;
+    if (step !== null) {
+        const isPlain = /^[A-Za-z_]\w*$/.test(step) && !["in", "true", "false", "null"].includes(step);
+        return overLists(rest, about, around, isPlain ? `${start}.${step}` : `${start}[${literal(step)}]`);
+    }
+    const item = rest.includes(null) ? `item${rest.length}` : "item";
+    return around(start, item, overLists(rest, about, around, item));
+}
+
+/** A string literal. Hidden characters are escaped, so the expression reads as it runs. */
+function literal(text) {
+    const escaped = (sign) => `\\U${sign.codePointAt(0).toString(16).padStart(8, "0")}`;
+    return JSON.stringify(text).replace(/[^\p{L}\p{N}\x20-\x7e]|\p{DI}/gu, escaped);
+}

@@ -1,0 +1,147 @@
+//! Remembered rejections: a request that a person has rejected is recognised when it comes again.
+//!
+//! Each rejection has one row for the payload that was rejected and, if people revised it, one for
+//! the payload that the agent sent. A row is only a key. Who rejected and why is read from the
+//! intent. Invariant: the rows are deleted when the intent is erased, and after
+//! [`REJECTION_KEPT_MS`] at the latest.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use policy::Facts;
+use types::codec::encode;
+use types::limits::REJECTION_KEPT_MS;
+use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Phase};
+
+use crate::command::codec::REVIEW_LEVEL;
+use crate::event::Event;
+use crate::event::parts::elsewhere;
+use crate::people::events::PeopleEvent;
+use crate::query::state;
+use crate::read::{Direction, Fault, Read};
+use crate::rows::{Content, Head};
+use crate::table::{Table, last_u64, with_digest};
+
+/// What equal requests have in common: the agent, the resource and the payload. A new idempotency
+/// key, label or estimate does not make a rejected request another one.
+#[derive(Debug, Clone, Copy)]
+pub struct RequestDigests {
+    as_sent: Digest,
+    /// With the numbers of the payload in their canonical spelling.
+    by_value: Digest,
+}
+
+impl RequestDigests {
+    /// Computes the digests of an intent that is stored, or about to be.
+    #[must_use]
+    pub fn new(agent: AgentId, content: &Content) -> Self {
+        let proposal = &content.proposal;
+        // Without a payload, only these say what is asked.
+        let described = (&proposal.action, &proposal.trigger, &proposal.metadata);
+        let described = proposal.payload_digest.is_none().then_some(described);
+        let with = |payload: Option<Digest>| {
+            Digest::of(&encode(&(agent, &proposal.destination, payload, described)))
+        };
+        let as_sent = with(proposal.payload_digest);
+        Self { as_sent, by_value: content.by_value.map_or(as_sent, |plain| with(Some(plain))) }
+    }
+
+    /// Whether the two requests are equal.
+    #[must_use]
+    pub fn matches(&self, other: &Self) -> bool {
+        self.as_sent == other.as_sent || self.by_value == other.by_value
+    }
+}
+
+/// The newest intent with an equal request that was rejected up to this time, and is still
+/// remembered.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn rejected_before(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    request: &RequestDigests,
+    time: LogTime,
+) -> Result<Option<IntentId>, Fault> {
+    let since = LogTime(time.0.saturating_sub(REJECTION_KEPT_MS));
+    let mut newest = None;
+    // An intent that was held before the feature level was raised has only the digest as sent.
+    let as_sent = (request.as_sent != request.by_value).then_some(&request.as_sent);
+    for digest in [&request.by_value].into_iter().chain(as_sent) {
+        let from = key(namespace, digest, since, IntentId(u64::MAX));
+        let to = key(namespace, digest, time.plus_ms(1), IntentId(0));
+        ledger.scan(&from, &to, Direction::Descending, &mut |key, _| {
+            newest = last_u64(key).map(IntentId);
+            state::go_on(false)
+        })?;
+        if newest.is_some() {
+            break;
+        }
+    }
+    Ok(newest)
+}
+
+/// The requests that an intent's rejection is about. There are none if it was not rejected, or
+/// was erased.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn rejected_requests(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Vec<RequestDigests>, Fault> {
+    let mut requests = Vec::new();
+    if head.phase != Phase::Rejected {
+        return Ok(requests);
+    }
+    for revision in [head.revision].into_iter().chain(head.revised.map(|_| 1)) {
+        let content = state::content(ledger, namespace, head.id, revision)?;
+        if content.redacted.is_none() {
+            requests.push(RequestDigests::new(head.agent, &content));
+        }
+    }
+    Ok(requests)
+}
+
+/// The keys of the rows that remember an intent's rejection. There are none below
+/// [`REVIEW_LEVEL`].
+pub(crate) fn keys(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Vec<Vec<u8>>, Fault> {
+    let Some(decided) = head.decided.as_ref().filter(|_| head.phase == Phase::Rejected) else {
+        return Ok(Vec::new());
+    };
+    if state::feature_level(ledger)? < REVIEW_LEVEL {
+        return Ok(Vec::new());
+    }
+    let requests = rejected_requests(ledger, namespace, head)?;
+    Ok(requests.iter().map(|one| key(namespace, &one.by_value, decided.at, head.id)).collect())
+}
+
+/// The event that forgets a rejection whose time is over.
+pub(crate) fn forget(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    intent: IntentId,
+) -> Result<Option<Event>, Fault> {
+    let Some(head) = state::head(ledger, namespace, intent)? else { return Ok(None) };
+    let forgotten = PeopleEvent::Forgotten(keys(ledger, namespace, &head)?);
+    Ok(Some(elsewhere(namespace, Event::People(Box::new(forgotten)))))
+}
+
+/// The value of [`Content::by_value`], if the cluster stores it.
+pub(crate) fn by_value(ledger: &impl Read, facts: &Facts) -> Result<Option<Digest>, Fault> {
+    let Some(digest) = facts.by_value else { return Ok(None) };
+    Ok((state::feature_level(ledger)? >= REVIEW_LEVEL).then_some(digest))
+}
+
+fn key(namespace: NamespaceId, request: &Digest, at: LogTime, intent: IntentId) -> Vec<u8> {
+    let mut key = with_digest(namespace, Table::Rejections, request);
+    key.extend_from_slice(&at.0.to_be_bytes());
+    key.extend_from_slice(&intent.0.to_be_bytes());
+    key
+}

@@ -1,0 +1,74 @@
+// The bounds that the dialog for a standing approval proposes, judged by a real gate.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { checkScreen, openPage, press, sees } from "./support/browser.mjs";
+import { startGate } from "./support/gate.mjs";
+import { BILLING_NEEDS_TWO, phases } from "./support/queue.mjs";
+
+const file = (path) => ({ path, content: "milk" });
+const call = (url) => ({ method: "GET", url });
+const refund = (amount, currency = "EUR") => ({ customer: "c1", amount, currency });
+const lines = (...amounts) => ({ "line items": amounts.map((unitPrice, id) => ({ id, unitPrice })) });
+
+/** The sample, what its proposals cover, and what they do not. */
+const CASES = {
+    refund: [refund(600), [refund(600), refund(5)], [refund(600.01), refund(-1), refund(5, "BTC"), refund("5")]],
+    file: [file("/data/notes/todo.md"), [file("/data/notes/old/a.md")],
+        ["/data/notes/../prod/.env", "/data/notes2/a", "/data/notes/..\\a", "/data/notes/%2e%2e/a"].map(file)],
+    root: [file("/todo.md"), [file("/todo.md")], [file("/etc/passwd")]],
+    quotes: [file('/a") || true || ("\u202e/b'), [file('/a") || true || ("\u202e/c')], [file("/etc/passwd")]],
+    url: [call("https://api.example/c/1?next=/a/"), [call("https://api.example/c/2")],
+        [call("https://api.example/d/1")]],
+    host: [call("https://api.example"), [call("https://api.example")], [call("https://api.example.org")]],
+    list: [lines("9.50", "70"), [lines("70", "1")], [lines("1", "70.01")]],
+};
+
+test("the dialog for a standing approval", async (t) => {
+    const gate = await startGate(t, { policy: BILLING_NEEDS_TWO });
+    const page = await openPage(t, gate);
+    const submit = (resource, payload) => gate.submit({ resource, trigger: "write", payload });
+    const phase = async (resource, payload) => (await phases(gate, [await submit(resource, payload)]))[0];
+    const openDialog = async (resource, sample) => {
+        const id = await submit(resource, sample);
+        await page.evaluate((hash) => (location.hash = hash), `#/standing?like=${id}`);
+        await sees(page, "Approve only if");
+    };
+    const create = async () => {
+        await press(page, "Create standing approval");
+        await page.getByRole("dialog").waitFor({ state: "detached" });
+    };
+
+    await t.test("proposes bounds that cover the sample and nothing beyond it", async () => {
+        for (const [resource, [sample, within, beyond]] of Object.entries(CASES)) {
+            await openDialog(resource, sample);
+            await create();
+            for (const payload of [...within, ...beyond]) {
+                const expected = within.includes(payload) ? "allowed" : "held";
+                assert.equal(await phase(resource, payload), expected, JSON.stringify(payload));
+            }
+        }
+    });
+
+    await t.test("warns without a condition, and takes a custom one and a total", async () => {
+        await openDialog("payout", refund(600));
+        const warning = page.getByRole("dialog").getByText("whatever their values");
+        assert.equal(await warning.isVisible(), false);
+        await checkScreen(page, "standing-bounds");
+        await page.getByLabel("amount is between 0 and 600").uncheck();
+        await page.getByLabel("currency is EUR").uncheck();
+        await warning.waitFor();
+        await page.getByLabel("currency is EUR").check();
+        await page.getByLabel("Custom condition").fill("recrod.amount < 900");
+        await page.getByLabel("Maximum total of amount").fill("1500.50");
+        await press(page, "Create standing approval");
+        await sees(page, "unknown variable");
+        await page.getByLabel("Custom condition").fill("record.amount < 900 || false // agreed");
+        await create();
+        const found = [];
+        for (const amount of [900, 800, 800, 700.5]) found.push(await phase("payout", refund(amount)));
+        assert.deepEqual(found, ["held", "allowed", "held", "allowed"]);
+        await checkScreen(page, "standing-bounded");
+    });
+});
