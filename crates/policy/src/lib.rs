@@ -51,6 +51,8 @@ mod engine;
 #[cfg(feature = "parse")]
 mod expressions;
 #[cfg(feature = "parse")]
+mod highlight;
+#[cfg(feature = "parse")]
 pub mod json;
 #[cfg(feature = "parse")]
 pub mod listing;

@@ -6,7 +6,8 @@
 use serde_json::{Map, Value};
 use types::Proposal;
 
-use super::{Audience, PayloadView, marks};
+use super::{Audience, PayloadView};
+use crate::highlight;
 use crate::reading::names::Name;
 use crate::reading::statements::{graphql, sql, statement};
 
@@ -96,9 +97,9 @@ impl<'v> Layout<'v> {
     pub(super) fn view(&self, audience: Audience) -> PayloadView {
         let text = self.parts.first().and_then(|part| part.value.as_str());
         let marks = match (self.kind, text.filter(|_| audience == Audience::Detail)) {
-            (Kind::Sql, Some(text)) => marks::marked(text, sql::marks::paint),
-            (Kind::Shell, Some(text)) => marks::marked(text, crate::shell::marks::paint),
-            (Kind::Graphql, Some(text)) => marks::marked(text, graphql::paint),
+            (Kind::Sql, Some(text)) => highlight::marked(text, sql::marks::paint),
+            (Kind::Shell, Some(text)) => highlight::marked(text, crate::shell::marks::paint),
+            (Kind::Graphql, Some(text)) => highlight::marked(text, graphql::paint),
             _ => Vec::new(),
         };
         let parts = self.parts.iter().map(|part| (part.role, part.pointer())).collect();

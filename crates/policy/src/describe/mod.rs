@@ -7,7 +7,6 @@
 
 mod fields;
 mod layout;
-pub(crate) mod marks;
 pub(crate) mod template;
 mod titles;
 
@@ -23,9 +22,9 @@ use types::{PayloadKind, Proposal, Reason, RuleSource, glob};
 pub use self::fields::KeyField;
 use self::fields::{Picker, count_values};
 use self::layout::Layout;
-pub use self::marks::{Mark, MarkKind};
 use crate::coverage::narrowness;
 use crate::declared::Presentation;
+pub use crate::highlight::{Mark, MarkKind};
 use crate::json;
 use crate::set::{GateRules, PolicySet};
 use crate::text::path::lookup;

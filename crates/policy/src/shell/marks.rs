@@ -6,8 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::{Command, quoting};
-use crate::describe::MarkKind;
-use crate::describe::marks::{Canvas, words};
+use crate::highlight::{Canvas, MarkKind, words};
 use crate::reading::shell::INERT;
 use crate::reading::statements::sql;
 use crate::reading::statements::statement::is_statement;

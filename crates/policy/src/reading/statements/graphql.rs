@@ -9,8 +9,7 @@ use apollo_parser::{Lexer, Parser, TokenKind, cst};
 use serde_json::{Map, Value, json};
 use types::limits::GRAPHQL_TOKENS_MAX;
 
-use crate::describe::MarkKind;
-use crate::describe::marks::Canvas;
+use crate::highlight::{Canvas, MarkKind};
 use crate::reading::names::{Name, QUERIES};
 
 const DEPTH_MAX: usize = 64;

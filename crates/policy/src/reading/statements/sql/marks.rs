@@ -8,8 +8,7 @@ use types::limits::SQL_TOKENS_MAX;
 
 use super::tokens::{self, Piece};
 use super::words::{self, has};
-use crate::describe::MarkKind;
-use crate::describe::marks::{self, Canvas};
+use crate::highlight::{self, Canvas, MarkKind};
 
 /// Words that delete or overwrite data, or that change who may do so.
 const DESTRUCTIVE: &[&str] =
@@ -33,7 +32,7 @@ pub(crate) fn is_destructive(word: &str) -> bool {
 
 pub(crate) fn paint(text: &str, canvas: &mut Canvas) {
     let Ok(pieces) = tokens::split(text, SQL_TOKENS_MAX) else {
-        for (bytes, _) in marks::words(text, "_").filter(|(_, word)| is_destructive(word)) {
+        for (bytes, _) in highlight::words(text, "_").filter(|(_, word)| is_destructive(word)) {
             canvas.paint(bytes, MarkKind::Destructive);
         }
         return;

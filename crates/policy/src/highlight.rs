@@ -77,7 +77,7 @@ pub(crate) fn words<'t>(
 }
 
 /// The marks that `paint` gives a text. If there are too many, the destructive ones are kept first.
-pub(super) fn marked(text: &str, paint: fn(&str, &mut Canvas)) -> Vec<Mark> {
+pub(crate) fn marked(text: &str, paint: fn(&str, &mut Canvas)) -> Vec<Mark> {
     let mut canvas = Canvas(vec![None; text.len()]);
     paint(text, &mut canvas);
     let (mut marks, mut start) = (Vec::<Mark>::new(), 0);

@@ -262,7 +262,8 @@ proptest! {
     #[test]
     fn every_value_is_shown_or_counted(value in payloads()) {
         let payload = json!({ "arguments": value });
-        let shown = |payload: &Value| described_in(&PolicySet::empty(), "pay", payload, Audience::Message);
+        let set = PolicySet::empty();
+        let shown = |payload: &Value| described_in(&set, "pay", payload, Audience::Message);
         let found = shown(&payload);
         let is_hidden = |pointer: &&String| {
             let mut other = payload.clone();
