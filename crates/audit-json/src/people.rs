@@ -1,6 +1,6 @@
 //! The fields of leaves about groups, standing approvals, delegations and sessions.
 
-use ledger::LeafPeople;
+use ledger::{LeafAccess, LeafPeople};
 use serde_json::{Value, json};
 
 use crate::times::iso;
@@ -11,7 +11,11 @@ pub fn of_people(leaf: &LeafPeople) -> Value {
     match leaf {
         LeafPeople::GroupSet(row) => {
             let members: Vec<String> = row.members.iter().map(ToString::to_string).collect();
-            json!({ "group": row.name, "members": members, "claims": row.claims })
+            let mut shown = json!({ "group": row.name, "members": members, "claims": row.claims });
+            if let Some(seconds) = row.claims_max_age_seconds {
+                shown["claims_max_age_seconds"] = seconds.into();
+            }
+            shown
         }
         LeafPeople::GroupRemoved(name) => json!({ "group": name }),
         LeafPeople::StandingCreated { id, like, limits, required, .. } => json!({
@@ -43,6 +47,19 @@ pub fn of_people(leaf: &LeafPeople) -> Value {
             "key_id": key.to_string(), "expires_at": expires_at.map(iso), "role": role.name(),
             "groups": groups,
         }),
+        LeafPeople::Access(access) => of_access(access),
         LeafPeople::SignedOut(key) => json!({ "key_id": key.to_string() }),
+    }
+}
+
+fn of_access(leaf: &LeafAccess) -> Value {
+    match leaf {
+        LeafAccess::Refused { cause, limited_until, .. } => {
+            json!({ "cause": cause.name(), "limited_until": limited_until.map(iso) })
+        }
+        LeafAccess::LoggedOut(keys) => {
+            json!({ "key_ids": keys.iter().map(ToString::to_string).collect::<Value>() })
+        }
+        LeafAccess::Redacted(entries, _) => json!({ "sequences": entries }),
     }
 }

@@ -2,6 +2,7 @@
 
 use types::Stamp;
 
+use crate::access;
 use crate::admin::agents;
 use crate::admin::bootstrap;
 use crate::admin::cluster;
@@ -128,6 +129,7 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::ChangeDelegation(command) => delegations::change(ledger, stamp, envelope, command),
         Command::SignIn(command) => sessions::sign_in(ledger, stamp, envelope, command),
         Command::SignOut => sessions::sign_out(ledger, stamp, envelope),
+        Command::ChangeAccess(command) => access::change(ledger, stamp, envelope, command),
         Command::ChangeTokens(command) => tokens::change(ledger, stamp, command),
         Command::ReportSecrets(command) => waits::report(ledger, command),
         Command::RaiseFeatureLevel(level) => {

@@ -8,6 +8,7 @@
 
 extern crate alloc;
 
+mod access;
 mod admin;
 mod audit;
 mod command;
@@ -34,6 +35,7 @@ mod transition;
 mod write_hash;
 mod writes;
 
+pub use access::forms::{AccessEvent, ChangeAccess, LeafAccess, Logout, RefusalCause, RefusedSignIn};
 pub use admin::settings::Serving;
 pub use audit::LeafBody;
 pub use audit::leaf::{
@@ -100,7 +102,7 @@ pub use people::refusals::PeopleRefusal;
 pub use people::rejections::RequestDigests;
 pub use people::roster::{Ballot, Roster, Tally};
 pub use people::rows::{
-    DelegationRow, GroupRow, Identity, StandingBounds, StandingLimits, StandingRow, StandingTotal,
+    DelegationRow, GroupRow, Identity, StandingBounds, StandingLimits, StandingRow, StandingTotal, FormerNames, SuspendedBy,
 };
 pub use people::standing_use::STANDING_RULE;
 pub use policy::PolicySet;

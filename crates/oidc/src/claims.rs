@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use types::limits::{CLAIM_BYTES_MAX, CLAIM_GROUPS_MAX};
 use types::{Role, glob, name_fault};
 
-use crate::error::SignInError;
+use crate::error::{RefusedCaller, SignInError};
 use crate::settings::{EmailRule, RoleRule, Settings};
 
 /// The standard claim, and that of Microsoft Entra ID.
@@ -31,6 +31,8 @@ pub struct Principal {
     pub has_address: bool,
     /// When the provider said all this, in Unix seconds.
     pub issued_at: Option<u64>,
+    /// The provider's id for its own session (`sid`), which a logout token may name.
+    pub provider_session: Option<String>,
     /// The name of its namespace.
     pub namespace: String,
     /// Its role.
@@ -162,17 +164,24 @@ impl Claims {
             SignInError::Invalid("the token's `sub` is empty or longer than 255 bytes".into())
         })?;
         let name = self.name(mapping);
-        self.check_overage(mapping, &name)?;
+        let issued_at = self.0.get("iat").and_then(Value::as_u64);
+        let refusal = |why, has_no_role| {
+            let (subject, name) = (subject.clone(), name.clone());
+            let caller = RefusedCaller { subject, name, issued_at, has_no_role };
+            SignInError::Refused(why, Box::new(caller))
+        };
+        let unusable = |why| refusal(why, false);
+        self.check_overage(mapping, &name).map_err(unusable)?;
         let applies = |rule: &&RoleRule| {
             rule.when.iter().all(|(path, pattern)| self.matches(mapping, path, pattern))
         };
         let rule = mapping.roles.iter().find(applies);
-        let rule = rule.ok_or_else(|| self.unmapped(mapping, &name))?;
-        let claimed = self.claimed_owner(mapping, rule, &name)?;
+        let rule = rule.ok_or_else(|| refusal(self.unmapped(mapping, &name), true))?;
+        let claimed = self.claimed_owner(mapping, rule, &name).map_err(unusable)?;
         let has_address = claimed.is_some();
         let owner = claimed.or_else(|| rule.owner.clone());
         if owner.is_none() && rule.role.may_decide() && mapping.email != EmailRule::Optional {
-            return Err(SignInError::Refused(format!(
+            return Err(unusable(format!(
                 "the identity provider sent no verified e-mail address for {name}, and role {} \
                  needs one, so that nobody approves their own agent or counts twice. Have the \
                  provider verify it, or ask an operator to set the rule's `owner_claim` to a \
@@ -182,13 +191,15 @@ impl Claims {
                 rule.role
             )));
         }
-        let groups = mapping.groups_claim().map(|claim| self.groups(claim, &name)).transpose()?;
+        let groups = mapping.groups_claim().map(|claim| self.groups(claim, &name));
+        let groups = groups.transpose().map_err(unusable)?;
         Ok(Principal {
             subject,
             name: rule.name.clone().unwrap_or(name),
             owner,
             has_address,
-            issued_at: self.0.get("iat").and_then(Value::as_u64),
+            issued_at,
+            provider_session: self.text("sid").map(str::to_owned),
             namespace: rule.namespace.clone(),
             role: rule.role,
             groups: groups.unwrap_or_default(),
@@ -214,16 +225,16 @@ impl Claims {
         mapping: &Mapping,
         rule: &RoleRule,
         name: &str,
-    ) -> Result<Option<String>, SignInError> {
+    ) -> Result<Option<String>, String> {
         match (&mapping.subjects, &rule.owner_claim) {
             (Subjects::Workloads { .. }, _) => Ok(None),
             (Subjects::People { .. }, None) => Ok(self.email(mapping.email)),
             (Subjects::People { .. }, Some(path)) => match self.values(path).as_slice() {
                 [owner] if is_plain(owner) => Ok(Some(owner.to_ascii_lowercase())),
-                _ => Err(SignInError::Refused(format!(
+                _ => Err(format!(
                     "the claim `{path}` of {name} is missing or not one plain value, and the rule \
                      names it as `owner_claim`; ask the identity provider's administrator to set it"
-                ))),
+                )),
             },
         }
     }
@@ -258,21 +269,21 @@ impl Claims {
 
     /// Refuses claims that were sent as a reference (OpenID Connect Core, 5.6.2), as Microsoft
     /// Entra ID sends more than 200 groups: the caller would lose rights unnoticed.
-    fn check_overage(&self, mapping: &Mapping, name: &str) -> Result<(), SignInError> {
+    fn check_overage(&self, mapping: &Mapping, name: &str) -> Result<(), String> {
         let is_elsewhere = |claim: &str| {
             self.0.get("_claim_names").is_some_and(|names| names.get(claim).is_some())
                 || (claim == "groups" && self.has("hasgroups"))
         };
         match mapping.claims().find(|claim| !self.has(claim) && is_elsewhere(claim)) {
             None => Ok(()),
-            Some(claim) => Err(SignInError::Refused(format!(
+            Some(claim) => Err(format!(
                 "the identity provider left the claim `{claim}` of {name} out of the token \
                  (groups overage); have it send only the groups assigned to this application"
-            ))),
+            )),
         }
     }
 
-    fn unmapped(&self, mapping: &Mapping, name: &str) -> SignInError {
+    fn unmapped(&self, mapping: &Mapping, name: &str) -> String {
         let read = mapping.roles.iter().flat_map(|rule| rule.when.keys());
         let state = |path: &String| match find(&self.0, path) {
             _ if path == "email" && self.email(mapping.email).is_none() => {
@@ -287,21 +298,21 @@ impl Claims {
             None => format!("`{path}` is missing"),
         };
         let states: Vec<String> = read.collect::<BTreeSet<_>>().into_iter().map(state).collect();
-        SignInError::Refused(format!(
+        format!(
             "{name} has no role at this gate; ask the identity provider's administrator for access \
              (no rule of `{}.roles` matches: {})",
             mapping.section,
             states.join(", ")
-        ))
+        )
     }
 
-    fn groups(&self, claim: &str, name: &str) -> Result<Vec<String>, SignInError> {
+    fn groups(&self, claim: &str, name: &str) -> Result<Vec<String>, String> {
         let groups: BTreeSet<String> = self.values(claim).into_iter().collect();
         if groups.len() > CLAIM_GROUPS_MAX || groups.iter().any(|one| one.len() > CLAIM_BYTES_MAX) {
-            return Err(SignInError::Refused(format!(
+            return Err(format!(
                 "the claim `{claim}` of {name} has more than {CLAIM_GROUPS_MAX} values, or one of \
                  more than {CLAIM_BYTES_MAX} bytes; have the identity provider filter it"
-            )));
+            ));
         }
         Ok(groups.into_iter().filter(|group| !group.is_empty()).collect())
     }

@@ -16,7 +16,21 @@ pub enum SignInError {
     Invalid(String),
     /// The provider vouches for the caller, but the configuration does not admit it.
     #[error("{0}")]
-    Refused(String),
+    Refused(String, Box<RefusedCaller>),
+}
+
+/// Somebody whom the provider vouches for and the configuration does not admit.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RefusedCaller {
+    /// The provider's id for them.
+    pub subject: String,
+    /// The name in their claims.
+    pub name: String,
+    /// When the provider issued the token, in Unix seconds.
+    pub issued_at: Option<u64>,
+    /// The claims are complete, and no rule matches them. Any other refusal may be the provider's
+    /// fault, and does not show that the person has left.
+    pub has_no_role: bool,
 }
 
 /// A text from outside, short and on one line.

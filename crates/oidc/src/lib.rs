@@ -17,8 +17,9 @@ mod workloads;
 
 pub use claims::Principal;
 pub use code_flow::{Callback, PendingSignIn};
-pub use error::SignInError;
+pub use error::{RefusedCaller, SignInError};
 pub use issuer::{Issuer, Issuers};
 pub use provider::{Provider, SECRET_NAMESPACE};
 pub use settings::{ClientAuth, EmailRule, RoleRule, Settings};
+pub use tokens::LogoutToken;
 pub use workloads::WorkloadSettings;

@@ -1,7 +1,8 @@
-//! Verifies ID tokens (OpenID Connect Core, 3.1.3.7) and JWT access tokens (RFC 9068, 4).
+//! Verifies ID tokens (OpenID Connect Core, 3.1.3.7), JWT access tokens (RFC 9068, 4) and logout
+//! tokens (OpenID Connect Back-Channel Logout, 2.6).
 //!
 //! Invariant: a token is accepted only with an asymmetric signature by a key that the issuer
-//! publishes, and neither kind passes as the other unless `accept_id_tokens` says so. What can be
+//! publishes, and no kind passes as another one unless `accept_id_tokens` says so. What can be
 //! refused without a key is refused before any is fetched.
 
 use jsonwebtoken::errors::ErrorKind;
@@ -19,6 +20,20 @@ use crate::metadata::Metadata;
 /// How far the provider's clock may be ahead. Expiry has no leeway, since it ends a session.
 const LEEWAY_SECONDS: u64 = 60;
 const CLAIMS_OF_ID_TOKENS: [&str; 3] = ["nonce", "at_hash", "c_hash"];
+const LOGOUT_EVENT: &str = "http://schemas.openid.net/event/backchannel-logout";
+
+/// A verified logout token. It has a subject, a session, or both.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogoutToken {
+    /// Its `jti`.
+    pub id: String,
+    /// Its `sub`.
+    pub subject: Option<String>,
+    /// Its `sid`.
+    pub provider_session: Option<String>,
+    /// Its `exp`.
+    pub expires_at: LogTime,
+}
 
 /// What a token was issued as, as far as it shows.
 enum Kind {
@@ -47,8 +62,20 @@ impl Issuer {
     ) -> Result<(Principal, LogTime), SignInError> {
         let read = self.read(token).map_err(invalid_bearer)?;
         self.check_access_token(&read).map_err(invalid_bearer)?;
-        self.verify(&read, &self.audiences).await?.map_err(invalid_bearer)?;
+        self.verify(&read, &self.audiences, &["sub"]).await?.map_err(invalid_bearer)?;
         Ok((read.claims.principal(&self.mapping)?, read.expires_at))
+    }
+
+    /// Which sessions a logout token ends.
+    ///
+    /// # Errors
+    /// [`SignInError`].
+    pub async fn verify_logout_token(&self, token: &str) -> Result<LogoutToken, SignInError> {
+        let invalid = |why| SignInError::Invalid(format!("the logout token is not valid: {why}"));
+        let read = self.read(token).map_err(invalid)?;
+        let logout = read.as_logout().map_err(invalid)?;
+        self.verify(&read, self.client_id.as_slice(), &[]).await?.map_err(invalid)?;
+        Ok(logout)
     }
 
     /// The claims of the ID token of the sign-in with this nonce.
@@ -61,7 +88,7 @@ impl Issuer {
             |why| SignInError::Invalid(format!("the ID token is not valid: {why}; sign in again"));
         let read = self.read(token).map_err(invalid)?;
         self.check_id_token(&read, nonce).map_err(invalid)?;
-        self.verify(&read, self.client_id.as_slice()).await?.map_err(invalid)?;
+        self.verify(&read, self.client_id.as_slice(), &["sub"]).await?.map_err(invalid)?;
         Ok(read.claims)
     }
 
@@ -127,10 +154,11 @@ impl Issuer {
         &self,
         read: &Unverified<'_>,
         audiences: &[String],
+        also_required: &[&str],
     ) -> Result<Result<(), &'static str>, SignInError> {
         let arrived = Instant::now();
         let mut validation = Validation::new(read.header.alg);
-        validation.set_required_spec_claims(&["iss", "sub", "aud", "exp"]);
+        validation.set_required_spec_claims(&[&["iss", "aud", "exp"], also_required].concat());
         validation.set_issuer(&[self.id()]);
         validation.set_audience(audiences);
         (validation.leeway, validation.validate_nbf) = (LEEWAY_SECONDS, true);
@@ -144,6 +172,31 @@ impl Issuer {
 }
 
 impl Unverified<'_> {
+    fn as_logout(&self) -> Result<LogoutToken, &'static str> {
+        let claims = &self.claims;
+        // The specification only recommends the explicit type, and not every provider sets it.
+        if !matches!(self.media_type().as_str(), "logout+jwt" | "jwt") {
+            return Err("it is another kind of token");
+        }
+        let event = claims.0.get("events").and_then(|events| events.get(LOGOUT_EVENT));
+        if !event.is_some_and(Value::is_object) {
+            return Err("its `events` lacks the back-channel logout event");
+        }
+        if claims.has("nonce") {
+            return Err("it has a `nonce`");
+        }
+        if !claims.0.get("iat").is_some_and(Value::is_number) {
+            return Err("it has no `iat`");
+        }
+        let text = |name| claims.text(name).filter(|text| !text.is_empty()).map(str::to_owned);
+        let (subject, provider_session) = (text("sub"), text("sid"));
+        if subject.is_none() && provider_session.is_none() {
+            return Err("it has neither `sub` nor `sid`");
+        }
+        let id = text("jti").ok_or("it has no `jti`")?;
+        Ok(LogoutToken { id, subject, provider_session, expires_at: self.expires_at })
+    }
+
     /// Few providers set the header of RFC 9068. Keycloak has the claim `typ` instead, Amazon
     /// Cognito `token_use`.
     fn kind(&self, client_id: Option<&String>) -> Kind {

@@ -88,6 +88,12 @@ impl Role {
     pub fn may_administer(self) -> bool {
         matches!(self, Self::Admin)
     }
+
+    /// Whether it is a role of programs. Principals with any other role are treated as people.
+    #[must_use]
+    pub fn is_for_programs(self) -> bool {
+        matches!(self, Self::Agent | Self::Worker)
+    }
 }
 
 impl fmt::Display for Role {

@@ -1,10 +1,12 @@
 //! Every limit of the gate, in one place. Those that users meet are in docs/limits.md; a test
 //! compares.
 
+mod access;
 mod descriptions;
 mod oauth;
 mod rules;
 
+pub use access::*;
 pub use descriptions::*;
 pub use oauth::*;
 pub use rules::*;
@@ -442,20 +444,6 @@ pub const SINK_CURSOR_MS: u64 = 1_000;
 pub const SINK_TIMEOUT_MS: u64 = 30_000;
 /// The longest back-off before a sink that failed is retried, in milliseconds.
 pub const SINK_PAUSE_MS_MAX: u64 = 30_000;
-/// Bytes of a JWT of the identity provider.
-pub const JWT_BYTES_MAX: usize = 16 * 1024;
-/// Bytes of a subject, a name, an e-mail address or a group in its claims.
-pub const CLAIM_BYTES_MAX: usize = 256;
-/// Groups in its claims.
-pub const CLAIM_GROUPS_MAX: usize = 256;
-/// Bytes of a response of the identity provider.
-pub const PROVIDER_BYTES_MAX: usize = 256 * 1024;
-/// Issuers for workloads in a node's configuration.
-pub const WORKLOAD_ISSUERS_MAX: usize = 32;
-/// Sign-ins that one node completes at the identity provider at a time.
-pub const SIGN_INS_MAX: usize = 64;
-/// How long a person may take to sign in at the identity provider, in milliseconds.
-pub const SIGN_IN_MS_MAX: u64 = 10 * 60 * 1_000;
 /// The default validity of a join token, in milliseconds: one hour.
 pub const JOIN_TOKEN_MS_DEFAULT: u64 = 60 * 60 * 1_000;
 /// The longest validity of a join token, in milliseconds: 24 hours.

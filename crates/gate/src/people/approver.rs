@@ -84,7 +84,7 @@ impl<'l> Approver<'l> {
         now: LogTime,
     ) -> Result<Part, GateError> {
         let ballot = Ballot::of(head);
-        let tally = self.roster.tally(ballot)?;
+        let tally = self.roster.tally(ballot, now)?;
         let has_approved = self.has_voted(&tally.counted, self.id);
         let may_approve = !has_approved
             && self.persons.decides(self.id)

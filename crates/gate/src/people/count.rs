@@ -58,7 +58,8 @@ impl Gate {
         }
     }
 
-    /// A warning for each rule of a set that requires more people than may approve now.
+    /// A warning for each rule of a set that requires more people than may approve now, and one if
+    /// approvers cannot be told apart.
     pub(crate) fn beyond_people(
         &self,
         namespace: NamespaceId,
@@ -69,7 +70,13 @@ impl Gate {
             return Ok(Vec::new());
         }
         let (people, _) = self.look(|state, _| people(state, namespace))?;
-        Ok(people.map_or_else(Vec::new, |people| beyond_people(set, people)))
+        let Some(people) = people else { return Ok(Vec::new()) };
+        let mut warnings = beyond_people(set, people);
+        // One warning is enough, at the first rule that needs more than one person.
+        let doubt = self.approver_warnings(namespace, None)?.into_iter().next();
+        let rule = beyond_people(set, 1).into_iter().next();
+        warnings.extend(rule.zip(doubt).map(|(rule, message)| Problem { message, ..rule }));
+        Ok(warnings)
     }
 }
 

@@ -1,11 +1,13 @@
 //! Callers and approvers: authentication, sessions, who may approve, the queue of held intents, and
 //! the ways to decide them.
 
+pub(crate) mod access;
 pub(crate) mod approver;
 pub(crate) mod caller;
 pub(crate) mod callers;
 pub(crate) mod count;
 pub(crate) mod decisions;
+pub(crate) mod directory;
 pub(crate) mod grants;
 pub(crate) mod links;
 pub(crate) mod nonces;

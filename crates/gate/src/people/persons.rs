@@ -29,48 +29,62 @@ impl Asker {
 /// The principals of a namespace by name.
 pub(crate) struct Persons {
     all: BTreeMap<AgentId, Person>,
-    /// Principals by id and by name.
+    /// Principals by id and by name, and people with several addresses by each of those.
     called: BTreeMap<String, Vec<AgentId>>,
 }
 
 struct Person {
     /// It is an active reviewer or admin.
     decides: bool,
-    name: String,
-    id: String,
-    owner: Option<String>,
+    /// Its id, its name, and the names that it had before.
+    names: Vec<String>,
+    /// Its owner, and the addresses that it had before.
+    owners: Vec<String>,
 }
 
 impl Persons {
     pub(crate) fn of(rows: &[AgentRow]) -> Self {
         let (mut all, mut called) = (BTreeMap::new(), BTreeMap::<String, Vec<AgentId>>::new());
         for row in rows {
+            let former = row.identity.as_ref().and_then(|identity| identity.former.as_ref());
+            let names =
+                [&row.name].into_iter().chain(former.into_iter().flat_map(|all| &all.names));
+            let owners = row.owner.iter().chain(former.into_iter().flat_map(|all| &all.addresses));
             let person = Person {
                 decides: row.role.may_decide() && row.status == AgentStatus::Active,
-                name: policy::person_name(&row.name),
-                id: row.id.to_string(),
-                owner: row.owner.as_deref().map(policy::person_name),
+                names: names
+                    .map(|name| policy::person_name(name))
+                    .chain([row.id.to_string()])
+                    .collect(),
+                owners: owners.map(|owner| policy::person_name(owner)).collect(),
             };
-            called.entry(person.name.clone()).or_default().push(row.id);
-            called.entry(person.id.clone()).or_default().push(row.id);
+            // One address of a person leads to their others.
+            let addresses = person.owners.iter().filter(|_| person.owners.len() > 1);
+            for name in person.names.iter().chain(addresses) {
+                called.entry(name.clone()).or_default().push(row.id);
+            }
             all.insert(row.id, person);
         }
         Self { all, called }
     }
 
     /// The owners of a principal, and theirs.
-    fn owners(&self, one: AgentId) -> BTreeSet<&str> {
+    pub(super) fn owners(&self, one: AgentId) -> BTreeSet<&str> {
         let mut owners = BTreeSet::new();
         let mut open = vec![one];
         while let Some(id) = open.pop() {
-            let Some(owner) = self.all.get(&id).and_then(|person| person.owner.as_deref()) else {
-                continue;
-            };
-            if owners.insert(owner) {
-                open.extend(self.called.get(owner).into_iter().flatten());
+            for owner in self.all.get(&id).into_iter().flat_map(|person| &person.owners) {
+                if owners.insert(owner.as_str()) {
+                    open.extend(self.called.get(owner).into_iter().flatten());
+                }
             }
         }
         owners
+    }
+
+    /// The id and the names of a principal.
+    pub(super) fn names(&self, one: AgentId) -> impl Iterator<Item = &str> {
+        self.all.get(&one).into_iter().flat_map(|person| &person.names).map(String::as_str)
     }
 
     pub(crate) fn are_same(&self, one: AgentId, other: AgentId) -> bool {
@@ -84,7 +98,7 @@ impl Persons {
     }
 
     fn is_called(&self, one: AgentId, name: &str) -> bool {
-        self.all.get(&one).is_some_and(|person| person.name == name || person.id == name)
+        self.all.get(&one).is_some_and(|person| person.names.iter().any(|own| own == name))
     }
 
     /// Whether a principal has this name, or an owner with it.

@@ -1,11 +1,12 @@
 //! Beginning and ending sessions of principals of the identity provider.
 
-use ledger::{Command, Identity, Reply, SignIn, query};
-use types::{AgentId, AgentStatus, Digest, KeyId, LogTime, Role};
+use ledger::{Command, Identity, REVIEW_LEVEL, Reply, SignIn, query};
+use types::{AgentId, Digest, KeyId, LogTime, Role};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::submit::TRIES_MAX;
+use crate::people::access::session_digest;
 use crate::people::caller::{Caller, CommandReply};
 
 /// What a verified token of the identity provider says, mapped to the gate's terms.
@@ -25,6 +26,10 @@ pub struct NewSession {
     pub has_address: bool,
     /// See [`Identity::issued_at`].
     pub issued_at: Option<u64>,
+    /// The provider's `sid`.
+    pub provider_session: Option<String>,
+    /// See [`SignIn::is_bearer`].
+    pub is_bearer: bool,
     /// The role.
     pub role: Role,
     /// The groups at the provider.
@@ -40,30 +45,47 @@ impl Gate {
     /// changes nothing. The answer is [`Reply::Agent`], or a refusal.
     ///
     /// # Errors
-    /// [`GateError`]. A token of an unknown namespace or an inactive principal never reaches the
-    /// log, however often it is sent.
+    /// [`GateError`]. A token of an unknown namespace or an inactive principal is refused before it
+    /// reaches the log.
     pub async fn sign_in(&self, session: NewSession) -> Result<CommandReply, GateError> {
         let NewSession {
             issuer, subject, name, owner, role, groups, token_hash, expires_at, ..
         } = session;
-        let NewSession { has_address, issued_at, .. } = session;
-        let identity = Identity { issuer, subject, groups, has_address, issued_at };
+        let NewSession { has_address, issued_at, is_bearer, .. } = session;
+        let sid = session.provider_session.map(|sid| session_digest(&issuer, &sid));
+        let identity =
+            Identity { issuer, subject, groups, has_address, issued_at, ..Identity::default() };
         let namespace = self.before_deciding(|state| {
             let found = query::namespace_by_name(state, &session.namespace)?;
             let unknown = "the claims map to a namespace that does not exist; ask an admin";
             let namespace = found.ok_or_else(|| GateError::Forbidden(unknown.into()))?;
-            match query::principal_of(state, namespace, &identity)?.map(|row| row.status) {
-                None | Some(AgentStatus::Active) => Ok(namespace),
-                Some(status) => Err(GateError::Inactive(status.name())),
+            match query::principal_of(state, namespace, &identity)? {
+                Some(row) if !row.may_sign_in(&identity, is_bearer) => {
+                    Err(GateError::Inactive(row.status.name()))
+                }
+                _ => Ok(namespace),
             }
         });
         let namespace = namespace.await?;
         self.need_level(7, "signing in at an identity provider")?;
+        let is_known = self.feature_level()? >= REVIEW_LEVEL;
+        let (provider_session, is_bearer) =
+            (sid.filter(|_| is_known), is_known.then_some(is_bearer));
         for _ in 0..TRIES_MAX {
             let (agent, key) = (AgentId(self.ids.next()), KeyId(self.ids.next()));
             let (identity, name, owner) = (identity.clone(), name.clone(), owner.clone());
-            let command =
-                SignIn { identity, name, owner, role, agent, key, token_hash, expires_at };
+            let command = SignIn {
+                identity,
+                name,
+                owner,
+                role,
+                agent,
+                key,
+                token_hash,
+                expires_at,
+                provider_session,
+                is_bearer,
+            };
             let answer = self.without_key(namespace, Command::SignIn(Box::new(command))).await?;
             if answer.reply != Reply::IdTaken {
                 return Ok(answer);

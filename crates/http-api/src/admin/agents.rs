@@ -54,7 +54,14 @@ pub(crate) async fn register(
         Reply::Agent(row) => {
             // The first response showed the key; it is not stored and cannot be shown again.
             let key = (!replayed).then(|| made.key.reveal());
-            let body = registered(row, key);
+            let mut body = registered(row, key);
+            if let Some(caller) = caller.filter(|_| row.role.may_decide()) {
+                // The principal exists, whether or not this read succeeds.
+                let warnings = app.gate.approver_warnings(caller.namespace, Some(row.id));
+                if let Some(warnings) = warnings.ok().filter(|all| !all.is_empty()) {
+                    body["warnings"] = warnings.into();
+                }
+            }
             Ok(Success::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&made.answer)),

@@ -134,7 +134,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
             let trail = query::trail_of(state, namespace, &head, None, limit)?;
             let evidence = read_evidence(state, &key, namespace, &head, &content)?;
             let equal = call.app.gate.equals().of(state, namespace, (&head, &content))?;
-            let void_votes = query::void_votes(state, namespace, &head)?;
+            let void_votes = query::void_votes(state, namespace, &head, progress.time)?;
             let too_few = equals::too_few(state, namespace, &head, &content)?;
             let resource = &content.proposal.destination;
             let holdup = query::holdup(state, namespace, (&head, resource), progress.time)?;

@@ -1,11 +1,11 @@
 //! Groups of people that approval rules name.
 
 use axum::extract::State;
-use ledger::{ChangeGroup, GroupRow, Reply, Roster, query};
+use ledger::{AgentRow, ChangeGroup, GroupRow, Reply, Roster, query};
 use serde_json::{Value, json};
 use types::group::{GROUP_NAME, is_group_name};
-use types::limits::GROUP_MEMBERS_MAX;
-use types::{AgentId, Role};
+use types::limits::{CLAIMS_AGE_SECONDS_MAX, GROUP_MEMBERS_MAX};
+use types::{AgentId, AgentStatus, Role};
 
 use crate::people::grants::{NOT_A_READER, person_view};
 use crate::request::body::JsonBody;
@@ -21,15 +21,28 @@ const FORBIDDEN: &str = "changing a group needs role admin";
 /// `GET /v1/groups`.
 pub(super) async fn list(call: Authed) -> Result<Success, Problem> {
     let namespace = call.namespace();
-    call.answer_aside(move |state, reader, _| {
+    call.answer_aside(move |state, reader, progress| {
         if !reader.role.may_read_all() {
             return Err(Problem::forbidden(NOT_A_READER));
         }
         let (mut roster, mut groups) = (Roster::new(state, namespace), Vec::new());
-        for GroupRow { name, members, claims } in query::groups(state, namespace)? {
+        let mut people = query::agents(state, namespace, None, usize::MAX)?;
+        people.retain(|one| one.identity.is_some() && one.status != AgentStatus::Revoked);
+        for row in query::groups(state, namespace)? {
+            let is_admitted = |one: &&AgentRow| {
+                one.identity.as_ref().is_some_and(|known| row.admits(known, progress.time))
+            };
+            let claimed = people.iter().filter(is_admitted).take(GROUP_MEMBERS_MAX);
+            let claimed: Value = claimed
+                .map(|one| json!({ "agent_id": one.id.to_string(), "name": one.name }))
+                .collect();
+            let GroupRow { name, members, claims, claims_max_age_seconds } = row;
             let members = members.into_iter().map(|id| person_view(&mut roster, id));
             let members = members.collect::<Result<Vec<_>, _>>()?;
-            groups.push(json!({ "name": name, "members": members, "claims": claims }));
+            groups.push(json!({
+                "name": name, "members": members, "claims": claims, "members_by_claim": claimed,
+                "claims_max_age_seconds": claims_max_age_seconds,
+            }));
         }
         Ok(json!({ "groups": groups }))
     })
@@ -46,14 +59,19 @@ pub(super) async fn put(
     let (name, mut fields) = (name_of(&call)?, Fields::of(body.value));
     let (mut members, mut claims) =
         (read_members(fields.value("members"))?, fields.strings("claims")?);
+    let claims_max_age_seconds = fields.whole("claims_max_age_seconds", CLAIMS_AGE_SECONDS_MAX)?;
     fields.nothing_else(&[])?;
     members.sort_unstable();
     members.dedup();
     claims.sort_unstable();
     claims.dedup();
     let ids: Value = members.iter().map(AgentId::to_string).collect();
-    let body = json!({ "name": name, "members": ids, "claims": claims });
-    change(&app, &call, ChangeGroup::Set(GroupRow { name, members, claims }), body).await
+    let body = json!({
+        "name": name, "members": ids, "claims": claims,
+        "claims_max_age_seconds": claims_max_age_seconds,
+    });
+    let row = GroupRow { name, members, claims, claims_max_age_seconds };
+    change(&app, &call, ChangeGroup::Set(row), body).await
 }
 
 /// `DELETE /v1/groups/{name}`.

@@ -3,6 +3,7 @@
 
 mod decisions;
 mod delegations;
+mod directory;
 mod grants;
 mod groups;
 mod nodes;
@@ -36,6 +37,10 @@ pub(crate) fn routes() -> Vec<Route> {
             .who(DECIDER)
             .body("DecideMany")
             .answers(&[(200, "DecidedMany")]),
+        get("/v1/people", directory::list, "List people with their groups")
+            .who(READERS)
+            .query(&["limit", "after", "consistency", "min_index"])
+            .answers(&[(200, "People")]),
         list(get("/v1/groups", groups::list, "List groups of people")),
         put("/v1/groups/{name}", groups::put, "Create or replace a group")
             .who(Access::Key("admin"))

@@ -161,7 +161,7 @@ fn view(
     now: LogTime,
 ) -> Result<Value, Problem> {
     let tally =
-        approver.roster.tally(Ballot { rule: &row.rule, since: None, votes: &row.votes })?;
+        approver.roster.tally(Ballot { rule: &row.rule, since: None, votes: &row.votes }, now)?;
     let state = match row {
         _ if row.revoked_at.is_some() => "revoked",
         _ if row.is_used_up() => "used_up",

@@ -176,6 +176,9 @@ fn of_people(refusal: &PeopleRefusal, message: &str) -> Problem {
         PeopleRefusal::Superseded => {
             Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", message)
         }
+        PeopleRefusal::NotAProgram | PeopleRefusal::SuspendedByAdmin(_) => {
+            Problem::forbidden(message)
+        }
         PeopleRefusal::HasNoKey(_) | PeopleRefusal::NoSession => Problem::forbidden(message),
     }
 }

@@ -72,6 +72,7 @@ fn response(description: &str, schema: &str) -> Value {
 
 fn media_type(schema: &str) -> &'static str {
     match schema {
+        "LogoutForm" => "application/x-www-form-urlencoded",
         "Yaml" => "application/yaml",
         "File" => "*/*",
         "Form" => "application/x-www-form-urlencoded",

@@ -288,7 +288,8 @@ const OBJECTS: &[(&str, Members)] = &[
     ("Selected", &[("id", "string"), ("digest", "string"), ("repeat", "boolean?"),
         ("despite_rejection", "boolean?")]),
     ("DecidedMany", &[("decided", "integer"), ("intents", "objects")]),
-    ("Group", &[("members", "strings"), ("claims", "strings")]),
+    ("Group", &[("members", "strings"), ("claims", "strings"),
+        ("claims_max_age_seconds", "integer?")]),
     ("NewStandingApproval", &[("like", "string"), ("digest", "string"), ("max_intents", "integer"),
         ("max_records", "integer?"), ("until", "string"), ("reason", "string?"),
         ("where", "string?"), ("total", "NewStandingTotal")]),
@@ -310,6 +311,9 @@ const OBJECTS: &[(&str, Members)] = &[
         ("resources", "strings"), ("until", "string"), ("created_at", "string"),
         ("revoked_at", "string?"), ("reason", "string?")]),
     ("Revoke", &[("reason", "string?")]),
+    ("People", &[("people", "objects"), ("next", "string?")]),
+    ("LogoutForm", &[("logout_token", "string")]),
+    ("RedactSignIns", &[("sequences", "integers"), ("reason", "string")]),
     ("SignInOffer", &[("provider", "string?")]),
     ("SignIn", &[("authorization_url", "string")]),
     ("NewSession", &[("code", "string"), ("state", "string"), ("iss", "string?")]),
@@ -354,6 +358,7 @@ fn schema(kind: &str) -> Value {
     }
     match kind {
         "any" => json!({}),
+        "integers" => json!({ "type": "array", "items": { "type": "integer" } }),
         "strings" => json!({ "type": "array", "items": { "type": "string" } }),
         "objects" => json!({ "type": "array", "items": { "type": "object" } }),
         "Evidence" | "Lookups" => {

@@ -28,6 +28,7 @@ use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
 use crate::routes::route::{Access, Route, delete, get, post};
 use crate::server::state::App;
+use crate::sign_in::access;
 use crate::sign_in::cookies::{self, Cookie};
 use crate::sign_in::sessions::{cookie_hash, holder_of_session, open};
 
@@ -49,6 +50,12 @@ pub(crate) fn routes() -> Vec<Route> {
             .answers(&[(201, "Session")]),
         delete("/v1/sessions/current", sign_out, "Sign out on all nodes")
             .who(Access::Token("the session's cookie, and the header `Gate-Session: cookie`")),
+        post("/v1/sessions/backchannel-logout", access::log_out, "End sessions for the provider")
+            .who(Access::Token("a logout token of the identity provider"))
+            .body("LogoutForm"),
+        post("/v1/refused-sign-ins/redact", access::redact, "Erase the names in refused sign-ins")
+            .who(Access::Key("admin"))
+            .body("RedactSignIns"),
     ]
 }
 
@@ -83,11 +90,15 @@ async fn finish(call: Call, request: Request) -> Result<Success, Problem> {
              cookies; sign in again"
         ))
     })?;
-    let principal = provider.finish(pending, callback(app, request).await?).await?;
+    let principal = match provider.finish(pending, callback(app, request).await?).await {
+        Ok(principal) => principal,
+        Err(error) => return Err(access::refusal(app, provider.issuer(), error).await),
+    };
     let token = types::hex(&random::<32>());
     let expires_at = LogTime(unix_ms()).plus_ms(settings.session_seconds * 1_000);
     let hash = cookie_hash(provider, &token);
-    let (agent, answer) = open(app, provider.issuer(), principal, hash, expires_at).await?;
+    let (agent, answer) =
+        open(app, provider.issuer(), (principal, false), hash, expires_at).await?;
     let body = json!({
         "agent_id": agent.id.to_string(),
         "name": agent.name,

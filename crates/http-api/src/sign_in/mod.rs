@@ -1,5 +1,6 @@
 //! Sign-in at an identity provider, and sessions.
 
+mod access;
 mod browser;
 mod cookies;
 pub(crate) mod sessions;

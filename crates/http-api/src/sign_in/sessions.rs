@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, StatusCode};
 use gate::{Caller, CommandReply, Freshness, GateError, NewSession};
-use ledger::{AgentRow, Identity, Reply, query};
-use oidc::{Issuer, Principal, Provider, SignInError};
+use ledger::{AgentRow, Identity, RefusalCause, Reply, query};
+use oidc::{Issuer, Principal, Provider, RefusedCaller, SignInError};
 use parking_lot::Mutex;
 use types::limits::READ_WAIT_MS_MAX;
 use types::{Digest, LogTime};
@@ -19,6 +19,7 @@ use crate::request::call::{bounded, catch_up};
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::server::state::App;
+use crate::sign_in::access;
 use crate::sign_in::cookies::Cookie;
 
 /// The access tokens that are becoming sessions on this node.
@@ -74,7 +75,7 @@ pub(crate) async fn caller_of_token(app: &App, token: &str) -> Result<(Digest, C
         Err(error @ SignInError::Unavailable(_)) => {
             return Ok((hash, find(app, &hash).await?.ok_or(error)?));
         }
-        Err(refused) => return Err(refused.into()),
+        Err(error) => return Err(access::refusal(app, issuer, error).await),
     };
     let lock = app.first_uses.of(hash);
     let turn = tokio::time::timeout(Duration::from_millis(READ_WAIT_MS_MAX), lock.lock()).await;
@@ -87,7 +88,10 @@ pub(crate) async fn caller_of_token(app: &App, token: &str) -> Result<(Digest, C
     if let Some(caller) = find(app, &hash).await? {
         return Ok((hash, caller));
     }
-    open(app, issuer, principal, hash, expires_at).await?;
+    if holder_of_session(app, &hash).await.is_ok() {
+        return Err(unauthorized("the session of this bearer token has ended; get a new token"));
+    }
+    open(app, issuer, (principal, true), hash, expires_at).await?;
     let found = find(app, &hash).await?;
     let ended = || unauthorized("the bearer token has expired by the cluster's clock");
     Ok((hash, found.ok_or_else(ended)?))
@@ -113,7 +117,7 @@ pub(super) async fn holder_of_session(app: &App, hash: &Digest) -> Result<Caller
 pub(super) async fn open(
     app: &App,
     issuer: &Issuer,
-    principal: Principal,
+    (principal, is_bearer): (Principal, bool),
     token_hash: Digest,
     expires_at: LogTime,
 ) -> Result<(AgentRow, CommandReply), Problem> {
@@ -124,10 +128,17 @@ pub(super) async fn open(
     }
     let Principal { subject, name, owner, has_address, issued_at, namespace, role, groups, .. } =
         principal;
-    let issuer = issuer.id().to_owned();
+    let caller = RefusedCaller {
+        subject: subject.clone(),
+        name: name.clone(),
+        issued_at,
+        has_no_role: false,
+    };
     let session = NewSession {
         namespace,
-        issuer,
+        issuer: issuer.id().to_owned(),
+        provider_session: principal.provider_session,
+        is_bearer,
         subject,
         name,
         owner,
@@ -138,7 +149,16 @@ pub(super) async fn open(
         token_hash,
         expires_at,
     };
-    let answer = app.gate.sign_in(session).await?;
+    let answer = app.gate.sign_in(session).await;
+    let cause = match &answer {
+        Err(GateError::Inactive(_)) => Some(RefusalCause::Inactive),
+        Err(GateError::Forbidden(_)) => Some(RefusalCause::UnusableClaims),
+        _ => None,
+    };
+    if let Some(cause) = cause {
+        access::record(app, issuer, &caller, cause).await?;
+    }
+    let answer = answer?;
     match &answer.reply {
         Reply::Agent(row) => Ok((AgentRow::clone(row), answer)),
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
@@ -159,6 +179,7 @@ async fn changes_name_or_groups(
         groups: principal.groups.clone(),
         has_address: principal.has_address,
         issued_at: principal.issued_at,
+        ..Identity::default()
     };
     let read = app.gate.read(Freshness::default(), |state, _| {
         match query::namespace_by_name(state, &principal.namespace)? {
@@ -205,7 +226,7 @@ impl From<SignInError> for Problem {
             SignInError::Invalid(_) => {
                 Self::new(StatusCode::BAD_REQUEST, "sign_in_failed", message)
             }
-            SignInError::Refused(_) => Self::forbidden(message),
+            SignInError::Refused(..) => Self::forbidden(message),
         }
     }
 }

@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use types::limits::KEYS_PER_AGENT_MAX;
 use types::{AgentId, AgentStatus, LogTime, NamespaceId, Role, Stamp};
 
+use crate::access::suspension;
 use crate::command::{Envelope, FirstKey, RegisterAgent, RotateKey, SetAgentStatus, SetRole};
 use crate::credential::{agent, live_key, principal_who};
 use crate::event::Event;
@@ -89,6 +90,7 @@ pub(crate) fn first_agent(first: &FirstKey, at: LogTime) -> AgentRow {
         keys: alloc::vec![first.key],
         changes: 0,
         identity: None,
+        suspended_by: None,
     }
 }
 
@@ -103,6 +105,8 @@ pub(crate) fn first_key(first: &FirstKey, namespace: NamespaceId, at: LogTime) -
         expires_at: None,
         made_by: None,
         through: None,
+        provider_session: None,
+        kept_until: None,
     }
 }
 
@@ -121,7 +125,7 @@ fn passed_on(ledger: &impl Read, used: &KeyRow) -> Result<Option<AgentId>, Fault
 ///
 /// # Errors
 /// Refused unless a reviewer or an admin asks, or only an admin where the principal is one; for a
-/// revoked principal, and for the last admin.
+/// revoked principal, and for the last admin. See [`suspension::change`] for feature level 11.
 pub(crate) fn set_status(
     ledger: &impl Read,
     stamp: Stamp,
@@ -133,7 +137,8 @@ pub(crate) fn set_status(
     if row.role.may_administer() && !by.role.may_administer() {
         return Err(Refusal::Role { role: by.role, needed: "admin".into() }.into());
     }
-    if row.status == command.status {
+    let further = suspension::change(ledger, stamp.time, by.role, &mut row, command.status)?;
+    if row.status == command.status && further.is_none() {
         return Ok(Transition::reply(Reply::Agent(Box::new(row))));
     }
     if row.status == AgentStatus::Revoked {
@@ -143,12 +148,9 @@ pub(crate) fn set_status(
         keep_an_admin(ledger, envelope.namespace, &row)?;
     }
     row.status = command.status;
+    let changed = Event::AgentStatusChanged { agent: row.id, status: command.status, by: by.id };
     Ok(Transition {
-        events: alloc::vec![Event::AgentStatusChanged {
-            agent: row.id,
-            status: command.status,
-            by: by.id,
-        }],
+        events: further.into_iter().chain([changed]).collect(),
         reply: Reply::Agent(Box::new(row)),
         effects: alloc::vec![Effect::PrincipalsChanged],
     })
@@ -195,6 +197,8 @@ pub(crate) fn rotate_key(
         expires_at: None,
         made_by: Some(caller.id).filter(|by| *by != row.id && is_known),
         through: passed_on(ledger, &used)?,
+        provider_session: None,
+        kept_until: None,
     };
     Ok(Transition {
         reply: Reply::KeyAdded { agent: row.id, key: command.key },

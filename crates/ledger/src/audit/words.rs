@@ -9,7 +9,7 @@ use types::Phase;
 #[must_use]
 pub fn what_next(status: &str) -> &'static str {
     match status {
-        "suspended" => "; a reviewer or an admin can resume it",
+        "suspended" => "; an admin can resume it",
         "revoked" => " permanently; an admin can register another",
         _ => "",
     }

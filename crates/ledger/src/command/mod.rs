@@ -257,6 +257,9 @@ pub enum Command {
     /// Ends the session that sends it.
     #[n(66)]
     SignOut,
+    /// A sign-in was refused, or the provider ended sessions; from feature level 11 on.
+    #[n(67)]
+    ChangeAccess(#[n(0)] Box<crate::access::forms::ChangeAccess>),
     /// A node leases, releases or stores the tokens of an OAuth grant; from feature level 10 on.
     #[n(70)]
     ChangeTokens(#[n(0)] Box<ChangeTokens>),

@@ -198,11 +198,12 @@ pub fn void_votes(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     head: &Head,
+    now: types::LogTime,
 ) -> Result<Vec<Vote>, Fault> {
     if head.phase != Phase::Held {
         return Ok(Vec::new());
     }
-    Ok(Roster::new(ledger, namespace).tally(Ballot::of(head))?.void)
+    Ok(Roster::new(ledger, namespace).tally(Ballot::of(head), now)?.void)
 }
 
 /// A decision names the present digest; without one it counts only while there has been one.
@@ -297,7 +298,7 @@ fn vote(
 ) -> Result<Transition, Stop> {
     let (id, person, reason) = (head.id, &voter.person, command.reason.clone());
     let (mut roster, ballot) = (Roster::new(ledger, namespace), Ballot::of(head));
-    let mut tally = roster.tally(ballot)?;
+    let mut tally = roster.tally(ballot, stamp.time)?;
     let required = ballot.rule.count.max(1);
     let has_voted =
         |one| tally.counted.iter().any(|vote| is_same_person(vote, one, command.who.as_ref()));

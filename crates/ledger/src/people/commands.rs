@@ -189,4 +189,11 @@ pub struct SignIn {
     /// When it ends.
     #[n(7)]
     pub expires_at: LogTime,
+    /// See [`crate::KeyRow::provider_session`]; from feature level 11 on.
+    #[n(8)]
+    pub provider_session: Option<Digest>,
+    /// Whether the claims come from a bearer token, which may have been kept for a while, and not
+    /// from a sign-in that the provider has just completed; from feature level 11 on.
+    #[n(9)]
+    pub is_bearer: Option<bool>,
 }

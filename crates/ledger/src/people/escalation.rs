@@ -25,7 +25,7 @@ pub(crate) fn due(
     let Some(head) = head.filter(|head| head.phase == Phase::Held && now < head.expires_at) else {
         return Ok(None);
     };
-    let seats = Roster::new(ledger, namespace).tally(Ballot::of(&head))?.seats;
+    let seats = Roster::new(ledger, namespace).tally(Ballot::of(&head), now)?.seats;
     let open =
         head.approval.rule.all_of.iter().enumerate().filter(|(at, _)| seats.free_in(*at) > 0);
     let escalations = open.filter_map(|(_, need)| need.escalation.as_ref());

@@ -8,6 +8,7 @@ use minicbor::{Decode, Encode};
 use policy::budgets::Quantity;
 use types::{AgentId, DelegationId, Digest, IntentId, KeyId, LogTime, Role, StandingId};
 
+use crate::access::forms::{AccessEvent, LeafAccess};
 use crate::people::commands::{ChangeGroup, SaltedReason};
 use crate::people::rows::{DelegationRow, GroupRow, StandingLimits, StandingRow};
 use crate::rows::{AgentRow, KeyRow};
@@ -42,6 +43,8 @@ pub enum PeopleEvent {
     SignedIn(Box<AgentRow>, KeyRow),
     /// It was ended by its principal.
     SignedOut(Box<AgentRow>, KeyId),
+    /// See [`AccessEvent`].
+    Access(AccessEvent),
     /// Rows of what has ended are deleted. No leaf.
     Forgotten(Vec<Vec<u8>>),
 }
@@ -150,6 +153,9 @@ pub enum LeafPeople {
     /// The session was ended.
     #[n(12)]
     SignedOut(#[n(0)] KeyId),
+    /// See [`LeafAccess`]; from feature level 11 on.
+    #[n(20)]
+    Access(#[n(0)] LeafAccess),
 }
 
 impl LeafPeople {
@@ -172,6 +178,7 @@ impl LeafPeople {
             Self::Escalated(_) => "approval_escalated",
             Self::SignedIn { .. } => "signed_in",
             Self::SignedOut(_) => "signed_out",
+            Self::Access(access) => access.kind(),
         }
     }
 }

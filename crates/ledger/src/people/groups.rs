@@ -8,7 +8,7 @@ use alloc::format;
 
 use types::Stamp;
 use types::group::{GROUP_NAME, is_group_name};
-use types::limits::{GROUP_CLAIM_BYTES_MAX, GROUP_CLAIMS_MAX, GROUP_MEMBERS_MAX, GROUPS_MAX};
+use types::limits::{CLAIMS_AGE_SECONDS_MAX, GROUP_CLAIM_BYTES_MAX, GROUP_CLAIMS_MAX, GROUP_MEMBERS_MAX, GROUPS_MAX};
 
 use crate::admin::agents::admin;
 use crate::command::Envelope;
@@ -61,7 +61,11 @@ pub(crate) fn change(
     })
 }
 
-fn check(GroupRow { members, claims, .. }: &GroupRow) -> Result<(), PeopleRefusal> {
+fn check(row: &GroupRow) -> Result<(), PeopleRefusal> {
+    let GroupRow { members, claims, claims_max_age_seconds: age, .. } = row;
+    let expected = format!("expected 1 to {CLAIMS_AGE_SECONDS_MAX} seconds");
+    let is_valid = age.is_none_or(|age| (1..=CLAIMS_AGE_SECONDS_MAX).contains(&age));
+    PeopleRefusal::unless(is_valid, "claims_max_age_seconds", &expected)?;
     let expected = format!("a group lists at most {GROUP_MEMBERS_MAX} principals");
     PeopleRefusal::unless(members.len() <= GROUP_MEMBERS_MAX, "members", &expected)?;
     let fits = |claim: &alloc::string::String| (1..=GROUP_CLAIM_BYTES_MAX).contains(&claim.len());

@@ -177,6 +177,9 @@ impl<R: Read> Recorder<R> {
                 self.put_agent(namespace, row)?;
                 (LeafPeople::SignedOut(*key), Some(Actor::of(row, None)), None)
             }
+            PeopleEvent::Access(event) => {
+                return self.record_access(stamp, namespace, event).map(|()| None);
+            }
             PeopleEvent::Forgotten(keys) => {
                 keys.iter().for_each(|key| self.ledger.delete(key));
                 return Ok(None);

@@ -72,6 +72,14 @@ pub enum PeopleRefusal {
          `approval_digest` as `digest`"
     )]
     DigestRequired(#[n(0)] IntentId),
+    /// A reviewer has tried to change the status of a person.
+    #[n(40)]
+    #[error("reviewers can suspend, resume and revoke only agents and workers; ask an admin")]
+    NotAProgram,
+    /// A reviewer has tried to end a suspension that no reviewer began.
+    #[n(41)]
+    #[error("{0} was not suspended by a reviewer, so only an admin can resume it; ask an admin")]
+    SuspendedByAdmin(#[n(0)] AgentId),
 }
 
 impl PeopleRefusal {

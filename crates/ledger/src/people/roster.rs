@@ -78,16 +78,16 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
         Self { ledger, namespace, people: BTreeMap::new(), groups: BTreeMap::new() }
     }
 
-    /// Counts votes.
+    /// Counts votes. Group claims that are too old at `now` do not count.
     ///
     /// # Errors
     /// [`Fault`] if state cannot be read; so for every function here.
-    pub fn tally(&mut self, ballot: Ballot<'_>) -> Result<Tally, Fault> {
+    pub fn tally(&mut self, ballot: Ballot<'_>, now: LogTime) -> Result<Tally, Fault> {
         let mut tally =
             Tally { counted: Vec::new(), void: Vec::new(), seats: Seats::of(ballot.rule) };
         for vote in ballot.votes {
             let counts = self.stands(vote)?
-                && tally.seats.take(self.counts_for(ballot, vote.counts_as(), vote.at)?);
+                && tally.seats.take(self.groups_of(ballot, vote.counts_as(), (vote.at, now))?);
             if counts { &mut tally.counted } else { &mut tally.void }.push(vote.clone());
         }
         Ok(tally)
@@ -103,14 +103,24 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
         person: AgentId,
         at: LogTime,
     ) -> Result<Vec<bool>, Fault> {
+        self.groups_of(ballot, person, (at, at))
+    }
+
+    /// The same for a vote that was cast at one time and is counted at another.
+    fn groups_of(
+        &mut self,
+        ballot: Ballot<'_>,
+        person: AgentId,
+        (at, now): (LogTime, LogTime),
+    ) -> Result<Vec<bool>, Fault> {
         let mut counts = Vec::with_capacity(ballot.rule.all_of.len());
         for need in &ballot.rule.all_of {
             let has_begun =
                 |after_ms| ballot.since.is_some_and(|since| since.plus_ms(after_ms) <= at);
             let widened = need.escalation.as_ref().filter(|to| has_begun(to.after_ms));
-            let mut is_member = self.is_member(person, &need.group)?;
+            let mut is_member = self.is_member(person, &need.group, now)?;
             if let Some(escalation) = widened {
-                is_member |= self.is_member(person, &escalation.to)?;
+                is_member |= self.is_member(person, &escalation.to, now)?;
             }
             counts.push(is_member);
         }
@@ -169,7 +179,7 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
         Ok(self.groups.get(name).and_then(Option::as_ref))
     }
 
-    fn is_member(&mut self, person: AgentId, group: &str) -> Result<bool, Fault> {
+    fn is_member(&mut self, person: AgentId, group: &str, now: LogTime) -> Result<bool, Fault> {
         self.person(person)?;
         self.group(group)?;
         let (Some(Some(person)), Some(Some(group))) =
@@ -177,8 +187,8 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
         else {
             return Ok(false);
         };
-        let claimed = person.identity.iter().flat_map(|identity| &identity.groups);
-        Ok(group.members.contains(&person.id) || { claimed }.any(|one| group.claims.contains(one)))
+        let is_claimed = person.identity.as_ref().is_some_and(|known| group.admits(known, now));
+        Ok(is_claimed || group.members.contains(&person.id))
     }
 
     /// Whether the voter was neither suspended, revoked nor given another role since, and the

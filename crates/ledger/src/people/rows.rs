@@ -13,7 +13,7 @@ use types::{AgentId, DelegationId, Digest, IntentId, LogTime, StandingId};
 use crate::identities::Vote;
 
 /// Who a principal is at the identity provider.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Identity {
     /// The provider.
     #[n(0)]
@@ -30,6 +30,39 @@ pub struct Identity {
     /// When the provider issued its newest token, in Unix seconds by the provider's clock.
     #[n(4)]
     pub issued_at: Option<u64>,
+    /// When the provider last vouched for these groups; known from feature level 11 on.
+    #[n(5)]
+    pub confirmed_at: Option<LogTime>,
+    /// What the person was called before; kept from feature level 11 on.
+    #[n(6)]
+    pub former: Option<FormerNames>,
+}
+
+/// The addresses and names that a person had at earlier sign-ins. Agents and API keys that were
+/// registered under one of them still belong to that person.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct FormerNames {
+    /// Earlier owners that came from the person's claims.
+    #[n(0)]
+    pub addresses: Vec<String>,
+    /// Earlier names.
+    #[n(1)]
+    pub names: Vec<String>,
+}
+
+/// Who suspended a principal, which decides who can end the suspension.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[cbor(index_only)]
+pub enum SuspendedBy {
+    /// An admin. Only an admin resumes it.
+    #[n(0)]
+    Admin,
+    /// A reviewer. Any reviewer or admin resumes it.
+    #[n(1)]
+    Reviewer,
+    /// The identity provider gave the person no role. A later sign-in with a role resumes them.
+    #[n(2)]
+    Provider,
 }
 
 /// A group of people that approval rules name.
@@ -44,6 +77,31 @@ pub struct GroupRow {
     /// Groups of the identity provider whose members belong to it.
     #[n(2)]
     pub claims: Vec<String>,
+    /// How long those claims count after a person's last sign-in; from feature level 11 on.
+    #[n(3)]
+    pub claims_max_age_seconds: Option<u64>,
+}
+
+impl GroupRow {
+    /// The first of a person's groups at the provider that this group lists, however old it is.
+    #[must_use]
+    pub fn claim_of<'i>(&self, identity: &'i Identity) -> Option<&'i String> {
+        identity.groups.iter().find(|claim| self.claims.contains(claim))
+    }
+
+    /// When a person's claims stop counting for this group. Claims of unknown age are too old.
+    #[must_use]
+    pub fn claims_expire_at(&self, identity: &Identity) -> Option<LogTime> {
+        let age_ms = self.claims_max_age_seconds?.saturating_mul(1_000);
+        Some(identity.confirmed_at.map_or(LogTime(0), |at| at.plus_ms(age_ms)))
+    }
+
+    /// Whether a person belongs to this group by a claim that is recent enough.
+    #[must_use]
+    pub fn admits(&self, identity: &Identity, now: LogTime) -> bool {
+        self.claim_of(identity).is_some()
+            && self.claims_expire_at(identity).is_none_or(|ends| now < ends)
+    }
 }
 
 /// How much a standing approval covers.

@@ -2,16 +2,18 @@
 //! and every command checks it as it checks an API key.
 //!
 //! Invariant: a principal is as its newest token says, and no session outlives a change of its
-//! role; suspension and revocation at the gate hold, whatever the provider says.
+//! role; suspension and revocation by an admin apply, whatever the provider says.
 
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use types::limits::{CLAIMS_BYTES_MAX, SESSIONS_MAX, STRING_BYTES_MAX};
+use types::limits::{CLAIMS_BYTES_MAX, FORMER_NAMES_MAX, SESSIONS_MAX, STRING_BYTES_MAX};
 use types::{AgentStatus, KeyId, LogTime, Stamp};
 
+use crate::access::forms::AccessEvent;
+use crate::command::codec::REVIEW_LEVEL;
 use crate::admin::agents::{first_agent, first_key};
 use crate::command::{Envelope, FirstKey};
 use crate::credential::{agent, live_key};
@@ -20,7 +22,7 @@ use crate::people::commands::SignIn;
 use crate::people::events::PeopleEvent;
 use crate::people::queries::principal_of;
 use crate::people::refusals::PeopleRefusal;
-use crate::people::rows::Identity;
+use crate::people::rows::{FormerNames, Identity};
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::reply::{Effect, Refusal, Reply};
@@ -42,10 +44,9 @@ pub(crate) fn sign_in(
     state::namespace(ledger, namespace)?.ok_or(Refusal::UnknownNamespace)?;
     check(command)?;
     let known = principal_of(ledger, namespace, &command.identity)?;
-    if let Some(status) =
-        known.as_ref().map(|row| row.status).filter(|status| *status != AgentStatus::Active)
-    {
-        return Err(Refusal::Inactive { status }.into());
+    let is_bearer = command.is_bearer == Some(true);
+    if let Some(row) = known.as_ref().filter(|row| !row.may_sign_in(&command.identity, is_bearer)) {
+        return Err(Refusal::Inactive { status: row.status }.into());
     }
     if let Some(session) = state::key_by_hash(ledger, &command.token_hash)? {
         let own = known.filter(|row| row.id == session.agent).ok_or(Refusal::InvalidKey)?;
@@ -63,14 +64,23 @@ pub(crate) fn sign_in(
         key: command.key,
         key_hash: command.token_hash,
     };
-    let session =
-        KeyRow { expires_at: Some(command.expires_at), ..first_key(&first, namespace, now) };
+    let session = KeyRow {
+        expires_at: Some(command.expires_at),
+        provider_session: command.provider_session,
+        ..first_key(&first, namespace, now)
+    };
     let before = known.unwrap_or_else(|| AgentRow {
         role: command.role,
         keys: Vec::new(),
         ..first_agent(&first, now)
     });
-    let (identity, owner) = updated(&before, command)?;
+    let (mut identity, owner) = updated(&before, command)?;
+    if state::feature_level(ledger)? >= REVIEW_LEVEL {
+        identity.confirmed_at = confirmed_at(&before, command, now);
+        identity.former = former_names(&before, command, owner.as_ref())?;
+    }
+    let returned = (before.status != AgentStatus::Active)
+        .then(|| AccessEvent::FollowedProvider(before.id, AgentStatus::Active).into());
     let has_other_role = before.role != command.role;
     let (mut keys, ended) = sessions_left(ledger, &before.keys, now, has_other_role)?;
     keys.push(session.id);
@@ -81,6 +91,8 @@ pub(crate) fn sign_in(
         identity: Some(Box::new(identity)),
         changes: before.changes.saturating_add(u32::from(has_other_role)),
         keys,
+        status: AgentStatus::Active,
+        suspended_by: None,
         ..before
     });
     let registered = is_new.then(|| Event::AgentRegistered {
@@ -92,7 +104,7 @@ pub(crate) fn sign_in(
     let events = events.map(|event| Event::People(Box::new(event)));
     Ok(Transition {
         reply: Reply::Agent(row),
-        events: registered.into_iter().chain(events).collect(),
+        events: registered.into_iter().chain(returned).chain(events).collect(),
         effects: alloc::vec![Effect::PrincipalsChanged],
     })
 }
@@ -113,6 +125,37 @@ fn updated(before: &AgentRow, command: &SignIn) -> Result<(Identity, Option<Stri
         ..new.clone()
     };
     Ok((identity, if keeps_address { before.owner.clone() } else { owner }))
+}
+
+/// When the provider last vouched for the claims. A bearer token is as old as its `iat`.
+fn confirmed_at(before: &AgentRow, command: &SignIn, now: LogTime) -> Option<LogTime> {
+    let issued = command.identity.issued_at.filter(|_| command.is_bearer == Some(true));
+    let at = issued.map_or(now, |seconds| now.min(LogTime(seconds.saturating_mul(1_000))));
+    Some(at).max(before.identity.as_ref().and_then(|old| old.confirmed_at))
+}
+
+/// What a person was called before this sign-in, and is no longer. Nothing is ever dropped, since
+/// that would separate them from the agents and API keys that were registered under it.
+fn former_names(
+    before: &AgentRow,
+    command: &SignIn,
+    owner: Option<&String>,
+) -> Result<Option<FormerNames>, PeopleRefusal> {
+    let Some(old) = before.identity.as_deref() else { return Ok(None) };
+    let mut former = old.former.clone().unwrap_or_default();
+    if !before.role.is_for_programs() {
+        former.addresses.extend(before.owner.clone().filter(|_| old.has_address));
+        former.names.push(before.name.clone());
+    }
+    former.addresses.retain(|address| Some(address) != owner);
+    former.names.retain(|name| *name != command.name);
+    let count = former.addresses.len().saturating_add(former.names.len());
+    let expected = format!(
+        "this person has had {FORMER_NAMES_MAX} other names and addresses, which is the limit; \
+         restore one of them at the identity provider"
+    );
+    PeopleRefusal::unless(count <= FORMER_NAMES_MAX, "claims", &expected)?;
+    Ok((count > 0).then_some(former))
 }
 
 fn check(SignIn { identity, name, owner, .. }: &SignIn) -> Result<(), PeopleRefusal> {
@@ -136,7 +179,8 @@ fn check(SignIn { identity, name, owner, .. }: &SignIn) -> Result<(), PeopleRefu
     )
 }
 
-/// The sessions that continue, with room for one more, and the rows of the others.
+/// The sessions that continue or must be remembered, with room for one more, and the rows of the
+/// others.
 fn sessions_left(
     ledger: &impl Read,
     sessions: &[KeyId],
@@ -147,7 +191,8 @@ fn sessions_left(
     for id in sessions.iter().rev() {
         let Some(row) = state::key(ledger, *id)? else { continue };
         let is_live = row.expires_at.is_some_and(|ends| now < ends);
-        if is_live && !ends_all && left.len() + 1 < SESSIONS_MAX {
+        let is_kept = row.kept_until.is_some_and(|ends| now < ends);
+        if (is_kept || (is_live && !ends_all)) && left.len() + 1 < SESSIONS_MAX {
             left.push(row.id);
         } else {
             ended.extend(rows_of(&row));

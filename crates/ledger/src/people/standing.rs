@@ -206,7 +206,7 @@ fn approve(
     check_independent(ledger, (namespace, &like), (person, *key), who.asked)?;
     let mut roster = Roster::new(ledger, namespace);
     let ballot = Ballot { rule: &row.rule, since: None, votes: &row.votes };
-    let mut tally = roster.tally(ballot)?;
+    let mut tally = roster.tally(ballot, now)?;
     if tally.counted.iter().any(|vote| is_same_person(vote, person, Some(who))) {
         return Ok(Transition::reply(Reply::Standing(Box::new(row))));
     }

@@ -79,7 +79,7 @@ pub(crate) fn cover(
         let ballot = Ballot { rule: &row.rule, since: None, votes: &row.votes };
         let has_room = row.limits.records.is_none_or(|max| row.used_records <= max)
             && row.total().is_none_or(|total| row.used_total <= Some(total.max));
-        if has_room && roster.tally(ballot)?.seats.are_full() {
+        if has_room && roster.tally(ballot, now)?.seats.are_full() {
             return Ok(Cover::By(Box::new(Use { row, records })));
         }
     }

@@ -15,6 +15,8 @@ pub(crate) mod tree;
 pub(crate) mod windows;
 pub(crate) mod workers;
 
+pub use crate::access::logout::logout_has_effect;
+pub use crate::access::refused::refusal_has_effect;
 pub use crate::audit::checkpoint::{audit_keys, checkpoint, key_of};
 pub use crate::audit::sinks::{sink_lag, sink_row, sink_rows, sinks, stretch};
 pub use crate::audit::witness::{cosigned, head_with, shown_head};

@@ -5,6 +5,7 @@ pub(crate) mod audit;
 pub(crate) mod breaker;
 pub(crate) mod cluster;
 pub(crate) mod freeze;
+mod key;
 pub(crate) mod link;
 pub(crate) mod namespace;
 pub(crate) mod order;
@@ -21,12 +22,13 @@ use minicbor::bytes::ByteSlice;
 use minicbor::{Decode, Encode};
 use types::ids::ExecutionId;
 use types::{
-    AgentId, AgentStatus, Digest, Effect, IntentId, KeyId, LogIndex, LogTime, NamespaceId, Outcome,
+    AgentId, AgentStatus, Digest, Effect, IntentId, KeyId, LogIndex, LogTime, Outcome,
     Phase, Proposal, Reason, Risk, Role, Salt, StandingId,
 };
 
 use crate::identities::{Vote, is_zero};
-use crate::people::rows::Identity;
+use crate::people::rows::{Identity, SuspendedBy};
+pub use crate::rows::key::KeyRow;
 pub use crate::rows::approval::{ApprovalState, Decided};
 use crate::rows::link::{Factor, LinkMark};
 pub use crate::rows::namespace::NamespaceRow;
@@ -47,36 +49,6 @@ pub struct ClusterRow {
     /// copy.
     #[n(2)]
     pub unknown_until: Option<LogTime>,
-}
-
-/// An API key. The key itself is never stored.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct KeyRow {
-    /// Its id.
-    #[n(0)]
-    pub id: KeyId,
-    /// Where it is valid.
-    #[n(1)]
-    pub namespace: NamespaceId,
-    /// Whose it is.
-    #[n(2)]
-    pub agent: AgentId,
-    /// SHA-256 of the key.
-    #[n(3)]
-    pub hash: Digest,
-    /// When it was created.
-    #[n(4)]
-    pub created_at: LogTime,
-    /// When it expires.
-    #[n(5)]
-    pub expires_at: Option<LogTime>,
-    /// Who created it, if not its principal; known from feature level 2 on.
-    #[n(6)]
-    pub made_by: Option<AgentId>,
-    /// Who created the key with which it was created, or the one before that, if not its principal:
-    /// they may have used it. Known from feature level 3 on.
-    #[n(7)]
-    pub through: Option<AgentId>,
 }
 
 /// A principal.
@@ -124,6 +96,9 @@ pub struct AgentRow {
     /// Who it is at the identity provider, if it signs in there; its keys are sessions then.
     #[n(13)]
     pub identity: Option<Box<Identity>>,
+    /// Who suspended it; known from feature level 11 on. Otherwise only an admin resumes it.
+    #[n(14)]
+    pub suspended_by: Option<SuspendedBy>,
 }
 
 impl AgentRow {

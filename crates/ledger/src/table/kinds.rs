@@ -139,6 +139,8 @@ pub enum Table {
     Identities = 87,
     /// Rejected intents, by the digest of their request and the time of the rejection.
     Rejections = 104,
+    /// The refused sign-ins that were recorded lately: one row in each namespace.
+    RecentRefusals = 110,
     /// Cluster: the cursor of each sink, by namespace and name.
     SinkCursors = 76,
     /// Sets of sinks by version.

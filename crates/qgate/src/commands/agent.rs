@@ -7,7 +7,7 @@ use types::Role;
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::{AgentRef, Global};
-use crate::terminal::output::{Column, note};
+use crate::terminal::output::{Column, harmless, note};
 
 const SHOWN_ONCE: &str = "this key is shown once; store it now";
 
@@ -47,13 +47,13 @@ pub(crate) enum AgentCommand {
     /// Show one principal.
     #[command(after_help = "Example: qgate agent show agt_45c0f6b0910eccd2")]
     Show(AgentRef),
-    /// Suspend a principal until it is resumed.
+    /// Suspend a principal until it is resumed. Only an admin can suspend a person.
     #[command(after_help = "Example: qgate agent suspend agt_45c0f6b0910eccd2")]
     Suspend(AgentRef),
-    /// Resume a suspended principal.
+    /// Resume a suspended principal. A reviewer can resume only what a reviewer suspended.
     #[command(after_help = "Example: qgate agent resume agt_45c0f6b0910eccd2")]
     Resume(AgentRef),
-    /// Revoke a principal permanently.
+    /// Revoke a principal permanently. Only an admin can revoke a person.
     #[command(after_help = "Example: qgate agent revoke agt_45c0f6b0910eccd2")]
     Revoke(AgentRef),
     Role(RoleArgs),
@@ -183,6 +183,9 @@ async fn register(global: &Global, args: RegisterArgs) -> Outcome {
     let answer = client.send(request.expecting(&members)).await?;
     global.output().fields(&answer.body, ONE);
     note(&kept_or_lost(&answer));
+    for warning in answer.body["warnings"].as_array().into_iter().flatten() {
+        note(&format!("warning: {}", harmless(warning.as_str().unwrap_or_default())));
+    }
     Ok(Exit::Done)
 }
 

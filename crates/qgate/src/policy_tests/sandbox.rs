@@ -55,7 +55,12 @@ impl Sandbox {
             let mut members = members.collect::<Result<Vec<_>, StepError>>()?;
             members.sort_unstable();
             members.dedup();
-            let group = GroupRow { name: name.clone(), members, claims: Vec::new() };
+            let group = GroupRow {
+                name: name.clone(),
+                members,
+                claims: Vec::new(),
+                claims_max_age_seconds: None,
+            };
             let command = Command::ChangeGroup(Box::new(ChangeGroup::Set(group)));
             sandbox.administer(&format!("the group `{name}`"), command)?;
         }

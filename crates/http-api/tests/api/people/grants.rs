@@ -75,8 +75,10 @@ async fn groups_are_kept_by_admins_and_checked() {
     }
     let [one] = &reviewers(&api).await;
     group(&api, "a", &[one, one]).await;
-    let expected =
-        json!([{ "name": "a", "members": [{ "agent_id": one.0, "name": "r0" }], "claims": [] }]);
+    let expected = json!([{
+        "name": "a", "members": [{ "agent_id": one.0, "name": "r0" }], "claims": [],
+        "members_by_claim": [], "claims_max_age_seconds": null,
+    }]);
     assert_eq!(api.get("/v1/groups", &api.auditor).await.is(200).body["groups"], expected);
     for list in ["groups", "standing-approvals", "delegations"] {
         api.get(&format!("/v1/{list}"), &api.agent).await.is(403);

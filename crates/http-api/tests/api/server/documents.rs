@@ -95,6 +95,8 @@ async fn every_route_is_in_the_document_and_every_reference_resolves() {
         "put /v1/policies/{id}", "post /v1/slack/{namespace}/interactions",
         "get /v1/sinks", "get /v1/sinks/{name}", "put /v1/sinks", "put /v1/sinks/{name}",
         "delete /v1/sinks/{name}", "get /v1/audit/stream", "delete /v1/namespaces/{name}",
+        "get /v1/people", "post /v1/sessions/backchannel-logout",
+        "post /v1/refused-sign-ins/redact",
         "get /v1/sign-in", "post /v1/sign-in", "post /v1/sessions", "delete /v1/sessions/current",
         "get /ui/{file}/{name}", "get /v1/nodes", "get /v1/queue", "get /v1/queue/intents",
         "post /v1/decisions", "get /v1/groups", "put /v1/groups/{name}", "delete /v1/groups/{name}",

@@ -264,7 +264,12 @@ fn of_people() -> Vec<LeafBody> {
     let resources = texts(DELEGATED_PATTERNS_MAX, DELEGATED_PATTERN_BYTES_MAX);
     let groups = texts(CLAIMS_BYTES_MAX / 260, 256);
     let all = [
-        LeafPeople::GroupSet(GroupRow { name: name(), members, claims }),
+        LeafPeople::GroupSet(GroupRow {
+            name: name(),
+            members,
+            claims,
+            claims_max_age_seconds: Some(u64::MAX),
+        }),
         LeafPeople::GroupRemoved(name()),
         LeafPeople::StandingCreated {
             id: standing,
@@ -294,6 +299,16 @@ fn of_people() -> Vec<LeafBody> {
         LeafPeople::Escalated(texts(GROUPS_MAX, 64)),
         LeafPeople::SignedIn { key: KEY, expires_at: Some(TIME), role: Role::Admin, groups },
         LeafPeople::SignedOut(KEY),
+        LeafPeople::Access(LeafAccess::Refused {
+            cause: RefusalCause::NoRole,
+            who: Digest([255; 32]),
+            limited_until: Some(TIME),
+        }),
+        LeafPeople::Access(LeafAccess::LoggedOut(vec![KEY; SESSIONS_MAX])),
+        LeafPeople::Access(LeafAccess::Redacted(
+            vec![u64::MAX; REDACTED_SIGN_INS_MAX],
+            Digest([255; 32]),
+        )),
     ];
     all.map(|leaf| LeafBody::People(Box::new(leaf))).into()
 }

@@ -53,7 +53,12 @@ impl Scene {
     fn group(&mut self, name: &str, members: &[usize], claims: &[&str]) {
         let members = members.iter().map(|at| id(self.people[*at])).collect();
         let claims = claims.iter().map(|claim| (*claim).into()).collect();
-        let change = ChangeGroup::Set(GroupRow { name: name.into(), members, claims });
+        let change = ChangeGroup::Set(GroupRow {
+            name: name.into(),
+            members,
+            claims,
+            claims_max_age_seconds: None,
+        });
         assert_eq!(self.node.send(Some(ADMIN), Command::ChangeGroup(change.into())), Reply::Done);
     }
 
@@ -157,6 +162,7 @@ impl Scene {
                 groups,
                 has_address: true,
                 issued_at: Some(number),
+                ..Identity::default()
             },
             name: subject.into(),
             owner: Some(format!("{subject}@x.example")),
@@ -165,6 +171,8 @@ impl Scene {
             key: KeyId(number),
             token_hash: Digest::of(&number.to_be_bytes()),
             expires_at: self.node.now.plus_ms(HOUR_MS),
+            provider_session: None,
+            is_bearer: None,
         }
     }
 }

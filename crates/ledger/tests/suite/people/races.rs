@@ -83,8 +83,12 @@ impl Scene {
             }
             Step::RevokeDelegation => (people[1], revoke_delegation(delegation)),
             Step::LeaveGroup => {
-                let row =
-                    GroupRow { name: "b".into(), members: vec![id(people[1])], claims: vec![] };
+                let row = GroupRow {
+                    name: "b".into(),
+                    members: vec![id(people[1])],
+                    claims: vec![],
+                    claims_max_age_seconds: None,
+                };
                 (ADMIN, Command::ChangeGroup(ChangeGroup::Set(row).into()))
             }
         };

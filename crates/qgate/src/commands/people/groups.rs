@@ -6,13 +6,19 @@ use serde_json::{Value, json};
 use types::AgentId;
 
 use super::id;
+use crate::commands::agent::seconds;
 use crate::commands::policy::warn;
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::output::Column;
 
-const COLUMNS: &[Column] =
-    &[("group", &["name"]), ("members", &["members"]), ("claims", &["claims"])];
+const COLUMNS: &[Column] = &[
+    ("group", &["name"]),
+    ("members", &["members"]),
+    ("claims", &["claims"]),
+    ("members by claim", &["members_by_claim"]),
+    ("claims max age (s)", &["claims_max_age_seconds"]),
+];
 
 /// See `qgate group --help`.
 #[derive(Debug, Subcommand)]
@@ -31,6 +37,9 @@ pub(crate) enum GroupCommand {
         /// A group of the identity provider whose members belong to it; repeatable, e.g. sec-team
         #[arg(long = "claim", value_name = "VALUE")]
         claims: Vec<String>,
+        /// How long a person's claims count after their last sign-in, e.g. 7d
+        #[arg(long, value_name = "TIME", value_parser = seconds)]
+        claims_max_age: Option<u64>,
     },
     /// List groups with their members.
     #[command(after_help = "Example: qgate group list")]
@@ -48,8 +57,11 @@ pub(crate) enum GroupCommand {
 pub(crate) async fn run(global: &Global, command: GroupCommand) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     match command {
-        GroupCommand::Put { name, members, claims } => {
-            let body = json!({ "members": members, "claims": claims });
+        GroupCommand::Put { name, members, claims, claims_max_age } => {
+            let mut body = json!({ "members": members, "claims": claims });
+            if let Some(seconds) = claims_max_age {
+                body["claims_max_age_seconds"] = seconds.into();
+            }
             let answer = client.put(&["v1", "groups", &name], &body).await?;
             warn(&answer.body, &[]);
             output.fields(&answer.body, COLUMNS);
@@ -63,8 +75,9 @@ pub(crate) async fn run(global: &Global, command: GroupCommand) -> Outcome {
             let request = Request::get(&["v1", "groups"]).expecting(&[("groups", Shape::List)]);
             let mut body = client.send(request).await?.body;
             let groups = body["groups"].as_array_mut().filter(|_| !output.is_json());
-            let members =
-                groups.into_iter().flatten().filter_map(|group| group["members"].as_array_mut());
+            let fields = groups.into_iter().flatten().filter_map(Value::as_object_mut).flatten();
+            let members = fields.filter(|(name, _)| name.starts_with("members"));
+            let members = members.filter_map(|(_, list)| list.as_array_mut());
             for member in members.flatten() {
                 let text = |name: &str| member[name].as_str().unwrap_or("-");
                 *member = Value::from(format!("{} ({})", text("name"), text("agent_id")));

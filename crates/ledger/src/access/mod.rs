@@ -1,0 +1,33 @@
+//! How access ends: suspensions, refused sign-ins, and logouts by the identity provider. All of it
+//! needs feature level 11.
+
+pub(crate) mod forms;
+pub(crate) mod logout;
+mod record;
+pub(crate) mod refused;
+pub(crate) mod suspension;
+
+use types::Stamp;
+
+use crate::access::forms::ChangeAccess;
+use crate::command::Envelope;
+use crate::read::Read;
+use crate::transition::{Stop, Transition};
+
+/// Runs one [`ChangeAccess`].
+///
+/// # Errors
+/// Only a redaction can be refused.
+pub(crate) fn change(
+    ledger: &impl Read,
+    stamp: Stamp,
+    envelope: &Envelope,
+    command: &ChangeAccess,
+) -> Result<Transition, Stop> {
+    let (namespace, now) = (envelope.namespace, stamp.time);
+    match command {
+        ChangeAccess::Refused(refusal) => Ok(refused::record(ledger, namespace, refusal, now)?),
+        ChangeAccess::LoggedOut(token) => Ok(logout::end(ledger, namespace, token, now)?),
+        ChangeAccess::Redact(entries, why) => refused::redact(ledger, stamp, envelope, entries, why),
+    }
+}

@@ -1,0 +1,97 @@
+//! Who may suspend and resume whom, and what a suspension ends.
+//!
+//! Invariant: a reviewer never undoes what an admin did, and no session from before a suspension
+//! works after it.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use types::{AgentStatus, LogTime, Role};
+
+use crate::access::forms::AccessEvent;
+use crate::command::codec::REVIEW_LEVEL;
+use crate::credential::live_key;
+use crate::event::Event;
+use crate::people::events::PeopleEvent;
+use crate::people::refusals::PeopleRefusal;
+use crate::people::rows::{Identity, SuspendedBy};
+use crate::query::state;
+use crate::read::{Fault, Read};
+use crate::rows::{AgentRow, KeyRow};
+use crate::transition::Stop;
+
+impl AgentRow {
+    /// Whether a token with a role begins a session. After the provider took the role away, only a
+    /// later token does. Times have whole seconds, so a bearer token of the same second may be
+    /// older, whereas a sign-in in the browser has just happened.
+    #[must_use]
+    pub fn may_sign_in(&self, token: &Identity, is_bearer: bool) -> bool {
+        if self.suspended_by != Some(SuspendedBy::Provider) {
+            return self.status == AgentStatus::Active;
+        }
+        let refused_at = self.identity.as_ref().and_then(|known| known.issued_at);
+        token.issued_at > refused_at || (token.issued_at == refused_at && !is_bearer)
+    }
+}
+
+impl From<AccessEvent> for Event {
+    fn from(event: AccessEvent) -> Self {
+        Self::People(Box::new(PeopleEvent::Access(event)))
+    }
+}
+
+/// Checks a change of status, and notes in the row who suspends. Returns the event for whatever
+/// changes besides the status, which is nothing below feature level 11.
+///
+/// # Errors
+/// Refused for a reviewer, if the principal is a person or somebody else's suspension would end.
+pub(crate) fn change(
+    ledger: &impl Read,
+    now: LogTime,
+    by: Role,
+    row: &mut AgentRow,
+    status: AgentStatus,
+) -> Result<Option<Event>, Stop> {
+    if state::feature_level(ledger)? < REVIEW_LEVEL {
+        return Ok(None);
+    }
+    let is_suspended = row.status == AgentStatus::Suspended;
+    let resumes = is_suspended && status == AgentStatus::Active;
+    if !by.may_administer() && !row.role.is_for_programs() {
+        return Err(PeopleRefusal::NotAProgram.into());
+    }
+    if !by.may_administer() && resumes && row.suspended_by != Some(SuspendedBy::Reviewer) {
+        return Err(PeopleRefusal::SuspendedByAdmin(row.id).into());
+    }
+    let suspended_by = match status {
+        // An admin also takes over an existing suspension, so that nobody else can end it.
+        AgentStatus::Suspended if by.may_administer() => Some(SuspendedBy::Admin),
+        AgentStatus::Suspended if is_suspended => row.suspended_by,
+        AgentStatus::Suspended => Some(SuspendedBy::Reviewer),
+        AgentStatus::Active | AgentStatus::Revoked => None,
+    };
+    if suspended_by == row.suspended_by && !resumes {
+        return Ok(None);
+    }
+    row.suspended_by = suspended_by;
+    // Sessions are refused while the suspension lasts, and their holders are told why. Ending them
+    // at its end also covers a suspension that began below this feature level.
+    let ended = if resumes { end_sessions(ledger, row, now)? } else { Vec::new() };
+    Ok(Some(AccessEvent::Updated(Box::new(row.clone()), ended).into()))
+}
+
+/// The live sessions of a principal, as they are stored once they have ended. API keys stay valid.
+pub(super) fn end_sessions(
+    ledger: &(impl Read + ?Sized),
+    row: &AgentRow,
+    now: LogTime,
+) -> Result<Vec<KeyRow>, Fault> {
+    let mut ended = Vec::new();
+    for id in row.keys.iter().filter(|_| row.identity.is_some()) {
+        let Some(session) = live_key(ledger, *id, now)? else { continue };
+        // Not `now`, which a view or a node that lags behind would take for the future.
+        let (expires_at, kept_until) = (Some(LogTime(0)), session.expires_at);
+        ended.push(KeyRow { expires_at, kept_until, ..session });
+    }
+    Ok(ended)
+}
