@@ -35,7 +35,9 @@ mod transition;
 mod write_hash;
 mod writes;
 
-pub use access::forms::{AccessEvent, ChangeAccess, LeafAccess, Logout, RefusalCause, RefusedSignIn};
+pub use access::forms::{
+    AccessEvent, ChangeAccess, LeafAccess, Logout, RefusalCause, RefusedSignIn,
+};
 pub use admin::settings::Serving;
 pub use audit::LeafBody;
 pub use audit::leaf::{

@@ -88,11 +88,19 @@ class IdentityProvider {
         return (await answer.json()).access_token;
     }
 
+    /** Sends the gate a logout token for a user. */
+    async logOut(user) {
+        await (await this.#oidc.Client.find("page")).backchannelLogout(user);
+    }
+
     #settings() {
         const program = (client_id) => ({
             client_id, client_secret: "secret", grant_types: ["client_credentials"], response_types: [],
         });
-        const page = { client_id: "page", client_secret: CLIENT_SECRET, redirect_uris: this.pages };
+        const page = {
+            client_id: "page", client_secret: CLIENT_SECRET, redirect_uris: this.pages,
+            backchannel_logout_uri: `${this.pages[0]}v1/sessions/backchannel-logout`,
+        };
         const kinds = ["AccessToken", "Grant", "IdToken", "Interaction", "Session"];
         return {
             clients: [page, ...this.programs.map(program)],
@@ -104,6 +112,7 @@ class IdentityProvider {
             renderError: (context, error) => { context.body = error; },
             features: {
                 devInteractions: { enabled: false },
+                backchannelLogout: { enabled: true },
                 clientCredentials: { enabled: true },
                 resourceIndicators: {
                     getResourceServerInfo: (_, audience) => ({

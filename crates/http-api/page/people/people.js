@@ -1,10 +1,11 @@
-// Who decides for whom: delegations, and the groups that approval rules name.
+// The People page: people, their delegations, and the groups that approval rules name.
 
 import { ask, skip } from "../api.js";
 import { askPerson } from "../dialog.js";
 import { button, el, fill, head, table } from "../dom.js";
 import { tell, tellProblem } from "../messages.js";
-import { utc, when } from "../words.js";
+import { localTime, when } from "../words.js";
+import { drawPeople } from "./directory.js";
 import { live, stateMark } from "./live.js";
 import { untilField, untilValue } from "./until.js";
 
@@ -13,14 +14,15 @@ const PAGES_MAX = 20;
 
 /** `#/people`. */
 export async function people({ root, me, signal }) {
-    const [delegations, groups] = await Promise.all([
+    const [directory, delegations, groups] = await Promise.all([
+        live("people", signal, (found, act) => drawPeople(found, me, act)),
         live("delegations", signal, (found, act) => drawDelegations(found.delegations, me, act)),
         live("groups", signal, (found) => drawGroups(found.groups)),
     ]);
     if (signal.aborted) return;
     const begin = () => delegations.act(() => delegate(me, signal));
     fill(root, head("People", me.decides && button("Delegate …", begin, { "data-decides": true })),
-        delegations.node, groups.node);
+        directory.node, delegations.node, groups.node);
 }
 
 const clamped = (text) => el("span", { class: "clamp" }, text);
@@ -38,17 +40,19 @@ function drawDelegations(rows, me, act) {
     const activeFirst = rows.toSorted((one, other) => (other.state === "active") - (one.state === "active"));
     return [
         el("h2", null, "Delegations"),
-        el("p", { class: "quiet" }, "A delegate approves in somebody’s name, and never more than that person may."),
-        rows.length === 0 ? el("p", { class: "none" }, "Nobody has delegated.")
+        el("p", { class: "quiet" }, "A delegate can approve on someone’s behalf, within that person’s permissions."),
+        rows.length === 0 ? el("p", { class: "none" }, "There are no delegations.")
             : table("Delegations", ["From", "To", "Resources", "State", "Ends", "Reason"], activeFirst.map(cells)),
     ];
 }
 
 function drawGroups(rows) {
-    const cells = ({ name, members, claims }) => ({ cells: [
-        el("strong", { class: "clamp" }, name),
-        members.length > 0 ? el("span", { class: "wraps" }, members.map((one) => one.name ?? one.agent_id).join(", "))
-            : null,
+    const names = (members) => {
+        const byId = new Map(members.map((one) => [one.agent_id, one.name ?? "Unknown"]));
+        return byId.size > 0 ? el("span", { class: "wraps" }, [...byId.values()].join(", ")) : null;
+    };
+    const cells = ({ name, members, claims, members_by_claim: claimed }) => ({ cells: [
+        el("strong", { class: "clamp" }, name), names([...members, ...claimed]),
         claims.length > 0 ? codes(claims) : null,
     ] });
     return [
@@ -56,7 +60,7 @@ function drawGroups(rows) {
         el("p", { class: "quiet" }, "Policies ask for approvals by group. An admin changes groups with ",
             el("code", null, "qgate group"), "."),
         rows.length === 0 ? el("p", { class: "none" }, "There are no groups.")
-            : table("Groups", ["Group", "Members", "Provider’s groups"], rows.map(cells)),
+            : table("Groups", ["Group", "Members", "Identity provider groups"], rows.map(cells)),
     ];
 }
 
@@ -89,7 +93,7 @@ async function delegate(me, signal) {
         fields: [
             el("div", { class: "entry" }, el("label", { for: "to" }, "To"),
                 el("select", { id: "to", name: "to", required: true },
-                    el("option", { value: "" }, "choose a reviewer"), others.map(option))),
+                    el("option", { value: "" }, "Choose a reviewer"), others.map(option))),
             el("div", { class: "entry" }, el("label", { for: "resources" }, "Resources or patterns, comma-separated"),
                 el("input", {
                     id: "resources", name: "resources", required: true, placeholder: "crm.*, email.batch",
@@ -104,7 +108,7 @@ async function delegate(me, signal) {
             },
         }),
     });
-    return made && `${made.to_name} may approve in your name until ${utc(made.until)}.`;
+    return made && `${made.to_name} may approve in your name until ${localTime(made.until)}.`;
 }
 
 async function revoke(row) {

@@ -28,6 +28,8 @@ pub(crate) fn change(
     match command {
         ChangeAccess::Refused(refusal) => Ok(refused::record(ledger, namespace, refusal, now)?),
         ChangeAccess::LoggedOut(token) => Ok(logout::end(ledger, namespace, token, now)?),
-        ChangeAccess::Redact(entries, why) => refused::redact(ledger, stamp, envelope, entries, why),
+        ChangeAccess::Redact(entries, why) => {
+            refused::redact(ledger, stamp, envelope, entries, why)
+        }
     }
 }

@@ -46,7 +46,8 @@ impl<R: Read> Recorder<R> {
                 (Some(*agent), leaf, detail)
             }
             AccessEvent::Redacted(by, name, entries, reason) => {
-                let redacted = Some(Redaction { at: stamp.time, by: Some(*by), index: stamp.index });
+                let redacted =
+                    Some(Redaction { at: stamp.time, by: Some(*by), index: stamp.index });
                 let erased = LeafDetail { redacted, ..LeafDetail::default() };
                 for sequence in entries {
                     self.ledger.put_encoded(table::leaf_detail(namespace, *sequence), &erased);

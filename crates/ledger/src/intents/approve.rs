@@ -198,7 +198,7 @@ pub fn void_votes(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     head: &Head,
-    now: types::LogTime,
+    now: LogTime,
 ) -> Result<Vec<Vote>, Fault> {
     if head.phase != Phase::Held {
         return Ok(Vec::new());

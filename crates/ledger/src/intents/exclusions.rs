@@ -43,6 +43,8 @@ struct StoredGroup {
     claims: Vec<String>,
     #[cbor(n(3), skip_if = "Vec::is_empty")]
     additions: Vec<Addition>,
+    #[n(4)]
+    claims_max_age_seconds: Option<u64>,
 }
 
 /// Who added a present member or claim to a group, and at which audit sequence.
@@ -171,7 +173,7 @@ impl<R: Read> Recorder<R> {
         row: &GroupRow,
         by: AgentId,
     ) -> Result<(), Fault> {
-        let GroupRow { name, members, claims } = row.clone();
+        let GroupRow { name, members, claims, claims_max_age_seconds } = row.clone();
         let mut additions = Vec::new();
         if state::feature_level(&self.ledger)? >= REVIEW_LEVEL {
             let mut earlier = BTreeMap::new();
@@ -185,7 +187,8 @@ impl<R: Read> Recorder<R> {
             }));
         }
         let key = group_key(namespace, &name);
-        self.ledger.put_encoded(key, &StoredGroup { name, members, claims, additions });
+        let stored = StoredGroup { name, members, claims, additions, claims_max_age_seconds };
+        self.ledger.put_encoded(key, &stored);
         Ok(())
     }
 }

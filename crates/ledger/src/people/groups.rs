@@ -8,7 +8,9 @@ use alloc::format;
 
 use types::Stamp;
 use types::group::{GROUP_NAME, is_group_name};
-use types::limits::{CLAIMS_AGE_SECONDS_MAX, GROUP_CLAIM_BYTES_MAX, GROUP_CLAIMS_MAX, GROUP_MEMBERS_MAX, GROUPS_MAX};
+use types::limits::{
+    CLAIMS_AGE_SECONDS_MAX, GROUP_CLAIM_BYTES_MAX, GROUP_CLAIMS_MAX, GROUP_MEMBERS_MAX, GROUPS_MAX,
+};
 
 use crate::admin::agents::admin;
 use crate::command::Envelope;

@@ -78,7 +78,8 @@ pub struct GroupRow {
     #[n(2)]
     pub claims: Vec<String>,
     /// How long those claims count after a person's last sign-in; from feature level 11 on.
-    #[n(3)]
+    // The stored row uses number 3 for who added each member.
+    #[n(4)]
     pub claims_max_age_seconds: Option<u64>,
 }
 

@@ -22,14 +22,14 @@ use minicbor::bytes::ByteSlice;
 use minicbor::{Decode, Encode};
 use types::ids::ExecutionId;
 use types::{
-    AgentId, AgentStatus, Digest, Effect, IntentId, KeyId, LogIndex, LogTime, Outcome,
-    Phase, Proposal, Reason, Risk, Role, Salt, StandingId,
+    AgentId, AgentStatus, Digest, Effect, IntentId, KeyId, LogIndex, LogTime, Outcome, Phase,
+    Proposal, Reason, Risk, Role, Salt, StandingId,
 };
 
 use crate::identities::{Vote, is_zero};
 use crate::people::rows::{Identity, SuspendedBy};
-pub use crate::rows::key::KeyRow;
 pub use crate::rows::approval::{ApprovalState, Decided};
+pub use crate::rows::key::KeyRow;
 use crate::rows::link::{Factor, LinkMark};
 pub use crate::rows::namespace::NamespaceRow;
 pub(crate) use crate::rows::requests::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, StoredAnswer};

@@ -21,6 +21,7 @@ pub(crate) fn all(gates: &str) -> [(&'static str, Node); 10] {
         ("together.", crate::people::golden_log()),
         ("budgeted.", crate::rules::golden_log()),
         ("counted.", counted(gates, 9).0),
+        ("left.", crate::people::access::golden_log()),
         ("rotated.", crate::execution::secrets::golden_log()),
         ("bounded.", crate::people::rejections::golden_log()),
     ]

@@ -1,5 +1,6 @@
 //! People decide together: rules with groups, races, standing approvals, delegations, sessions.
 
+pub(crate) mod access;
 mod delegations;
 mod exclusions;
 mod many;
