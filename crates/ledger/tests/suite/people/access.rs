@@ -29,7 +29,11 @@ fn refuse(scene: &mut Scene, subject: &str, cause: RefusalCause) {
 
 fn log_out(scene: &mut Scene, agent: AgentId, provider_session: Option<Digest>) {
     let (token, expires_at) = (Digest([7; 32]), scene.node.now.plus_ms(HOUR_MS));
-    change(scene, None, ChangeAccess::LoggedOut(Logout { agent, provider_session, token, expires_at }));
+    change(
+        scene,
+        None,
+        ChangeAccess::LoggedOut(Logout { agent, provider_session, token, expires_at }),
+    );
 }
 
 fn approves(scene: &mut Scene, session: KeyId) -> String {

@@ -1,8 +1,8 @@
 //! A ledger in memory, driven with real commands, real policies and real facts.
 #![allow(unreachable_pub, reason = "the tests have it as a module")]
 
-pub mod decisions;
 pub mod crm;
+pub mod decisions;
 mod effects;
 pub mod phone;
 pub mod revising;
