@@ -104,7 +104,8 @@ pub use people::refusals::PeopleRefusal;
 pub use people::rejections::RequestDigests;
 pub use people::roster::{Ballot, Roster, Tally};
 pub use people::rows::{
-    DelegationRow, GroupRow, Identity, StandingBounds, StandingLimits, StandingRow, StandingTotal, FormerNames, SuspendedBy,
+    DelegationRow, FormerNames, GroupRow, Identity, StandingBounds, StandingLimits, StandingRow,
+    StandingTotal, SuspendedBy,
 };
 pub use people::standing_use::STANDING_RULE;
 pub use policy::PolicySet;

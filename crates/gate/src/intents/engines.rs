@@ -32,11 +32,11 @@ pub(crate) struct InForce {
     destinations: Option<Destinations>,
     has_freezes: bool,
     /// The standing approvals of each agent that had not ended when this was read.
-    standing: Arc<HashMap<AgentId, Vec<Standing>>>,
+    standing: Arc<HashMap<AgentId, Vec<StandingCondition>>>,
 }
 
 /// What facts need to know of a standing approval.
-struct Standing {
+struct StandingCondition {
     id: StandingId,
     resource: String,
     until: LogTime,
@@ -45,7 +45,7 @@ struct Standing {
     compiled: OnceLock<CompiledBounds>,
 }
 
-impl Standing {
+impl StandingCondition {
     fn compiled(&self, engine: &Engine) -> Option<&CompiledBounds> {
         let StandingBounds { condition, total } = self.bounds.as_ref()?;
         let sources = (condition.as_deref(), total.as_ref().map(|total| total.sum.as_str()));
@@ -90,7 +90,11 @@ impl InForce {
         self.standing_of(agent, resource).any(|standing| unix_ms() < standing.until.0)
     }
 
-    fn standing_of(&self, agent: AgentId, resource: &str) -> impl Iterator<Item = &Standing> {
+    fn standing_of(
+        &self,
+        agent: AgentId,
+        resource: &str,
+    ) -> impl Iterator<Item = &StandingCondition> {
         self.standing.get(&agent).into_iter().flatten().filter(move |one| one.resource == resource)
     }
 
@@ -167,11 +171,11 @@ fn look_up(
     let version = query::settings_head(state, namespace)?.destinations.map(|head| head.version);
     let destinations = destinations_of(state, namespace, version)?;
     let has_freezes = query::has_freezes(state, namespace)?;
-    let mut standing: HashMap<AgentId, Vec<Standing>> = HashMap::new();
+    let mut standing: HashMap<AgentId, Vec<StandingCondition>> = HashMap::new();
     let now = query::log_time(state)?;
     for row in query::standing_approvals(state, namespace, None)? {
         if row.is_open(now) {
-            standing.entry(row.agent).or_default().push(Standing {
+            standing.entry(row.agent).or_default().push(StandingCondition {
                 id: row.id,
                 resource: row.resource,
                 until: row.limits.until,

@@ -5,12 +5,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::{AgentId, AgentStatus, Digest, KeyId, LogTime, NamespaceId, Salt};
+use types::{AgentId, AgentStatus, Digest, KeyId, LogTime, Salt};
 
 use crate::people::commands::SaltedReason;
 use crate::people::rows::Identity;
 use crate::rows::{AgentRow, KeyRow};
-use crate::table::{Table, prefix};
 
 /// See [`crate::Command::ChangeAccess`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -96,12 +95,6 @@ pub struct RecentRefusals {
     /// For each refusal, a digest of its issuer, subject and cause.
     #[n(1)]
     pub(crate) seen: Vec<Digest>,
-}
-
-impl RecentRefusals {
-    pub(crate) fn key(namespace: NamespaceId) -> Vec<u8> {
-        prefix(namespace, Table::RecentRefusals)
-    }
 }
 
 /// See [`crate::PeopleEvent::Access`].

@@ -35,7 +35,7 @@ impl<R: Read> Recorder<R> {
                 return self.leaf(stamp, namespace, None, None, body, &LeafDetail::default());
             }
             AccessEvent::Refused(refusal, known, recent) => {
-                self.ledger.put_encoded(RecentRefusals::key(namespace), recent);
+                self.ledger.put_encoded(table::recent_refusals(namespace), recent);
                 let (leaf, detail) = refused(refusal, recent);
                 (*known, leaf, detail)
             }

@@ -24,6 +24,7 @@ use crate::query::{audit, state};
 use crate::read::{Fault, Read};
 use crate::reply::{Effect, Reply};
 use crate::rows::AgentRow;
+use crate::table;
 use crate::transition::{Stop, Transition};
 
 /// Whether a refusal would change the ledger. A node proposes no other one, so that a flood of
@@ -90,7 +91,7 @@ fn recent(
     namespace: NamespaceId,
     now: LogTime,
 ) -> Result<RecentRefusals, Fault> {
-    let key = RecentRefusals::key(namespace);
+    let key = table::recent_refusals(namespace);
     let stored = state::row(ledger, &key, |bytes| decode::<RecentRefusals>(bytes, "refusals"))?;
     let current = stored.filter(|row| now < row.since.plus_ms(REFUSED_SIGN_INS_WINDOW_MS));
     Ok(current.unwrap_or(RecentRefusals { since: now, seen: Vec::new() }))

@@ -22,6 +22,11 @@ pub use crate::table::outward::{
 };
 pub use crate::table::retention::{legal_hold, pruning, replies_about, reply_about};
 
+/// The refused sign-ins that a namespace has recorded lately.
+pub(crate) fn recent_refusals(namespace: NamespaceId) -> Vec<u8> {
+    prefix(namespace, Table::RecentRefusals)
+}
+
 /// Starts a key; the caller appends the parts.
 #[must_use]
 pub fn prefix(namespace: NamespaceId, table: Table) -> Vec<u8> {
