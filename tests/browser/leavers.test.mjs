@@ -44,7 +44,7 @@ test("leavers", async (t) => {
     });
 
     await t.test("a person whose address changes counts once with their API key", async (t) => {
-        const laptop = { name: "Ann’s laptop", role: "reviewer", owner: people.ann.email };
+        const laptop = { name: "ann-laptop", role: "reviewer", owner: people.ann.email };
         const { apiKey } = await gate.ask("POST", "/v1/agents/register", laptop);
         people.ann.email = "ann.baker@example.com";
         const ann = await signIn(t, "ann");

@@ -18,7 +18,9 @@ export function drawPeople({ people, next }, me, act) {
         el("span", null, statusOf(person), " ", actionFor(person, me, act)),
     ] });
     return [
-        warnings.length > 0 && notice("warn", warnings.map((text) => el("p", { "data-sent": true }, text))),
+        warnings.length > 0 && notice("warn", el("details", { open: warnings.length === 1 },
+            el("summary", null, `${counted(warnings.length, "warning")} about who counts as an approver`),
+            warnings.map((text) => el("p", { "data-sent": true }, text)))),
         table("People", COLUMNS, rows.map(cells)),
         next !== null && el("p", { class: "quiet" }, `Only the first ${counted(people.length, "person", "people")} `,
             "are shown. Run ", el("code", null, "qgate agent list"), " to see everyone."),
