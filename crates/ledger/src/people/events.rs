@@ -154,7 +154,7 @@ pub enum LeafPeople {
     #[n(12)]
     SignedOut(#[n(0)] KeyId),
     /// See [`LeafAccess`]; from feature level 11 on.
-    #[n(20)]
+    #[n(21)]
     Access(#[n(0)] LeafAccess),
 }
 

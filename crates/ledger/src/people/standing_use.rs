@@ -86,7 +86,7 @@ pub(crate) fn cover(
     Ok(Cover::None)
 }
 
-/// Whether people have rejected an equal request of the agent that these standing approvals are for.
+/// Whether people have rejected an equal request of the agent of these standing approvals.
 fn was_rejected(
     ledger: &impl Read,
     (namespace, now): (NamespaceId, LogTime),

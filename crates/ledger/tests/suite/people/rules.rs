@@ -84,7 +84,9 @@ proptest! {
         for (bit, name) in GROUPS.into_iter().enumerate() {
             let members = (0..PEOPLE).filter(|at| case.groups[*at] & (1 << bit) != 0);
             let members = members.flat_map(|at| keys[at].map(id)).collect();
-            let change = ChangeGroup::Set(GroupRow { name: name.into(), members, claims: vec![], claims_max_age_seconds: None });
+            let (name, claims) = (name.into(), vec![]);
+            let row = GroupRow { name, members, claims, claims_max_age_seconds: None };
+            let change = ChangeGroup::Set(row);
             node.send(Some(ADMIN), Command::ChangeGroup(change.into()));
         }
         let (intent, seats, mut voters) = (scene.held(), case.seats(), Vec::new());
