@@ -40,7 +40,7 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         self.need_level(7, "a group")?;
         if matches!(&change, ChangeGroup::Set(row) if row.claims_max_age_seconds.is_some()) {
-            self.need_level(ledger::REVIEW_LEVEL, "a maximum age of group claims")?;
+            self.need_level(REVIEW_LEVEL, "a maximum age of group claims")?;
         }
         self.command(caller, None, Command::ChangeGroup(Box::new(change))).await
     }
