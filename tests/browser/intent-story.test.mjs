@@ -141,10 +141,10 @@ test("a person ends a doubt and a freeze", async (t) => {
     await page.getByRole("link", { name: "Freeze this resource …" }).click();
     await page.getByLabel("Reason, for those it affects").fill("vendor outage");
     await press(page, "Freeze it");
-    await reads(page, "It is frozen");
+    await reads(page, "The freeze is active");
     const waits = await call("8"), frozen = await gate.intent(waits);
     assert.deepEqual([frozen.phase, frozen.held_back], ["allowed", "frozen"]);
-    await press(page, "End it …");
+    await press(page, "End freeze …");
     await press(page, "End the freeze");
     await reads(page, "The freeze has ended");
     await gate.reaches(waits, "succeeded");

@@ -9,8 +9,6 @@ import { budgets } from "./budgets.js";
 import { cluster } from "./cluster.js";
 import { button, el, fill, problem, refill } from "./dom.js";
 import { freezes } from "./freezes.js";
-import { intent } from "./intent/intent.js";
-import { link } from "./intent/link.js";
 import { forget, say, tell, tellProblem } from "./messages.js";
 import { learnNodes, watchConnection } from "./outage.js";
 import { people } from "./people/people.js";
@@ -33,9 +31,9 @@ const VIEWS = {
     freezes: { show: freezes, name: "Freezes", isFor: () => true },
     cluster: { show: cluster, name: "Cluster", isFor: (me) => me.seesCluster },
     held: { show: held, isFor: () => false, under: "queue" },
-    intent: { show: intent, isFor: () => false },
+    intent: { show: onDemand("intent"), isFor: () => false },
     // Its token is used in place of a key.
-    link: { show: link, isFor: () => false, isOpen: true },
+    link: { show: onDemand("link"), isFor: () => false, isOpen: true },
 };
 const LOOK_EVERY_MS = 10_000;
 /** A node that takes longer to count is as good as gone. */
@@ -50,6 +48,17 @@ let me = null;
 let leaving = new AbortController();
 /** What the links of the bar count. */
 const waiting = { queue: 0, freezes: 0 };
+
+/** A view of the folder `intent`, which is loaded on first use: it weighs almost as much as the rest of the page. */
+function onDemand(name) {
+    return async (parts) => {
+        const loaded = await import(`./intent/${name}.js`).catch(() => {
+            // A browser does not fetch a module again once that has failed.
+            throw new Problem({ message: "This view could not be loaded.", next: "Reload the page." });
+        });
+        if (!parts.signal.aborted) await loaded[name](parts);
+    };
+}
 
 function viewName() {
     const { name } = place();
