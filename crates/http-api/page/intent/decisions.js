@@ -12,7 +12,7 @@ import { concerns, confirmation } from "./concerns.js";
 import { isBlockedNow } from "./question.js";
 import { revise } from "./revise.js";
 import { runs } from "./running.js";
-import { ROOM, sent } from "./sent/sent.js";
+import { ROOM, sent } from "../sent/sent.js";
 import { person, reasonOf, unnamed } from "./story.js";
 import { inShort, isRead, isStatement, missing } from "./summary.js";
 

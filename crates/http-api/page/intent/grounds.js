@@ -6,7 +6,7 @@ import { address } from "../address.js";
 import { el, facts, long, prose } from "../dom.js";
 import { counted, decimal, exact, when } from "../words.js";
 import { folded } from "./question.js";
-import { isObject } from "./sent/text.js";
+import { isObject } from "../sent/text.js";
 
 /** Look-ups, keys of budgets and members of a value that are shown before somebody asks for all. */
 const ROWS_SHOWN = 5, MEMBERS_SHOWN = 12;

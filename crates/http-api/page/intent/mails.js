@@ -4,8 +4,8 @@
 
 import { el, facts, long } from "../dom.js";
 import { count, exact } from "../words.js";
-import { fields } from "./sent/fields.js";
-import { placeholders, text, value } from "./sent/text.js";
+import { fields } from "../sent/fields.js";
+import { placeholders, text, value } from "../sent/text.js";
 
 const TEXT_CHARS = 2_000;
 const SOURCE_CHARS = 400;

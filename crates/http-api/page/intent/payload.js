@@ -2,8 +2,8 @@
 
 import { exact } from "../words.js";
 import { asLetter, isMessage, leaves, nounOf } from "./mails.js";
-import { Parts, pointerTo } from "./sent/fields.js";
-import { isObject } from "./sent/text.js";
+import { Parts, pointerTo } from "../sent/fields.js";
+import { isObject } from "../sent/text.js";
 
 /** Kinds of action whose payload may be a list of records or of mails. */
 const LISTS = ["mail", "records", "fields"];

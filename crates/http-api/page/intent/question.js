@@ -2,7 +2,7 @@
 
 import { el, facts, prose } from "../dom.js";
 import { count, counted, decimal, exact, localTime, mark, when } from "../words.js";
-import { ROOM, sent } from "./sent/sent.js";
+import { ROOM, sent } from "../sent/sent.js";
 
 /** Places of a reason that are shown at once. */
 const HITS = 3;

@@ -4,7 +4,7 @@
 
 import { el, long } from "../dom.js";
 import { count, counted, exact } from "../words.js";
-import { commonEnds } from "./sent/lines.js";
+import { commonEnds } from "../sent/lines.js";
 import { tense } from "./summary.js";
 
 const VALUE_CHARS = 300;

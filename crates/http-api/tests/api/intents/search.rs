@@ -51,7 +51,7 @@ async fn intents_are_found_by_text_time_and_approver() {
         (format!("search={}", ids[1]), &[1]),
         ("approver=sam".into(), &[0]),
         (format!("approver={sam}"), &[0]),
-        ("approver=sam&search=crm".into(), &[]),
+        ("approver=sam&search=contacts".into(), &[]),
         (format!("since={}", times[1]), &[2, 1]),
         (format!("until={}", times[1]), &[0]),
         (format!("since={}&until={}", times[1], times[2]), &[1]),

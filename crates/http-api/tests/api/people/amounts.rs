@@ -32,7 +32,9 @@ async fn totals_are_exact_and_never_mix_currencies() {
           "smallest": "58000", "median": "58000", "largest": "58000" },
     ]);
     assert_eq!((&group["amounts"], &page["amounts"]), (&expected, &expected));
-    assert_eq!((&group["outliers"], &page["differs"][1]["smallest"]), (&json!(0), &json!("0.1")));
+    let differs = page["differs"].as_array().unwrap();
+    let amount = differs.iter().find(|one| one["field"] == "amount").unwrap();
+    assert_eq!((&group["outliers"], &amount["smallest"]), (&json!(0), &json!("0.1")));
 }
 
 #[tokio::test]

@@ -2,8 +2,8 @@
 //
 // Promise: every value is shown, is placed by a view, or is counted on a button that shows it.
 
-import { el, table } from "../../dom.js";
-import { counted } from "../../words.js";
+import { el, table } from "../dom.js";
+import { counted } from "../words.js";
 import { isObject, paged, text, value } from "./text.js";
 
 const NAME_CHARS = 80;

@@ -3,10 +3,10 @@
 // Promise: everything here is drawn from the payload itself, never from the form that the gate derives for counting.
 // Every value is visible, or a button says how much more there is.
 
-import { el } from "../../dom.js";
-import { counted } from "../../words.js";
-import { letterOf } from "../mails.js";
-import { mailsOf, singleMail, unfilledOf } from "../payload.js";
+import { el } from "../dom.js";
+import { counted } from "../words.js";
+import { letterOf } from "../intent/mails.js";
+import { mailsOf, singleMail, unfilledOf } from "../intent/payload.js";
 import { Parts, entries, fields } from "./fields.js";
 import { code } from "./lines.js";
 import { isObject, paged } from "./text.js";

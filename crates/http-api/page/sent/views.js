@@ -3,8 +3,8 @@
 // Invariant: a view shows all of each part that it takes. A part of another type than expected is not taken, and so
 // appears among the other fields.
 
-import { el } from "../../dom.js";
-import { count, counted, decimal, exact } from "../../words.js";
+import { el } from "../dom.js";
+import { count, counted, decimal, exact } from "../words.js";
 import { fields, namesOf } from "./fields.js";
 import { block, code, difference, fileLines, patchLines } from "./lines.js";
 import { isObject, paged, text, value } from "./text.js";

@@ -2,9 +2,9 @@
 //
 // Promise: two values that differ never look alike, and whatever is cut says how much is missing.
 
-import { parse } from "../../api.js";
-import { button, el, fill } from "../../dom.js";
-import { count, counted, exact } from "../../words.js";
+import { parse } from "../api.js";
+import { button, el, fill } from "../dom.js";
+import { count, counted, exact } from "../words.js";
 
 /** Items that one press of a button adds to a list. */
 const STEP = 500;

@@ -2,7 +2,7 @@
 //
 // Promise: a difference has every line of both texts, so both can be read from it.
 
-import { el } from "../../dom.js";
+import { el } from "../dom.js";
 import { paged, text } from "./text.js";
 
 /** Pairs of lines that are compared. Above that, all differing lines count as removed and added. */
