@@ -66,4 +66,4 @@ pub const LOWERING_VERSIONS_MAX: u64 = 256;
 /// Audit entries of an intent that are searched for revisers from before feature level 11.
 pub const REVISER_LEAVES_MAX: usize = 10_000;
 /// How long a rejection is remembered: as long as a standing approval may last.
-pub const REJECTION_KEPT_MS: u64 = super::GRANT_MS_MAX;
+pub const REJECTION_KEPT_MS: u64 = 90 * 24 * 60 * 60 * 1_000;

@@ -9,6 +9,7 @@ const RELEASED: &str = include_str!("../../../../../tests/fixtures/released/inte
 const METRICS: &str = include_str!("../../../../telemetry/src/table.rs");
 const LIMITS: &str = concat!(
     include_str!("../../../../types/src/limits.rs"),
+    include_str!("../../../../types/src/limits/access.rs"),
     include_str!("../../../../types/src/limits/descriptions.rs"),
     include_str!("../../../../types/src/limits/oauth.rs"),
     include_str!("../../../../types/src/limits/rules.rs"),

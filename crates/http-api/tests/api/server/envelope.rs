@@ -73,6 +73,8 @@ async fn every_route_but_the_open_ones_needs_a_key() {
                 path if open.contains(&path) => 200,
                 "/v1/sign-in" if method == "get" => 200,
                 path if path.starts_with("/v1/approval-links/") => 404,
+                // This gate has no identity provider.
+                "/v1/sessions/backchannel-logout" => 404,
                 // There is no such file.
                 path if path.starts_with("/ui/") => 404,
                 _ => 401,
