@@ -52,7 +52,7 @@ pub(crate) fn create(
     let event = NamespaceEvent::Created {
         row: NamespaceRow { id, name: name.into(), created_at, expires_at, removal: None },
         admin: Box::new(first_agent(admin, created_at)),
-        key: first_key(admin, id, created_at),
+        key: Box::new(first_key(admin, id, created_at)),
         by,
     };
     Ok(Transition {

@@ -16,7 +16,7 @@ pub enum NamespaceEvent {
         /// Its first admin.
         admin: Box<AgentRow>,
         /// The admin's key.
-        key: KeyRow,
+        key: Box<KeyRow>,
         /// By whom.
         by: AgentId,
     },
