@@ -75,7 +75,7 @@ test("people", async (t) => {
         await checkScreen(from, "people");
 
         const to = await openPage(t, gate, { key: deputy.key });
-        await to.getByLabel("Only what I may approve").check();
+        await to.getByLabel("Only what I can approve").check();
         await to.waitForURL(/mine=true/);
         await to.getByRole("link", { name: "vault.keys" }).click();
         await press(to, "Approve 3 …");

@@ -129,7 +129,8 @@ test("kinds", async (t) => {
         await sees(page, "You have seen everything");
         await type("/", "a");
         assert.equal(await page.getByLabel("Search").inputValue(), "a");
-        await type("Backspace", "Tab", "?");
+        // Shortcuts do not apply in the search field, nor in the Sort menu after it.
+        await type("Backspace", "Tab", "Tab", "?");
         await checkScreen(page, "shortcuts");
         await page.getByLabel("Use single-key shortcuts").uncheck();
         await type("Escape");
