@@ -235,7 +235,7 @@ test("a phone has room for every view", async (t) => {
     const page = await openPage(t, gate, { key: gate.keys.admin, viewport: PHONE });
     for (const [view, words] of [
         ["queue", "crm.contacts"], ["intents", "Approved by"], [`intent/${id}`, "Fields cleared 705"],
-        ["freezes", "End freeze …"], ["cluster", "leader"],
+        ["freezes", "End freeze …"], ["cluster", "Leader"],
     ]) {
         await page.goto(`${gate.url}/#/${view}`);
         await reads(page.locator("main"), words);
