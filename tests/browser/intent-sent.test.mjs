@@ -127,6 +127,16 @@ test("what the agent sent", async (t) => {
         await reads(page, /Changes requested by .* through a link/);
     });
 
+    await t.test("a long command is wrapped with its blanks, and a destructive one does not invite", async () => {
+        const command = `if true; then\n    echo ${"harmless ".repeat(30)}&& rm -rf /data\nfi`;
+        await visit(page, await submit({ command }));
+        const lines = await page.locator("main pre.code .line").evaluateAll((all) => all.map((line) =>
+            ({ text: line.innerText, isCut: line.scrollWidth > line.clientWidth })));
+        assert.deepEqual(lines.map(({ isCut }) => isCut), [false, false, false]);
+        assert.match(lines[1].text, /^ {4}echo .* rm -rf \/data/);
+        assert.equal(await isPrimary(page.locator("#do-approve")), false);
+    });
+
     await t.test("what was rejected before is approved only with a confirmation", async () => {
         const refund = () => submit({ amount: 7_000, currency: "USD", customer: "eve" });
         const rita = await gate.register("rita", "reviewer");

@@ -53,6 +53,15 @@ gates:
           - {name: daily, sum: payload.amount, max: 300, per: [payload.customer], within: 24h}
           - {name: yearly, distinct: payload.customer, max: 10, each: year}
 """
+TOOLS = "gates: [{name: tools, resource: tools, policies: [require_approval: always]}]"
+TITLED = """\
+gates:
+  - name: credits
+    resource: credits
+    title: "Credit {{amount}} to {{customer}}"
+    key_fields: [amount, customer]
+    policies: [require_approval: always, reviser_may_approve: false, require_digest: true]
+"""
 
 
 class Node:
@@ -164,8 +173,7 @@ def intents_decided_together(node: Node, agent: str, people: dict[str, Any]) -> 
     approve = f"/v1/intents/{made['delegated']['intentId']}/approve"
     node.ask(approve, {"on_behalf_of_principal": sales["agentId"]}, people["deputy"]["apiKey"])
 
-    like = {"like": made["example"]["intentId"], "digest": made["example"]["approval_digest"]}
-    node.ask("/v1/standing-approvals", like | {"max_intents": 5, "until": until}, sales["apiKey"])
+    approve_like(node, made["example"], sales["apiKey"])
     made["covered"] = submit("covered")
     assert made["covered"]["standingApprovalId"]
 
@@ -194,12 +202,49 @@ def intents_under_rules(node: Node, agent: str) -> dict[str, str]:
     return ids
 
 
+def approve_like(node: Node, held: Any, key: str, **bounds: Any) -> None:
+    until = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 7 * 86400))
+    like = {"like": held["intentId"], "digest": held["approval_digest"]}
+    node.ask("/v1/standing-approvals", like | {"max_intents": 5, "until": until} | bounds, key)
+
+
+def intents_in_review(node: Node, agent: str, reviewer: str) -> dict[str, str]:
+    """A standing approval for a statement. From feature level 11 on, also one with bounds, a
+    request for changes that is remembered, and a reviser who may not approve."""
+
+    def submit(resource: str, **payload: Any) -> Any:
+        return node.ask("/v1/intents", {"resource": resource, "payload": payload}, agent)
+
+    node.ask("/v1/policies/tools", TOOLS, method="PUT")
+    made = {"statement": submit("tools", sql="DELETE FROM tmp_import WHERE id = 1")}
+    approve_like(node, made["statement"], reviewer)
+    if node.ask("/v1/cluster")["feature_level"] >= 11:
+        node.ask("/v1/policies/titled", TITLED, method="PUT")
+        for name in ["bounded", "returned", "revised"]:
+            made[name] = submit("credits", customer=name, amount=600)
+        bounds = {"where": "record.amount <= 600", "total": {"sum": "record.amount", "max": 1000}}
+        approve_like(node, made["bounded"], reviewer, **bounds)
+        changes = {"request_changes": True, "reason": "for the sample"}
+        node.ask(f"/v1/intents/{made['returned']['intentId']}/reject", changes, reviewer)
+        revision = {
+            "digest": made["revised"]["approval_digest"],
+            "payload": {"customer": "revised", "amount": 700},
+        }
+        node.ask(f"/v1/intents/{made['revised']['intentId']}/revise", revision, reviewer)
+        made["within_bounds"] = submit("credits", customer="ann", amount=300)
+        made["rejected_before"] = submit("credits", customer="returned", amount=600)
+        assert made["within_bounds"]["standingApprovalId"]
+        assert made["rejected_before"]["rejected_before"]
+    return {name: answer["intentId"] for name, answer in made.items()}
+
+
 def fill(node: Node) -> dict[str, Any]:
     node.run("health", "--ready", "--wait", "60s")
     people = register_people(node)
     configure(node)
     agent = node.ask("/v1/agents/register", {"name": "sample-agent"})
-    ids = intents_in_every_phase(node, agent["apiKey"])
+    ids = intents_in_review(node, agent["apiKey"], people["deputy"]["apiKey"])
+    ids |= intents_in_every_phase(node, agent["apiKey"])
     ids |= intents_decided_together(node, agent["apiKey"], people)
     ids |= intents_under_rules(node, agent["apiKey"])
     in_backup = list(ids.values())

@@ -4,6 +4,7 @@ use ledger::{LeafAccess, LeafPeople};
 use serde_json::{Value, json};
 
 use crate::times::iso;
+use crate::votes::with_origin;
 
 /// The same in the log of a namespace and in an intent's trail.
 #[must_use]
@@ -26,9 +27,12 @@ pub fn of_people(leaf: &LeafPeople) -> Value {
         LeafPeople::StandingBounded(id, _, max) => json!({
             "standing_approval_id": id.to_string(), "max_total": max.map(|max| max.to_string()),
         }),
-        LeafPeople::StandingApproved(id, votes, key) => json!({
-            "standing_approval_id": id.to_string(), "votes": votes, "key_id": key.to_string(),
-        }),
+        LeafPeople::StandingApproved(id, votes, key, origin) => {
+            let shown = json!({
+                "standing_approval_id": id.to_string(), "votes": votes, "key_id": key.to_string(),
+            });
+            if origin.is_some() { with_origin(*key, *origin, shown) } else { shown }
+        }
         LeafPeople::StandingRevoked(id, _) => json!({ "standing_approval_id": id.to_string() }),
         LeafPeople::StandingApplied(id, used, records) => json!({
             "standing_approval_id": id.to_string(), "use": used, "records": records,

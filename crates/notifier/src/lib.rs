@@ -27,5 +27,5 @@ pub use context::Context;
 pub use run::run;
 pub use send::check;
 pub use sinks::{SinkContext, run_sinks};
-pub use slack::clicks::{Click, SlackSignature};
+pub use slack::clicks::{Click, Interaction, SlackSignature};
 pub use webhook::signature;

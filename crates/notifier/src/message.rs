@@ -168,10 +168,11 @@ fn details(dispatch: &Dispatch, style: Style) -> Vec<String> {
         return lines;
     }
     // Rules of two documents may give the same reason; people read it once.
-    let mut said: Vec<&str> = Vec::new();
+    let mut said: Vec<String> = Vec::new();
     for reason in dispatch.reasons.iter().filter(|reason| reason.outcome != Outcome::Allow) {
-        if !said.contains(&reason.message.as_str()) {
-            said.push(&reason.message);
+        let text = crate::values::reason_text(dispatch, reason);
+        if !said.contains(&text) {
+            said.push(text);
         }
     }
     let chars_max = REASONS_CHARS_MAX / said.len().clamp(1, REASONS_MAX);

@@ -3,8 +3,9 @@
 //! Invariant: every line with text of an agent begins with a bar, so that none passes for a line of
 //! the gate. A value is shown in full, or the message says that it is not.
 
-use gate::NotifiedValues;
+use gate::{Dispatch, NotifiedValues, Target};
 use types::name::visible;
+use types::{ChannelKind, Reason};
 
 use crate::message::{REASON_CHARS_MAX, Style, counted};
 
@@ -16,6 +17,15 @@ const TITLE_CHARS_MAX: usize = 400;
 const BAR: &str = "│ ";
 /// Begins the further lines of one value.
 const CONTINUED: &str = "\n│ ┆ ";
+/// The rules whose explanations have counts and placeholders, but no values of the payload.
+const RULES_WITHOUT_VALUES: [&str; 6] = [
+    "destination_changed",
+    "lookups_changed",
+    "require_approval",
+    "require_approval_if_clears",
+    "require_approval_if_template_error",
+    "revised",
+];
 
 /// What a message says about the action.
 pub(crate) struct Values {
@@ -66,4 +76,61 @@ impl Values {
 /// In UTF-16 code units, which is the strictest way in which a receiver may count.
 fn length(text: &str) -> usize {
     text.encode_utf16().count()
+}
+
+/// A reason as a message gives it. Slack and email get an explanation that may quote a value only
+/// if their channel shows values.
+pub(crate) fn reason_text(dispatch: &Dispatch, reason: &Reason) -> String {
+    let hides_values = match &dispatch.to {
+        Some(Target::Channel(channel)) if dispatch.approval_needs_values => {
+            !channel.shows_values
+                && matches!(
+                    channel.kind,
+                    ChannelKind::Slack | ChannelKind::SlackApp | ChannelKind::Email
+                )
+        }
+        _ => false,
+    };
+    if hides_values && !RULES_WITHOUT_VALUES.contains(&reason.rule.as_str()) {
+        return format!("Held by the rule {}", reason.rule);
+    }
+    reason.message.clone()
+}
+
+#[cfg(test)]
+mod tests {
+    use types::{Channel, Digest, Notice};
+
+    use super::*;
+    use crate::fixtures::dispatch;
+
+    #[test]
+    fn a_reason_that_may_quote_a_value_reaches_slack_only_with_show_values() {
+        let cases = [
+            ("budgets", ChannelKind::Slack, false, false),
+            ("budgets", ChannelKind::Email, false, false),
+            ("budgets", ChannelKind::SlackApp, true, true),
+            ("budgets", ChannelKind::Json, false, true),
+            ("require_approval", ChannelKind::Slack, false, true),
+        ];
+        for (rule, kind, shows_values, is_quoted) in cases {
+            let channel = Channel {
+                name: "ops".into(),
+                kind,
+                url: String::new(),
+                secret: None,
+                events: Vec::new(),
+                resources: Vec::new(),
+                digest: Digest::of(b""),
+                source: Vec::new(),
+                groups: None,
+                settings: None,
+                shows_values,
+            };
+            let to = Some(Target::Channel(Box::new(channel)));
+            let held = Dispatch { to, ..dispatch(Notice::Held) };
+            let reason = Reason { rule: rule.into(), ..held.reasons[0].clone() };
+            assert_eq!(reason_text(&held, &reason) == reason.message, is_quoted, "{rule} {kind:?}");
+        }
+    }
 }

@@ -145,6 +145,14 @@ impl Claims {
         })
     }
 
+    /// Whether an access token without a role shows that its person has none. It does not if the
+    /// token lacks a claim that could give one, or if roles depend on the scopes that it was
+    /// requested with.
+    pub(crate) fn speak_for_the_person(&self, mapping: &Mapping) -> bool {
+        let reads_scopes = mapping.claims().any(|path| matches!(path, "scope" | "scp"));
+        !reads_scopes && self.settle_role_and_owner(mapping)
+    }
+
     /// Adds the claims of a userinfo response that are missing here.
     pub(crate) fn complete(&mut self, mut more: Self) {
         // That an address is verified says nothing about another one.

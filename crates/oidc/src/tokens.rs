@@ -63,7 +63,13 @@ impl Issuer {
         let read = self.read(token).map_err(invalid_bearer)?;
         self.check_access_token(&read).map_err(invalid_bearer)?;
         self.verify(&read, &self.audiences, &["sub"]).await?.map_err(invalid_bearer)?;
-        Ok((read.claims.principal(&self.mapping)?, read.expires_at))
+        let principal = read.claims.principal(&self.mapping).map_err(|mut error| {
+            if let SignInError::Refused(_, caller) = &mut error {
+                caller.has_no_role &= read.claims.speak_for_the_person(&self.mapping);
+            }
+            error
+        })?;
+        Ok((principal, read.expires_at))
     }
 
     /// Which sessions a logout token ends.

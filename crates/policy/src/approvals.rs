@@ -7,6 +7,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
+use types::codec::is_false;
 
 /// Whose approval allows a held intent.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -23,10 +24,6 @@ pub struct ApprovalRule {
     /// Every approval must name the intent's digest; from feature level 11 on.
     #[cbor(n(3), skip_if = "is_false")]
     pub requires_digest: bool,
-}
-
-fn is_false(flag: &bool) -> bool {
-    !*flag
 }
 
 /// Approvers required from one group.

@@ -45,10 +45,10 @@ impl Grant {
     fn step(&mut self, leaf: &LeafPeople, at: LogTime) -> Result<(), &'static str> {
         match *leaf {
             // Others may have become void, so the number may also fall.
-            LeafPeople::StandingApproved(_, votes, _) if votes > self.votes.saturating_add(1) => {
+            LeafPeople::StandingApproved(_, votes, ..) if votes > self.votes.saturating_add(1) => {
                 return Err("its number of approvals is wrong");
             }
-            LeafPeople::StandingApproved(_, votes, _) => self.votes = votes,
+            LeafPeople::StandingApproved(_, votes, ..) => self.votes = votes,
             LeafPeople::StandingRevoked(..) => self.is_revoked = true,
             LeafPeople::StandingApplied(_, _, records) => {
                 self.intents = self.intents.saturating_add(1);
@@ -87,7 +87,7 @@ mod tests {
             required: 1,
             reason: None,
         };
-        let vote = |votes| LeafPeople::StandingApproved(id, votes, KeyId(1));
+        let vote = |votes| LeafPeople::StandingApproved(id, votes, KeyId(1), None);
         let used = |records| LeafPeople::StandingApplied(id, 0, records);
         let cases = [
             (vec![vote(1), used(5), used(5)], 99, None),

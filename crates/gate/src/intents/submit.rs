@@ -174,7 +174,7 @@ impl Gate {
                 guard: request.guard.clone(),
                 on_behalf_of: request.on_behalf_of.clone(),
                 who: who.clone(),
-                channel: self.stated_channel(&request)?,
+                channel: self.stated_channel(request.channel)?,
             }));
             let answer = self.command(caller, request.request_key, command).await?;
             match answer.reply {
@@ -198,7 +198,7 @@ impl Gate {
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
         let (channel, requests_changes) =
-            (self.stated_channel(&request)?, self.requests_changes(&request)?);
+            (self.stated_channel(request.channel)?, self.requests_changes(&request)?);
         let DecideRequest { digest, reason, guard, request_key, .. } = request;
         let reject = Reject { intent, digest, reason, guard, channel, requests_changes };
         self.command(caller, request_key, Command::Reject(reject)).await
@@ -207,9 +207,9 @@ impl Gate {
     /// The channel of a decision for its command, if the cluster records channels.
     pub(crate) fn stated_channel(
         &self,
-        request: &DecideRequest,
+        channel: ledger::VoteChannel,
     ) -> Result<Option<ledger::VoteChannel>, GateError> {
-        Ok((self.feature_level()? >= ledger::REVIEW_LEVEL).then_some(request.channel))
+        Ok((self.feature_level()? >= ledger::REVIEW_LEVEL).then_some(channel))
     }
 
     /// The request for changes for a command; refused if the cluster cannot record it.

@@ -28,7 +28,7 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         self.need_level(7, "a decision on many intents")?;
         let (channel, requests_changes) =
-            (self.stated_channel(&request)?, self.requests_changes(&request)?);
+            (self.stated_channel(request.channel)?, self.requests_changes(&request)?);
         let DecideRequest { reason, on_behalf_of, request_key, .. } = request;
         let acting = caller.acting(on_behalf_of.as_deref());
         let (same, intents) = self.selected(acting, intents).await?;

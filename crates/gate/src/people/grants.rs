@@ -20,6 +20,8 @@ pub struct GrantRequest {
     pub reason: Option<String>,
     /// The `Idempotency-Key` header.
     pub request_key: Option<RequestKey>,
+    /// The channel that the client stated.
+    pub channel: ledger::VoteChannel,
 }
 
 impl GrantRequest {
@@ -67,8 +69,8 @@ impl Gate {
                 .await?
                 .map(Box::new);
             let id = StandingId(self.ids.next());
-            let new =
-                NewStanding { id, like, limits, reason: request.salted(), bounds: bounds.clone() };
+            let (reason, channel) = (request.salted(), self.stated_channel(request.channel)?);
+            let new = NewStanding { id, like, limits, reason, bounds: bounds.clone(), channel };
             let answer =
                 self.change_standing(caller, ChangeStanding::Create(new.into()), &request).await?;
             if !matches!(answer.reply, Reply::FactsNeeded { .. } | Reply::IdTaken) {
@@ -106,7 +108,8 @@ impl Gate {
         let like = all.await?.into_iter().find(|row| row.id == id).map(|row| row.like);
         let like = like.ok_or(GateError::NotFound("no such standing approval"))?;
         let who = self.who_acts(caller.acting(None), Some(like)).await?.unwrap_or_default();
-        self.change_standing(caller, ChangeStanding::Approve(id, who), &request).await
+        let channel = self.stated_channel(request.channel)?;
+        self.change_standing(caller, ChangeStanding::Approve(id, who, channel), &request).await
     }
 
     /// Revokes a standing approval.

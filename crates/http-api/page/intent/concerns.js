@@ -7,11 +7,16 @@ import { deletions, isRead } from "./summary.js";
 
 const TEMPLATE_RULE = "require_approval_if_template_error";
 
-/** A notice for each concern about a held intent. While there is one, Approve is not the primary button. */
+/** A notice for each concern about a held intent. */
 export function concerns(shown) {
     if (shown.intent.phase !== "held") return [];
     return [rejectedBefore(shown), placeholders(shown), losses(shown)].filter(Boolean)
         .map((words) => el("div", { class: "notice bad" }, el("p", null, words)));
+}
+
+/** Whether Approve is the primary button. It is not if there is a concern, or if a destructive word is marked. */
+export function isApprovalInviting(shown) {
+    return concerns(shown).length === 0 && !shown.intent.view?.marks?.some(({ kind }) => kind === "destructive");
 }
 
 /** The box that confirms an approval of what somebody has rejected; null if nobody has. */

@@ -8,7 +8,7 @@ import { ask, sentence } from "../api.js";
 import { askPerson, showText } from "../dialog.js";
 import { el, facts, prose } from "../dom.js";
 import { PHASES, counted, decimal, exact, isPast, localTime, when } from "../words.js";
-import { concerns, confirmation } from "./concerns.js";
+import { concerns, confirmation, isApprovalInviting } from "./concerns.js";
 import { isBlockedNow } from "./question.js";
 import { revise } from "./revise.js";
 import { runs } from "./running.js";
@@ -68,7 +68,7 @@ export function answers(shown, mayApprove) {
 
 /** The buttons of some of `approve`, `requestChanges`, `reject` and `resolve`. */
 export function mainButtons(shown, works, act) {
-    const isAdvised = concerns(shown).length === 0;
+    const isAdvised = isApprovalInviting(shown);
     const looks = new Map([
         [approve, ["Approve …", { class: isAdvised && "act", "data-key": "a" }]],
         [requestChanges, ["Request changes …", { class: !isAdvised && !shown.intent.rejected_before && "act" }]],
@@ -160,7 +160,7 @@ export async function approve(shown, { path, as } = byIntent(shown)) {
     const asking = askPerson({
         title: "Approve this request?", about: about(shown), isWide: true,
         fields: [inWhoseName(shown.intent), confirmation(shown)], reason: `${ON_RECORD} (optional)`,
-        action: "Approve", tone: concerns(shown).length > 0 ? "wary" : "act", endsWith: isOver,
+        action: "Approve", tone: isApprovalInviting(shown) ? "act" : "wary", endsWith: isOver,
         send: ({ reason, principal }, once) => ask("POST", [...path, "approve"], {
             body: { digest, reason, repeat, on_behalf_of_principal: principal }, once, as,
         }),

@@ -72,7 +72,10 @@ const said = ({ outcome, message, hits }) => JSON.stringify([outcome, message, h
 
 /** What one rule says, or several alike. Its outcome is named only if the heading does not say it for all. */
 function reason(alike, place, isMixed) {
-    const [{ outcome, message, hits = [], hits_total: total = 0 }] = alike, kind = RULES[alike[0].rule];
+    const [{ outcome, message, hits: found = [], hits_total: all = 0 }] = alike, kind = RULES[alike[0].rule];
+    // A condition on a single record names the whole payload, which the page shows already.
+    const isWhole = all === 1 && found[0]?.path === "$" && found[0].excerpt.startsWith("{\"");
+    const [hits, total] = isWhole ? [[], 0] : [found, all];
     const [tone, word] = OUTCOMES[outcome] ?? ["", outcome];
     const origin = ({ gate, policy, rule, file, line }) => (gate ?? policy) && el("p", { class: "fine" },
         gate ? `Gate ${gate}` : `Policy ${policy}`, " · ",

@@ -189,7 +189,7 @@ class Question {
         // They are decided in the order of the queue, however the list is sorted.
         const intents = sorted(chosen, "expires").map((one) => ({
             id: one.id, digest: one.approval_digest, repeat: isApproval && one.repeats !== null || undefined,
-            despite_rejection: isApproval && Boolean(one.rejected_before) || undefined,
+            despite_rejection: isApproval ? Boolean(one.rejected_before) : undefined,
         }));
         const body = { decision, intents, reason, on_behalf_of_principal: behalf };
         return ask("POST", ["v1", "decisions"], { body, once });

@@ -107,8 +107,8 @@ class Held {
         return [
             box && el("label", { class: "pick" }, box),
             el("div", { class: "what" },
-                el("p", { class: "line" }, link),
-                el("p", { class: "line quiet" }, fieldsOf(member, this.differs.map(({ field }) => field), true))),
+                el("p", { class: "one-line" }, link),
+                el("p", { class: "one-line quiet" }, fieldsOf(member, this.differs.map(({ field }) => field), true))),
             el("div", { class: "stake" },
                 el("p", null, warningsOf(member), impactOf(member.impact)),
                 el("p", null, votesOf(member), expiry(member.expires_at))),

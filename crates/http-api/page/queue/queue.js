@@ -110,7 +110,7 @@ function kindRow(group, at, filters) {
             el("a", { href, id: `kind-${kind}`, "data-row": "kinds", "data-at": at },
                 el("span", { class: "clamp" }, titleOf(first),
                     !isOne && el("span", { class: "quiet" }, ` and ${counted(all - 1, "similar request")}`)),
-                el("span", { class: "line fine" },
+                el("span", { class: "one-line fine" },
                     el("span", { class: "resource" }, resource), ` · ${askerOf(group)}`)),
             el("p", { class: "clamp quiet" }, !isOne && operationsOf(group),
                 !isOne && amounts.length > 0 ? amountsInShort(amounts) : [!isOne && "For example: ", fieldsOf(first)]),

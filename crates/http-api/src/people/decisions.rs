@@ -35,8 +35,9 @@ struct Listed {
     digest: Digest,
     /// It is to be carried out although an equal one is.
     repeats: bool,
-    /// It is to be approved although an equal request was rejected.
-    despite_rejection: bool,
+    /// Whether it is to be approved if an equal request was rejected. Programs that predate this
+    /// member do not send it, and are not refused.
+    despite_rejection: Option<bool>,
 }
 
 /// `POST /v1/decisions`.
@@ -110,13 +111,13 @@ fn read_list(value: Option<Value>) -> Result<Vec<Listed>, Problem> {
         let id = item["id"].as_str().and_then(|id| id.parse().ok()).ok_or_else(expected)?;
         let digest = item["digest"].as_str().map(parse_digest).ok_or_else(expected)?;
         let flag = |name: &str| match &item[name] {
-            Value::Null => Ok(false),
-            value => value.as_bool().ok_or_else(expected),
+            Value::Null => Ok(None),
+            value => value.as_bool().map(Some).ok_or_else(expected),
         };
         Ok(Listed {
             id,
             digest,
-            repeats: flag("repeat")?,
+            repeats: flag("repeat")?.unwrap_or_default(),
             despite_rejection: flag("despite_rejection")?,
         })
     };
@@ -150,7 +151,7 @@ async fn refuse_unseen_repeats(call: &Authed, listed: Vec<Listed>) -> Result<(),
     let fresh = gate::Freshness::default();
     let read = call.read_aside(fresh, move |state, _, progress| {
         let mut rejected = Vec::new();
-        for Listed { id, .. } in listed.iter().filter(|one| !one.despite_rejection) {
+        for Listed { id, .. } in listed.iter().filter(|one| one.despite_rejection == Some(false)) {
             let other = rejected_equal(state, (namespace, progress.time), *id)?;
             rejected.extend(other.map(|other| equal_to_rejected(*id, other)));
         }

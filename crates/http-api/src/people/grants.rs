@@ -25,7 +25,8 @@ pub(super) async fn read_request(
     call.need(Role::may_decide, "this needs role reviewer or admin").await?;
     let request_key = request_key(call, &body)?;
     let mut fields = Fields::of(body.value);
-    Ok((GrantRequest { reason: fields.words("reason")?, request_key }, fields))
+    let reason = fields.words("reason")?;
+    Ok((GrantRequest { reason, request_key, channel: call.channel }, fields))
 }
 
 /// A field that must be there, and is an id.

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use audit_json::votes::with_origin;
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::{Approver, CommandReply};
@@ -171,8 +172,10 @@ fn view(
     };
     // Who has approved one that is over stays true, whatever became of them.
     let votes = if row.is_open(now) { &tally.counted } else { &row.votes };
-    let by =
-        votes.iter().map(|vote| json!({ "agent_id": vote.agent.to_string(), "name": vote.name }));
+    let by = votes.iter().map(|vote| {
+        let person = json!({ "agent_id": vote.agent.to_string(), "name": vote.name });
+        with_origin(vote.credential, vote.origin, person)
+    });
     let total = row.total().map(|StandingTotal { sum, max }| {
         let used = row.used_total.unwrap_or_default();
         json!({ "sum": sum, "max": max.to_string(), "used": used.to_string() })

@@ -89,7 +89,9 @@ pub(crate) async fn caller_of_token(app: &App, token: &str) -> Result<(Digest, C
         return Ok((hash, caller));
     }
     if holder_of_session(app, &hash).await.is_ok() {
-        return Err(unauthorized("the session of this bearer token has ended; get a new token"));
+        // Another node may have begun the session since the last read.
+        let ended = || unauthorized("the session of this bearer token has ended; get a new token");
+        return Ok((hash, find(app, &hash).await?.ok_or_else(ended)?));
     }
     open(app, issuer, (principal, true), hash, expires_at).await?;
     let found = find(app, &hash).await?;

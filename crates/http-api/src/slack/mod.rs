@@ -16,7 +16,7 @@ use gate::Freshness;
 use gate::ids::unix_ms;
 use gate::log::Consistency;
 use ledger::query;
-use notifier::{Click, Context, SlackSignature};
+use notifier::{Context, Interaction, SlackSignature};
 use serde_json::json;
 use tokio::time::{Instant, timeout, timeout_at};
 use types::{KeyId, NamespaceId};
@@ -42,6 +42,8 @@ const CLICKS: KeyId = KeyId(1);
 const PLACES_OF_A_CLICK: usize = 16;
 
 const PENDING: &str = "Your decision is not confirmed yet. Its outcome follows here.";
+const UNREADABLE: &str =
+    "Nothing was decided: the gate cannot read this button. Decide on the review page.";
 
 /// Its routes.
 pub(crate) fn routes() -> Vec<Route> {
@@ -64,14 +66,16 @@ async fn click(call: Call, request: Request) -> Result<Success, Problem> {
     let (namespace, signers) =
         timeout_at(acknowledged_at, verified).await.map_err(|_| busy())??;
     // Other interactions of the app are acknowledged, or Slack would show an error.
-    let Some(click) = Click::of(&body) else { return Ok(Success::ok(&json!({}))) };
-    if !signers.contains(&click.channel) {
+    let Some(interaction) = Interaction::from_form(&body) else {
+        return Ok(Success::ok(&json!({})));
+    };
+    if interaction.click.as_ref().is_some_and(|click| !signers.contains(&click.channel)) {
         return Err(unsigned());
     }
     let app = app.clone();
     // It outlives a request that has to be answered first, but not its deadline or the server.
     let answering = tokio::spawn(async move {
-        answer(&app, &context, namespace, &click).await;
+        answer(&app, &context, namespace, &interaction).await;
         drop(place);
     });
     _ = timeout_at(acknowledged_at, answering).await;
@@ -108,7 +112,10 @@ async fn signers(
 }
 
 /// Decides, and tells the person.
-async fn answer(app: &App, context: &Context, namespace: NamespaceId, click: &Click) {
+async fn answer(app: &App, context: &Context, namespace: NamespaceId, interaction: &Interaction) {
+    let Some(click) = &interaction.click else {
+        return interaction.answer(context, UNREADABLE).await;
+    };
     let mut outcome = pin!(async {
         tokio::select! {
             words = decide::outcome(&app.gate, namespace, click) => words,
@@ -118,9 +125,9 @@ async fn answer(app: &App, context: &Context, namespace: NamespaceId, click: &Cl
     });
     let words = match timeout(PENDING_AFTER, &mut outcome).await {
         Ok(words) => words,
-        Err(_) => tokio::join!(outcome, click.answer(context, PENDING)).0,
+        Err(_) => tokio::join!(outcome, interaction.answer(context, PENDING)).0,
     };
-    click.answer(context, &words).await;
+    interaction.answer(context, &words).await;
 }
 
 /// One answer for every cause, so that it shows nobody which namespaces and channels there are.

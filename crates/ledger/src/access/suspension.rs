@@ -73,6 +73,11 @@ pub(crate) fn change(
     if suspended_by == row.suspended_by && !resumes {
         return Ok(None);
     }
+    // The start of a suspension from below this feature level is not known, so its end counts.
+    let is_unrecorded = !is_suspended || row.suspended_by.is_none();
+    if let Some(identity) = row.identity.as_mut().filter(|_| is_unrecorded) {
+        identity.suspended_at = Some(now.0 / 1_000);
+    }
     row.suspended_by = suspended_by;
     // Sessions are refused while the suspension lasts, and their holders are told why. Ending them
     // at its end also covers a suspension that began below this feature level.

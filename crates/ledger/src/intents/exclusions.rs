@@ -121,7 +121,8 @@ impl GroupEntry {
 
 /// The rule that a held intent gets when a new decision replaces the standing one, and who is
 /// involved then. If the rule asks for less, everybody who changed one of its inputs since the
-/// standing decision has lowered it: the policies, the destination, or the payload.
+/// standing decision has lowered it: the policies or the payload. Where the ledger cannot tell who
+/// that was, as for a changed destination, the rule is not lowered.
 pub(crate) fn replace_rule(
     ledger: &impl Read,
     (namespace, head): (NamespaceId, &Head),
@@ -142,7 +143,8 @@ pub(crate) fn replace_rule(
     }
     involved.revisers.extend(reviser);
     let before = &head.approval.rule;
-    if new.policy_version.saturating_sub(standing.policy_version) > LOWERING_VERSIONS_MAX {
+    let versions = new.policy_version.saturating_sub(standing.policy_version);
+    if versions > LOWERING_VERSIONS_MAX || new.destination != standing.destination {
         rule.add(before.count, &before.all_of);
         rule.excludes_revisers |= before.excludes_revisers;
     }
@@ -153,10 +155,6 @@ pub(crate) fn replace_rule(
                 let source: PolicySourceHead = decode(&bytes, "policy source")?;
                 involved.lowered_by.push(source.head.by);
             }
-        }
-        if new.destination != standing.destination {
-            let destinations = state::settings_head(ledger, namespace)?.destinations;
-            involved.lowered_by.extend(destinations.map(|set| set.by));
         }
         involved.lowered_by.extend(reviser);
         involved.lowered_by.sort_unstable();

@@ -103,9 +103,9 @@ pub enum ChangeStanding {
     /// Creates one, with the approval of the sender.
     #[n(0)]
     Create(#[n(0)] Box<NewStanding>),
-    /// Adds the approval of the sender.
+    /// Adds the approval of the sender; from feature level 11 on with the channel that it stated.
     #[n(1)]
-    Approve(#[n(0)] StandingId, #[n(1)] Identities),
+    Approve(#[n(0)] StandingId, #[n(1)] Identities, #[n(2)] Option<VoteChannel>),
     /// Ends it.
     #[n(2)]
     Revoke(#[n(0)] StandingId, #[n(1)] Option<SaltedReason>),
@@ -129,6 +129,9 @@ pub struct NewStanding {
     /// Which values it covers; from feature level 11 on.
     #[n(4)]
     pub bounds: Option<StandingBounds>,
+    /// The channel that the client stated; from feature level 11 on.
+    #[n(5)]
+    pub channel: Option<VoteChannel>,
 }
 
 /// See [`crate::Command::ChangeDelegation`].

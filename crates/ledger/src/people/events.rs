@@ -9,6 +9,7 @@ use policy::budgets::Quantity;
 use types::{AgentId, DelegationId, Digest, IntentId, KeyId, LogTime, Role, StandingId};
 
 use crate::access::forms::{AccessEvent, LeafAccess};
+use crate::intents::origin::VoteOrigin;
 use crate::people::commands::{ChangeGroup, SaltedReason};
 use crate::people::rows::{DelegationRow, GroupRow, StandingLimits, StandingRow};
 use crate::rows::{AgentRow, KeyRow};
@@ -94,9 +95,10 @@ pub enum LeafPeople {
     /// It has bounds: a commitment to their text, and the limit of its total.
     #[n(20)]
     StandingBounded(#[n(0)] StandingId, #[n(1)] Option<Digest>, #[n(2)] Option<Quantity>),
-    /// It has this many approvals now, the last of them given with this key.
+    /// It has this many approvals now, the last of them given with this key. Its origin is known
+    /// from feature level 11 on.
     #[n(3)]
-    StandingApproved(#[n(0)] StandingId, #[n(1)] u32, #[n(2)] KeyId),
+    StandingApproved(#[n(0)] StandingId, #[n(1)] u32, #[n(2)] KeyId, #[n(3)] Option<VoteOrigin>),
     /// It was revoked; a commitment to the reason.
     #[n(4)]
     StandingRevoked(#[n(0)] StandingId, #[n(1)] Option<Digest>),

@@ -79,7 +79,8 @@ impl<R: Read> Recorder<R> {
             PeopleEvent::StandingApproved(row, by, key) => {
                 self.ledger.put_encoded(row.key(namespace), row);
                 let votes = u32::try_from(row.votes.len()).unwrap_or(u32::MAX);
-                (LeafPeople::StandingApproved(row.id, votes, *key), by)
+                let origin = row.votes.last().and_then(|vote| vote.origin);
+                (LeafPeople::StandingApproved(row.id, votes, *key, origin), by)
             }
             PeopleEvent::StandingRevoked(row, by) => {
                 self.ledger.put_encoded(row.key(namespace), row);

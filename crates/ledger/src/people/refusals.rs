@@ -50,9 +50,12 @@ pub enum PeopleRefusal {
     #[n(8)]
     #[error("this is an API key, not a session; rotate the key to end it")]
     NoSession,
-    /// A token is older than one that says otherwise.
+    /// A token is older than one that says otherwise, or than a suspension.
     #[n(9)]
-    #[error("a newer token of this subject has another role or other groups; get a new token")]
+    #[error(
+        "a newer token of this subject has another role or other groups, or the subject was \
+         suspended after this token was issued; get a new token"
+    )]
     Superseded,
     /// The voter, or their delegator, has changed the intent or what it needs.
     #[n(20)]

@@ -36,6 +36,10 @@ pub struct Identity {
     /// What the person was called before; kept from feature level 11 on.
     #[n(6)]
     pub former: Option<FormerNames>,
+    /// When the principal was last suspended, in Unix seconds. Bearer tokens that were issued
+    /// before then begin no session. It is kept from feature level 11 on.
+    #[n(7)]
+    pub suspended_at: Option<u64>,
 }
 
 /// The addresses and names that a person had at earlier sign-ins. Agents and API keys that were

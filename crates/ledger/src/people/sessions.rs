@@ -118,10 +118,15 @@ fn updated(before: &AgentRow, command: &SignIn) -> Result<(Identity, Option<Stri
     if is_older && (before.role != command.role || old.groups != new.groups) {
         return Err(Refusal::People(PeopleRefusal::Superseded));
     }
+    let predates_suspension = new.issued_at.zip(old.suspended_at).is_some_and(|(a, b)| a < b);
+    if predates_suspension && command.is_bearer == Some(true) {
+        return Err(Refusal::People(PeopleRefusal::Superseded));
+    }
     let keeps_address = old.has_address && (is_older || !new.has_address);
     let identity = Identity {
         has_address: old.has_address || new.has_address,
         issued_at: new.issued_at.max(old.issued_at),
+        suspended_at: old.suspended_at,
         ..new.clone()
     };
     Ok((identity, if keeps_address { before.owner.clone() } else { owner }))

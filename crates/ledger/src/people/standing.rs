@@ -16,9 +16,10 @@ use crate::command::Envelope;
 use crate::command::codec::REVIEW_LEVEL;
 use crate::credential::principal_who;
 use crate::event::Event;
-use crate::identities::Identities;
+use crate::identities::{Identities, Vote};
 use crate::intents::approve::{check_digest, check_independent, is_same_person};
 use crate::intents::judge::policy_in_force;
+use crate::intents::origin::VoteOrigin;
 use crate::intents::preview;
 use crate::people::commands::{ChangeStanding, NewStanding, SaltedReason};
 use crate::people::events::{Actor, PeopleEvent};
@@ -60,7 +61,10 @@ pub(crate) fn change(
             Ok(Transition::reply(Reply::IdTaken))
         }
         ChangeStanding::Create(new) => create(ledger, now, namespace, &by, (new, &stored)),
-        ChangeStanding::Approve(id, who) => approve(ledger, now, namespace, &by, (find(*id)?, who)),
+        ChangeStanding::Approve(id, who, channel) => {
+            let origin = channel.map(|channel| VoteOrigin { channel, named_digest: false });
+            approve(ledger, now, namespace, &by, (find(*id)?, who, origin))
+        }
         ChangeStanding::Revoke(id, reason) => {
             let mut row = find(*id)?;
             if row.revoked_at.is_some() {
@@ -135,7 +139,8 @@ fn create(
         PeopleEvent::StandingBounded(row.clone(), Actor::of(&by.0, Some(&text)))
     });
     let who = Identities { same: Vec::new(), asked: new.like.asked };
-    let mut done = approve(ledger, now, namespace, by, (row, &who))?;
+    let origin = new.channel.map(|channel| VoteOrigin { channel, named_digest: true });
+    let mut done = approve(ledger, now, namespace, by, (row, &who, origin))?;
     let first = [room, created].into_iter().chain(bounded);
     done.events.splice(0..0, first.map(|event| Event::People(Box::new(event))));
     Ok(done)
@@ -189,7 +194,7 @@ fn approve(
     now: LogTime,
     namespace: NamespaceId,
     (person, key): &Approver,
-    (mut row, who): (StandingRow, &Identities),
+    (mut row, who, origin): (StandingRow, &Identities, Option<VoteOrigin>),
 ) -> Result<Transition, Stop> {
     if !row.is_open(now) {
         return Err(PeopleRefusal::Ended.into());
@@ -214,7 +219,7 @@ fn approve(
         return Err(tally.not_needed(&row.rule).into());
     }
     row.votes = tally.counted;
-    row.votes.push(person.vote(*key, now));
+    row.votes.push(Vote { origin, ..person.vote(*key, now) });
     let event = PeopleEvent::StandingApproved(row.clone(), Actor::of(person, None), *key);
     Ok(changed(row, event))
 }

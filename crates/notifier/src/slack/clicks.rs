@@ -51,6 +51,13 @@ pub struct Click {
     pub digest: Digest,
     /// Whether the message showed the values that matter.
     pub showed_values: bool,
+}
+
+/// A signed request that a person expects an answer to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Interaction {
+    /// What the button asks for; `None` if it cannot be read.
+    pub click: Option<Click>,
     response_url: String,
 }
 
@@ -115,28 +122,38 @@ impl SlackSignature {
 }
 
 impl Click {
-    /// Reads the form that Slack has signed; `None` for all that is no click on the gate's buttons.
-    #[must_use]
-    pub fn of(body: &[u8]) -> Option<Self> {
-        let (_, payload) = url::form_urlencoded::parse(body).find(|(name, _)| name == "payload")?;
-        let payload: Value = serde_json::from_str(&payload).ok()?;
-        let action = payload["actions"].get(0).filter(|_| payload["type"] == "block_actions")?;
-        let approves = match action["action_id"].as_str()? {
-            APPROVE => true,
-            REJECT => false,
-            _ => return None,
-        };
+    fn from_action(action: &Value, user: &Value) -> Option<Self> {
+        let approves = action["action_id"].as_str()? == APPROVE;
         let value = action["value"].as_str()?;
         let marked = value.strip_suffix(WITH_VALUES);
         let (channel, rest) = marked.unwrap_or(value).split_once(' ')?;
         let (intent, digest) = rest.split_once(' ')?;
         Some(Self {
             channel: channel.to_owned(),
-            user: payload["user"]["id"].as_str()?.to_owned(),
+            user: user["id"].as_str()?.to_owned(),
             approves,
             intent: intent.parse().ok()?,
             digest: Digest(from_hex(digest)?),
             showed_values: marked.is_some(),
+        })
+    }
+}
+
+impl Interaction {
+    /// Reads the form that Slack has signed. It returns `None` for the app's other interactions,
+    /// which are not the gate's to answer.
+    #[must_use]
+    pub fn from_form(body: &[u8]) -> Option<Self> {
+        let (_, payload) = url::form_urlencoded::parse(body).find(|(name, _)| name == "payload")?;
+        let payload: Value = serde_json::from_str(&payload).ok()?;
+        let action = &payload["actions"][0];
+        let is_foreign =
+            action["action_id"].as_str().is_some_and(|id| id != APPROVE && id != REJECT);
+        if payload["type"] != "block_actions" || is_foreign {
+            return None;
+        }
+        Some(Self {
+            click: Click::from_action(action, &payload["user"]),
             response_url: payload["response_url"].as_str()?.to_owned(),
         })
     }
@@ -152,7 +169,8 @@ impl Click {
         let request =
             json_request(self.response_url.clone(), Vec::new(), body.to_string().into_bytes());
         if let Err(Undelivered { why, detail, .. }) = sent(&context.client, request).await {
-            tracing::warn!(intent = %self.intent, why, detail, "a click in Slack got no answer");
+            let intent = self.click.as_ref().map(|click| click.intent.to_string());
+            tracing::warn!(intent, why, detail, "a click in Slack got no answer");
         }
     }
 }
@@ -198,6 +216,30 @@ mod tests {
             let passes = found.is_some_and(|found| found.matches(secret, body.as_bytes()));
             assert_eq!(passes, expected, "{timestamp} {signature} {now_s} {secret}");
         }
-        assert_eq!(Click::of(BODY.as_bytes()), None, "a slash command is no click");
+        assert_eq!(Interaction::from_form(BODY.as_bytes()), None, "a slash command is no click");
+    }
+
+    #[test]
+    fn a_button_that_cannot_be_read_is_answered_unless_it_belongs_to_somebody_else() {
+        let value = format!("ops {} {}", IntentId(7), Digest::of(b""));
+        // The action, and whether it is readable if it is answered at all.
+        let cases = [
+            (json!({ "action_id": "approve", "value": value }), Some(true)),
+            (json!({ "action_id": "reject", "value": value }), Some(true)),
+            (json!({ "action_id": "approve", "value": "ops 7" }), Some(false)),
+            (json!({ "value": value }), Some(false)),
+            (Value::Null, Some(false)),
+            (json!({ "action_id": "open_page", "value": value }), None),
+        ];
+        for (action, expected) in cases {
+            let payload = json!({
+                "type": "block_actions", "user": { "id": "U1" }, "actions": [action],
+                "response_url": "https://hooks.slack.com/actions/1",
+            });
+            let mut form = url::form_urlencoded::Serializer::new(String::new());
+            let body = form.append_pair("payload", &payload.to_string()).finish();
+            let found = Interaction::from_form(body.as_bytes());
+            assert_eq!(found.map(|found| found.click.is_some()), expected, "{action}");
+        }
     }
 }

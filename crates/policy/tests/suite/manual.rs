@@ -69,7 +69,12 @@ fn the_example_policies_are_those_of_the_incidents() {
     };
     let set = |folder: &str| {
         // The example adds a window, which also stops the overwrite in slices.
-        let plain = |name| read(folder, name).replace("{ over: 100, within: 1h }", "100");
+        // It also keeps revisers from approving.
+        let plain = |name| {
+            let text = read(folder, name).replace("{ over: 100, within: 1h }", "100");
+            let kept = text.split_inclusive('\n').filter(|line| !line.contains("reviser_may"));
+            kept.collect::<String>()
+        };
         let files = ["gates.yaml", "gate.yaml"].map(|name| (name, plain(name)));
         let files: Vec<(&str, &str)> =
             files.iter().map(|(name, text)| (*name, text.as_str())).collect();

@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use clap::Args;
 use client::{Client, Endpoint, Error, Request, Settings};
-use policy::Compiled;
+use policy::{Compiled, beyond_level};
+use serde_json::json;
 use tokio::time::Instant;
 
 use crate::commands::policy::{apply_set, checked};
@@ -296,6 +297,7 @@ pub(crate) async fn set_up(
     if let Some(Checked { sources, compiled }) = policies
         && dir.must_apply(&sources.directory, &compiled.set.digest)?
     {
+        raise_level_for(&admin, compiled).await?;
         apply_set(&admin, sources, &compiled.warnings, None).await?;
         dir.keep_applied(&sources.directory, &compiled.set.digest)?;
     }
@@ -303,6 +305,17 @@ pub(crate) async fn set_up(
         wait_until_ready(set.settings(endpoint), nodes).await?;
     }
     Ok(DevFile { nodes: started, ca_file: set.tls.as_ref().map(|tls| tls.ca.clone()), keys })
+}
+
+/// Raises the feature level of data that an older build wrote, if the policies need that.
+async fn raise_level_for(admin: &Client, policies: &Compiled) -> Result<(), Failure> {
+    let status = admin.get(&["v1", "cluster"]).await?;
+    let level = status.body["feature_level"].as_u64().and_then(|level| u32::try_from(level).ok());
+    if level.is_some_and(|level| !beyond_level(&policies.set, level).is_empty()) {
+        note("raising the feature level of this data, because the policies need a newer one");
+        admin.send(Request::post(&["v1", "cluster", "raise-level"], &json!({}))).await?;
+    }
+    Ok(())
 }
 
 async fn wait_until_ready(node: Settings, nodes: &mut Nodes) -> Result<(), Failure> {

@@ -185,7 +185,10 @@ mod tests {
         assert!(fs::symlink_metadata(&linked).unwrap().is_symlink());
         assert_eq!(fs::read_dir(&policies).unwrap().count(), 1);
         let found = look(&args(&policies, false)).unwrap();
-        assert!(found.problems.is_empty() && found.warnings[0].message.contains("more people"));
+        assert!(found.problems.is_empty());
+        for expected in ["more people", "reviser_may_approve"] {
+            assert!(found.warnings.iter().any(|one| one.message.contains(expected)), "{expected}");
+        }
     }
 
     #[test]

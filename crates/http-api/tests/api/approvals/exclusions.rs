@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::admin::settings::put_yaml;
 use crate::support::{TestApi, TestResponse};
 
 const HOLD: &str = "{require_approval: always}";
@@ -116,6 +117,22 @@ async fn an_admin_who_lowers_the_rule_does_not_count() {
         }
         assert_eq!(approve(&api, &ann.1, &id).await, "allowed", "{before}");
     }
+}
+
+#[tokio::test]
+async fn a_changed_destination_does_not_lower_the_rule() {
+    let policy = "require_approval: always\nenvironments: {prod: {require_approvals: 2}}";
+    let api = TestApi::policed(&[("refunds", policy)]).await;
+    let serve = async |environment: &str| {
+        let document = format!("kind: worker\nenvironment: {environment}");
+        assert!(put_yaml(&api, "/v1/destinations/refund", "", &document).await.status < 300);
+    };
+    serve("prod").await;
+    let id = api.submit(json!({ "resource": "refund", "policy": "refunds", "payload": {} })).await;
+    serve("staging").await;
+    assert_eq!(approve(&api, &api.reviewer, &id).await, "policy_changed");
+    assert_eq!(approve(&api, &api.reviewer, &id).await, "held");
+    assert_eq!(detail(&api, &id, &api.reviewer).await["required_approvals"], 2);
 }
 
 #[tokio::test]

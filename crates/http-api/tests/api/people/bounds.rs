@@ -40,6 +40,18 @@ async fn redact(api: &TestApi, id: &str) {
 }
 
 #[tokio::test]
+async fn a_vote_for_a_standing_approval_records_how_it_came() {
+    let api = open().await;
+    let mut created = standing(&api, &json!({ "amount": 1 }), json!({})).await.is(201).body;
+    let search = "/v1/audit/entries?kind=standing_approval_approved";
+    let entry = api.get(search, &api.auditor).await.body["entries"][0]["metadata"].take();
+    for shown in [created["approved_by"][0].take(), entry] {
+        assert_eq!((&shown["channel"], &shown["named_digest"]), (&json!("api"), &json!(true)));
+        assert!(shown["key_id"].is_string(), "{shown}");
+    }
+}
+
+#[tokio::test]
 #[rustfmt::skip]
 async fn another_operation_is_neither_covered_nor_in_the_same_kind() {
     let cases = [
@@ -190,7 +202,7 @@ async fn an_equal_request_names_the_rejection_and_is_not_covered() {
 }
 
 #[tokio::test]
-async fn a_decision_on_many_approves_what_was_rejected_before_only_if_it_says_so() {
+async fn a_decision_on_many_can_refuse_what_was_rejected_before() {
     let (api, payload) = (open().await, json!({ "amount": 600 }));
     let waiting = submit(&api, &payload).await.text("intentId").to_owned();
     let marked = async || {
@@ -209,8 +221,16 @@ async fn a_decision_on_many_approves_what_was_rejected_before_only_if_it_says_so
         .is(200);
     assert_eq!(shown.body["rejected_before"]["intent"], rejected);
     let mut listed = [seen(&api, &waiting).await];
+    listed[0]["despite_rejection"] = false.into();
     let refused = decide(&api, "approve", &listed).await.is(409);
     assert_eq!(refused.body["changed"][0]["code"], "rejected_before");
     listed[0]["despite_rejection"] = true.into();
+    decide(&api, "approve", &listed).await.is(200);
+
+    // A program that does not know the member is answered as it always was.
+    let again = submit(&api, &payload).await;
+    assert_eq!(again.body["rejected_before"]["intent"], rejected);
+    let mut listed = [seen(&api, again.text("intentId")).await];
+    listed[0]["repeat"] = true.into();
     decide(&api, "approve", &listed).await.is(200);
 }

@@ -18,6 +18,7 @@ const AGENT: AgentId = AgentId(u64::MAX);
 const KEY: KeyId = KeyId(u64::MAX);
 const NODE: NodeId = NodeId(u64::MAX);
 const FREEZE: FreezeId = FreezeId(u64::MAX);
+const ORIGIN: VoteOrigin = VoteOrigin { channel: VoteChannel::Slack, named_digest: true };
 const EFFECT: Option<types::Effect> = Some(types::Effect::Unknown);
 /// Windows that fill a leaf's room for the lists of a submit: rules take as many bytes.
 const WINDOWS: usize = 1_445;
@@ -32,8 +33,7 @@ fn of_decisions() -> Vec<LeafBody> {
     let windows = vec![DIGEST; WINDOWS];
     let lists = LeafLists { reasons: Vec::new(), windows: windows.clone() };
     let ended = [Phase::Rejected, Phase::Cancelled, Phase::Expired];
-    let origin = VoteOrigin { channel: VoteChannel::Slack, named_digest: true };
-    let rejection = Some(Rejection { credential: KEY, origin, requests_changes: true });
+    let rejection = Some(Rejection { credential: KEY, origin: ORIGIN, requests_changes: true });
     let ended = ended.map(|phase| LeafBody::Ended { phase, reason: SOME, rejection });
     let others = [
         LeafBody::Submitted {
@@ -75,7 +75,7 @@ fn of_decisions() -> Vec<LeafBody> {
             credential: KEY,
             reason: SOME,
             owner: SOME,
-            origin: Some(origin),
+            origin: Some(ORIGIN),
         },
         LeafBody::Allowed,
         LeafBody::PolicyChanged {
@@ -278,7 +278,7 @@ fn of_people() -> Vec<LeafBody> {
             required: u32::MAX,
             reason: SOME,
         },
-        LeafPeople::StandingApproved(standing, u32::MAX, KEY),
+        LeafPeople::StandingApproved(standing, u32::MAX, KEY, Some(ORIGIN)),
         LeafPeople::StandingBounded(
             standing,
             SOME,

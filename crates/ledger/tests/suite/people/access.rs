@@ -128,6 +128,25 @@ fn reviewers_change_only_programs_and_never_undo_what_an_admin_did() {
 }
 
 #[test]
+fn a_bearer_token_from_before_a_suspension_begins_no_session_after_it() {
+    let (mut scene, session) = with_sam();
+    scene.node.wait_ms(5_000);
+    let suspended_at = scene.node.now.0 / 1_000;
+    for status in [Suspended, Active] {
+        let command = SetAgentStatus { agent: id(session), status };
+        scene.node.send(Some(ADMIN), Command::SetAgentStatus(command));
+        scene.node.wait_ms(5_000);
+    }
+    // The old token is also refused after a newer one was used.
+    for (issued_at, begins) in [(suspended_at - 1, false), (suspended_at + 2, true), (0, false)] {
+        let mut token = scene.session("sam", Role::Reviewer, &["sec"]);
+        (token.is_bearer, token.identity.issued_at) = (Some(true), Some(issued_at));
+        let reply = scene.node.send(None, Command::SignIn(token.into()));
+        assert_eq!(matches!(reply, Reply::Agent(_)), begins, "{issued_at}: {reply:?}");
+    }
+}
+
+#[test]
 fn a_logout_ends_the_sessions_that_it_names_once() {
     let (mut scene, unnamed) = with_sam();
     let begin = |scene: &mut Scene, sid| {

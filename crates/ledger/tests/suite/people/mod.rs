@@ -132,6 +132,7 @@ impl Scene {
             limits,
             reason,
             bounds: None,
+            channel: None,
         };
         (id, Command::ChangeStanding(ChangeStanding::Create(new.into()).into()))
     }
@@ -206,7 +207,7 @@ pub(crate) fn golden_log() -> Node {
     let [first, second, third] = [(); 3].map(|()| scene.held());
     let (standing, create) = scene.new_standing(first, 2, Some(9));
     scene.send(0, create);
-    let approve = ChangeStanding::Approve(standing, Identities::default());
+    let approve = ChangeStanding::Approve(standing, Identities::default(), None);
     scene.node.send(Some(session), Command::ChangeStanding(approve.into()));
     assert_eq!(word(&scene.submit(&records(3))), "allowed");
     scene.send(2, revoke_standing(standing));

@@ -93,7 +93,7 @@ fn it_needs_the_approvals_that_its_intents_would() {
     scene.group("b", &[2], &[]);
     let id = scene.standing(9, None);
     let approve =
-        || Command::ChangeStanding(ChangeStanding::Approve(id, Identities::default()).into());
+        || Command::ChangeStanding(ChangeStanding::Approve(id, Identities::default(), None).into());
     assert_eq!([0, 1].map(|person| scene.send(person, approve())), ["done", "refused: NotNeeded"]);
     assert_eq!(scene.phases(&[2]), ["held"]);
     scene.send(2, approve());
@@ -182,7 +182,7 @@ fn nobody_adds_an_approval_once_the_example_is_revised_or_rejected() {
         let (id, create) = scene.new_standing(like, 9, None);
         scene.send(0, create);
         change(&mut scene, like);
-        let approve = ChangeStanding::Approve(id, Identities::default());
+        let approve = ChangeStanding::Approve(id, Identities::default(), None);
         assert_eq!(scene.send(1, Command::ChangeStanding(approve.into())), "refused: NotCoverable");
     }
 }

@@ -169,6 +169,7 @@ fn a_standing_approval_never_covers_an_exceeded_budget() {
             limits,
             reason: None,
             bounds: None,
+            channel: None,
         };
         let command = Command::ChangeStanding(ChangeStanding::Create(new.into()).into());
         matches!(scene.node.send(Some(scene.person), command), Reply::Standing(_))

@@ -365,7 +365,12 @@ async fn decide(
     let decided = listed.iter().filter(|one| verb == "reject" || left_out(one, flags).is_none());
     let named = |one: &Value| {
         let (id, digest) = (&one["id"], &one["approval_digest"]);
-        json!({ "id": id, "digest": digest, "repeat": args.repeat })
+        let mut entry = json!({ "id": id, "digest": digest, "repeat": args.repeat });
+        // An older gate does not remember rejections, and would refuse the member.
+        if one.get("rejected_before").is_some() {
+            entry["despite_rejection"] = false.into();
+        }
+        entry
     };
     let intents: Vec<Value> = decided.map(named).collect();
     let (count, left) = (intents.len(), listed.len() - intents.len());
