@@ -131,6 +131,31 @@ async fn budgets_continue_with_what_the_released_build_booked() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_older_standing_approval_for_a_statement_is_outdated_once_the_level_is_raised() {
+    let _turn = turns::together();
+    let sample = Sample::unpack(&Path::new(FOLDER).join("fa8cf77.tar.xz"), "{id: 1}", "data");
+    let (_node, admin) = sample.serve().await;
+    let agent = get(&admin, &format!("/v1/intents/{}", sample.text("/intents/statement"))).await;
+    let rotate = ["v1", "agents", agent["agent_id"].as_str().unwrap(), "rotate-key"];
+    let key = admin.send(Request::post(&rotate, &json!({}))).await.unwrap();
+    let settings = Settings::new(Endpoint::list(&sample.endpoint).unwrap());
+    let agent = Client::new(settings.with_key(key.text("apiKey").unwrap())).unwrap();
+    let verdict = async |table: &str| {
+        let payload = json!({ "sql": format!("DELETE FROM {table} WHERE id = 2") });
+        let intent = json!({ "resource": "tools", "payload": payload });
+        agent.submit(&intent, None).await.unwrap().verdict
+    };
+    assert_eq!(verdict("tmp_import").await, Verdict::Allowed);
+
+    sample.run(&["cluster", "raise-level"]);
+    assert_eq!(verdict("invoices").await, Verdict::Held);
+    let all = get(&admin, "/v1/standing-approvals").await;
+    for one in all["standing_approvals"].as_array().unwrap() {
+        assert_eq!(one["outdated"], one["resource"] == "tools", "{one}");
+    }
+}
+
 fn archives() -> Vec<PathBuf> {
     let all: Vec<_> = fs::read_dir(FOLDER).unwrap().map(|entry| entry.unwrap().path()).collect();
     assert!(!all.is_empty(), "no samples in {FOLDER}");

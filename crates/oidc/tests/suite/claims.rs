@@ -1,5 +1,6 @@
 //! From claims, as providers write them, to principals.
 
+use oidc::SignInError;
 use serde_json::json;
 use types::Role;
 
@@ -112,5 +113,24 @@ async fn a_rule_can_take_the_owner_from_a_claim_but_an_unverified_address_gives_
             refused => outcome(&refused),
         };
         assert!(found.contains(expected), "{claims}: {found}");
+    }
+}
+
+#[tokio::test]
+async fn only_a_complete_access_token_shows_that_its_person_has_no_role() {
+    // The claim that the rule reads, the token's claims, and whether they show that.
+    let cases = [
+        ("roles", json!({ "roles": ["other"] }), true),
+        ("roles", json!({ "roles": [] }), true),
+        ("roles", json!({}), false),
+        ("scope", json!({ "scope": "other" }), false),
+    ];
+    for (claim, claims, expected) in cases {
+        let roles = json!([{ "when": { claim: "review" }, "role": "reviewer", "owner": "o" }]);
+        let mock = Mock::start(json!({ "roles": roles })).await;
+        let Err(SignInError::Refused(_, caller)) = mock.principal(claims.clone()).await else {
+            panic!("{claims} is not refused");
+        };
+        assert_eq!(caller.has_no_role, expected, "{claims}");
     }
 }
