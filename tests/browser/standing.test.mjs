@@ -22,6 +22,7 @@ const CASES = {
     url: [call("https://api.example/c/1?next=/a/"), [call("https://api.example/c/2")],
         [call("https://api.example/d/1")]],
     host: [call("https://api.example"), [call("https://api.example")], [call("https://api.example.org")]],
+    shell: [{ command: "rm /build/a.o" }, [{ command: "rm /build/a.o" }], [{ command: "rm /etc/passwd" }]],
     list: [lines("9.50", "70"), [lines("70", "1")], [lines("1", "70.01")]],
 };
 
@@ -39,6 +40,16 @@ test("the dialog for a standing approval", async (t) => {
         await press(page, "Create standing approval");
         await page.getByRole("dialog").waitFor({ state: "detached" });
     };
+
+    await t.test("is not offered for an intent whose records cannot be counted", async () => {
+        for (const [where, links] of [["id = 1", 1], ["status = 'old'", 0]]) {
+            const sql = `DELETE FROM t WHERE ${where}`, id = await submit("sql", { sql });
+            await page.evaluate((hash) => (location.hash = hash), `#/intent/${id}`);
+            await page.locator("main pre.code", { hasText: sql }).waitFor();
+            await page.locator("#do-approve").waitFor();
+            assert.equal(await page.getByRole("link", { name: "Give a standing approval" }).count(), links, sql);
+        }
+    });
 
     await t.test("proposes bounds that cover the sample and nothing beyond it", async () => {
         for (const [resource, [sample, within, beyond]] of Object.entries(CASES)) {

@@ -8,6 +8,7 @@ import { decimal, exact } from "../words.js";
 const AMOUNT = /(^|_)(amount|total|sum|price|cost|fee|cents|quantity|qty)($|_)|^value$/;
 const PATH = /(^|_)(path|file|filename|filepath|dir|directory|folder|source|destination|key)$/;
 const ADDRESS = /(^|_)(url|uri|endpoint)$/;
+const COMMAND = /^(command|cmd|script)$/;
 const DECIMAL = /^\d+(\.\d+)?$/;
 /** What could lead out of a directory: `..`, a backslash, an encoded dot, slash or `%`, or a control character. */
 const ESCAPE = String.raw`\.\.|\\|%(2[eEfF5]|5[cC])|[\x00-\x1f]`;
@@ -57,6 +58,7 @@ function propose({ steps, values }) {
         return { label: `${name} is ${codes.join(" or ")}`, condition: forEvery(steps, test) };
     }
     if (texts && (PATH.test(words) || ADDRESS.test(words))) return proposePlace(name, steps, texts);
+    if (texts && COMMAND.test(words)) return proposeSame(name, steps, texts);
     return AMOUNT.test(words) ? proposeAmount(name, steps, values, texts !== null) : null;
 }
 
@@ -77,13 +79,18 @@ function proposePlace(name, steps, paths) {
     const prefix = sharedDirectory(paths), escape = new RegExp(ESCAPE);
     // The root, or a scheme without a host, would bound nothing.
     if (/^([a-z][a-z0-9+.-]*:|\.|~)?\/*$/i.test(prefix) || paths.some((path) => escape.test(path))) {
-        const all = [...new Set(paths)];
-        if (all.length > 1) return null;
-        const condition = forEvery(steps, (field) => `${field} == ${literal(all[0])}`);
-        return { label: `${name} is ${all[0]}`, condition };
+        return proposeSame(name, steps, paths);
     }
     const test = (field) => `${field}.startsWith(${literal(prefix)}) && !${field}.matches(r"${ESCAPE}")`;
     return { label: `${name} stays within ${prefix}`, condition: forEvery(steps, test) };
+}
+
+/** Exactly the sample's value, where no wider bound is safe. */
+function proposeSame(name, steps, values) {
+    const all = [...new Set(values)];
+    if (all.length > 1) return null;
+    const condition = forEvery(steps, (field) => `${field} == ${literal(all[0])}`);
+    return { label: `${name} is ${all[0]}`, condition };
 }
 
 /** The longest common beginning that ends with a slash. The query of an address is not part of it. */

@@ -12,14 +12,15 @@ const SIGNS = { added: "+", removed: "-", same: " " };
 /** A text with `marks` at its UTF-16 offsets. `room` has the numbers of `lines` and `lineChars` to show at first. */
 export function code(whole, marks, room) {
     let start = 0, next = 0;
-    const lines = whole.split("\n").map((line, at, { length }) => {
+    const lines = whole.split("\n").map((line, at) => {
         const end = start + line.length, own = [];
         while (next < marks.length && marks[next].end <= start) next += 1;
         for (let one = next; one < marks.length && marks[one].start < end; one += 1) {
             own.push({ kind: marks[one].kind, start: marks[one].start - start, end: marks[one].end - start });
         }
         start = end + 1;
-        return { line, marks: own, number: length > 1 && at + 1 };
+        // A single line has its number too, so that a wrapped one cannot pass for two.
+        return { line, marks: own, number: at + 1 };
     });
     return block(lines, room);
 }
