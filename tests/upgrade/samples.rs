@@ -136,8 +136,8 @@ async fn an_older_standing_approval_for_a_statement_is_outdated_once_the_level_i
     let _turn = turns::together();
     let sample = Sample::unpack(&Path::new(FOLDER).join("fa8cf77.tar.xz"), "{id: 1}", "data");
     let (_node, admin) = sample.serve().await;
-    let agent = get(&admin, &format!("/v1/intents/{}", sample.text("/intents/statement"))).await;
-    let rotate = ["v1", "agents", agent["agent_id"].as_str().unwrap(), "rotate-key"];
+    let intent = get(&admin, &format!("/v1/intents/{}", sample.text("/intents/statement"))).await;
+    let rotate = ["v1", "agents", intent["sender_agent_id"].as_str().unwrap(), "rotate-key"];
     let key = admin.send(Request::post(&rotate, &json!({}))).await.unwrap();
     let settings = Settings::new(Endpoint::list(&sample.endpoint).unwrap());
     let agent = Client::new(settings.with_key(key.text("apiKey").unwrap())).unwrap();
