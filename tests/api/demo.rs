@@ -45,7 +45,7 @@ const SHOWN: [&str; 17] = [
     "ok      more records written at the CRM: 0",
     "ok      status: duplicate_blocked",
     "ok      calls to lead-20931: 1",
-    "ok      held by: gate email-template-guard, require_approval_if_template_error, gates.yaml:19",
+    "ok      held by: gate email-template-guard, require_approval_if_template_error, gates.yaml:20",
     "ok      messages with a token: 104 of 312",
     "| Held for approval: email.batch",
     "ok      mails sent: 312",
