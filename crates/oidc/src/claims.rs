@@ -215,6 +215,20 @@ impl Claims {
         })
     }
 
+    /// As [`Self::principal`], for claims that may be incomplete. A refusal then does not say that
+    /// the person has no role.
+    pub(crate) fn principal_from_partial(
+        &self,
+        mapping: &Mapping,
+    ) -> Result<Principal, SignInError> {
+        self.principal(mapping).map_err(|mut error| {
+            if let SignInError::Refused(_, caller) = &mut error {
+                caller.has_no_role = false;
+            }
+            error
+        })
+    }
+
     fn name(&self, mapping: &Mapping) -> String {
         let plain = |claim| self.text(claim).map(str::trim).filter(|name| is_plain(name));
         let subject = plain("sub").unwrap_or("unnamed");

@@ -185,15 +185,8 @@ impl Provider {
         let mapping = &self.issuer.mapping;
         match self.userinfo(url, access_token).await {
             Ok(None) if claims.settle_role_and_owner(mapping) => {}
-            Ok(None) => {
-                return claims.principal(mapping).map_err(|mut error| {
-                    // The role may be among the claims that userinfo did not send.
-                    if let SignInError::Refused(_, caller) = &mut error {
-                        caller.has_no_role = false;
-                    }
-                    error
-                });
-            }
+            // The role may be among the claims that userinfo did not send.
+            Ok(None) => return claims.principal_from_partial(mapping),
             Ok(Some(more)) if more.text("sub") == claims.text("sub") => claims.complete(more),
             Ok(Some(_)) => {
                 return Err(unusable(format!(

@@ -63,12 +63,10 @@ impl Issuer {
         let read = self.read(token).map_err(invalid_bearer)?;
         self.check_access_token(&read).map_err(invalid_bearer)?;
         self.verify(&read, &self.audiences, &["sub"]).await?.map_err(invalid_bearer)?;
-        let principal = read.claims.principal(&self.mapping).map_err(|mut error| {
-            if let SignInError::Refused(_, caller) = &mut error {
-                caller.has_no_role &= read.claims.speak_for_the_person(&self.mapping);
-            }
-            error
-        })?;
+        let principal = match read.claims.speak_for_the_person(&self.mapping) {
+            true => read.claims.principal(&self.mapping)?,
+            false => read.claims.principal_from_partial(&self.mapping)?,
+        };
         Ok((principal, read.expires_at))
     }
 
