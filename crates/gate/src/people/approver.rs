@@ -32,7 +32,7 @@ pub struct Approver<'l> {
     id: AgentId,
     key: Option<KeyRow>,
     /// Answers so far: an agent submits many intents.
-    is_asker: BTreeMap<(Asker, AgentId), bool>,
+    is_asker: BTreeMap<(Asker, [Option<AgentId>; 3]), bool>,
 }
 
 /// What a person has to do with some votes.
@@ -164,13 +164,12 @@ impl<'l> Approver<'l> {
         for_whom: Option<&str>,
         delegator: Option<AgentId>,
     ) -> Result<bool, GateError> {
-        let asker = Asker::of(head, for_whom);
         let holders = self.key.as_ref().map_or([None; 2], |key| {
             [key.made_by, key.through.filter(|_| head.submitted_at <= key.created_at)]
         });
-        let asked = [Some(self.id), delegator].into_iter().chain(holders).flatten().any(|one| {
-            let known = self.is_asker.entry((asker.clone(), one));
-            *known.or_insert_with(|| asker.is(&self.persons, one))
+        let question = (Asker::of(head, for_whom), [delegator, holders[0], holders[1]]);
+        let asked = *self.is_asker.entry(question).or_insert_with_key(|(asker, others)| {
+            others.iter().flatten().chain([&self.id]).any(|one| asker.is(&self.persons, *one))
         });
         Ok(asked || self.is_excluded(head, delegator, holders)?)
     }

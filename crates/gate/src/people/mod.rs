@@ -2,6 +2,7 @@
 //! the ways to decide them.
 
 pub(crate) mod access;
+pub(crate) mod amounts;
 pub(crate) mod approver;
 pub(crate) mod caller;
 pub(crate) mod callers;
@@ -15,3 +16,4 @@ pub(crate) mod outdated;
 pub(crate) mod persons;
 pub(crate) mod queue;
 pub(crate) mod sessions;
+pub(crate) mod summary;

@@ -38,8 +38,8 @@ export function decision(shown, me, act) {
             "Roll back …", putBack],
     ].filter(([may]) => may).map(([, name, work]) => button(shown, name, work, act));
     if (!isHeld && main.length + others.length === 0) return null;
-    const standing = mayDecide && intent.undoes === null && diff.state !== "pending" && !isBlockedNow(intent)
-        && intent.estimated_records !== null && !intent.rejected_before && (counts || approval?.you_approved)
+    const standing = mayDecide && intent.is_coverable && diff.state !== "pending"
+        && !intent.rejected_before && (counts || approval?.you_approved)
         && el("a", { href: `#/standing?like=${encodeURIComponent(intent.id)}` }, "Give a standing approval …");
     const whyNot = mayDecide && !mayApprove && !approval?.you_approved && diff.state !== "pending"
         && !isBlockedNow(intent) && (intent.why_not ?? "Your approval would not count.");

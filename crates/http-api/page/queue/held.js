@@ -158,7 +158,7 @@ class Held {
             mayApprove && decide("approve", "Approve", !isRisky && "act"), decide("reject", "Reject", "bad"),
             el("p", { class: "quiet" }, size > 0 ? `${count(size)} selected${mayApprove ? "" : `. ${whole}`}` : whole),
             size > 0 && button("Clear selection", () => this.unselect(), { id: "unselect", class: "link" }),
-            size === 0 && group && group.impact.records !== null && button("Standing approval …",
+            size === 0 && group?.is_coverable && button("Standing approval …",
                 () => askStanding(standingFor(this.group)), { id: "do-standing", class: "link", "data-decides": true }),
         ];
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use audit_json::votes::{with_origin, with_rejection};
 use gate::{Audience, describe};
 use ledger::query::{Holdup, TrailPage};
-use ledger::{Content, Delegated, Head, Vote};
+use ledger::{Content, Delegated, Head, KindOf, Vote};
 use policy::PolicySet;
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -100,6 +100,8 @@ struct IntentDetail<'a> {
     approval: Option<&'a Value>,
     you_may_approve: bool,
     may_request_changes: bool,
+    /// Whether it is held, and a standing approval can cover intents of its kind.
+    is_coverable: bool,
     why_not: Option<&'a str>,
     decided: Option<Value>,
     /// What prevents its execution, whatever people decide.
@@ -164,6 +166,8 @@ impl Rows {
             too_few_approvers: self.too_few.as_ref(),
             approval: self.approval.as_ref(),
             may_request_changes: self.may_request_changes,
+            is_coverable: head.phase == Phase::Held
+                && KindOf::stored(head.agent, content, None).needs_people().is_none(),
             you_may_approve: self.why_not.is_none(),
             why_not: self.why_not.as_deref(),
             decided: head.decided.as_ref().map(decided),

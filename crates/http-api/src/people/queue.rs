@@ -2,7 +2,11 @@
 //!
 //! Promise: both lists are of one consistent view, and are worked out off the request threads.
 
-use gate::{Approver, GateError, Held, Queue};
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry as Slot;
+use std::rc::Rc;
+
+use gate::{Approver, GateError, Held, KindAmounts, Queue};
 use ledger::{Read, query};
 use serde_json::{Value, json};
 use types::limits::PAGE_ROWS_DEFAULT;
@@ -10,9 +14,9 @@ use types::{AgentId, Digest, NamespaceId, Role};
 
 use crate::approvals::decide::parse_digest;
 use crate::intents::search::SearchText;
-use crate::people::queue_amounts::KindAmounts;
+use crate::people::queue_amounts::amounts_view;
 use crate::people::queue_order::Order;
-use crate::people::queue_view::{Entry, Kinds, differences};
+use crate::people::queue_view::{Entry, Kinds, Source, differences};
 use crate::request::call::Authed;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -42,23 +46,24 @@ struct Filter {
 
 /// `GET /v1/queue`.
 pub(super) async fn kinds(call: Authed) -> Result<Success, Problem> {
-    listed(call, |queue, entries, filter| {
-        let kinds = Kinds::new(entries);
+    listed(call, |source, queue, entries, filter| {
+        let kinds = Kinds::new(queue, entries);
         let listed = filter.order.sort_kinds(entries, &kinds);
         let (page, next) = filter.page(&listed);
-        json!({
+        let groups = page.iter().map(|kind| kind.view(source));
+        Ok(json!({
             "held": queue.held, "matching": entries.len(), "unsorted": queue.unsorted,
             "total": kinds.list.len(), "next": next,
-            "groups": page.iter().filter_map(|kind| kind.view()).collect::<Value>(),
-        })
+            "groups": groups.collect::<Result<Value, _>>()?,
+        }))
     })
     .await
 }
 
 /// `GET /v1/queue/intents`.
 pub(super) async fn intents(call: Authed) -> Result<Success, Problem> {
-    listed(call, |queue, entries, filter| {
-        let kinds = Kinds::new(entries);
+    listed(call, |source, queue, entries, filter| {
+        let kinds = Kinds::new(queue, entries);
         let mut sorted: Vec<_> = entries.iter().collect();
         filter.order.sort(&mut sorted, &kinds);
         let (page, next) = filter.page(&sorted);
@@ -69,20 +74,21 @@ pub(super) async fn intents(call: Authed) -> Result<Success, Problem> {
             _ => (&[][..], &none),
         };
         let (differs, same) = differences(compared, amounts);
-        json!({
+        let intents = page.iter().map(|entry| entry.view(source, kinds.amounts(entry)));
+        Ok(json!({
             "total": entries.len(), "unsorted": queue.unsorted, "next": next,
-            "intents": page.iter().map(|entry| entry.view(kinds.amounts(entry))).collect::<Value>(),
+            "intents": intents.collect::<Result<Value, _>>()?,
             "differs": differs, "same": same,
-            "amounts": amounts.view(), "more_amounts": amounts.has_more,
-        })
+            "amounts": amounts_view(amounts), "more_amounts": amounts.has_more,
+        }))
     })
     .await
 }
 
-async fn listed(
-    mut call: Authed,
-    show: fn(&Queue, &[Entry<'_>], &Filter) -> Value,
-) -> Result<Success, Problem> {
+/// Makes the answer from the entries that the filter admits.
+type Show = for<'q> fn(Source<'_>, &'q Queue, &[Entry<'q>], &Filter) -> Result<Value, GateError>;
+
+async fn listed(mut call: Authed, show: Show) -> Result<Success, Problem> {
     call.need(Role::may_read_all, "the queue needs role reviewer, auditor or admin").await?;
     let filter = Filter::of(&call)?;
     let (namespace, person, key) = (call.namespace(), call.caller.agent.id, call.caller.key);
@@ -95,14 +101,20 @@ async fn listed(
         let mut approver = Approver::new(state, namespace, person, key)?;
         let mut delegations = query::delegations(state, namespace, Some(person))?;
         delegations.retain(|row| row.revoked_at.is_none() && progress.time < row.until);
-        let mut entries = Vec::new();
+        let (mut entries, mut names) = (Vec::with_capacity(queue.intents.len()), BTreeMap::new());
         for held in queue.intents.iter().filter(|held| filter.admits(held)) {
             let about = (&*held.head, held.summary.on_behalf_of.as_deref());
             let part = approver.part(about, None, progress.time)?;
-            let agent_name = approver.roster.person(held.head.agent)?.map(|row| row.name.clone());
+            let agent_name = match names.entry(held.head.agent) {
+                Slot::Occupied(known) => known.into_mut(),
+                Slot::Vacant(new) => {
+                    let row = approver.roster.person(held.head.agent)?;
+                    new.insert(row.map(|row| Rc::from(row.name.as_str())))
+                }
+            };
             let asked = (about, held.summary.resource.as_str());
             let delegators = approver.delegators(&delegations, asked, progress.time)?;
-            let entry = Entry::new(held, agent_name, &part, delegators);
+            let entry = Entry::new(held, agent_name.clone(), &part, delegators);
             if entry.is_callers() || !filter.is_mine {
                 entries.push(entry);
             }
@@ -110,7 +122,7 @@ async fn listed(
         if let Some(text) = &filter.search {
             entries = searched(state, namespace, entries, text)?.ok_or_else(too_much_to_search)?;
         }
-        Ok(show(&queue, &entries, &filter))
+        Ok(show((state, namespace), &queue, &entries, &filter)?)
     })
     .await
 }

@@ -5,7 +5,6 @@
 use std::cmp::Reverse;
 use std::collections::HashSet;
 
-use crate::people::queue_amounts::figures;
 use crate::people::queue_view::{Entry, Kind, Kinds};
 use crate::response::problem::Problem;
 
@@ -49,7 +48,7 @@ impl Order {
         }
         let (mut sorted, mut seen) = (entries.iter().collect::<Vec<_>>(), HashSet::new());
         self.sort(&mut sorted, kinds);
-        sorted.retain(|entry| seen.insert(entry.held.summary.kind));
+        sorted.retain(|entry| seen.insert(entry.held.kind));
         sorted.into_iter().map(|entry| kinds.kind_of(entry)).collect()
     }
 
@@ -63,17 +62,25 @@ impl Order {
                 entries.sort_by_key(|entry| entry.held.summary.impact.records.map(Reverse));
             }
             Self::Outliers => {
-                entries.sort_by_cached_key(|entry| !kinds.amounts(entry).has_outlier(entry.held));
+                entries.sort_by_cached_key(|entry| {
+                    !kinds.amounts(entry).has_outlier(&entry.held.summary)
+                });
             }
             Self::Smallest(field) => entries.sort_by_cached_key(|entry| {
-                figures(entry.held)
+                entry
+                    .held
+                    .summary
+                    .figures()
                     .iter()
                     .filter(|one| one.path == *field)
                     .map(|one| &one.smallest)
                     .min()
             }),
             Self::Largest(field) => entries.sort_by_cached_key(|entry| {
-                figures(entry.held)
+                entry
+                    .held
+                    .summary
+                    .figures()
                     .iter()
                     .filter(|one| one.path == *field)
                     .map(|one| &one.largest)

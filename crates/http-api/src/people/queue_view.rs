@@ -1,15 +1,17 @@
 //! Held intents and their kinds as JSON.
 
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
-use gate::{Held, Impact, Part};
-use policy::{Amount, Sample, Shown};
+use gate::{GateError, Held, Impact, KindAmounts, Part, Queue, Similar};
+use ledger::Read;
+use policy::{Amount, Number, Sample, Shown};
 use serde_json::{Map, Value, json};
-use types::{AgentId, Digest, Reason, RuleSource};
+use types::{AgentId, NamespaceId, Reason, RuleSource};
 
 use crate::people::progress::delegators_view;
-use crate::people::queue_amounts::KindAmounts;
+use crate::people::queue_amounts::{amounts_view, member_amounts_view, outlier_view};
 use crate::response::times::iso;
 
 /// Members of a kind, and values of a field, that are shown as examples.
@@ -23,66 +25,134 @@ pub(super) struct Entry<'q> {
     may_approve: bool,
     /// Those in whose place the caller may approve it.
     delegators: BTreeMap<AgentId, String>,
-    agent_name: Option<String>,
+    agent_name: Option<Rc<str>>,
     votes: u32,
     has_approved: bool,
 }
+
+/// The view of the state that the queue was made for, and the queue's namespace.
+pub(super) type Source<'s> = (&'s dyn Read, NamespaceId);
 
 /// Entries by their kind.
 pub(super) struct Kinds<'e, 'q> {
     /// The soonest to expire first.
     pub(super) list: Vec<Kind<'e, 'q>>,
-    places: HashMap<Digest, usize>,
+    /// For each kind of the queue, its place in the list.
+    places: Vec<usize>,
 }
 
 /// The entries of one kind, the soonest to expire first.
-#[derive(Default)]
 pub(super) struct Kind<'e, 'q> {
     members: Vec<&'e Entry<'q>>,
-    /// Only worked out for the kinds that a request shows.
-    amounts: OnceCell<KindAmounts<'q>>,
+    /// All held intents of the kind, also those that a filter has left out.
+    whole: &'q Similar,
+    /// The amounts of the members, if a filter has left some out.
+    filtered: OnceCell<KindAmounts>,
 }
 
 impl<'e, 'q> Kinds<'e, 'q> {
-    pub(super) fn new(entries: &'e [Entry<'q>]) -> Self {
-        let (mut list, mut places) = (Vec::<Kind<'_, '_>>::new(), HashMap::new());
-        for run in entries.chunk_by(|one, next| one.held.summary.kind == next.held.summary.kind) {
-            let at = *places.entry(run[0].held.summary.kind).or_insert(list.len());
-            list.resize_with(list.len().max(at + 1), Kind::default);
-            list[at].members.extend(run);
+    pub(super) fn new(queue: &'q Queue, entries: &'e [Entry<'q>]) -> Self {
+        let (mut list, mut places) = (Vec::new(), vec![usize::MAX; queue.kinds.len()]);
+        for entry in entries {
+            let place = &mut places[entry.held.kind];
+            if *place == usize::MAX {
+                *place = list.len();
+                let whole = &*queue.kinds[entry.held.kind];
+                list.push(Kind { members: Vec::new(), whole, filtered: OnceCell::new() });
+            }
+            list[*place].members.push(entry);
         }
         Self { list, places }
     }
 
     /// The kind of one of the entries.
     pub(super) fn kind_of(&self, entry: &Entry<'_>) -> &Kind<'e, 'q> {
-        match self.list.as_slice() {
-            [only] => only,
-            list => &list[self.places[&entry.held.summary.kind]],
-        }
+        &self.list[self.places[entry.held.kind]]
     }
 
     /// The amounts of that kind.
-    pub(super) fn amounts(&self, entry: &Entry<'_>) -> &KindAmounts<'q> {
+    pub(super) fn amounts(&self, entry: &Entry<'_>) -> &KindAmounts {
         self.kind_of(entry).amounts()
     }
 }
 
-impl<'q> Kind<'_, 'q> {
-    pub(super) fn view(&self) -> Option<Value> {
-        kind_view(&self.members, self.amounts())
+impl Kind<'_, '_> {
+    fn amounts(&self) -> &KindAmounts {
+        if self.members.len() == self.whole.count() {
+            return self.whole.amounts();
+        }
+        let members = || self.members.iter().map(|entry| &*entry.held.summary).collect::<Vec<_>>();
+        self.filtered.get_or_init(|| KindAmounts::new(&members()))
     }
 
-    fn amounts(&self) -> &KindAmounts<'q> {
-        let held = || self.members.iter().map(|entry| entry.held).collect::<Vec<_>>();
-        self.amounts.get_or_init(|| KindAmounts::new(&held()))
+    pub(super) fn view(&self, source: Source<'_>) -> Result<Value, GateError> {
+        let (members, amounts) = (&self.members, self.amounts());
+        let Held { head, summary, .. } = members[0].held;
+        let (mut impact, mut oldest) = (summary.impact, head.submitted_at);
+        for entry in &members[1..] {
+            impact = sum(impact, entry.held.summary.impact);
+            oldest = oldest.min(entry.held.head.submitted_at);
+        }
+        let counts = Counts::of(members);
+        // The first, one from the middle and the last show more of a kind than three neighbours.
+        let sample = BTreeSet::from([0, members.len() / 2, members.len() - 1]);
+        let sample = sample.into_iter().map(|at| members[at].view(source, amounts));
+        Ok(json!({
+            "kind": summary.kind.to_string(),
+            "count": members.len(),
+            "may_approve": counts.may_approve,
+            "may_approve_on_behalf": counts.may_approve_on_behalf,
+            "you_approved": counts.you_approved,
+            "repeats": counts.repeats,
+            "rejected_before": counts.rejected_before,
+            "is_coverable": summary.is_coverable,
+            "operations": summary.outline.operations,
+            "agent_id": head.agent.to_string(),
+            "agent_name": members[0].agent_name.as_deref(),
+            "resource": summary.resource,
+            "action": summary.action,
+            "trigger": summary.trigger,
+            "rules": summary.reasons.iter().map(rule_view).collect::<Value>(),
+            "fields": summary.outline.fields,
+            "fields_total": summary.outline.fields_total,
+            "impact": impact_view(impact),
+            "amounts": amounts_view(amounts),
+            "outliers": amounts.with_outliers,
+            "created_at": iso(oldest),
+            "expires_at": iso(head.expires_at),
+            "sample": sample.collect::<Result<Value, _>>()?,
+        }))
+    }
+}
+
+/// How many entries of a kind have each of these properties.
+#[derive(Default)]
+struct Counts {
+    may_approve: usize,
+    may_approve_on_behalf: usize,
+    you_approved: usize,
+    repeats: usize,
+    rejected_before: usize,
+}
+
+impl Counts {
+    fn of(members: &[&Entry<'_>]) -> Self {
+        let mut counts = Self::default();
+        for entry in members {
+            counts.may_approve += usize::from(entry.may_approve);
+            counts.may_approve_on_behalf += usize::from(!entry.delegators.is_empty());
+            counts.you_approved += usize::from(entry.has_approved);
+            counts.repeats += usize::from(entry.held.repeats.is_some());
+            counts.rejected_before += usize::from(entry.held.rejected_before.is_some());
+        }
+        counts
     }
 }
 
 impl<'q> Entry<'q> {
     pub(super) fn new(
         held: &'q Held,
-        agent_name: Option<String>,
+        agent_name: Option<Rc<str>>,
         part: &Part,
         delegators: BTreeMap<AgentId, String>,
     ) -> Self {
@@ -100,24 +170,29 @@ impl<'q> Entry<'q> {
     /// Whether its id, agent, resource, action or one of its shown values has this lower-case text.
     pub(super) fn has(&self, text: &str) -> bool {
         let (id, summary) = (self.held.head.id.to_string(), &self.held.summary);
-        let names = [&id, &summary.resource, &summary.action].into_iter().chain(&self.agent_name);
-        let values = summary.outline.values.iter().flat_map(shown).map(|one| &one.text);
+        let names = [&id, &summary.resource, &summary.action].map(String::as_str);
+        let names = names.into_iter().chain(self.agent_name.as_deref());
+        let values = summary.outline.values.iter().flat_map(shown).map(|one| one.text.as_str());
         names.chain(values).any(|known| known.to_lowercase().contains(text))
     }
 
-    pub(super) fn view(&self, amounts: &KindAmounts<'q>) -> Value {
-        let Held { head, summary, repeats, rejected_before } = self.held;
+    pub(super) fn view(
+        &self,
+        (state, namespace): Source<'_>,
+        amounts: &KindAmounts,
+    ) -> Result<Value, GateError> {
+        let Held { head, summary, repeats, rejected_before, .. } = self.held;
         let values = summary.outline.values.iter();
         let values = values.map(|one| (one.path.clone(), in_short(one).into()));
-        let mut described = summary.description.members();
-        json!({
+        let mut described = self.held.description(state, namespace)?.members();
+        Ok(json!({
             "id": head.id.to_string(),
             "title": described.remove("title"),
             "key_fields": described.remove("key_fields"),
             "more_fields": described.remove("more_fields"),
             "kind": summary.kind.to_string(),
             "approval_digest": head.approval.digest.to_string(),
-            "agent_name": self.agent_name,
+            "agent_name": self.agent_name.as_deref(),
             "resource": summary.resource,
             "action": summary.action,
             "created_at": iso(head.submitted_at),
@@ -130,10 +205,10 @@ impl<'q> Entry<'q> {
             "on_behalf_of": delegators_view(&self.delegators),
             "repeats": repeats.map(|id| id.to_string()),
             "rejected_before": rejected_before.map(|id| id.to_string()),
-            "amounts": amounts.member_view(self.held),
-            "outliers": amounts.outliers(self.held).map(|one| one.view()).collect::<Value>(),
+            "amounts": member_amounts_view(amounts, summary),
+            "outliers": amounts.outliers(summary).map(outlier_view).collect::<Value>(),
             "values": values.collect::<Map<_, _>>(),
-        })
+        }))
     }
 }
 
@@ -149,41 +224,6 @@ fn in_short(sample: &Sample) -> String {
     let unseen = largest.as_ref().filter(|one| shown(sample).all(|seen| seen.text != one.text));
     let largest = unseen.map(|one| format!(" largest {}", one.text)).unwrap_or_default();
     format!("{}, {}, …{largest}", first.text, other.text)
-}
-
-/// The intents of one kind, the soonest to expire first.
-fn kind_view<'q>(members: &[&Entry<'q>], amounts: &KindAmounts<'q>) -> Option<Value> {
-    let first = members.first()?;
-    let Held { head, summary, .. } = first.held;
-    let count = |is: fn(&Entry<'_>) -> bool| members.iter().filter(|entry| is(entry)).count();
-    let impact = members.iter().map(|entry| entry.held.summary.impact).reduce(sum)?;
-    let oldest = members.iter().map(|entry| entry.held.head.submitted_at).min()?;
-    // The first, one from the middle and the last show more of a kind than three neighbours.
-    let sample = BTreeSet::from([0, members.len() / 2, members.len() - 1]);
-    Some(json!({
-        "kind": summary.kind.to_string(),
-        "count": members.len(),
-        "may_approve": count(|entry| entry.may_approve),
-        "may_approve_on_behalf": count(|entry| !entry.delegators.is_empty()),
-        "you_approved": count(|entry| entry.has_approved),
-        "repeats": count(|entry| entry.held.repeats.is_some()),
-        "rejected_before": count(|entry| entry.held.rejected_before.is_some()),
-        "operations": summary.outline.operations,
-        "agent_id": head.agent.to_string(),
-        "agent_name": first.agent_name,
-        "resource": summary.resource,
-        "action": summary.action,
-        "trigger": summary.trigger,
-        "rules": summary.reasons.iter().map(rule_view).collect::<Value>(),
-        "fields": summary.outline.fields,
-        "fields_total": summary.outline.fields_total,
-        "impact": impact_view(impact),
-        "amounts": amounts.view(),
-        "outliers": members.iter().filter(|entry| amounts.has_outlier(entry.held)).count(),
-        "created_at": iso(oldest),
-        "expires_at": iso(head.expires_at),
-        "sample": sample.into_iter().map(|at| members[at].view(amounts)).collect::<Value>(),
-    }))
 }
 
 fn rule_view(reason: &Reason) -> Value {
@@ -219,7 +259,7 @@ fn impact_view(impact: Impact) -> Value {
 /// Of each intent two values of a field are known, so `distinct` may be a lower bound.
 pub(super) fn differences(
     entries: &[Entry<'_>],
-    amounts: &KindAmounts<'_>,
+    amounts: &KindAmounts,
 ) -> (Vec<Value>, Map<String, Value>) {
     let mut fields: Vec<Compared<'_>> = Vec::new();
     for sample in entries.iter().flat_map(|entry| &entry.held.summary.outline.values) {
@@ -244,7 +284,7 @@ pub(super) fn differences(
             distinct => differs.push(json!({
                 "field": path, "distinct": distinct, "may_have_more": may_have_more,
                 "examples": examples, "largest": largest.map(|largest| &largest.text),
-                "smallest": amounts.smallest(path),
+                "smallest": amounts.smallest(path).map(Number::to_string),
             })),
         }
     }

@@ -67,7 +67,7 @@ const OBJECTS: &[(&str, Members)] = &[
         ("equal_intents", "objects"), ("void_votes", "objects"), ("approval", "object"),
         ("standing_approval_id", "string?"), ("rejected_before", "RejectedBefore"),
         ("you_may_approve", "boolean"), ("why_not", "string?"), ("changes_requested", "boolean"),
-        ("may_request_changes", "boolean"), ("votes", "Vote[]"),
+        ("may_request_changes", "boolean"), ("is_coverable", "boolean"), ("votes", "Vote[]"),
         ("too_few_approvers", "object"), ("held_back", "string?"), ("frozen_by", "string?"),
         ("approval_evidence", "Evidence"), ("has_approval_link", "boolean"),
         ("approval_link_expires_at", "string?"), ("approval_link_used_at", "string?"),

@@ -87,7 +87,8 @@ impl<'k> KindOf<'k> {
     }
 
     /// Why people must see each intent of this kind, whatever its payload.
-    pub(crate) fn needs_people(&self) -> Option<&'static str> {
+    #[must_use]
+    pub fn needs_people(&self) -> Option<&'static str> {
         if self.proposal.undoes.is_some() {
             Some("it is a rollback")
         } else if self.decision.outcome != Outcome::Hold {

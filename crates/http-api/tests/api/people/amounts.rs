@@ -87,3 +87,39 @@ async fn a_kind_is_sorted_by_value_before_it_is_paged() {
         "sort"
     );
 }
+
+#[tokio::test]
+async fn amounts_follow_decisions_revisions_and_filters() {
+    let api = policed("1\n  - require_approval: always").await;
+    let refund = |order: &str, amount: u64| json!({ "order": order, "amount": amount });
+    let hold = async |order, amount| {
+        let intent = json!({ "resource": "crm.refunds", "payload": refund(order, amount) });
+        api.post("/v1/intents", &api.agent, intent).await.is(200)
+    };
+    let shown = async |query: &str| {
+        let queue = api.get(&format!("/v1/queue?{query}"), &api.reviewer).await.is(200).body;
+        let group = &queue["groups"][0];
+        json!([group["amounts"][0]["total"], group["outliers"], group["sample"][0]["key_fields"]])
+    };
+    let first = hold("first", 10).await;
+    hold("other", 20).await;
+    let before = shown("").await;
+    assert_eq!((&before[0], &before[1]), (&json!("30"), &json!(0)));
+    let large = hold("large", 900).await;
+    assert_eq!(shown("").await, json!(["930", 1, before[2]]));
+    assert_eq!(shown("search=other").await[0], "20");
+
+    // As many members as before, but other ones.
+    let path = format!("/v1/intents/{}/reject", large.text("intentId"));
+    api.post(&path, &api.reviewer, json!({})).await.is(200);
+    hold("small", 15).await;
+    assert_eq!(shown("").await, json!(["45", 0, before[2]]));
+
+    let path = format!("/v1/intents/{}/revise", first.text("intentId"));
+    let body = json!({ "payload": refund("first", 12), "digest": first.text("approval_digest") });
+    api.post(&path, &api.reviewer, body).await.is(200);
+    // A revised intent is a kind of its own.
+    let revised = shown("").await;
+    assert_eq!(revised[0], "12");
+    assert!(revised[2].to_string().contains(r#""12""#), "{revised}");
+}

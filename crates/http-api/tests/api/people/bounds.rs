@@ -234,3 +234,25 @@ async fn a_decision_on_many_can_refuse_what_was_rejected_before() {
     listed[0]["repeat"] = true.into();
     decide(&api, "approve", &listed).await.is(200);
 }
+
+#[tokio::test]
+async fn an_intent_and_its_kind_say_whether_a_standing_approval_can_cover_them() {
+    let held_by = |rule: &str| format!("gates: [{{name: all, resource: '*', policies: [{rule}]}}]");
+    let always = "{require_approval: always}";
+    for (rule, payload, expected) in [
+        (always, json!({ "amount": 1 }), true),
+        (always, json!({ "sql": "DELETE FROM customers" }), false),
+        ("{require_approval_when: record.missing > 1}", json!({ "amount": 1 }), false),
+    ] {
+        let api = TestApi::policed(&[("all", &held_by(rule))]).await;
+        let created = standing(&api, &payload, json!({})).await;
+        let group = api.get("/v1/queue", &api.reviewer).await.body["groups"][0].take();
+        let path = format!("/v1/intents/{}", group["sample"][0]["id"].as_str().unwrap());
+        let intent = api.get(&path, &api.reviewer).await.body;
+        assert_eq!(
+            json!([created.status == 201, group["is_coverable"], intent["is_coverable"]]),
+            json!([expected, expected, expected]),
+            "{rule} {payload}"
+        );
+    }
+}

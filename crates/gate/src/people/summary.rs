@@ -1,0 +1,187 @@
+//! What follows from the payload of a held intent: its kind, its outline and what it would do.
+
+use std::sync::OnceLock;
+
+use ledger::{Content, Head, KindOf, PreviewRow, Read, RequestDigests, query};
+use policy::describe::{Audience, Description};
+use policy::json::parse;
+use policy::{Figure, Outline, Payload};
+use types::codec::encode;
+use types::{Digest, NamespaceId, Proposal, Reason};
+
+use crate::errors::GateError;
+use crate::intents::describe::describe;
+use crate::intents::sameness::Sameness;
+
+/// Bytes of the largest payload that is parsed for the queue.
+const OUTLINE_BYTES_MAX: usize = 1024 * 1024;
+/// Bytes of the largest payload that is read a second time, for its title, once a page shows it.
+/// A larger one is described at once, so that the cost of a page stays small.
+const DESCRIBED_LATER_BYTES_MAX: usize = 8 * 1024;
+/// Reasons that are kept of an intent, and characters of each.
+const REASONS_MAX: usize = 8;
+const MESSAGE_CHARS_MAX: usize = 200;
+
+/// What people need to know of an intent before they open it.
+#[derive(Debug)]
+pub struct Summary {
+    /// Equal for intents that may be decided together.
+    pub kind: Digest,
+    /// Its resource.
+    pub resource: String,
+    /// Its action.
+    pub action: String,
+    /// Its trigger.
+    pub trigger: Option<String>,
+    /// On whose behalf it was submitted.
+    pub on_behalf_of: Option<String>,
+    /// The first reasons that hold it, without their hits.
+    pub reasons: Vec<Reason>,
+    /// Its fields and their values in short.
+    pub outline: Outline,
+    /// What it would do.
+    pub impact: Impact,
+    /// Whether policy has blocked it since it was held, so that it can only be rejected.
+    pub is_blocked: bool,
+    /// Whether a standing approval can cover intents of its kind.
+    pub is_coverable: bool,
+    description: OnceLock<Description>,
+    pub(super) sameness: Digest,
+    pub(super) request: RequestDigests,
+    /// The reading of its target that it was worked out with; it may change while the head stays.
+    pub(super) preview: Option<PreviewRow>,
+}
+
+/// What an intent would do, in numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Impact {
+    /// Its records, if anybody knows.
+    pub records: Option<u64>,
+    /// Fields that would change, if its target was read.
+    pub changed_fields: Option<u64>,
+    /// Fields that would lose their value: as read at the target, else as a rule has found.
+    pub cleared_fields: u64,
+    /// Records that the target does not have.
+    pub missing_records: u64,
+    /// Placeholders that are unfilled.
+    pub template_errors: u64,
+    /// `claimed`, `pending`, `observed` or `failed`.
+    pub preview: &'static str,
+}
+
+impl Impact {
+    /// That of a stored intent.
+    #[must_use]
+    pub fn of(content: &Content, preview: Option<&PreviewRow>) -> Self {
+        let counts = preview.and_then(|row| row.rows).map(|rows| rows.counts);
+        let stated = content.proposal.record_count_claim.max(content.record_count);
+        let found_by = |rule: &str| {
+            let reasons = content.decision.reasons.iter().filter(|reason| reason.rule == rule);
+            reasons.map(|reason| reason.hits_total).max().unwrap_or(0)
+        };
+        Self {
+            // Only its preview says how many rows a statement affects.
+            records: stated.max(counts.map(|counts| counts.records)),
+            changed_fields: counts.map(|counts| counts.changed_fields),
+            cleared_fields: counts.map_or_else(
+                || found_by("require_approval_if_clears"),
+                |counts| counts.cleared_fields,
+            ),
+            missing_records: counts.map_or(0, |counts| counts.unknown),
+            template_errors: found_by("require_approval_if_template_error"),
+            preview: match preview {
+                None => "claimed",
+                Some(PreviewRow { wanted: Some(_), .. }) => "pending",
+                Some(PreviewRow { rows: Some(_), .. }) => "observed",
+                Some(_) => "failed",
+            },
+        }
+    }
+}
+
+impl Summary {
+    /// Its amounts, by field and currency.
+    #[must_use]
+    pub fn figures(&self) -> &[Figure] {
+        &self.outline.amounts.figures
+    }
+
+    /// The title and the key fields of the intent with this head.
+    pub(super) fn description(
+        &self,
+        state: &dyn Read,
+        (namespace, head): (NamespaceId, &Head),
+    ) -> Result<&Description, GateError> {
+        if let Some(known) = self.description.get() {
+            return Ok(known);
+        }
+        let (content, stored) =
+            query::content_and_payload(state, namespace, head.id, head.revision)?;
+        let description = in_list(state, namespace, (&content, stored.as_deref()))?;
+        Ok(self.description.get_or_init(|| description))
+    }
+
+    pub(super) fn read(
+        state: &dyn Read,
+        namespace: NamespaceId,
+        (head, preview): (&Head, Option<PreviewRow>),
+        bytes: &mut usize,
+    ) -> Result<Self, GateError> {
+        let (content, stored) =
+            query::content_and_payload(state, namespace, head.id, head.revision)?;
+        let size = stored.as_ref().map_or(0, Vec::len);
+        *bytes += size;
+        let outline = outline(&content.proposal, stored.as_deref().unwrap_or_default());
+        let description = if size > DESCRIBED_LATER_BYTES_MAX {
+            in_list(state, namespace, (&content, stored.as_deref()))?.into()
+        } else {
+            OnceLock::new()
+        };
+        let counts = preview.as_ref().and_then(|row| row.rows).map(|rows| rows.counts);
+        let kind = KindOf::stored(head.agent, &content, counts);
+        let short = |reason: &Reason| Reason {
+            message: reason.message.chars().take(MESSAGE_CHARS_MAX).collect(),
+            hits: Vec::new(),
+            ..reason.clone()
+        };
+        let mut impact = Impact::of(&content, preview.as_ref());
+        impact.template_errors = impact.template_errors.max(outline.placeholders as u64);
+        let Proposal { destination, action, trigger, on_behalf_of, .. } = content.proposal.clone();
+        Ok(Self {
+            kind: kind.digest(outline.shape),
+            resource: destination,
+            action,
+            trigger,
+            on_behalf_of,
+            reasons: kind.holding().take(REASONS_MAX).map(short).collect(),
+            is_coverable: kind.needs_people().is_none() && outline.shape.is_counted,
+            description,
+            outline,
+            impact,
+            is_blocked: content.decision.outcome == types::Outcome::Block,
+            sameness: Sameness::of(head.agent, &content.proposal, stored.as_deref()).by_value,
+            request: RequestDigests::new(head.agent, &content),
+            preview,
+        })
+    }
+}
+
+fn in_list(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    stored: (&Content, Option<&[u8]>),
+) -> Result<Description, GateError> {
+    let set = query::policy_set(state, namespace)?;
+    Ok(describe(stored, &set, Audience::List))
+}
+
+/// Parsing takes many times a payload's size, so a large one is a kind of its own and stays unread.
+fn outline(proposal: &Proposal, payload: &[u8]) -> Outline {
+    let metadata = proposal.metadata.as_deref();
+    if payload.len() > OUTLINE_BYTES_MAX {
+        let content = Digest::of(&encode(&(proposal.payload_digest, metadata)));
+        return Outline::unread(content, payload.len());
+    }
+    let metadata = metadata.and_then(|text| parse(text.as_bytes()).ok());
+    Outline::of(&Payload::of_stored(proposal.payload_kind, payload), metadata.as_ref())
+}
