@@ -15,6 +15,7 @@ mod policy_tests;
 mod python_client;
 mod resolve;
 mod retries;
+mod reviewing;
 mod sign_in;
 #[path = "../support/mod.rs"]
 mod support;

@@ -20,8 +20,11 @@ test("leavers", async (t) => {
     const provider = await startProvider(t, gate, { people, programs: [], roles: ROLES });
     await gate.ask("PUT", "/v1/groups/security", { claims: ["sec-team"], claims_max_age_seconds: 604_800 });
 
-    /** Goes through a sign-in without the page. Returns its status, and a way to send requests. */
-    async function signIn(t, user) {
+    /**
+     * Goes through a sign-in without the page. Returns its status, and a way to send requests.
+     * `meanwhile` runs before the gate redeems the code.
+     */
+    async function signIn(t, user, meanwhile) {
         const { request } = (await openPage(t, gate, { key: null })).context();
         const send = (method, path, data) =>
             request.fetch(gate.url + path, { method, data, headers: { "Gate-Session": "cookie" } });
@@ -30,6 +33,7 @@ test("leavers", async (t) => {
             provider.issuer).href;
         const begun = await (await send("POST", "/v1/sign-in")).json();
         const back = new URL(await step(await step(await step(begun.authorization_url), { user })));
+        meanwhile?.();
         const status = (await send("POST", "/v1/sessions", Object.fromEntries(back.searchParams))).status();
         return { status, send, works: async () => (await send("GET", "/v1/queue")).ok() };
     }
@@ -41,6 +45,21 @@ test("leavers", async (t) => {
         assert.deepEqual([refused.status, await ann.works()], [400, true]);
         await provider.logOut("ann");
         assert.equal(await ann.works(), false);
+    });
+
+    await t.test("a logout token without a user ends only the session that it names", async (t) => {
+        const [laptop, phone] = [await signIn(t, "ann"), await signIn(t, "ann")];
+        const { sid } = JSON.parse(Buffer.from(provider.idToken.split(".")[1], "base64url"));
+        assert.equal(await provider.logOutSession(sid), 200);
+        assert.deepEqual([await laptop.works(), await phone.works()], [true, false]);
+    });
+
+    await t.test("a sign-in that fails because the provider is down ends nothing", async (t) => {
+        const leo = await signIn(t, "leo");
+        const failed = await signIn(t, "leo", () => provider.stop());
+        await provider.listen();
+        assert.deepEqual([failed.status, await leo.works()], [503, true]);
+        assert.deepEqual((await gate.ask("GET", "/v1/audit/entries?kind=sign_in_refused")).entries, []);
     });
 
     await t.test("a person whose address changes counts once with their API key", async (t) => {

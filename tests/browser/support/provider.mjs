@@ -93,6 +93,15 @@ class IdentityProvider {
         await (await this.#oidc.Client.find("page")).backchannelLogout(user);
     }
 
+    /** Sends the gate a logout token that names a session of the provider, and no user. */
+    async logOutSession(sid) {
+        const token = new this.#oidc.IdToken({}, { client: await this.#oidc.Client.find("page") });
+        const events = { "http://schemas.openid.net/event/backchannel-logout": {} };
+        for (const claim of Object.entries({ sid, events, jti: randomUUID() })) token.set(...claim);
+        const body = new URLSearchParams({ logout_token: await token.issue({ use: "logout" }) });
+        return (await fetch(`${this.pages[0]}v1/sessions/backchannel-logout`, { method: "POST", body })).status;
+    }
+
     #settings() {
         const program = (client_id) => ({
             client_id, client_secret: "secret", grant_types: ["client_credentials"], response_types: [],
@@ -100,6 +109,7 @@ class IdentityProvider {
         const page = {
             client_id: "page", client_secret: CLIENT_SECRET, redirect_uris: this.pages,
             backchannel_logout_uri: `${this.pages[0]}v1/sessions/backchannel-logout`,
+            backchannel_logout_session_required: true,
         };
         const kinds = ["AccessToken", "Grant", "IdToken", "Interaction", "Session"];
         return {

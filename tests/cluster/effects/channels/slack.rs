@@ -128,6 +128,26 @@ async fn only_signed_fresh_clicks_of_known_users_decide() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_click_of_a_suspended_person_decides_nothing() {
+    let _turn = turns::together();
+    let home = TempDir::new().unwrap();
+    let (node, slack) = one_node(&home).await;
+    let id = node.submit("crm.contacts", json!({ "id": 1 })).await;
+    let message = slack.message(0, &id).await;
+    let people = node.admin.get(&["v1", "people"]).await.unwrap().body;
+    let rita = people["people"].as_array().unwrap().iter().find(|one| one["name"] == "rita");
+    let suspend = ["v1", "agents", rita.unwrap()["id"].as_str().unwrap(), "suspend"];
+    node.admin.post(&suspend, &json!({})).await.unwrap();
+    for button in ["Approve", "Reject"] {
+        let told = slack.decide(&node.http, RITA, &message, button).await;
+        assert!(told.starts_with("Nothing was decided"), "{told}");
+    }
+    assert_eq!(node.agent.intent(&id).await.unwrap().body["votes"], json!([]));
+    let told = slack.decide(&node.http, OMAR, &message, "Approve").await;
+    assert!(told.starts_with("You approved"), "{told}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn buttons_decide_only_what_their_message_showed() {
     let _turn = turns::together();
     let home = TempDir::new().unwrap();

@@ -25,7 +25,7 @@ const ONE: &[Column] = &[
     ("resource", &["destination"]),
     ("trigger", &["trigger"]),
     ("policy", &["policy_id"]),
-    ("agent", &["sender_agent_id"]),
+    ("agent", &["/shown/agent", "sender_agent_id"]),
     ("records", &["estimated_records", "record_count"]),
     ("counted", &["counted"]),
     ("changes", &["/shown/changes"]),
@@ -64,6 +64,7 @@ pub(crate) async fn print_whole(
     }
     let mut shown = body.clone();
     shown["shown"] = json!({
+        "agent": agent(body, &events),
         "why": why(body, &events),
         "equal": equal(body),
         "rejected": rejected_before(body),
@@ -108,6 +109,12 @@ pub(crate) fn print_changes(output: Output, difference: &Value) {
 
 fn text<'v>(body: &'v Value, pointer: &str) -> &'v str {
     body.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
+}
+
+/// The name that the agent had when it submitted the intent, with its id.
+fn agent(body: &Value, events: &[Value]) -> Option<String> {
+    let proposed = events.iter().find(|event| event["event_type"] == "proposed")?;
+    Some(format!("{} ({})", proposed["actor"].as_str()?, text(body, "/sender_agent_id")))
 }
 
 /// Why a call failed or is in doubt, from the trail.
