@@ -7,15 +7,17 @@ finds the intent claimed waits for its outcome instead.
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
 from . import _io
 from ._api import Api
-from ._lease import Lease, Report, log
+from ._lease import RETRYABLE, Lease, Report, log
 from ._origin import MEMBER, seal
 from .call import Call
 from .errors import AlreadyDone, GateError, Held, InDoubt, NotDone, Refused, Unavailable
@@ -23,6 +25,11 @@ from .models import Intent, Simulation
 
 # Claims of one approval. One is refused and tried again only when policy changes at that moment.
 _CLAIMS_MAX = 8
+# How often the gate claims an intent for a destination that is safe to repeat.
+_GATE_ATTEMPTS_MAX = 5
+# The gate pauses for one second before its second attempt, and for five before its third.
+_FIRST_RETRY_SECONDS = 3.0
+_LATER_RETRY_SECONDS = 10.0
 
 
 @dataclass(frozen=True)
@@ -34,10 +41,32 @@ class Recorded:
     """Whether a guarded function returned it, rather than a connector's target."""
 
 
+class _FailedElsewhere(Exception):
+    """The write that this call waited for was a declared failure, so this call gets its turn."""
+
+
 async def submit(api: Api, call: Call) -> Intent:
-    secret, origin, key = api.transport.settings.api_key, call.origin, call.idempotency_key
+    """The call's intent: the first under its key that has not ended in a declared failure."""
+    secret, key = api.transport.settings.api_key, call.idempotency_key
     if key is not None and call.scope:
         key = f"{key}{seal(secret, call.scope)}"
+    intent = await _submit_once(api, call, key)
+    while key is not None and await _is_retryable(api, intent):
+        # Every process derives the same key, so the retries of one failure are one call.
+        intent = await _submit_once(api, call, f"{key}#{intent.id}")
+    return intent
+
+
+async def _is_retryable(api: Api, intent: Intent) -> bool:
+    order_id = intent.raw.get("execution_id")
+    if intent.phase != "failed" or intent.raw.get("effect") != "none" or not order_id:
+        return False
+    result = (await api.execution(order_id)).get("result")
+    return isinstance(result, dict) and result.get(RETRYABLE) is True
+
+
+async def _submit_once(api: Api, call: Call, key: str | None) -> Intent:
+    secret, origin = api.transport.settings.api_key, call.origin
     own_key = None if origin.is_tool_call else call.key
     digests = {}
     if call.scope or own_key or origin.known or origin.presumed:
@@ -65,10 +94,37 @@ async def submit(api: Api, call: Call) -> Intent:
 async def _refuse_doubtful_retry(api: Api, call: Call, mark: str) -> None:
     """A retry may come with a new connection, or from a new process, and so would not join."""
     for twin in await api.twins.find(call.resource, call.action, mark):
-        if twin.phase == "claimed":
-            twin = await api.watcher.wait(twin, ("claimed",), call.timeout)
+        twin = await _settled(api, await api.intent(twin.id), call.timeout)
         if twin.phase in ("claimed", "in_doubt"):
             raise twin.explain(InDoubt, "an equal call, which this may repeat, has no outcome")
+
+
+async def _settled(api: Api, intent: Intent, timeout: float | None) -> Intent:
+    """The intent after its running write, and after the retries that the gate is about to make."""
+    deadline = time.monotonic() + (math.inf if timeout is None else timeout)
+    while (left := deadline - time.monotonic()) > 0:
+        if intent.phase == "claimed":
+            intent = await api.watcher.wait(intent, ("claimed",), None if timeout is None else left)
+        elif seconds := await _retry_seconds(api, intent):
+            attempts = intent.raw["attempts"]
+            await api.watcher.wait(intent, ("in_doubt",), min(left, seconds))
+            intent = await api.intent(intent.id)
+            if intent.phase == "in_doubt" and intent.raw.get("attempts") == attempts:
+                break
+        else:
+            break
+    return intent
+
+
+async def _retry_seconds(api: Api, intent: Intent) -> float:
+    """How long the gate may take to try an intent in doubt again, or 0 if it will not."""
+    attempts, order_id = intent.raw.get("attempts"), intent.raw.get("execution_id")
+    if intent.phase != "in_doubt" or not order_id or attempts not in range(1, _GATE_ATTEMPTS_MAX):
+        return 0
+    if (await api.execution(order_id)).get("run_by") != "gate":
+        return 0
+    # An agent cannot read whether a destination is safe to repeat. A second attempt shows it.
+    return _FIRST_RETRY_SECONDS if attempts == 1 else _LATER_RETRY_SECONDS
 
 
 class Attempt:
@@ -94,13 +150,16 @@ class Attempt:
                 record_count=call.record_count,
                 context=call.context,
             )
-        self.intent = await submit(api, call)
-        try:
-            return await self._proceed(api, self.intent)
-        except GateError as error:
-            if error.intent_id in (None, self.intent.id):
-                error.intent_id, error.url = self.intent.id, self.intent.url
-            raise
+        while True:
+            self.intent = await submit(api, call)
+            try:
+                return await self._proceed(api, self.intent)
+            except _FailedElsewhere:
+                continue
+            except GateError as error:
+                if error.intent_id in (None, self.intent.id):
+                    error.intent_id, error.url = self.intent.id, self.intent.url
+                raise
 
     async def abandon(self, report: Report | None) -> None:
         """The caller is gone. Without a report its write has not started, and never will."""
@@ -143,7 +202,8 @@ class Attempt:
                 ):
                     raise
             else:
-                intent = await self._await_writer(api, intent, "allowed", "claimed")
+                with _as_doubt(intent):
+                    intent = await self._wait_while(api, intent, "allowed", "claimed")
                 if intent.phase != "held":
                     return await self._outcome(api, intent)
         raise Unavailable("it shows the intent as allowed, but refuses to hand it out")
@@ -164,8 +224,8 @@ class Attempt:
         return lease
 
     async def _outcome(self, api: Api, intent: Intent) -> Recorded:
-        if intent.phase == "claimed":
-            intent = await self._await_writer(api, intent, "claimed")
+        with _as_doubt(intent):
+            intent = await _settled(api, intent, self._left())
         if intent.phase in ("allowed", "claimed"):
             raise intent.explain(InDoubt, "it is still being carried out; a repeat waits for that")
         error = intent.error()
@@ -180,6 +240,8 @@ class Attempt:
             ) from unavailable
         result = order.get("result")
         members = result if isinstance(result, dict) else {}
+        if isinstance(error, NotDone) and members.get(RETRYABLE) is True:
+            raise _FailedElsewhere
         if error is not None:
             raise intent.explain(type(error), str(members.get("error") or error.detail))
         if members.keys() == {"value"}:
@@ -190,16 +252,19 @@ class Attempt:
             )
         return Recorded(result, is_returned=False)
 
-    async def _await_writer(self, api: Api, intent: Intent, *phases: str) -> Intent:
-        try:
-            return await self._wait_while(api, intent, *phases)
-        except (Unavailable, Refused) as error:
-            # Somebody else is writing, so "nothing was written" would be wrong.
-            detail = "it was being carried out when the gate stopped answering"
-            raise intent.explain(InDoubt, detail) from error
-
     async def _wait_while(self, api: Api, intent: Intent, *phases: str) -> Intent:
-        left = self._call.timeout
-        if left is not None:
-            left -= time.monotonic() - self._started
-        return await api.watcher.wait(intent, phases, left, claims="held" in phases)
+        return await api.watcher.wait(intent, phases, self._left(), claims="held" in phases)
+
+    def _left(self) -> float | None:
+        timeout = self._call.timeout
+        return None if timeout is None else timeout - (time.monotonic() - self._started)
+
+
+@contextmanager
+def _as_doubt(intent: Intent) -> Iterator[None]:
+    try:
+        yield
+    except (Unavailable, Refused) as error:
+        # Somebody else is writing, so "nothing was written" would be wrong.
+        detail = "it was being carried out when the gate stopped answering"
+        raise intent.explain(InDoubt, detail) from error

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from ._origin import constant_of, data_of, token_of
-from ._parameters import Parameters
+from ._values.parameters import Parameters
 from .errors import Misconfigured
 
 # New for each call, and without a say in where it writes.

@@ -10,6 +10,7 @@ from typing import Any, Literal
 
 from . import _io
 from ._api import Api
+from ._failures import Failures
 from ._json import dump, encode
 from .errors import GateError, NotDone, Refused, Unavailable, one_line
 from .models import Order
@@ -19,6 +20,8 @@ log = logging.getLogger("quorum_gate")
 # A result is replicated, and kept in the audit log.
 RESULT_BYTES_MAX = 1024 * 1024
 _ORDER_SECONDS = 15 * 60
+RETRYABLE = "retryable"
+"""Marks the result of a declared failure, after which a repeat runs the write again."""
 
 
 @dataclass(frozen=True)
@@ -27,9 +30,15 @@ class Report:
     result: dict[str, Any] = field(repr=False)
     effect: Literal["none"] | None = None
 
+    @property
+    def is_retryable(self) -> bool:
+        return self.result.get(RETRYABLE) is True
+
     @staticmethod
-    def of_value(value: object, keep: bool) -> Report:
+    def of_value(value: object, keep: bool, failures: Failures) -> Report:
         """Never fails: a result that cannot be kept must not lose the report."""
+        if failures.covers_result(value):
+            return Report("failed", {"error": "it returned a failure", RETRYABLE: True}, "none")
         if not keep and value is not None:
             return Report("succeeded", {"omitted": "keep_result is off"})
         try:
@@ -41,12 +50,15 @@ class Report:
         return Report("succeeded", result)
 
     @staticmethod
-    def of_error(error: BaseException) -> Report:
+    def of_error(error: BaseException, failures: Failures | None = None) -> Report:
         # With an intent it is about another write, nested in this one, and proves nothing here.
         if isinstance(error, NotDone) and error.intent_id is None:
             return Report("failed", {"error": one_line(str(error.detail))}, "none")
         # Only the class: messages quote URLs and connection strings, and would reach the audit log.
-        return Report("in_doubt", {"error": type(error).__name__})
+        result = {"error": type(error).__name__}
+        if failures is not None and failures.covers_error(error):
+            return Report("failed", {**result, RETRYABLE: True}, "none")
+        return Report("in_doubt", result)
 
 
 class Lease:

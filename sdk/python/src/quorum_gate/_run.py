@@ -7,13 +7,14 @@ import concurrent.futures
 import inspect
 from collections.abc import Callable
 from contextlib import AbstractContextManager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from . import _io
 from ._api import Api
 from ._attempt import Attempt, Recorded
 from ._context import with_surrounding
+from ._failures import Failures, describe_error
 from ._json import encode, same
 from ._lease import Lease, Report, log
 from .call import Call, Options, Permit, current_scope, scope
@@ -32,6 +33,8 @@ class Write:
     """Makes a recorded result look like a fresh one."""
     permit_for: object = None
     """The gate whose guard of the same call may use this claim."""
+    failures: Failures = field(default_factory=Failures)
+    """What the adapter and the gate declare, in addition to the call."""
 
 
 def snapshot(call: Call) -> Call:
@@ -114,6 +117,8 @@ class _Run:
         self._write = write
         self.attempt = Attempt(api, self._call)
         self._is_started = False
+        self._has_returned = False
+        self._permit: Permit | None = None
         self._report: Report | None = None
         self._value: Any = None
         self._error: Exception | None = None
@@ -134,17 +139,24 @@ class _Run:
 
     def writing(self, approved: dict[str, Any]) -> AbstractContextManager[None]:
         gate = self._write.permit_for
-        permit = None if gate is None else Permit(gate, self._call, encode(approved))
+        self._permit = None if gate is None else Permit(gate, self._call, encode(approved))
         self._is_started = True
         running = current_scope().running | {self._call.resource}
-        return scope(Options(running=running, permit=permit))
+        return scope(Options(running=running, permit=self._permit))
 
     def returned(self, value: object) -> None:
+        self._has_returned = True
         refuse_lazy(value)
-        self._value, self._report = value, Report.of_value(value, self._call.keep_result)
+        self._value = value
+        self._report = Report.of_value(value, self._call.keep_result, self._failures())
 
     def raised(self, error: Exception) -> None:
-        self._error, self._report = error, Report.of_error(error)
+        failures = None if self._has_returned else self._failures()
+        self._error, self._report = error, Report.of_error(error, failures)
+
+    def _failures(self) -> Failures:
+        declared = self._call.failures.within(self._write.failures)
+        return declared if self._permit is None else self._permit.failures.within(declared)
 
     def final_report(self) -> Report:
         assert self._report is not None, "the write returned or raised"
@@ -155,14 +167,16 @@ class _Run:
         if error is None:
             return self._value
         assert intent is not None, "a write has an intent"
+        if self.final_report().is_retryable:
+            raise error
         if isinstance(error, NotDone) and self.final_report().effect == "none":
             error.intent_id, error.url = intent.id, intent.url
             raise error
-        raise intent.explain(InDoubt, f"the write raised {type(error).__name__}") from error
+        raise intent.explain(InDoubt, describe_error(error)) from error
 
     def abandon(self, error: BaseException) -> concurrent.futures.Future[None] | None:
         """After an interrupt or a cancellation, reports what is known."""
-        if isinstance(error, GateError):
+        if isinstance(error, GateError) or error is self._error:
             return None
         report = self._report or (Report.of_error(error) if self._is_started else None)
         return _io.start(self.attempt.abandon(report))

@@ -9,6 +9,7 @@ from typing import Any, Protocol
 
 from . import _io
 from ._api import Api
+from ._failures import Failures
 from ._lease import Lease, Report, log
 from ._run import refuse_lazy
 from ._settings import check_seconds
@@ -33,6 +34,7 @@ class Worker:
     lease: float
     stop: Flag | None
     limit: int | None
+    failures: Failures
     handled: int = 0
 
     def run(self) -> int:
@@ -85,8 +87,8 @@ class Worker:
 
     def _returned(self, value: object) -> Report:
         refuse_lazy(value)
-        return Report.of_value(value, keep=True)
+        return Report.of_value(value, keep=True, failures=self.failures)
 
     def _raised(self, lease: Lease, error: BaseException) -> Report:
         log.error("%s failed", lease.order.intent_id, exc_info=error)
-        return Report.of_error(error)
+        return Report.of_error(error, self.failures)

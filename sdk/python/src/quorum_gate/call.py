@@ -12,6 +12,7 @@ from typing import Any, Literal
 
 from ._api import header_key
 from ._context import Context, check_context, merge
+from ._failures import ErrorTypes, Failures, ResultTest
 from ._origin import Origin
 from ._settings import check_seconds
 from .errors import Misconfigured
@@ -46,6 +47,10 @@ class Call:
         context: your claim about the call for rules and reviewers, usually with a `reason`; at most
             16 KiB. It may differ in a repeat, and the intent keeps the first.
         record_count: the number of records, if the payload does not have them.
+        not_done: errors that mean that nothing was written. They are raised unchanged, dedup
+            windows are released, and a repeat runs the write again, also under the same key.
+        atomic: whether that is true of every error. Default: as the adapter or the gate says.
+        not_done_if: says of a result whether it is such a failure. It is returned unchanged.
         origin: set by guards and adapters.
     """
 
@@ -67,6 +72,9 @@ class Call:
     metadata: Mapping[str, Any] | None = None
     context: Mapping[str, Any] | None = field(default=None, repr=False, compare=False)
     record_count: int | None = None
+    not_done: ErrorTypes = ()
+    atomic: bool | None = None
+    not_done_if: ResultTest | None = None
     origin: Origin = field(default=Origin(), repr=False)
 
     def __post_init__(self) -> None:
@@ -86,6 +94,11 @@ class Call:
         if self.timeout is not None:
             check_seconds("timeout", self.timeout)
         check_seconds("lease", self.lease, 5, 900)
+        Failures.from_options(self.not_done, self.atomic, self.not_done_if)
+
+    @property
+    def failures(self) -> Failures:
+        return Failures.from_options(self.not_done, self.atomic, self.not_done_if)
 
     @property
     def idempotency_key(self) -> str | None:
@@ -120,6 +133,8 @@ class Options:
     """Set by an adapter."""
     context: Context | None = None
     """Set by an adapter."""
+    failures: Failures = field(default_factory=Failures)
+    """Set by an adapter."""
     _calls: Iterator[int] = field(default_factory=lambda: itertools.count(1))
 
     def apply(self, call: Call) -> Call:
@@ -138,6 +153,8 @@ class Permit:
         self.gate = gate
         self.call = call
         self.approved = approved
+        self.failures = Failures()
+        """What the guard that took it declares."""
         self._unused = [True]
 
     def take(self) -> bool:

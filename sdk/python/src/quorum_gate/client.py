@@ -21,9 +21,10 @@ from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, overload
 from . import _attempt, _io, _run
 from ._api import Api
 from ._context import ContextSource
+from ._failures import ErrorTypes, Failures, ResultTest
 from ._settings import Settings, check_seconds, read_api_key, read_endpoints
 from ._worker import Flag, Worker
-from .call import Call, Hold
+from .call import Call, Hold, current_scope
 from .errors import GateError, Misconfigured
 from .guard import Guard
 from .models import Intent, Order
@@ -44,6 +45,7 @@ class BaseGate:
         timeout: seconds for one request, with all its retries. Look-ups can take five of them.
         max_outage: seconds for which calls keep waiting for a decision while no node answers.
         ssl_context: for https. Default: trusts the CAs in `QGATE_CA_FILE`, else the system's.
+        not_done, atomic, not_done_if: as in `Call`, for every write that this client runs.
     """
 
     def __init__(
@@ -54,7 +56,11 @@ class BaseGate:
         timeout: float = 15,
         max_outage: float = 300,
         ssl_context: ssl.SSLContext | None = None,
+        not_done: ErrorTypes = (),
+        atomic: bool | None = None,
+        not_done_if: ResultTest | None = None,
     ) -> None:
+        self._failures = Failures.from_options(not_done, atomic, not_done_if)
         self._given = (endpoint, api_key)
         self._settings = Settings(
             read_endpoints(endpoint),
@@ -97,6 +103,9 @@ class BaseGate:
         policy: str | None = ...,
         metadata: Mapping[str, Any] | None = ...,
         context: ContextSource | Collection[str] | None = ...,
+        not_done: ErrorTypes = ...,
+        atomic: bool | None = ...,
+        not_done_if: ResultTest | None = ...,
     ) -> Callable[[Callable[P, T]], Callable[P, T]]: ...
 
     @overload
@@ -120,6 +129,9 @@ class BaseGate:
         policy: str | None = ...,
         metadata: Mapping[str, Any] | None = ...,
         context: ContextSource | Collection[str] | None = ...,
+        not_done: ErrorTypes = ...,
+        atomic: bool | None = ...,
+        not_done_if: ResultTest | None = ...,
     ) -> Callable[[Callable[P, Any]], Callable[P, Any]]: ...
 
     def guard(
@@ -142,13 +154,16 @@ class BaseGate:
         policy: str | None = None,
         metadata: Mapping[str, Any] | None = None,
         context: ContextSource | Collection[str] | None = None,
+        not_done: ErrorTypes = (),
+        atomic: bool | None = None,
+        not_done_if: ResultTest | None = None,
     ) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
         """Decorates a sync or async function or method, so that it runs only as the gate allows.
 
         Its arguments are the payload, by parameter name, with defaults other than None. It runs at
-        most once for each intent, on copies of the approved arguments. If it raises anything but
-        `NotDone`, the caller gets `InDoubt`. Where a connector serves the resource it does not
-        run, and the call returns the connector's result.
+        most once for each intent, with the approved arguments. If it raises anything but `NotDone`
+        or an error that `not_done` or `atomic` covers, the caller gets `InDoubt`. Where a connector
+        serves the resource it does not run, and the call returns the connector's result.
 
         Args:
             key: a template over the arguments, as `"refund-{order_id}"`, or a function of them.
@@ -181,6 +196,9 @@ class BaseGate:
             lease=lease,
             policy=policy,
             metadata=metadata,
+            not_done=not_done,
+            atomic=atomic,
+            not_done_if=not_done_if,
         )
         return lambda function: Guard(
             self, function, template, key, payload, exclude, scope, context
@@ -196,7 +214,7 @@ class BaseGate:
         runs once under this claim. Any other guarded call asks the gate by itself.
         """
         try:
-            return _run.run(self._api, call, _run.Write(perform, permit_for=self))
+            return _run.run(self._api, call, self._write(perform))
         except GateError as error:
             if call.hold == "tell":
                 return _run.tell(error)
@@ -205,7 +223,7 @@ class BaseGate:
     async def arun(self, call: Call, perform: Callable[[dict[str, Any]], Any]) -> Any:
         """`run` without blocking the event loop. What `perform` returns is awaited if it can be."""
         try:
-            return await _run.arun(self._api, call, _run.Write(perform, permit_for=self))
+            return await _run.arun(self._api, call, self._write(perform))
         except GateError as error:
             if call.hold == "tell":
                 return _run.tell(error)
@@ -223,6 +241,10 @@ class BaseGate:
     async def acheck(self, call: Call) -> Intent:
         """`check` without blocking the event loop."""
         return await _io.wait_on(self._check(_run.snapshot(call)))
+
+    def _write(self, perform: Callable[[dict[str, Any]], Any]) -> _run.Write:
+        failures = current_scope().failures.within(self._failures)
+        return _run.Write(perform, permit_for=self, failures=failures)
 
     async def _check(self, call: Call) -> Intent:
         if call.dry_run:
@@ -360,7 +382,7 @@ class Gate(BaseGate):
         It continues after failed orders and outages, until `stop` is set or `limit` orders are
         handled, and returns their number. Exceptions count as in a guarded function.
         """
-        return Worker(self._api, handle, destinations, lease, stop, limit).run()
+        return Worker(self._api, handle, destinations, lease, stop, limit, self._failures).run()
 
     def __enter__(self) -> Gate:
         return self
@@ -406,7 +428,8 @@ class AsyncGate(BaseGate):
         limit: int | None = None,
     ) -> int:
         """`Gate.work` for an async `handle`. Run several to carry out orders concurrently."""
-        return await Worker(self._api, handle, destinations, lease, stop, limit).arun()
+        worker = Worker(self._api, handle, destinations, lease, stop, limit, self._failures)
+        return await worker.arun()
 
     async def __aenter__(self) -> AsyncGate:
         return self

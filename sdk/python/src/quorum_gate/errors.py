@@ -166,6 +166,7 @@ class InDoubt(GateError):
     """The write was started, and nobody knows how much of it happened."""
 
     _what = "In doubt"
+    _detail_chars_max = MESSAGES_CHARS_MAX
     _next = (
         "It may have been written. Check the target before you call again; if the intent is in "
         "phase in_doubt, a reviewer records the outcome with `qgate intent resolve`."
@@ -179,7 +180,8 @@ class InDoubt(GateError):
 class NotDone(GateError):
     """The write failed and is known to have changed nothing.
 
-    Raise it in a guarded function to say so; any other exception leaves the write in doubt.
+    Raise it in a guarded function to say so; any other exception leaves the write in doubt,
+    unless `not_done` or `atomic` covers it.
     """
 
     _what = "Not carried out"

@@ -12,12 +12,13 @@ from typing import Any, Protocol
 from . import _run
 from ._api import Api
 from ._context import Context, ContextSource, read_context
+from ._failures import Failures
 from ._hidden import Hidden
 from ._json import encode, same
 from ._origin import Origin, name_of
-from ._parameters import Parameters, Snapshot
-from ._restore import Mismatch
-from .call import Call, Options, current_scope, scope
+from ._values.parameters import Parameters, Snapshot
+from ._values.restore import Mismatch
+from .call import Call, Options, Permit, current_scope, scope
 from .errors import GateError, Misconfigured, NotDone
 
 _ATTRIBUTE = "__quorum_gate_guard__"
@@ -25,6 +26,8 @@ _ATTRIBUTE = "__quorum_gate_guard__"
 
 class Client(Protocol):
     """What a guard needs of its gate."""
+
+    _failures: Failures
 
     def _api(self) -> Api: ...
 
@@ -136,8 +139,11 @@ class Guard:
                 raise NotDone(f"what was approved does not fit the function: {error}") from error
             return self._function(*positional, **named)
 
-        write = _run.Write(perform, self._parameters.result)
-        if self._is_claimed(call, snapshot):
+        options = current_scope()
+        failures = options.failures.within(self.gate._failures)
+        write = _run.Write(perform, self._parameters.result, failures=failures)
+        if options.permit is not None and self._is_claimed(options.permit, call, snapshot):
+            options.permit.failures = call.failures
             return None, write
         return self._placed(call, args, kwargs), write
 
@@ -179,10 +185,9 @@ class Guard:
         assert self._payload is not None, "only guards with payload= map their arguments"
         return encode(self._payload(*args, **kwargs), "payload")
 
-    def _is_claimed(self, call: Call, snapshot: Snapshot | None) -> bool:
+    def _is_claimed(self, permit: Permit, call: Call, snapshot: Snapshot | None) -> bool:
         """Whether the gate has already judged exactly what this guard would ask."""
-        permit = current_scope().permit
-        if permit is None or call.dry_run or not self.gate._is_same_agent(permit.gate):
+        if call.dry_run or not self.gate._is_same_agent(permit.gate):
             return False
         judged = permit.call
         if (call.resource, call.trigger) != (judged.resource, judged.trigger):

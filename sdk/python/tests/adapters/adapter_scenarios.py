@@ -163,9 +163,25 @@ class Scenarios:
 
     def test_a_tool_that_writes_and_raises_runs_once(self, crm):
         crm.fail_after_write(ConnectionError("reset"))
-        assert "In doubt" in crm.agent(self.driver).call(contacts(1))
+        told = crm.agent(self.driver).call(contacts(1))
+        assert "In doubt" in told and "ConnectionError: reset" in told
         assert crm.writes == [contacts(1)]
         assert [(i.phase, i.raw["effect"]) for i in crm.intents()] == [("in_doubt", None)]
+
+    def test_a_declared_error_is_no_doubt(self, crm):
+        crm.fail_after_write(ValueError("12A is taken"))
+        agent = crm.agent(self.driver, not_done=(ValueError,))
+        if agent.raises_tool_errors:
+            with pytest.raises(ValueError, match="12A is taken"):
+                agent.call(contacts(1))
+        else:
+            assert "12A is taken" in agent.call(contacts(1))
+        assert {(i.phase, i.raw["effect"]) for i in crm.intents()} == {("failed", "none")}
+
+    def test_a_declared_result_is_a_failure(self, crm):
+        agent = crm.agent(self.driver, not_done_if=lambda result: result == "written")
+        assert agent.call(contacts(1)) == "written"
+        assert [(i.phase, i.raw["effect"]) for i in crm.intents()] == [("failed", "none")]
 
     def test_a_tool_may_say_that_it_did_nothing(self, crm):
         crm.fail_after_write(NotDone("no login"))
@@ -226,6 +242,15 @@ class AdapterScenarios(Scenarios):
         assert "Held" in call("two") and "Held" in call("one", "delete_contacts")
         assert crm.writes == []
         assert call("one") == "written"
+
+    @pytest.mark.parametrize("place", ["guard", "adapter"])
+    def test_a_declaration_reaches_a_guarded_function(self, crm, place):
+        gate, declared = crm.dev.agent, {"not_done_if": bool}
+        guard = gate.guard(crm.resource, **(declared if place == "guard" else {}))
+        function = guard(crm.function(self.driver.is_async))
+        target, options = (short_lease(crm.resource), {}) if place == "guard" else (None, declared)
+        self.driver(gate, function, target, crm.folder, **options).call(contacts(1))
+        assert [intent.raw["effect"] for intent in crm.intents()] == ["none"]
 
     def test_invalid_arguments_make_no_intent(self, crm):
         assert "records" in crm.agent(self.driver).call({"records": 7})

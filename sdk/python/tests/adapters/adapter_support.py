@@ -41,6 +41,8 @@ class Driver:
     suspends = False
     is_async = False
     passes_context_variables = True
+    raises_tool_errors = False
+    """Whether the framework lets an exception of a tool end the run."""
     conversation = None
     """If set, calls continue the conversation of this name."""
 

@@ -145,3 +145,7 @@ def test_a_failure_that_a_tool_class_returns_is_a_doubt(crm):
     failure = guard_tool(crm.dev.agent, Note(), crm.resource).run(text="a")
     assert failure.details["error"] == "InDoubt"
     assert crm.dev.reviewer.intent(failure.details["intent_id"]).payload == {"text": "a"}
+    assert "half done" in failure.message
+    declared = guard_tool(crm.dev.agent, Note(), crm.resource, atomic=True).run(text="b")
+    assert declared == ToolFailure(message="half done")
+    assert crm.intents()[0].raw["effect"] == "none"

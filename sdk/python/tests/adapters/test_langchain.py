@@ -91,6 +91,7 @@ def simple(crm, function=None, build=agent_of, **options):
 
 class Sync(Driver):
     suspends = True
+    raises_tool_errors = True
     build = staticmethod(agent_of)
 
     def call(self, arguments):
@@ -343,6 +344,31 @@ def test_an_error_that_the_tool_handles_is_a_doubt(crm):
     crm.fail_after_write(ToolException("half done"))
     handled = StructuredTool.from_function(crm.function(), handle_tool_error=True)
     assert "In doubt" in told(simple(crm, handled).invoke(ask(contacts(1)), thread()))[0]
+
+
+class SeatTaken(ToolException):
+    pass
+
+
+@pytest.mark.parametrize("handler", ["tool", "node"])
+def test_a_declared_error_is_handled_as_without_the_gate(crm, handler):
+    def run(**hooks):
+        function = StructuredTool.from_function(crm.function(), handle_tool_error=handler == "tool")
+        node = ToolNode([function], handle_tool_errors=handler == "node", **hooks)
+        graph = StateGraph(MessagesState).add_node("tools", node).add_edge(START, "tools")
+        turn = AIMessage("", tool_calls=[{"id": "a", "name": NAME, "args": contacts(1)}])
+        return told(graph.compile().invoke({"messages": [turn]}))
+
+    crm.fail_after_write(SeatTaken("12A is taken"))
+    gated = GateMiddleware(crm.dev.agent, {NAME: crm.resource}, not_done=SeatTaken)
+    assert run(wrap_tool_call=gated.wrap_tool_call) == run()
+    assert crm.intents()[0].raw["effect"] == "none"
+
+
+def test_an_error_of_the_framework_after_the_write_is_a_doubt(crm):
+    function = tool(crm.function(), response_format="content_and_artifact")
+    gated = GateMiddleware(crm.dev.agent, {NAME: crm.resource}, atomic=True)
+    assert "In doubt" in told(agent_of([function], gated, None).invoke(ask(contacts(1))))[0]
 
 
 def test_injected_parameters_are_neither_shown_nor_settable(crm):

@@ -158,7 +158,18 @@ def test_a_timeout_of_the_tool_is_a_doubt(crm):
     async def update_contacts(note: str) -> str:
         await asyncio.Event().wait()
 
-    assert "In doubt" in asyncio.run(start(gated(crm, update_contacts), {"note": "a"})).final_output
+    agent = gated(crm, update_contacts, atomic=True)
+    assert "In doubt" in asyncio.run(start(agent, {"note": "a"})).final_output
+
+
+@pytest.mark.parametrize("atomic", [False, True])
+def test_the_tools_own_error_function_decides_what_the_model_reads(crm, atomic):
+    crm.fail_after_write(ValueError("internal detail"))
+    options = {"strict_mode": False, "failure_error_function": lambda *_: "Try later"}
+    agent = gated(crm, function_tool(crm.function(), **options), atomic=atomic)
+    told = asyncio.run(start(agent, contacts(1))).final_output
+    assert "Try later" in told and "internal detail" not in told
+    assert ("In doubt" in told) is not atomic
 
 
 def test_a_tool_without_a_function_is_guarded(crm):

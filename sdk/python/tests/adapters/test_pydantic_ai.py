@@ -12,6 +12,7 @@ from pydantic_ai import (
     DeferredToolResults,
     ModelRetry,
     RunContext,
+    Tool,
     ToolApproved,
 )
 from pydantic_ai.messages import (
@@ -63,6 +64,7 @@ def wake(agent, result, **approvals):
 
 class Sync(Driver):
     suspends = True
+    raises_tool_errors = True
 
     def call(self, arguments):
         return self.run(ask(arguments), conversation_id=self.conversation)
@@ -136,6 +138,18 @@ def test_other_deps_in_one_conversation_do_not_use_an_approval(crm):
 def test_model_retry_after_a_write_is_a_doubt(crm):
     crm.fail_after_write(ModelRetry("try again"))
     assert "In doubt" in gated(crm).run_sync(ask(contacts(1))).output
+
+
+def test_a_declared_model_retry_reaches_the_model_but_a_timeout_is_a_doubt(crm):
+    async def update_contacts(is_slow: bool) -> str:
+        if is_slow:
+            await asyncio.Event().wait()
+        raise ModelRetry("no such contact")
+
+    gated = GateCapability(crm.dev.agent, {"update_contacts": crm.resource}, not_done=ModelRetry)
+    agent = agent_of(Tool(update_contacts, timeout=0.05), gated)
+    assert agent.run_sync(ask({"is_slow": False})).output == "no such contact"
+    assert "In doubt" in agent.run_sync(ask({"is_slow": True})).output
 
 
 class Renewal(BaseModel):

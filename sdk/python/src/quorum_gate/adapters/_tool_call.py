@@ -6,10 +6,11 @@ import hashlib
 import logging
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import KW_ONLY, dataclass, replace
+from dataclasses import KW_ONLY, dataclass, field, replace
 from typing import Any, Literal
 
 from .._context import Context, ContextSource, check_source, merge, read_context
+from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode, same
 from .._origin import Origin
 from ..call import Call, Options, current_scope, scope
@@ -46,6 +47,9 @@ class Target:
     join: bool = True
     keep_result: bool = True
     context: ContextSource | None = None
+    not_done: ErrorTypes = ()
+    atomic: bool | None = None
+    not_done_if: ResultTest | None = None
 
 
 @dataclass(frozen=True)
@@ -65,22 +69,31 @@ class Route:
     """Set if the tool's guard asks the gate, with all its options, in place of the adapter."""
     contexts: tuple[ContextSource | None, ...] = ()
     """The adapter's, then the target's."""
+    failures: Failures = field(default_factory=Failures)
+    """What the adapter declares."""
 
     @staticmethod
     def find(
         gate: BaseGate,
         target: str | Target | None,
         function: object,
-        context: ContextSource | None = None,
+        context: ContextSource | None,
+        failures: Failures,
     ) -> Route | None:
         """None for a tool that has neither a target nor a guard."""
         guard = guard_of(function)
         if guard is not None and isinstance(guard.gate, BaseGate):
             is_same = target == guard.template.resource and gate._is_same_agent(guard.gate)
             if target is None or is_same:
-                return Route(guard.gate, guard.template, guard, (context,))
+                return Route(guard.gate, guard.template, guard, (context,), failures)
         contexts = (context, target.context if isinstance(target, Target) else None)
-        return None if target is None else Route(gate, template_of(target), contexts=contexts)
+        if target is None:
+            return None
+        return Route(gate, template_of(target), None, contexts, failures.raised_by(function))
+
+    @property
+    def names_errors(self) -> bool:
+        return bool(self.template.not_done or self.failures.errors or self.gate._failures.errors)
 
 
 class ToolCall:
@@ -129,10 +142,12 @@ class ToolCall:
             return record(self._results[0])
 
         try:
-            if self._route.guard is None:
-                return self._result(self._route.gate.run(self._with_context(), perform))
             with self._options():
+                if self._route.guard is None:
+                    return self._result(self._route.gate.run(self._with_context(), perform))
                 return invoke(None)
+        except ErrorResult as failure:
+            return failure.result
         except AlreadyDone as done:
             return Recorded(done.for_model)
 
@@ -148,10 +163,12 @@ class ToolCall:
             return record(self._results[0])
 
         try:
-            if self._route.guard is None:
-                return self._result(await self._route.gate.arun(self._with_context(), perform))
             with self._options():
+                if self._route.guard is None:
+                    return self._result(await self._route.gate.arun(self._with_context(), perform))
                 return await invoke(None)
+        except ErrorResult as failure:
+            return failure.result
         except AlreadyDone as done:
             return Recorded(done.for_model)
 
@@ -164,8 +181,14 @@ class ToolCall:
         return await self._route.gate.acheck(call)
 
     def _options(self) -> AbstractContextManager[None]:
-        call, running, context = self._call, current_scope().running, self._context()
-        return scope(Options(call.key, call.hold, running, origin=call.origin, context=context))
+        call = self._call
+        options = Options(running=current_scope().running, failures=self._route.failures)
+        if self._route.guard is None:
+            return scope(options)
+        context = self._context()
+        return scope(
+            replace(options, key=call.key, hold=call.hold, origin=call.origin, context=context)
+        )
 
     def _with_context(self) -> Call:
         return replace(self._call, context=self._context())

@@ -4,6 +4,7 @@
 
 Not a hook, since a hook that raises lets the call through. And the wrapper raises nothing about the
 gate or the write, since CrewAI runs a tool that raises up to six times: it returns a `ToolFailure`.
+Only errors that are declared to have written nothing are raised, and CrewAI may retry those.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from crewai.tools.tool_failure import ToolFailure
 from pydantic import PrivateAttr, ValidationError
 
 from .._context import ContextSource
+from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
 from .._origin import Origin
 from ..client import BaseGate
@@ -41,6 +43,9 @@ def guard_tool(
     hold: Literal["wait", "tell"] = "wait",
     run_id: str | Callable[[], str] | None = None,
     context: ContextSource | None = None,
+    not_done: ErrorTypes = (),
+    atomic: bool | None = None,
+    not_done_if: ResultTest | None = None,
 ) -> BaseTool:
     """A tool with the same name and schema, that runs `tool` only as the gate allows.
 
@@ -53,6 +58,7 @@ def guard_tool(
         run_id: names the job, such as a ticket, in place of kickoff and task. Equal calls are then
             one call also after a restart. `tell` needs it.
         context: for rules and reviewers: a mapping, or a function of the tool's arguments by name.
+        not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
     check_options({}, hold, ("wait", "tell"), context=context)
     check_run_id(run_id, hold)
@@ -60,7 +66,8 @@ def guard_tool(
         raise Misconfigured(
             "guard_tool takes a CrewAI tool: decorate the function with @tool first"
         )
-    route = Route.find(gate, target, getattr(tool, "func", None), context)
+    failures = Failures.from_options(not_done, atomic, not_done_if)
+    route = Route.find(gate, target, getattr(tool, "func", None), context, failures)
     if route is None:
         raise Misconfigured(f"name the resource that {tool.name} writes to")
     fields = {name: getattr(tool, name) for name in BaseTool.model_fields}
@@ -71,7 +78,7 @@ def guard_tool(
     return guarded
 
 
-class ToolReportedError(Exception):
+class ToolReportedError(ErrorResult):
     """The tool returned a `ToolFailure`, so it may have written."""
 
 
@@ -138,7 +145,7 @@ class GuardedTool(BaseTool):
 
     def _checked(self, result: Any) -> Any:
         if isinstance(result, ToolFailure) and self._route.guard is None:
-            raise ToolReportedError(result.message)
+            raise ToolReportedError(result.message, result, result)
         return result
 
 

@@ -22,12 +22,14 @@ from typing import Any, NoReturn
 
 from langchain.agents.middleware import AgentMiddleware
 from langchain_core.messages import AIMessage, ToolMessage
-from langchain_core.tools import BaseTool, Tool
+from langchain_core.tools import BaseTool, Tool, ToolException
+from langchain_core.tools.base import _handle_tool_error
 from langgraph.prebuilt.tool_node import ToolCallRequest, ToolRuntime
 from langgraph.types import Command, interrupt
 from pydantic import BaseModel, ValidationError
 
 from .._context import ContextSource
+from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
 from .._origin import Origin, data_of
 from ..client import BaseGate
@@ -55,7 +57,7 @@ _Scope = Callable[[ToolRuntime[Any, Any]], str]
 _interrupting = threading.Lock()
 
 
-class ToolReportedError(Exception):
+class ToolReportedError(ErrorResult):
     """The tool answered with an error message, so it may have written."""
 
 
@@ -74,6 +76,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             Default: the data in `context`, for tools that take the runtime. A resume with another
             scope raises `KeyReused`.
         context: for rules and reviewers: a mapping, or a function of the tool's arguments by name.
+        not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
 
     def __init__(
@@ -85,6 +88,9 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         allow_missing: bool = False,
         scope: _Scope | None = None,
         context: ContextSource | None = None,
+        not_done: ErrorTypes = (),
+        atomic: bool | None = None,
+        not_done_if: ResultTest | None = None,
     ) -> None:
         super().__init__()
         self._gate = gate
@@ -93,6 +99,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         self._allow_missing = allow_missing
         self._scope = scope
         self._context = context
+        self._failures = Failures.from_options(not_done, atomic, not_done_if)
         self._running: dict[str, set[asyncio.Future[None]]] = {}
         check_options(self._targets, hold, context=context)
 
@@ -111,6 +118,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             return run.message(run.call(route).run(invoke, _content))
         except GateError as error:
             return run.refused(error)
+        except Exception as error:
+            return run.handled(error)
 
     async def awrap_tool_call(
         self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Awaitable[_Result]]
@@ -131,6 +140,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             if siblings := self._running.get(run.task_id):
                 await asyncio.wait(siblings)
             return run.refused(error)
+        except Exception as error:
+            return run.handled(error)
 
     def _route(self, request: ToolCallRequest) -> Route | None:
         name, tool = request.tool_call["name"], request.tool
@@ -140,7 +151,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         # With two functions, a guard on one says nothing of the other.
         if getattr(tool, "coroutine", None) not in (None, function):
             function = None
-        return Route.find(self._gate, self._targets.get(name), function, self._context)
+        target = self._targets.get(name)
+        return Route.find(self._gate, target, function, self._context, self._failures)
 
     @contextmanager
     def _among_siblings(self, task_id: str) -> Iterator[None]:
@@ -172,11 +184,14 @@ class _Run:
         self._schema = Schema(_json_schema(request.tool))
         self._payload = self._schema.of_sent(request.tool_call["args"])
         self._once: _Once | None = None
+        self._answer: _Result | None = None
+        self._names_errors = False
         self._is_guarded = False
         self._has_own_key = False
 
     def call(self, route: Route) -> ToolCall:
         self._is_guarded = route.guard is not None
+        self._names_errors = route.guard is None and route.names_errors
         self._has_own_key = route.guard is not None and route.guard.has_key
         self._validate(self._payload)
         # Some providers number their calls from 0 in every turn; the message tells turns apart.
@@ -215,15 +230,25 @@ class _Run:
         if request.tool is None:
             return request
         self._once = _Once(request.tool, self._schema, encode(arguments))
+        if self._names_errors:
+            self._once.keep_handled_error()
         return request.override(tool=self._once.tool)
 
     def checked(self, result: _Result) -> _Result:
         """Raises what the tool raised, even if the node or a middleware made a message of it."""
+        self._answer = result
         if self._once is not None and self._once.error is not None:
             raise self._once.error
         if isinstance(result, ToolMessage) and result.status == "error" and not self._is_guarded:
-            raise ToolReportedError(result.text)
+            cause = self._once.handled_error if self._once else None
+            raise ToolReportedError(result.text, result, result.content) from cause
         return result
+
+    def handled(self, error: Exception) -> _Result:
+        """For an error that wrote nothing: the message that the node made of it, if it made one."""
+        if self._answer is None or self._once is None or error is not self._once.error:
+            raise error
+        return self._answer
 
     def message(self, result: _Result | Recorded) -> _Result:
         if not isinstance(result, Recorded):
@@ -264,6 +289,7 @@ class _Once:
 
     def __init__(self, tool: BaseTool, schema: Schema, approved: dict[str, Any]) -> None:
         self.error: Exception | None = None
+        self.handled_error: ToolException | None = None
         self.tool = tool.model_copy()
         vars(self.tool).update(invoke=self._invoke, ainvoke=self._ainvoke)
         self._original = tool
@@ -271,6 +297,17 @@ class _Once:
         self._approved = approved
         self._first = threading.Lock()
         self._results: list[Any] = []
+
+    def keep_handled_error(self) -> None:
+        """A tool with `handle_tool_error` returns only the text of its exception."""
+        if not (flag := self._original.handle_tool_error):
+            return
+
+        def handle(error: ToolException) -> Any:
+            self.handled_error = error
+            return _handle_tool_error(error, flag=flag)
+
+        self._original = self._original.model_copy(update={"handle_tool_error": handle})
 
     def _invoke(self, call: Any, *args: Any, **kwargs: Any) -> Any:
         if self._first.acquire(blocking=False):

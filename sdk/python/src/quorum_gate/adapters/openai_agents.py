@@ -17,16 +17,24 @@ from collections.abc import Callable
 from typing import Any
 
 from agents import FunctionTool, RunContextWrapper, RunState, ToolApprovalItem
+from agents.exceptions import ToolTimeoutError
 from agents.function_schema import FuncSchema, function_schema
-from agents.tool import invoke_function_tool, set_function_tool_failure_error_function
+from agents.tool import (
+    default_tool_error_function,
+    invoke_function_tool,
+    maybe_invoke_function_tool_failure_error_function,
+    resolve_function_tool_failure_error_function,
+    set_function_tool_failure_error_function,
+)
 from agents.tool_context import ToolContext
 from pydantic import ValidationError
 
 from .._context import ContextSource
+from .._failures import ErrorTypes, Failures, ResultTest, describe_error
 from .._json import encode
 from .._origin import Origin
 from ..client import BaseGate
-from ..errors import GateError, Misconfigured, NotDone
+from ..errors import GateError, InDoubt, Misconfigured, NotDone
 from ..models import Intent
 from ._schema import Schema, invalid
 from ._tool_call import (
@@ -54,6 +62,9 @@ def guard_tool(
     hold: ToolHold = "suspend",
     run_id: RunId | None = None,
     context: ContextSource | None = None,
+    not_done: ErrorTypes = (),
+    atomic: bool | None = None,
+    not_done_if: ResultTest | None = None,
 ) -> FunctionTool:
     """A copy of the tool that runs only as the gate allows.
 
@@ -67,6 +78,7 @@ def guard_tool(
             so `tell` needs it. So does a provider that reuses call ids, as `call_0`: else an equal
             call of another run gets the first one's approval and outcome.
         context: for rules and reviewers: a mapping, or a function of the tool's arguments by name.
+        not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
     check_options({}, hold, context=context)
     check_run_id(run_id, hold)
@@ -74,7 +86,8 @@ def guard_tool(
         raise Misconfigured("guard_tool takes a FunctionTool: decorate with @function_tool first")
     if tool.needs_approval is not False:
         raise Misconfigured(f"{tool.name} sets needs_approval: move that rule to the gate's policy")
-    route = Route.find(gate, target, getattr(tool, "__wrapped__", None), context)
+    failures = Failures.from_options(not_done, atomic, not_done_if)
+    route = Route.find(gate, target, getattr(tool, "__wrapped__", None), context, failures)
     if route is None:
         raise Misconfigured(f"name the resource that {tool.name} writes to")
     gated = _Gated(tool, route, hold, run_id)
@@ -119,6 +132,7 @@ async def _paused(state: RunState[Any, Any]) -> list[tuple[ToolApprovalItem, Int
 class _Gated:
     def __init__(self, tool: FunctionTool, route: Route, hold: ToolHold, run_id: RunId | None):
         self.name = tool.qualified_name
+        self._original = tool
         self._route = route
         self._hold = hold
         self._run_id = run_id
@@ -150,13 +164,22 @@ class _Gated:
             return None
 
     async def invoke(self, context: ToolContext[Any], sent: str) -> Any:
+        raised: list[Exception] = []
+
         async def write(revised: dict[str, Any] | None) -> Any:
             if revised is not None:
                 self._bind(context, revised)
             context.tool_arguments = json.dumps(payload if revised is None else revised)
-            return await invoke_function_tool(
-                function_tool=self._tool, context=context, arguments=context.tool_arguments
-            )
+            try:
+                return await invoke_function_tool(
+                    function_tool=self._tool, context=context, arguments=context.tool_arguments
+                )
+            except ToolTimeoutError as error:
+                # No declaration covers this: the tool was stopped midway, or is still running.
+                raise InDoubt(str(error)) from error
+            except Exception as error:
+                raised.append(error)
+                raise
 
         try:
             call, payload = self._call(context, sent, context.tool_call_id)
@@ -165,8 +188,24 @@ class _Gated:
         except GateError as error:
             if stops_the_run(error):
                 raise
+            cause = error.__cause__ if isinstance(error, InDoubt) else None
+            if isinstance(cause, Exception) and (text := await self._formatted(context, cause)):
+                error.detail = text
             return for_model(error)
+        except Exception as error:
+            handler = resolve_function_tool_failure_error_function(self._original, context)
+            if handler is None or error not in raised:
+                raise
+            return await self._formatted(context, error) or NotDone(describe_error(error)).for_model
         return result.value if isinstance(result, Recorded) else result
+
+    async def _formatted(self, context: ToolContext[Any], error: Exception) -> str | None:
+        """What the application's own error function or formatter makes of the tool's error."""
+        text = await maybe_invoke_function_tool_failure_error_function(
+            function_tool=self._original, context=context, error=error
+        )
+        # The SDK's default hides the message that a model needs to correct its call.
+        return None if text == default_tool_error_function(context, error) else text
 
     def _call(
         self, context: RunContextWrapper[Any], sent: str, call_id: str

@@ -22,6 +22,7 @@ from pydantic_ai.messages import ModelResponse, ToolReturn
 from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
 
 from .._context import ContextSource
+from .._failures import ErrorTypes, Failures, ResultTest
 from .._json import dump
 from .._origin import Origin, constant_of
 from ..client import BaseGate
@@ -48,7 +49,7 @@ class GateCapability(AbstractCapability[Any]):
     """Sends the calls of the named tools, and of guarded functions, through the gate.
 
     The payload is the validated arguments, which must come out the same on a resume. `ModelRetry`
-    from a tool is a doubt like any exception, since a timeout raises it too: raise `NotDone`.
+    from a tool is a doubt like any exception, unless `not_done` or `atomic` covers it.
 
     Attributes:
         tools: tool names with their resources. Other tools run as before.
@@ -57,6 +58,7 @@ class GateCapability(AbstractCapability[Any]):
         scope: reads from the context what decides where a write goes, besides the conversation.
             Default: `deps`, if that is immutable data. It must be the same on a resume.
         context: for rules and reviewers: a mapping, or a function of the tool's arguments by name.
+        not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
 
     gate: BaseGate
@@ -66,9 +68,13 @@ class GateCapability(AbstractCapability[Any]):
     allow_missing: bool = False
     scope: Callable[[RunContext[Any]], str] | None = None
     context: ContextSource | None = None
+    not_done: ErrorTypes = ()
+    atomic: bool | None = None
+    not_done_if: ResultTest | None = None
 
     def __post_init__(self) -> None:
         check_options(self.tools, self.hold, context=self.context)
+        self._failures = Failures.from_options(self.not_done, self.atomic, self.not_done_if)
 
     @classmethod
     def get_serialization_name(cls) -> None:
@@ -94,7 +100,8 @@ class _GateToolset(WrapperToolset[Any]):
         self, name: str, tool_args: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]
     ) -> Any:
         options = self.options
-        route = Route.find(options.gate, options.tools.get(name), _function(tool), options.context)
+        target, function = options.tools.get(name), _function(tool)
+        route = Route.find(options.gate, target, function, options.context, options._failures)
         if route is None:
             return await self.wrapped.call_tool(name, tool_args, ctx, tool)
 

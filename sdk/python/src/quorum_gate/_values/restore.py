@@ -21,7 +21,7 @@ from decimal import Decimal
 from pathlib import PurePath
 from typing import Any
 
-from ._json import canonical, encode, encode_key, is_model, same
+from .._json import canonical, encode, encode_key, is_model, same
 
 MISSING: Any = object()
 

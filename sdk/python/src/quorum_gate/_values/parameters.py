@@ -12,9 +12,9 @@ from dataclasses import dataclass
 from inspect import Parameter
 from typing import Any
 
-from ._json import encode
-from ._restore import MISSING, Mismatch, restore
-from .errors import Misconfigured, Unencodable
+from .._json import encode
+from ..errors import Misconfigured, Unencodable
+from .restore import MISSING, Mismatch, restore
 
 # What frameworks hand to tools besides the model's arguments, by top-level package and class.
 _CONTEXTS = {
