@@ -1,6 +1,7 @@
 """Arguments to a payload, and an approved payload back to arguments."""
 
 import asyncio
+import contextlib
 import dataclasses
 import enum
 import functools
@@ -10,7 +11,7 @@ from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, Any, Literal, NamedTuple, TypedDict
-from uuid import UUID
+from uuid import UUID, uuid4
 
 import pydantic
 import pytest
@@ -104,7 +105,7 @@ def cyclic():
 @pytest.mark.parametrize(
     ("value", "problem"),
     [
-        ([{"a": float("nan")}], r"value\[0\]\['a'\] is nan"),
+        ([{"a": float("inf")}], r"value\[0\]\['a'\] is inf"),
         (Decimal("Infinity"), "Infinity"),
         (object(), "type object"),
         (iter([1]), "list_iterator"),
@@ -224,15 +225,61 @@ def test_changes_by_the_caller_while_it_is_held_are_not_written(fake):
     assert call.result(DEADLINE) == [{"id": 1, "at": NOON}]
 
 
-def test_changes_by_the_caller_during_the_write_are_not_written(fake):
-    records = [{"id": 1}]
+def test_an_approved_call_gets_the_callers_own_objects(fake):
+    line = Line(Decimal(1))
+    call = background(fake.agent.guard("hold.r")(identity(Line)), line)
+    fake.reviewer.approve(fake.held()[0].id)
+    assert call.result(DEADLINE) is line
 
-    @fake.agent.guard("allow.r")
-    def write(value):
-        records[0]["id"] = 2
-        return value
 
-    assert write(records) == [{"id": 1}]
+class Patch(pydantic.BaseModel):
+    id: int
+    phone: str | None = None
+    email: str | None = None
+
+
+class Batch(pydantic.BaseModel):
+    patches: list[Patch]
+    note: str | None = None
+
+
+def test_unset_fields_stay_unset_after_a_revision(fake):
+    batch = Batch(patches=[Patch(id=1, email="a"), Patch(id=2, phone=None), Patch(id=3, phone="5")])
+    approved = batch.model_dump()
+    del approved["patches"][0]
+    approved["patches"][1]["email"] = "c"
+    written = revised(fake, identity(Batch), [batch], {"value": approved})
+    expected = [{"id": 2, "phone": None}, {"id": 3, "phone": "5", "email": "c"}]
+    assert written.model_dump(exclude_unset=True) == {"patches": expected}
+
+
+class Ticket(pydantic.BaseModel):
+    title: str
+    id: UUID = pydantic.Field(default_factory=uuid4)
+
+
+@pytest.mark.parametrize("options", [{"key": "k", "hold": "raise"}, {"hold": "tell"}])
+@pytest.mark.parametrize("title", ["asked", "revised"])
+def test_a_repeat_continues_with_the_generated_values_that_were_approved(gate, options, title):
+    write = gate.agent.guard("hold.r", **options)(identity(list[Ticket]))
+    with contextlib.suppress(qg.Held):
+        write([Ticket(title="asked")])
+    intent = gate.reviewer.intent(gate.held()[0].id)
+    approved = intent.payload["value"][0] | {"title": title}
+    if title == "revised":
+        intent = gate.reviewer.revise(intent.id, {"value": [approved]})
+    gate.reviewer.approve(intent.id, digest=intent.approval_digest)
+    assert approved["id"] in str(write([Ticket(title="asked")]))
+    assert [intent.phase for intent in gate.agent.intents()] == ["succeeded"]
+
+
+def test_only_generated_values_may_differ_under_a_key(gate):
+    write = gate.agent.guard("allow.r", key="k")(identity(Ticket))
+    first = write(Ticket(title="a"))
+    assert write(Ticket(title="a")) == first.model_dump(mode="json")
+    for other in (Ticket(title="b"), Ticket(title="a", id=uuid4())):
+        with pytest.raises(qg.KeyReused):
+            write(other)
 
 
 def test_mapped_arguments_run_only_while_they_map_to_what_was_approved(fake, tmp_path):

@@ -215,8 +215,8 @@ def test_a_gate_made_at_import_finds_its_key_later_or_is_redirected(fake, monkey
     with gate:
         assert gate.run(call, lambda _: 2) == 2
     assert copy.deepcopy(gate) is gate
-    with pytest.raises(TypeError):
-        pickle.dumps(gate)
+    with pytest.raises(TypeError, match="QGATE_API_KEY"):
+        pickle.dumps(fake.admin)
 
 
 def test_errors_are_one_line_and_cross_processes():

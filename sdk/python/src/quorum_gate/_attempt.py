@@ -11,16 +11,17 @@ import math
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any
 
 from . import _io
 from ._api import Api
+from ._earlier import ALL_PHASES, earlier_forms, open_form, origin_digest
 from ._lease import RETRYABLE, Lease, Report, log
 from ._origin import MEMBER, seal
 from .call import Call
-from .errors import AlreadyDone, GateError, Held, InDoubt, NotDone, Refused, Unavailable
+from .errors import AlreadyDone, GateError, Held, InDoubt, KeyReused, NotDone, Refused, Unavailable
 from .models import Intent, Simulation
 
 # Claims of one approval. One is refused and tried again only when policy changes at that moment.
@@ -45,16 +46,31 @@ class _FailedElsewhere(Exception):
     """The write that this call waited for was a declared failure, so this call gets its turn."""
 
 
-async def submit(api: Api, call: Call) -> Intent:
-    """The call's intent: the first under its key that has not ended in a declared failure."""
+async def submit(api: Api, call: Call) -> tuple[Intent, Call]:
+    """The call's intent, and the form in which the call was submitted.
+
+    That is the first intent under its key that has not ended in a declared failure.
+    """
     secret, key = api.transport.settings.api_key, call.idempotency_key
     if key is not None and call.scope:
         key = f"{key}{seal(secret, call.scope)}"
-    intent = await _submit_once(api, call, key)
+    intent, form = await _submit_any_form(api, call, key)
     while key is not None and await _is_retryable(api, intent):
         # Every process derives the same key, so the retries of one failure are one call.
-        intent = await _submit_once(api, call, f"{key}#{intent.id}")
-    return intent
+        intent, form = await _submit_any_form(api, call, f"{key}#{intent.id}")
+    return intent, form
+
+
+async def _submit_any_form(api: Api, call: Call, key: str | None) -> tuple[Intent, Call]:
+    form = await open_form(api, call)
+    try:
+        return await _submit_once(api, form, key), form
+    except KeyReused:
+        # The key is taken, so these create nothing. The gate accepts only the form that it has.
+        async for _, form in earlier_forms(api, call, ALL_PHASES if call.origin.generated else ()):
+            with suppress(KeyReused):
+                return await _submit_once(api, form, key), form
+        raise
 
 
 async def _is_retryable(api: Api, intent: Intent) -> bool:
@@ -69,8 +85,8 @@ async def _submit_once(api: Api, call: Call, key: str | None) -> Intent:
     secret, origin = api.transport.settings.api_key, call.origin
     own_key = None if origin.is_tool_call else call.key
     digests = {}
-    if call.scope or own_key or origin.known or origin.presumed:
-        digests["origin"] = seal(secret, call.scope, own_key, origin.known, origin.presumed)
+    if digest := origin_digest(secret, call):
+        digests["origin"] = digest
     # Under a key of its own, a retry from another origin is refused by the gate.
     if origin.presumed and own_key is None:
         digests["twin"] = seal(secret, call.scope, origin.known, call.trigger, call.arguments)
@@ -137,6 +153,8 @@ class Attempt:
         self._is_abandoned = False
         self._started = time.monotonic()
         self.intent: Intent | None = None
+        self.submitted: Any = call.arguments
+        """The payload that the intent was submitted with."""
 
     async def begin(self) -> Lease | Recorded | Simulation:
         api, call = self._connect(), self._call
@@ -151,7 +169,8 @@ class Attempt:
                 context=call.context,
             )
         while True:
-            self.intent = await submit(api, call)
+            self.intent, form = await submit(api, call)
+            self.submitted = form.arguments
             try:
                 return await self._proceed(api, self.intent)
             except _FailedElsewhere:

@@ -1,13 +1,16 @@
-"""HTTP/1.1 over asyncio streams, which the standard library lacks. No redirects, no proxies."""
+"""HTTP/1.1 over asyncio streams, which the standard library lacks. It follows no redirects."""
 
 from __future__ import annotations
 
 import asyncio
+import base64
+import os
 import re
 import ssl
 from collections.abc import AsyncGenerator, Mapping
-from dataclasses import dataclass
-from urllib.parse import urlsplit
+from dataclasses import dataclass, field
+from urllib.parse import unquote, urlsplit
+from urllib.request import proxy_bypass_environment  # type: ignore[attr-defined]
 
 from .errors import Misconfigured
 
@@ -59,21 +62,86 @@ class Endpoint:
         return Endpoint(url, parts.hostname, port, parts.netloc, parts.path, tls)
 
 
+@dataclass(frozen=True)
+class Proxy:
+    """The HTTP proxy that the environment names for an endpoint."""
+
+    host: str
+    port: int
+    headers: Mapping[str, str] = field(repr=False)
+
+    @staticmethod
+    def variable_for(endpoint: Endpoint) -> str | None:
+        """The name of the variable that applies to the endpoint, if one does."""
+        if proxy_bypass_environment(endpoint.authority):
+            return None
+        own = "https_proxy" if endpoint.tls else "http_proxy"
+        names = (own, own.upper(), "all_proxy", "ALL_PROXY")
+        # Under CGI, a request's header `Proxy` becomes HTTP_PROXY.
+        unsafe = "HTTP_PROXY" if "REQUEST_METHOD" in os.environ else None
+        return next((name for name in names if os.environ.get(name) and name != unsafe), None)
+
+    @staticmethod
+    def from_variable(name: str) -> Proxy:
+        # The value is not repeated: it may contain a password.
+        invalid = Misconfigured(
+            f"{name} must name an HTTP proxy, such as http://proxy.example:3128"
+        )
+        url = os.environ[name]
+        try:
+            parts = urlsplit(url if "://" in url else f"http://{url}")
+            port = parts.port or 80
+        except ValueError:
+            raise invalid from None
+        if parts.scheme != "http" or not parts.hostname:
+            raise invalid
+        if parts.username is None:
+            return Proxy(parts.hostname, port, {})
+        login = base64.b64encode(unquote(f"{parts.username}:{parts.password or ''}").encode())
+        return Proxy(parts.hostname, port, {"Proxy-Authorization": f"Basic {login.decode()}"})
+
+
 class Connection:
     """One connection, for one exchange at a time."""
 
     def __init__(
-        self, endpoint: Endpoint, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+        self,
+        endpoint: Endpoint,
+        reader: asyncio.StreamReader,
+        writer: asyncio.StreamWriter,
+        proxy: Proxy | None = None,
     ) -> None:
+        self._proxy = proxy
         self.endpoint = endpoint
         self._reader = reader
         self._writer = writer
         self._keep_alive = False
 
     @staticmethod
-    async def open(endpoint: Endpoint, tls: ssl.SSLContext | None) -> Connection:
-        reader, writer = await asyncio.open_connection(endpoint.host, endpoint.port, ssl=tls)
-        return Connection(endpoint, reader, writer)
+    async def open(
+        endpoint: Endpoint, tls: ssl.SSLContext | None, proxy: Proxy | None
+    ) -> Connection:
+        if proxy is None:
+            reader, writer = await asyncio.open_connection(endpoint.host, endpoint.port, ssl=tls)
+            return Connection(endpoint, reader, writer)
+        reader, writer = await asyncio.open_connection(proxy.host, proxy.port)
+        connection = Connection(endpoint, reader, writer, proxy)
+        return connection if tls is None else await connection._tunnel(tls)
+
+    async def _tunnel(self, tls: ssl.SSLContext) -> Connection:
+        """A connection with TLS to the endpoint, inside this one to its proxy."""
+        endpoint = self.endpoint
+        host = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
+        try:
+            status, _ = await self._exchange(f"CONNECT {host}:{endpoint.port}", {}, None)
+            if status >= 300:
+                raise Malformed(f"the proxy refused the tunnel with status {status}")
+            # Streams cannot start TLS before Python 3.11, so new ones take the socket over.
+            tunnel = self._writer.get_extra_info("socket").dup()
+        finally:
+            self.close()
+        streams = await asyncio.open_connection(sock=tunnel, ssl=tls, server_hostname=endpoint.host)
+        return Connection(endpoint, *streams)
 
     @property
     def is_reusable(self) -> bool:
@@ -86,8 +154,14 @@ class Connection:
         self, method: str, target: str, headers: Mapping[str, str], body: bytes | None
     ) -> tuple[int, dict[str, str]]:
         """Sends a request; returns the answer's status, and its headers by lower-case name."""
-        lines = [f"{method} {self.endpoint.prefix}{target} HTTP/1.1"]
-        lines.append(f"Host: {self.endpoint.authority}")
+        base = self.endpoint.prefix if self._proxy is None else self.endpoint.url
+        return await self._exchange(f"{method} {base}{target}", headers, body)
+
+    async def _exchange(
+        self, request: str, headers: Mapping[str, str], body: bytes | None
+    ) -> tuple[int, dict[str, str]]:
+        lines = [f"{request} HTTP/1.1", f"Host: {self.endpoint.authority}"]
+        headers = headers if self._proxy is None else {**headers, **self._proxy.headers}
         lines += [f"{name}: {value}" for name, value in headers.items()]
         if body is not None:
             lines.append(f"Content-Length: {len(body)}")

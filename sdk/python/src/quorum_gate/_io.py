@@ -1,7 +1,8 @@
 """The one thread, with its own event loop, that does all network I/O of this process.
 
 Sync and async callers share one implementation this way, and heartbeats and reports continue while
-a caller's thread or event loop is blocked or cancelled.
+a caller's thread or event loop is blocked or cancelled. It is a real thread also under gevent:
+as a greenlet, its event loop would appear to be running in every caller.
 """
 
 from __future__ import annotations
@@ -9,11 +10,12 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import contextvars
+import importlib
 import os
 import selectors
-import socket
+import sys
 import threading
-from collections.abc import Awaitable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, TypeVar
 
 T = TypeVar("T")
@@ -22,17 +24,21 @@ T = TypeVar("T")
 class _Loop(asyncio.SelectorEventLoop):
     async def getaddrinfo(self, host: Any, port: Any, **hints: Any) -> Any:
         # The default executor stops with the main thread, while other threads may still write.
-        found: concurrent.futures.Future[Any] = concurrent.futures.Future()
+        found = self.create_future()
+        look_up = _unpatched("socket", "getaddrinfo")
+
+        def deliver(setter: Callable[[Any], None], value: object) -> None:
+            if not found.done():
+                setter(value)
 
         def resolve() -> None:
-            if found.set_running_or_notify_cancel():
-                try:
-                    found.set_result(socket.getaddrinfo(host, port, **hints))
-                except Exception as error:
-                    found.set_exception(error)
+            try:
+                self.call_soon_threadsafe(deliver, found.set_result, look_up(host, port, **hints))
+            except Exception as error:
+                self.call_soon_threadsafe(deliver, found.set_exception, error)
 
-        threading.Thread(target=resolve, name="quorum-gate-dns", daemon=True).start()
-        return await asyncio.wrap_future(found)
+        _start_thread(resolve, "quorum-gate-dns")
+        return await found
 
 
 _lock = threading.Lock()
@@ -47,10 +53,11 @@ def start(work: Coroutine[Any, Any, T]) -> concurrent.futures.Future[T]:
     global _loop
     with _lock:
         if _loop is None:
-            # Unlike epoll and kqueue, poll has no kernel state that a forked child would share.
-            loop = _Loop(getattr(selectors, "PollSelector", selectors.SelectSelector)())
-            threading.Thread(target=loop.run_forever, name="quorum-gate-io", daemon=True).start()
+            loop = _Loop(_selector())
+            _start_thread(loop.run_forever, "quorum-gate-io")
             _loop = loop
+    if _is_gevent():
+        return _start_from_greenlet(work, _loop)
     return contextvars.Context().run(asyncio.run_coroutine_threadsafe, _owned(work), _loop)
 
 
@@ -87,6 +94,70 @@ async def within(seconds: float | None, work: Awaitable[T]) -> T:
         return task.result()
     finally:
         task.cancel()
+
+
+def _selector() -> selectors.BaseSelector:
+    # Unlike epoll and kqueue, poll has no kernel state that a forked child would share.
+    if not hasattr(selectors, "PollSelector"):
+        return selectors.SelectSelector()
+
+    class Selector(selectors.PollSelector):
+        # gevent's poll would wait in the thread that created it.
+        _selector_cls = _unpatched("select", "poll")
+
+    return Selector()
+
+
+def _is_gevent() -> bool:
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey is not None and bool(monkey.is_module_patched("threading"))
+
+
+def _unpatched(module: str, name: str) -> Any:
+    if monkey := sys.modules.get("gevent.monkey"):
+        return monkey.get_original(module, name)
+    return getattr(importlib.import_module(module), name)
+
+
+def _start_thread(function: Callable[[], None], name: str) -> None:
+    if _is_gevent():
+        _unpatched("_thread", "start_new_thread")(function, ())
+    else:
+        threading.Thread(target=function, name=name, daemon=True).start()
+
+
+def _start_from_greenlet(work: Coroutine[Any, Any, T], loop: _Loop) -> concurrent.futures.Future[T]:
+    """Only the caller's thread touches the future, because gevent's locks belong to one thread."""
+    future: concurrent.futures.Future[T] = concurrent.futures.Future()
+    signal = sys.modules["gevent"].get_hub().loop.async_()
+    tasks: list[asyncio.Task[T]] = []
+
+    def begin() -> None:
+        tasks.append(spawn(work))
+        tasks[0].add_done_callback(lambda _: signal.send())
+
+    def deliver() -> None:
+        if tasks[0].cancelled():
+            future.cancel()
+        elif future.set_running_or_notify_cancel():
+            if (error := tasks[0].exception()) is not None:
+                future.set_exception(error)
+            else:
+                future.set_result(tasks[0].result())
+
+    def on_signal() -> None:
+        signal.close()
+        # The hub, which calls this, must not wait for a lock.
+        sys.modules["gevent"].spawn(deliver)
+
+    def on_done(done: concurrent.futures.Future[T]) -> None:
+        if done.cancelled():
+            loop.call_soon_threadsafe(lambda: tasks[0].cancel())
+
+    signal.start(on_signal)
+    loop.call_soon_threadsafe(begin, context=contextvars.Context())
+    future.add_done_callback(on_done)
+    return future
 
 
 async def _owned(work: Coroutine[Any, Any, T]) -> T:

@@ -15,6 +15,7 @@ from decimal import Decimal
 from pathlib import PurePath
 from typing import Any
 
+from ._values import arrays
 from .errors import Unencodable
 
 # The gate's limits; a payload is one level inside its request.
@@ -22,10 +23,10 @@ _DEPTH_MAX = 63
 _VALUES_MAX = 1_000_000
 
 
-def encode(value: object, place: str = "the value") -> Any:
-    """A copy made of dicts, lists, texts, finite numbers, booleans and None."""
+def encode(value: object, place: str = "the value", *, with_arrays: bool = True) -> Any:
+    """A copy made of dicts, lists, texts, finite numbers, booleans and None, which NaN becomes."""
     try:
-        return _Encoder().encode(value, 0)
+        return _Encoder(with_arrays).encode(value, 0)
     except _Invalid as invalid:
         path = "".join(f"[{step!r}]" for step in reversed(invalid.path[-8:]))
         raise Unencodable(f"{place}{path} {invalid}") from None
@@ -73,8 +74,9 @@ class _Invalid(Exception):
 
 
 class _Encoder:
-    def __init__(self) -> None:
+    def __init__(self, with_arrays: bool) -> None:
         self._values = 0
+        self._with_arrays = with_arrays
 
     def encode(self, value: Any, depth: int) -> Any:
         self._values += 1
@@ -86,8 +88,10 @@ class _Encoder:
             raise _Invalid(f"contains itself, or is nested deeper than {_DEPTH_MAX} levels")
         if isinstance(value, enum.Enum):
             return self.encode(value.value, depth + 1)
+        if type(value) not in (dict, list, float) and arrays.is_array_type(type(value)):
+            return self.encode(self._from_array(value), depth + 1)
         if is_model(type(value)):
-            return self.encode(_dump_model(value), depth)
+            return self.encode(_dump_model(value, self._with_arrays), depth)
         if dataclasses.is_dataclass(value) and not isinstance(value, type):
             value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
         elif isinstance(value, tuple) and hasattr(value, "_asdict"):
@@ -105,6 +109,14 @@ class _Encoder:
             return sorted(items, key=canonical) if isinstance(value, Set) else items
         return _scalar(value)
 
+    def _from_array(self, value: Any) -> Any:
+        if arrays.is_container(value) and (value.size > _VALUES_MAX or not self._with_arrays):
+            raise _Invalid(f"is past the limit of {_VALUES_MAX:,} values")
+        try:
+            return arrays.to_plain(value)
+        except (TypeError, ValueError) as error:
+            raise _Invalid(f"is a {type(value).__name__} without a JSON form: {error}") from None
+
     def _item(self, step: object, item: object, depth: int) -> Any:
         try:
             return self.encode(item, depth + 1)
@@ -113,16 +125,20 @@ class _Encoder:
             raise
 
 
-def _dump_model(model: Any) -> Any:
+def _dump_model(model: Any, with_arrays: bool) -> Any:
+    options = {}
+    # Pydantic asks it about the types that it does not know, from 2.11 on.
+    if "fallback" in getattr(model.model_dump, "__annotations__", ()):
+        options["fallback"] = lambda value: encode(value, with_arrays=with_arrays)
     try:
-        return _in_order(model.model_dump(mode="json"), model.model_dump())
+        return _in_order(model.model_dump(mode="json", **options), model.model_dump())
     except (TypeError, ValueError) as error:
         raise _Invalid(f"is a {type(model).__name__} without a JSON form: {error}") from None
 
 
 def _in_order(plain: Any, rich: Any) -> Any:
     """Sorts what were sets: their order differs between processes, and a key binds the body."""
-    if isinstance(rich, float) and not math.isfinite(rich):
+    if isinstance(rich, float) and math.isinf(rich):
         raise _Invalid("contains a number that is not finite")
     if isinstance(rich, Set) and isinstance(plain, list):
         return sorted(plain, key=canonical)
@@ -138,8 +154,9 @@ def _scalar(value: object) -> Any:
         return str.__str__(value)
     if isinstance(value, int):
         return int(value)
-    if isinstance(value, float) and math.isfinite(value):
-        return float(value)
+    if isinstance(value, float) and not math.isinf(value):
+        # NaN is how NumPy and pandas say that a value is missing.
+        return None if math.isnan(value) else float(value)
     if isinstance(value, Decimal) and value.is_finite():
         # As text, since most readers of JSON round numbers; rules on amounts read both.
         return format(value, "f") if abs(value.adjusted()) < 100 else str(value)

@@ -39,6 +39,10 @@ class Origin:
     """What may also differ in a retry, such as a connection. It does not get past a doubt."""
     is_tool_call: bool = False
     """An adapter made the key, and a model's repeat has another."""
+    is_told: bool = False
+    """The adapter tells the model that the call is held, and the model repeats it."""
+    generated: tuple[tuple[str | int, ...], ...] = ()
+    """The places in the payload that get a new default whenever the call is made."""
 
 
 def seal(api_key: str, *parts: object) -> str:
@@ -69,10 +73,10 @@ def name_of(function: Callable[..., Any]) -> str:
 def data_of(value: object) -> list[Any] | None:
     """The value in a list if it is data, and so can be compared across processes."""
     try:
-        # `encode` first, since it bounds depth and size.
+        # `encode` first, since it bounds depth and size. Arrays are working memory, not a place.
         if not isinstance(value, type) and not hasattr(value, "get_secret_value"):
-            encode(value)
-        return [encode(_unmasked(value))]
+            encode(value, with_arrays=False)
+        return [encode(_unmasked(value), with_arrays=False)]
     except (Unencodable, RecursionError):
         return None
 

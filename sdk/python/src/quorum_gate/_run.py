@@ -141,8 +141,9 @@ class _Run:
         gate = self._write.permit_for
         self._permit = None if gate is None else Permit(gate, self._call, encode(approved))
         self._is_started = True
+        is_revised = not same(approved, self.attempt.submitted)
         running = current_scope().running | {self._call.resource}
-        return scope(Options(running=running, permit=self._permit))
+        return scope(Options(running=running, permit=self._permit, is_revised=is_revised))
 
     def returned(self, value: object) -> None:
         self._has_returned = True

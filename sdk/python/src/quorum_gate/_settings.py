@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import hashlib
 import math
 import os
 import re
 import ssl
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ._http import Endpoint
 from .errors import Misconfigured
@@ -22,6 +23,9 @@ class Settings:
     timeout: float
     max_outage: float
     ssl_context: ssl.SSLContext | None
+    trust_env: bool = False
+    key_digest: str = ""
+    """In a worker process, it identifies the key that the client had before it was pickled."""
 
 
 def read_endpoints(given: str | Sequence[str] | None) -> tuple[Endpoint, ...]:
@@ -39,6 +43,30 @@ def read_api_key(given: str | None) -> str:
     if not re.fullmatch(r"[!-~]*", key):
         raise Misconfigured("the API key contains blanks or characters other than ASCII")
     return key
+
+
+def without_key(settings: Settings) -> Settings:
+    """The settings for another process, which reads the key from its own environment."""
+    if not settings.api_key:
+        return settings
+    if settings.api_key != read_api_key(None):
+        raise TypeError(
+            "this Gate cannot be pickled, because its API key would be written into the pickle. "
+            "Put the key in QGATE_API_KEY, where worker processes find it, or create a Gate in each"
+        )
+    return replace(settings, api_key="", key_digest=_digest(settings.api_key))
+
+
+def check_key(settings: Settings, api_key: str) -> None:
+    if settings.key_digest not in ("", _digest(api_key)):
+        raise Misconfigured(
+            "QGATE_API_KEY is another key here than in the process that pickled this Gate, so the "
+            "call would be made as another agent. Set the variable before the workers start"
+        )
+
+
+def _digest(api_key: str) -> str:
+    return hashlib.sha256(f"pickled {api_key}".encode()).hexdigest()[:16]
 
 
 def default_context() -> ssl.SSLContext:

@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 from urllib.parse import urlencode
 
 from . import _io
-from ._http import ANSWER_BYTES_MAX, NO_ANSWER, Connection, Endpoint, Malformed
+from ._http import ANSWER_BYTES_MAX, NO_ANSWER, Connection, Endpoint, Malformed, Proxy
 from ._settings import Settings, default_context
 from .errors import KeyReused, Refused, Unavailable, Unencodable
 
@@ -209,7 +209,7 @@ class Transport:
                     self._answered_at = time.monotonic()
                     raise
                 except (*NO_ANSWER, _Busy) as error:
-                    failures[endpoint.url] = _describe(error)
+                    failures[endpoint.url] = _describe(error) + self._proxy_note(endpoint, error)
                     self._pass_over(endpoint)
                     if isinstance(error, _Busy):
                         pause = max(pause, error.retry_after)
@@ -220,6 +220,15 @@ class Transport:
             patience, backoff = patience * 2, min(backoff * 2, _BACKOFF_SECONDS_MAX)
         found = "; ".join(f"{url}: {failure}" for url, failure in failures.items())
         raise Unavailable(found or "no answer in time, also to earlier requests")
+
+    def _proxy_note(self, endpoint: Endpoint, error: Exception) -> str:
+        variable = Proxy.variable_for(endpoint)
+        if variable is None:
+            return ""
+        if self.settings.trust_env:
+            return f" (through the proxy in {variable})"
+        ignored = f" ({variable} is set but was ignored; pass trust_env=True to use that proxy)"
+        return "" if isinstance(error, _Busy) else ignored
 
     def _patience(self, request: Request) -> float:
         """Seconds for a node in the first round. A slow one gets more in each further round."""
@@ -270,7 +279,9 @@ class Transport:
             idle.close()
         if endpoint.tls and self._tls is None:
             self._tls = default_context()
-        opening = Connection.open(endpoint, self._tls if endpoint.tls else None)
+        variable = Proxy.variable_for(endpoint) if self.settings.trust_env else None
+        proxy = Proxy.from_variable(variable) if variable else None
+        opening = Connection.open(endpoint, self._tls if endpoint.tls else None, proxy)
         # A long poll's patience is for the answer, not for a node that is gone.
         return await _io.within(_ATTEMPT_SECONDS, opening)
 

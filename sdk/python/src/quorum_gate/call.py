@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import KW_ONLY, dataclass, field, replace
@@ -15,6 +15,7 @@ from ._context import Context, check_context, merge
 from ._failures import ErrorTypes, Failures, ResultTest
 from ._origin import Origin
 from ._settings import check_seconds
+from ._values.fields import Path, generated_paths
 from .errors import Misconfigured
 
 Hold = Literal["wait", "raise", "tell"]
@@ -135,6 +136,10 @@ class Options:
     """Set by an adapter."""
     failures: Failures = field(default_factory=Failures)
     """Set by an adapter."""
+    find_generated: Callable[[Mapping[str, Any]], Iterable[Path]] = generated_paths
+    """Replaced by an adapter, which knows what the model sent."""
+    is_revised: bool = False
+    """Whether a reviewer revised the write that this code is part of."""
     _calls: Iterator[int] = field(default_factory=lambda: itertools.count(1))
 
     def apply(self, call: Call) -> Call:

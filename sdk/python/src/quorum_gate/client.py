@@ -22,7 +22,7 @@ from . import _attempt, _io, _run
 from ._api import Api
 from ._context import ContextSource
 from ._failures import ErrorTypes, Failures, ResultTest
-from ._settings import Settings, check_seconds, read_api_key, read_endpoints
+from ._settings import Settings, check_key, check_seconds, read_api_key, read_endpoints, without_key
 from ._worker import Flag, Worker
 from .call import Call, Hold, current_scope
 from .errors import GateError, Misconfigured
@@ -37,6 +37,8 @@ Self = TypeVar("Self", bound="BaseGate")
 class BaseGate:
     """A client of one gate with one API key. Share it between threads, event loops and forks.
 
+    It can be pickled for a worker process if its API key is the one in `QGATE_API_KEY`.
+
     Args:
         endpoint: nodes, as a list or separated by commas; the first that answers is used.
             Default: `QGATE_ENDPOINT`, else `http://127.0.0.1:4000`.
@@ -45,6 +47,7 @@ class BaseGate:
         timeout: seconds for one request, with all its retries. Look-ups can take five of them.
         max_outage: seconds for which calls keep waiting for a decision while no node answers.
         ssl_context: for https. Default: trusts the CAs in `QGATE_CA_FILE`, else the system's.
+        trust_env: whether to use the proxy that `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY` name.
         not_done, atomic, not_done_if: as in `Call`, for every write that this client runs.
     """
 
@@ -56,6 +59,7 @@ class BaseGate:
         timeout: float = 15,
         max_outage: float = 300,
         ssl_context: ssl.SSLContext | None = None,
+        trust_env: bool = False,
         not_done: ErrorTypes = (),
         atomic: bool | None = None,
         not_done_if: ResultTest | None = None,
@@ -68,6 +72,7 @@ class BaseGate:
             check_seconds("timeout", timeout, 0.001),
             check_seconds("max_outage", max_outage),
             ssl_context,
+            trust_env,
         )
         self._apis: dict[tuple[int, Settings], Api] = {}
 
@@ -79,8 +84,12 @@ class BaseGate:
         # Frameworks copy their tools, and with them whatever those refer to.
         return self
 
-    def __getstate__(self) -> object:
-        raise TypeError("a Gate is not pickled, since it holds an API key: create one per process")
+    def __getstate__(self) -> dict[str, Any]:
+        settings = without_key(self._settings)
+        endpoint = (
+            [node.url for node in settings.endpoints] if settings.key_digest else self._given[0]
+        )
+        return vars(self) | {"_given": (endpoint, None), "_settings": settings, "_apis": {}}
 
     @overload
     def guard(
@@ -249,7 +258,7 @@ class BaseGate:
     async def _check(self, call: Call) -> Intent:
         if call.dry_run:
             raise Misconfigured("a dry run has no intent to check: use run or simulate")
-        return await _attempt.submit(self._api(), call)
+        return (await _attempt.submit(self._api(), call))[0]
 
     def _resolved(self) -> Settings:
         if not self._settings.api_key:
@@ -260,6 +269,7 @@ class BaseGate:
                     "there is no API key. Set QGATE_API_KEY or pass api_key=; for a local gate, "
                     "run `. .qgate/dev/env`"
                 )
+            check_key(self._settings, found)
             self._settings = replace(
                 self._settings, endpoints=read_endpoints(endpoint), api_key=found
             )

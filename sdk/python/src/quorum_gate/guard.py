@@ -86,7 +86,7 @@ class Guard:
 
     def call(self, /, *args: Any, **kwargs: Any) -> Call:
         """The call that the function makes for these arguments, for `Gate.check`."""
-        return self._placed(self._prepare(args, kwargs)[0], args, kwargs)
+        return self._placed(*self._prepare(args, kwargs), args, kwargs)
 
     def wrap(self) -> Callable[..., Any]:
         function = self._function
@@ -129,12 +129,13 @@ class Guard:
 
         def perform(approved: dict[str, Any]) -> Any:
             try:
-                if snapshot is not None:
-                    positional, named = self._parameters.arguments(snapshot, approved)
-                elif same(self._mapped(args, kwargs), approved):
-                    positional, named = args, kwargs
-                else:
-                    raise Mismatch("payload= maps the arguments to something else")
+                positional, named = args, kwargs
+                if snapshot is None:
+                    if not same(self._mapped(args, kwargs), approved):
+                        raise Mismatch("payload= maps the arguments to something else")
+                elif not snapshot.is_unchanged(approved):
+                    is_revised = current_scope().is_revised
+                    positional, named = self._parameters.arguments(snapshot, approved, is_revised)
             except Exception as error:
                 raise NotDone(f"what was approved does not fit the function: {error}") from error
             return self._function(*positional, **named)
@@ -145,13 +146,17 @@ class Guard:
         if options.permit is not None and self._is_claimed(options.permit, call, snapshot):
             options.permit.failures = call.failures
             return None, write
-        return self._placed(call, args, kwargs), write
+        return self._placed(call, snapshot, args, kwargs), write
 
-    def _placed(self, call: Call, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Call:
+    def _placed(
+        self, call: Call, snapshot: Snapshot | None, args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> Call:
         """With the options around it, and what tells it from calls with an equal payload."""
         options = current_scope()
         # A key of its own holds across conversations.
         origin = options.origin if options.origin and call.key is None else Origin()
+        if snapshot is not None:
+            origin = replace(origin, generated=tuple(options.find_generated(snapshot.values)))
         named = self._parameters.by_name(args, kwargs)
         call = options.apply(replace(call, context=self._own_context(named, args, kwargs)))
         if self._scope is not None:

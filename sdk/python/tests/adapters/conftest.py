@@ -27,6 +27,7 @@ PACKAGES = {
     "test_autogen.py": "autogen_agentchat",
     "test_crewai.py": "crewai",
     "test_langchain.py": "langgraph",
+    "test_langchain_graphs.py": "langgraph",
     "test_openai_agents.py": "openai",
     "test_pydantic_ai.py": "pydantic_ai",
 }

@@ -1,11 +1,14 @@
 import asyncio
 import json
+import uuid
+from dataclasses import dataclass, field
 from datetime import date
+from typing import Annotated
 
 import pytest
 from adapter_scenarios import ProcessScenarios, SuspendScenarios, revise_to
 from adapter_support import Driver, Paused, contacts
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 from pydantic_ai import (
     Agent,
     DeferredToolRequests,
@@ -167,6 +170,40 @@ def test_a_revision_is_validated_and_the_context_stays_out_of_it(crm):
     revise_to(crm, {"renewal": asked | {"until": "2028-01-01"}})(*intent_ids(result))
     assert wake(agent, result).output == "written"
     assert crm.writes == [{"year": 2028, "call": "call_0"}]
+
+
+def new_id():
+    return uuid.uuid4().hex
+
+
+class Ticket(BaseModel):
+    id: str = Field(default_factory=new_id)
+    note: str | None = None
+
+
+@dataclass
+class Stamp:
+    id: str = field(default_factory=new_id)
+
+
+@pytest.mark.parametrize("is_guarded", [False, True])
+def test_generated_defaults_keep_their_approved_values_on_a_resume(crm, is_guarded):
+    def open_ticket(
+        records: list[dict],
+        ticket: Ticket,
+        stamp: Stamp,
+        ref: Annotated[str, Field(default_factory=new_id)],
+    ) -> str:
+        return crm.write(ids=[ticket.id, stamp.id, ref], set=list(ticket.model_fields_set))
+
+    agent = gated(
+        crm, crm.dev.agent.guard(crm.resource)(open_ticket) if is_guarded else open_ticket
+    )
+    result = agent.run_sync(ask(contacts(3) | {"ticket": {}, "stamp": {}}))
+    shown = crm.dev.reviewer.approve(*intent_ids(result)).payload
+    assert wake(agent, result).output == "written"
+    ids = [shown["ticket"]["id"], shown["stamp"]["id"], shown["ref"]]
+    assert crm.writes == [{"ids": ids, "set": []}]
 
 
 def test_a_misspelled_name_stops_the_run(crm):

@@ -8,12 +8,14 @@ import inspect
 import types
 import typing
 from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from inspect import Parameter
 from typing import Any
 
-from .._json import encode
+from .._json import encode, same
 from ..errors import Misconfigured, Unencodable
+from .fields import keep_unset
 from .restore import MISSING, Mismatch, restore
 
 # What frameworks hand to tools besides the model's arguments, by top-level package and class.
@@ -42,8 +44,24 @@ class Snapshot:
     context: dict[str, Any]
     """What stays out of the payload; not copied."""
     values: dict[str, Any]
-    """Private copies of the rest, so that the caller may change its own while the call is held."""
+    """The rest, as the caller's own objects."""
+    copies: dict[str, Any]
+    """They stand in for objects that the caller changes while the call is held."""
     payload: dict[str, Any]
+
+    def original(self, name: str) -> Any:
+        """The caller's own object if it still encodes to what was submitted, else its copy."""
+        if name not in self.values:
+            return MISSING
+        with suppress(Unencodable):
+            if same(encode(self.values[name]), self.payload[name]):
+                return self.values[name]
+        return self.copies[name]
+
+    def is_unchanged(self, approved: Any) -> bool:
+        """Whether the caller's own objects are exactly what was approved."""
+        own = (self.original(name) is value for name, value in self.values.items())
+        return same(self.payload, approved) and all(own)
 
 
 class Parameters:
@@ -76,11 +94,11 @@ class Parameters:
                 context[name] = value
             elif name in passed or not self._is_declared(name) or self._shows_default(name):
                 payload[name] = encode(value, name)
-                values[name] = _copy(value, name)
-        return Snapshot(context, values, payload)
+                values[name] = value
+        return Snapshot(context, values, {n: _copy(v) for n, v in values.items()}, payload)
 
     def arguments(
-        self, snapshot: Snapshot, approved: Any
+        self, snapshot: Snapshot, approved: Any, is_revised: bool
     ) -> tuple[tuple[Any, ...], dict[str, Any]]:
         """What to call the function with, so that it writes what was approved."""
         if not isinstance(approved, dict):
@@ -93,7 +111,9 @@ class Parameters:
             hint = self._hints[declared]
             if self._parameters[declared].kind is Parameter.VAR_POSITIONAL:
                 hint = types.GenericAlias(tuple, (hint, ...))
-            named[name] = restore(value, hint, snapshot.values.get(name, MISSING), name)
+            original = snapshot.original(name)
+            named[name] = restore(value, hint, original, name)
+            keep_unset(named[name], original, is_revised)
         bound = self._signature.bind_partial()
         for name, parameter in self._parameters.items():
             if parameter.kind is Parameter.VAR_KEYWORD:
@@ -113,11 +133,12 @@ class Parameters:
         for name, value in snapshot.values.items():
             parameter = self._parameters.get(name)
             if name not in approved:
-                if parameter is None or value != parameter.default:
+                if parameter is None or not _is_equal(value, parameter.default):
                     return False
                 continue
             try:
-                if restore(approved[name], self._hints.get(name, Any), value, name) != value:
+                restored = restore(approved[name], self._hints.get(name, Any), value, name)
+                if not _is_equal(restored, value):
                     return False
             except Mismatch:
                 return False
@@ -200,8 +221,14 @@ def _is_framework_class(kind: type) -> bool:
     )
 
 
-def _copy(value: Any, name: str) -> Any:
+def _is_equal(one: Any, other: Any) -> bool:
+    # Arrays compare item by item, and so are equal here only to themselves.
+    return one is other or (one == other) is True
+
+
+def _copy(value: Any) -> Any:
+    """Without a copy, a changed argument is made again from the payload and its annotation."""
     try:
         return copy.deepcopy(value)
-    except Exception as error:
-        raise Unencodable(f"{name} cannot be copied ({error})") from error
+    except Exception:
+        return MISSING

@@ -22,6 +22,7 @@ from pathlib import PurePath
 from typing import Any
 
 from .._json import canonical, encode, encode_key, is_model, same
+from . import arrays
 
 MISSING: Any = object()
 
@@ -80,6 +81,10 @@ def _convert(value: Any, hint: Any, original: Any, place: str) -> Any:
     kind, arguments = typing.get_origin(hint) or hint, typing.get_args(hint)
     if kind in (typing.Union, types.UnionType):
         return _union(value, arguments, original, place)
+    if arrays.is_container(original) or arrays.is_array_type(kind):
+        return _array(
+            value, type(original) if arrays.is_container(original) else kind, original, place
+        )
     if kind is typing.Literal or (isinstance(kind, type) and issubclass(kind, enum.Enum)):
         for choice in arguments or list(hint):
             if same(encode(choice), value):
@@ -105,6 +110,7 @@ def _infer(value: Any, original: Any) -> Any:
         value is None
         or original is MISSING
         or type(original) in (type(None), str, int, float, bool)
+        or (arrays.is_array_type(type(original)) and encode(original) is None)
     ):
         return type(value)
     return type(original)
@@ -126,6 +132,13 @@ def _union(value: Any, choices: tuple[Any, ...], original: Any, place: str) -> A
         except Mismatch as mismatch:
             problems.append(mismatch)
     raise problems[0]
+
+
+def _array(value: Any, kind: Any, original: Any, place: str) -> Any:
+    made = arrays.from_plain(value, kind, original)
+    if not _says_the_same(encode(made), value):
+        raise Mismatch(f"{place} does not fit the types or columns of its {kind.__name__}")
+    return made
 
 
 def _collection(

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from .._json import same
+from .._values.fields import Path, generated_paths, may_vary
 from ..errors import NotDone
 
 _PROBLEMS_MAX = 5
@@ -40,6 +41,16 @@ class Schema:
         """The payload for arguments with all defaults. A default of None means "not given"."""
         unset = {name for name, default in self._defaults.items() if default is None}
         return {n: value for n, value in arguments.items() if value is not None or n not in unset}
+
+    def generated(self, values: Mapping[str, Any], sent: Mapping[str, Any]) -> Iterator[Path]:
+        """The places in validated arguments that the model left to a `default_factory`."""
+        for name, value in values.items():
+            if name in sent or name not in self._properties:
+                # A framework may show the fields of a tool's only parameter in its place.
+                own = sent.get(name, sent if len(values) == 1 else None)
+                yield from generated_paths(value, own, (name,))
+            elif name not in self._defaults and may_vary(value):
+                yield (name,)
 
     def check_revision(self, asked: Mapping[str, Any], approved: Mapping[str, Any]) -> None:
         """Refuses a revision that the tool would silently trim or complete."""

@@ -7,6 +7,7 @@ import logging
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import KW_ONLY, dataclass, field, replace
+from functools import partial
 from typing import Any, Literal
 
 from .._context import Context, ContextSource, check_source, merge, read_context
@@ -100,6 +101,7 @@ class ToolCall:
     """A call of a tool, named by `identity`: what tells it from others and survives a resume.
 
     It joins only calls of the tool `name` with an equal `origin`, which must survive a resume too.
+    `sent` is what the model sent, if the payload has been validated since.
     """
 
     def __init__(
@@ -111,10 +113,12 @@ class ToolCall:
         hold: ToolHold,
         name: str,
         origin: Origin,
+        sent: Mapping[str, Any] | None = None,
     ) -> None:
         self._route = route
         self._schema = schema
         self._payload = payload
+        self._find_generated = partial(schema.generated, sent=payload if sent is None else sent)
         self._call = replace(
             route.template,
             # A guard makes its own payload, and may leave out what is not JSON.
@@ -122,7 +126,13 @@ class ToolCall:
             key=hashlib.sha256(canonical(encode(identity, "arguments")).encode()).hexdigest(),
             hold="wait" if hold == "wait" else "raise",
             action=name,
-            origin=replace(origin, known=(*origin.known, name), is_tool_call=True),
+            origin=replace(
+                origin,
+                known=(*origin.known, name),
+                is_tool_call=True,
+                is_told=hold == "tell",
+                generated=tuple(self._find_generated(payload)),
+            ),
         )
         self._results: list[Any] = []
 
@@ -182,7 +192,11 @@ class ToolCall:
 
     def _options(self) -> AbstractContextManager[None]:
         call = self._call
-        options = Options(running=current_scope().running, failures=self._route.failures)
+        options = Options(
+            running=current_scope().running,
+            failures=self._route.failures,
+            find_generated=self._find_generated,
+        )
         if self._route.guard is None:
             return scope(options)
         context = self._context()

@@ -34,6 +34,8 @@ from .._json import encode
 from .._origin import Origin, data_of
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured, NotDone
+from ..guard import guard_of
+from ._langchain_turn import Turn, turn_of
 from ._schema import Schema, invalid
 from ._tool_call import (
     Recorded,
@@ -106,53 +108,65 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
     def wrap_tool_call(
         self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], _Result]
     ) -> _Result:
-        route = self._route(request)
+        route, turn = self._route(request), self._turn(request)
         if route is None:
+            turn.admit_ungated()
             return handler(request)
-        run = _Run(request, self._hold, self._scope)
+        run = _Run(request, self._hold, self._scope, turn)
 
         def invoke(revised: dict[str, Any] | None) -> _Result:
             return run.checked(handler(run.request_for(revised)))
 
-        try:
-            return run.message(run.call(route).run(invoke, _content))
-        except GateError as error:
-            return run.refused(error)
-        except Exception as error:
-            return run.handled(error)
+        with turn.gated_call(request.tool_call["id"]):
+            try:
+                return run.message(run.call(route).run(invoke, _content))
+            except GateError as error:
+                return run.refused(error)
+            except Exception as error:
+                return run.handled(error)
 
     async def awrap_tool_call(
         self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Awaitable[_Result]]
     ) -> _Result:
-        route = self._route(request)
+        route, turn = self._route(request), self._turn(request)
         if route is None:
+            await turn.aadmit_ungated()
             return await handler(request)
-        run = _Run(request, self._hold, self._scope)
+        run = _Run(request, self._hold, self._scope, turn)
 
         async def invoke(revised: dict[str, Any] | None) -> _Result:
             return run.checked(await handler(run.request_for(revised)))
 
-        try:
-            with self._among_siblings(run.task_id):
-                return run.message(await run.call(route).arun(invoke, _content))
-        except GateError as error:
-            # A ToolNode ends at its first exception, and would abandon the writes of other calls.
-            if siblings := self._running.get(run.task_id):
-                await asyncio.wait(siblings)
-            return run.refused(error)
-        except Exception as error:
-            return run.handled(error)
+        with turn.gated_call(request.tool_call["id"]):
+            try:
+                with self._among_siblings(run.task_id):
+                    return run.message(await run.call(route).arun(invoke, _content))
+            except GateError as error:
+                # A ToolNode ends at its first exception, and would abandon other calls' writes.
+                if siblings := self._running.get(run.task_id):
+                    await asyncio.wait(siblings)
+                return run.refused(error)
+            except Exception as error:
+                return run.handled(error)
 
     def _route(self, request: ToolCallRequest) -> Route | None:
-        name, tool = request.tool_call["name"], request.tool
+        name = request.tool_call["name"]
         if not self._allow_missing:
             check_names(self._targets, {name, *(known.name for known in request.runtime.tools)})
-        function = getattr(tool, "func", None) or getattr(tool, "coroutine", None)
-        # With two functions, a guard on one says nothing of the other.
-        if getattr(tool, "coroutine", None) not in (None, function):
-            function = None
-        target = self._targets.get(name)
+        target, function = self._targets.get(name), _function(request.tool)
         return Route.find(self._gate, target, function, self._context, self._failures)
+
+    def _turn(self, request: ToolCallRequest) -> Turn:
+        info = request.runtime.execution_info
+        if self._hold != "suspend" or info is None or info.thread_id is None:
+            return Turn(())
+
+        def gated() -> list[str | None]:
+            names = self._targets.keys() | _guarded_names(request)
+            calls = [call for message in _turns(request)[-1:] for call in message.tool_calls]
+            return [call["id"] for call in calls if call["name"] in names]
+
+        return turn_of(self, info.task_id, request.runtime.config, gated)
 
     @contextmanager
     def _among_siblings(self, task_id: str) -> Iterator[None]:
@@ -171,7 +185,10 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
 class _Run:
     """What the sync and the async hook share for one call."""
 
-    def __init__(self, request: ToolCallRequest, hold: ToolHold, scope: _Scope | None) -> None:
+    def __init__(
+        self, request: ToolCallRequest, hold: ToolHold, scope: _Scope | None, turn: Turn
+    ) -> None:
+        self._turn = turn
         info = request.runtime.execution_info
         self.task_id = info.task_id if info else uuid.uuid4().hex
         self._thread_id = info.thread_id if info else None
@@ -223,6 +240,8 @@ class _Run:
         return Origin((self._nodes, scope), (*presumed, first or self.task_id))
 
     def request_for(self, revised: dict[str, Any] | None) -> ToolCallRequest:
+        if not self._is_guarded:
+            self._turn.decided(self._id)
         if revised is not None:
             self._validate(revised)
         arguments = encode(self._payload if revised is None else revised)
@@ -260,10 +279,12 @@ class _Run:
 
     def refused(self, error: GateError) -> ToolMessage:
         # Under the adapter's key only the context can differ, and a resume can put that right.
-        if stops_the_run(error) or (isinstance(error, KeyReused) and not self._has_own_key):
-            raise error
-        if isinstance(error, Held) and self._hold == "suspend":
-            _suspend({**describe(error), "tool": self._name, "tool_call_id": self._id})
+        stops = stops_the_run(error) or (isinstance(error, KeyReused) and not self._has_own_key)
+        with self._turn.stopping() as may_interrupt:
+            if stops:
+                raise error
+            if isinstance(error, Held) and self._hold == "suspend" and may_interrupt:
+                _suspend({**describe(error), "tool": self._name, "tool_call_id": self._id})
         return ToolMessage(for_model(error), name=self._name, tool_call_id=self._id, status="error")
 
     def _validate(self, arguments: dict[str, Any]) -> None:
@@ -346,6 +367,16 @@ def _suspend(value: dict[str, Any]) -> NoReturn:
     with _interrupting:
         while True:
             interrupt(value)
+
+
+def _function(tool: BaseTool | None) -> object:
+    function = getattr(tool, "func", None) or getattr(tool, "coroutine", None)
+    # With two functions, a guard on one says nothing of the other.
+    return function if getattr(tool, "coroutine", None) in (None, function) else None
+
+
+def _guarded_names(request: ToolCallRequest) -> set[str]:
+    return {tool.name for tool in request.runtime.tools if guard_of(_function(tool))}
 
 
 def _json_schema(tool: BaseTool | None) -> Mapping[str, Any]:

@@ -18,13 +18,15 @@ from pydantic import ValidationError
 from pydantic_ai import RunContext
 from pydantic_ai.capabilities import AbstractCapability
 from pydantic_ai.exceptions import ApprovalRequired, ToolFailed
-from pydantic_ai.messages import ModelResponse, ToolReturn
+from pydantic_ai.messages import ModelResponse, ToolCallPart, ToolReturn
 from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
 
 from .._context import ContextSource
 from .._failures import ErrorTypes, Failures, ResultTest
 from .._json import dump
 from .._origin import Origin, constant_of
+from .._values.fields import keep_unset
+from ..call import current_scope
 from ..client import BaseGate
 from ..errors import GateError, Held
 from ._schema import Schema, invalid
@@ -48,7 +50,7 @@ __all__ = ["GateCapability"]
 class GateCapability(AbstractCapability[Any]):
     """Sends the calls of the named tools, and of guarded functions, through the gate.
 
-    The payload is the validated arguments, which must come out the same on a resume. `ModelRetry`
+    The payload is the validated arguments. Generated defaults keep their first values. `ModelRetry`
     from a tool is a doubt like any exception, unless `not_done` or `atomic` covers it.
 
     Attributes:
@@ -107,13 +109,18 @@ class _GateToolset(WrapperToolset[Any]):
 
         async def invoke(revised: dict[str, Any] | None) -> Any:
             arguments = tool_args if revised is None else _validate(revised, ctx, tool)
+            keep_unset(arguments, tool_args, current_scope().is_revised)
             return await self.wrapped.call_tool(name, arguments, ctx, tool)
 
         schema = Schema(tool.tool_def.parameters_json_schema)
         payload = schema.of_validated(tool_args)
         try:
-            identity, origin = _identity(ctx, name, payload), _origin(ctx, options)
-            call = ToolCall(route, schema, payload, identity, options.hold, name, origin)
+            uses, origin = _uses(ctx), _origin(ctx, options)
+            # With what the model sent, `override_args` cannot make a second call of it.
+            sent = uses[-1].args_as_dict() if uses else payload
+            # A resumed run has a new `run_id`, but the conversation's id and the history stay.
+            identity = ["pydantic-ai", ctx.conversation_id, len(uses), ctx.tool_call_id, name, sent]
+            call = ToolCall(route, schema, payload, identity, options.hold, name, origin, sent)
             result = await call.arun(invoke, _return_value)
         except GateError as error:
             if stops_the_run(error):
@@ -124,19 +131,15 @@ class _GateToolset(WrapperToolset[Any]):
         return result.value if isinstance(result, Recorded) else result
 
 
-def _identity(ctx: RunContext[Any], name: str, payload: dict[str, Any]) -> list[object]:
-    """A resumed run has a new `run_id`, but the conversation's id and the history stay."""
-    uses = [
+def _uses(ctx: RunContext[Any]) -> list[ToolCallPart]:
+    """The calls with this call's id. Some providers number their calls from 0 in every turn."""
+    return [
         call
         for message in ctx.messages
         if isinstance(message, ModelResponse)
         for call in message.tool_calls
         if call.tool_call_id == ctx.tool_call_id
     ]
-    # With the arguments as the model sent them, `override_args` cannot make a second call of it.
-    sent = uses[-1].args_as_dict() if uses else payload
-    # Some providers number their calls from 0 in every turn.
-    return ["pydantic-ai", ctx.conversation_id, len(uses), ctx.tool_call_id, name, sent]
 
 
 def _origin(ctx: RunContext[Any], options: GateCapability) -> Origin:

@@ -63,6 +63,8 @@ class _Intent:
     deadline: float
     """When it expires, or once it is claimed, when it is in doubt."""
     order: Json = field(default_factory=dict)
+    payloads: list[Any] = field(default_factory=list)
+    """Those of all revisions, oldest first."""
     lease: float = 0
     order_ends: float = 0
 
@@ -164,6 +166,13 @@ class Ledger:
         pending = OPEN_PHASES if request.query.get("until") == "done" else {"held"}
         self._wait(request, lambda: view["phase"] not in pending)
         return view
+
+    def _first_revision(self, request: Request) -> Json:
+        return {
+            "intent_id": request.id,
+            "revision": 1,
+            "payload": self._intent(request).payloads[0],
+        }
 
     def _list(self, request: Request) -> Json:
         views = [intent.view for intent in reversed(self._intents.values())]
@@ -316,6 +325,7 @@ _ROUTES: dict[str, Callable[[Ledger, Request], Json]] = {
     "POST /v1/intents": Ledger._submit,
     "GET /v1/intents": Ledger._list,
     "GET /v1/intents/*": Ledger._read,
+    "GET /v1/intents/*/revisions/1": Ledger._first_revision,
     "POST /v1/intents/*/approve": Ledger._approve,
     "POST /v1/intents/*/reject": Ledger._reject,
     "POST /v1/intents/*/revise": Ledger._revise,
@@ -339,6 +349,7 @@ def _checked_context(context: object) -> Json | None:
 
 def _set_payload(intent: _Intent, payload: Any) -> None:
     view = intent.view
+    intent.payloads.append(payload)
     view |= {"payload": payload, "revision": view["revision"] + 1}
     seen = canonical([view["intentId"], view["revision"], payload])
     view["approval_digest"] = hashlib.sha256(seen.encode()).hexdigest()
