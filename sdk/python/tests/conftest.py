@@ -1,6 +1,12 @@
+import importlib.util
+import subprocess
+import sys
 import uuid
+from pathlib import Path
 
 import pytest
+
+RELEASED = "ec0b5463"
 
 
 @pytest.fixture(scope="session")
@@ -26,6 +32,19 @@ def fake(fake_qgate):
 
     fake_qgate.rules.update(RULES)
     return fake_qgate
+
+
+@pytest.fixture(scope="session")
+def released(tmp_path_factory):
+    """The last released SDK, imported under another name."""
+    folder, root = tmp_path_factory.mktemp("released"), Path(__file__).parents[3]
+    command = ["git", "archive", f"{RELEASED}:sdk/python/src/quorum_gate"]
+    archive = subprocess.run(command, cwd=root, check=True, stdout=subprocess.PIPE).stdout
+    subprocess.run(["tar", "-x"], cwd=folder, input=archive, check=True)
+    spec = importlib.util.spec_from_file_location("released_sdk", folder / "__init__.py")
+    module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module
 
 
 @pytest.fixture(params=["real", "fake"])

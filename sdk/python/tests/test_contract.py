@@ -110,6 +110,19 @@ def test_a_key_returns_the_recorded_result(gate):
     assert other("a", 8) == 8
 
 
+def test_a_replay_and_a_revision_are_recorded_and_told(gate):
+    write, writes = recorder(gate, "hold.notes", key="k", hold="tell")
+    write("a", 900)
+    revised = gate.reviewer.revise(gate.held()[0].id, {"text": "a", "amount": 90})
+    gate.reviewer.approve(revised.id, digest=revised.approval_digest)
+    with qg.record_outcomes() as outcomes:
+        first, second = write("a", 900), write("a", 900)
+    assert [(o.is_replay, o.revised["amount"]) for o in outcomes] == [(False, 90), (True, 90)]
+    assert all(told.startswith("90\n") and "90 instead of 900" in told for told in (first, second))
+    assert ["not run again" in told for told in (first, second)] == [False, True]
+    assert writes == [("a", 90)]
+
+
 def test_a_key_remembers_a_rejection(gate):
     write, _ = recorder(gate, "hold.notes", key="k", hold="raise")
     gate.reviewer.reject(raised(qg.Held, write, "a").intent_id)

@@ -156,8 +156,11 @@ def test_a_worker_follows_the_declarations_of_its_gate(real):
         raise CardDeclined
 
     resource = f"allow.{uuid.uuid4().hex}"
-    real.agent.submit(resource, {})
+    call = qg.Call(resource, {}, key="k")
+    real.agent.check(call)
     real.client("admin", not_done=CardDeclined).work(decline, [resource], limit=1)
+    with pytest.raises(qg.NotDone, match="CardDeclined"):
+        real.agent.run(call, pytest.fail)
     assert outcomes(real) == [("failed", "none")]
 
 
@@ -177,5 +180,10 @@ def test_a_doubt_is_reported_only_if_the_gate_does_not_settle_it(real, idempoten
     with Server(lambda _: answers.pop(0)) as target:
         document = {"kind": "http", "request": {"url": target.url}, "idempotency": idempotency}
         real.admin.request("PUT", f"/v1/destinations/{resource}", yaml=json.dumps(document))
-        result = real.agent.run(qg.Call(resource, {}, hold="tell"), pytest.fail)
-    assert ("ticket" if idempotency == "header" else "In doubt") in str(result)
+        call = qg.Call(resource, {}, key="k", hold="tell")
+        result = real.agent.run(call, pytest.fail)
+    if idempotency == "none":
+        assert "In doubt" in result
+    else:
+        assert result["http_status"] == 200
+        assert "not run again" in real.agent.run(call, pytest.fail)

@@ -102,6 +102,18 @@ def test_an_approval_serves_its_own_repeat_and_no_other_call(gate, kind):
     assert gate.agent.intent(first).phase == "succeeded"
 
 
+@pytest.mark.parametrize("kind", [k for k in KINDS if k not in ("self", "bound method", "closure")])
+def test_a_call_that_the_released_sdk_began_is_continued(fake, released, kind):
+    def call(client):
+        return KINDS[kind](functools.partial(client.guard, "hold.r", hold="raise"), "eu")
+
+    with pytest.raises(released.Held) as first:
+        call(released.Gate())
+    fake.reviewer.approve(first.value.intent_id)
+    call(fake.agent)
+    assert [intent.phase for intent in fake.agent.intents()] == ["succeeded"]
+
+
 def test_reviewers_see_the_function_but_no_excluded_value(real):
     def seen(client):
         write = client.guard("hold.r", hold="raise", **HIDDEN)(send)

@@ -31,6 +31,7 @@ from .errors import (
 )
 from .guard import Guard, guard_of
 from .models import Intent, Order, Simulation
+from .outcomes import Outcome, record_outcomes
 from .webhook import InvalidSignature, verify_webhook
 
 __all__ = [
@@ -56,6 +57,7 @@ __all__ = [
     "Misconfigured",
     "NotDone",
     "Order",
+    "Outcome",
     "Reason",
     "Refused",
     "Rejected",
@@ -65,5 +67,6 @@ __all__ = [
     "call_context",
     "call_options",
     "guard_of",
+    "record_outcomes",
     "verify_webhook",
 ]

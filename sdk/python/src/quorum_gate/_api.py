@@ -59,6 +59,8 @@ class Api:
         self.transport = Transport(settings)
         self.watcher = Watcher(self.transport, self.intent)
         self.twins = Twins(self.intents, self.intent)
+        self.was_returned: dict[str, bool] = {}
+        """For recent intents: whether a call has returned their result."""
         self._own_id: str | None = None
 
     async def submit(

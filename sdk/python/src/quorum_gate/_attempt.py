@@ -17,15 +17,16 @@ from typing import Any
 
 from . import _io
 from ._api import Api
-from ._earlier import ALL_PHASES, earlier_forms, open_form, origin_digest
+from ._earlier import Form, first_form, origin_digest, other_forms
 from ._lease import RETRYABLE, Lease, Report, log
 from ._origin import MEMBER, seal
 from .call import Call
 from .errors import AlreadyDone, GateError, Held, InDoubt, KeyReused, NotDone, Refused, Unavailable
-from .models import Intent, Simulation
+from .models import OPEN_PHASES, Intent, Simulation
 
 # Claims of one approval. One is refused and tried again only when policy changes at that moment.
 _CLAIMS_MAX = 8
+_RECENT_MAX = 10_000
 # How often the gate claims an intent for a destination that is safe to repeat.
 _GATE_ATTEMPTS_MAX = 5
 # The gate pauses for one second before its second attempt, and for five before its third.
@@ -40,13 +41,15 @@ class Recorded:
     value: Any
     is_returned: bool
     """Whether a guarded function returned it, rather than a connector's target."""
+    intent: Intent
+    is_replay: bool = True
 
 
 class _FailedElsewhere(Exception):
     """The write that this call waited for was a declared failure, so this call gets its turn."""
 
 
-async def submit(api: Api, call: Call) -> tuple[Intent, Call]:
+async def submit(api: Api, call: Call) -> tuple[Intent, Form]:
     """The call's intent, and the form in which the call was submitted.
 
     That is the first intent under its key that has not ended in a declared failure.
@@ -58,18 +61,25 @@ async def submit(api: Api, call: Call) -> tuple[Intent, Call]:
     while key is not None and await _is_retryable(api, intent):
         # Every process derives the same key, so the retries of one failure are one call.
         intent, form = await _submit_any_form(api, call, f"{key}#{intent.id}")
+    if intent.phase in OPEN_PHASES:
+        _remember(api, intent, was_returned=False)
     return intent, form
 
 
-async def _submit_any_form(api: Api, call: Call, key: str | None) -> tuple[Intent, Call]:
-    form = await open_form(api, call)
+def _remember(api: Api, intent: Intent, was_returned: bool) -> None:
+    api.was_returned[intent.id] = was_returned
+    if len(api.was_returned) > _RECENT_MAX:
+        del api.was_returned[next(iter(api.was_returned))]
+
+
+async def _submit_any_form(api: Api, call: Call, key: str | None) -> tuple[Intent, Form]:
+    form = await first_form(api, call)
     try:
-        return await _submit_once(api, form, key), form
+        return await _submit_once(api, call, form, key), form
     except KeyReused:
-        # The key is taken, so these create nothing. The gate accepts only the form that it has.
-        async for _, form in earlier_forms(api, call, ALL_PHASES if call.origin.generated else ()):
+        async for form in other_forms(api, call):
             with suppress(KeyReused):
-                return await _submit_once(api, form, key), form
+                return await _submit_once(api, call, form, key), form
         raise
 
 
@@ -81,20 +91,22 @@ async def _is_retryable(api: Api, intent: Intent) -> bool:
     return isinstance(result, dict) and result.get(RETRYABLE) is True
 
 
-async def _submit_once(api: Api, call: Call, key: str | None) -> Intent:
+async def _submit_once(api: Api, call: Call, form: Form, key: str | None) -> Intent:
     secret, origin = api.transport.settings.api_key, call.origin
     own_key = None if origin.is_tool_call else call.key
     digests = {}
     if digest := origin_digest(secret, call):
         digests["origin"] = digest
+    if form.owner is not None:
+        digests["owner"] = form.owner
     # Under a key of its own, a retry from another origin is refused by the gate.
     if origin.presumed and own_key is None:
-        digests["twin"] = seal(secret, call.scope, origin.known, call.trigger, call.arguments)
+        digests["twin"] = seal(secret, call.scope, origin.known, call.trigger, form.payload)
         if call.join:
             await _refuse_doubtful_retry(api, call, digests["twin"])
     return await api.submit(
         call.resource,
-        call.arguments,
+        form.payload,
         trigger=call.trigger,
         action=call.action,
         key=key,
@@ -170,7 +182,7 @@ class Attempt:
             )
         while True:
             self.intent, form = await submit(api, call)
-            self.submitted = form.arguments
+            self.submitted = form.payload
             try:
                 return await self._proceed(api, self.intent)
             except _FailedElsewhere:
@@ -264,12 +276,16 @@ class Attempt:
         if error is not None:
             raise intent.explain(type(error), str(members.get("error") or error.detail))
         if members.keys() == {"value"}:
-            return Recorded(members["value"], is_returned=True)
+            return Recorded(members["value"], is_returned=True, intent=intent)
         if result is None or members.keys() == {"omitted"}:
             raise intent.explain(
                 AlreadyDone, str(members.get("omitted") or "no result was recorded")
             )
-        return Recorded(result, is_returned=False)
+        # A connector writes as soon as it may, so even the first call can find its result there.
+        was_held = any(reason.outcome == "hold" for reason in intent.reasons)
+        is_replay = api.was_returned.get(intent.id, not was_held)
+        _remember(api, intent, was_returned=True)
+        return Recorded(result, is_returned=False, intent=intent, is_replay=is_replay)
 
     async def _wait_while(self, api: Api, intent: Intent, *phases: str) -> Intent:
         return await api.watcher.wait(intent, phases, self._left(), claims="held" in phases)

@@ -56,8 +56,14 @@ def check_context(context: object) -> None:
         raise Misconfigured('context must be a mapping, such as {"reason": "The customer asked"}')
 
 
+def names_in(source: object) -> list[str]:
+    """The parameters that are context, if the source is a list of their names."""
+    return list(source) if isinstance(source, list | tuple | set | frozenset) else []
+
+
 def check_source(source: object) -> None:
-    if not callable(source):
+    names = names_in(source)
+    if not callable(source) and not (names and all(isinstance(name, str) for name in names)):
         check_context(source)
 
 

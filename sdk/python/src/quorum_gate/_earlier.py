@@ -1,24 +1,33 @@
 """The forms in which a call may have been submitted before, though it looks different now.
 
-Invariant: a form differs from its call only in generated values. It is used only if an intent has
-exactly that form.
+Invariant: a form differs from its call only in generated values and in its owner. An approval for
+another owner is used only under a key that names exactly one call.
 """
 
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass
 from typing import Any
 
 from ._api import Api
 from ._json import same
-from ._origin import seal
+from ._origin import MEMBER, seal
 from ._values.fields import with_values_of
 from .call import Call
 from .models import Intent
 
-ALL_PHASES = ("held", "allowed", "claimed", "in_doubt", None)
-"""None stands for the newest intents in any phase."""
+# None stands for the newest intents in any phase.
+_ALL_PHASES = ("held", "allowed", "claimed", "in_doubt", None)
+
+
+@dataclass(frozen=True)
+class Form:
+    """The parts of a request that can differ between two submits of one call."""
+
+    payload: Any
+    owner: str | None
+    """The digest of `Origin.owner`. Earlier versions of the SDK sent none."""
 
 
 def origin_digest(secret: str, call: Call) -> str | None:
@@ -28,33 +37,52 @@ def origin_digest(secret: str, call: Call) -> str | None:
     return seal(secret, *parts) if any(parts) else None
 
 
-async def open_form(api: Api, call: Call) -> Call:
-    """The form of the open call that a model is repeating, else the call itself."""
-    if not call.join or not call.origin.generated:
-        return call
-    if call.hold == "tell" or call.origin.is_told:
+async def first_form(api: Api, call: Call) -> Form:
+    """The form of the open call that a model is repeating, else the call's own."""
+    own, origin = _own_form(api, call), call.origin
+    if not call.join or not (origin.generated or origin.owner):
+        return own
+    if call.hold == "tell" or origin.is_told:
         phases = ["held", "allowed", "in_doubt"]
     else:
-        phases = ["in_doubt"] if call.origin.is_tool_call else []
-    async for intent, form in earlier_forms(api, call, phases):
+        phases = ["in_doubt"] if origin.is_tool_call else []
+    async for intent, form in _matches(api, call, phases):
         # What policy allowed at once is about to be written by its own caller.
-        if intent.phase != "allowed" or any(r.outcome == "hold" for r in intent.reasons):
+        was_held = any(reason.outcome == "hold" for reason in intent.reasons)
+        if intent.phase == "in_doubt" or (was_held and form.owner in (own.owner, None)):
             return form
-    return call
+    return own
 
 
-async def earlier_forms(
+async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
+    """What to try if the call's key is taken. The gate accepts only the form that the key has."""
+    own, origin = _own_form(api, call), call.origin
+    if own.owner is not None:
+        yield Form(own.payload, None)
+    may_change_owner = origin.is_tool_call and origin.has_unique_key
+    if origin.generated or may_change_owner:
+        async for _, form in _matches(api, call, _ALL_PHASES):
+            if may_change_owner or form.owner in (own.owner, None):
+                yield form
+
+
+def _own_form(api: Api, call: Call) -> Form:
+    owner = call.origin.owner
+    return Form(call.arguments, seal(api.transport.settings.api_key, owner) if owner else None)
+
+
+async def _matches(
     api: Api, call: Call, phases: Sequence[str | None]
-) -> AsyncIterator[tuple[Intent, Call]]:
-    """The intents in these phases that are this call in some form, each with that form."""
+) -> AsyncIterator[tuple[Intent, Form]]:
     digest = origin_digest(api.transport.settings.api_key, call)
     for phase in phases:
         async for row in api.twins.marked(call.resource, call.action, "origin", digest, phase):
             intent = await api.intent(row.id)
             submitted = await _submitted_payload(api, intent)
-            arguments = with_values_of(submitted, call.arguments, call.origin.generated)
-            if intent.raw.get("trigger") == call.trigger and same(arguments, submitted):
-                yield intent, replace(call, arguments=arguments)
+            payload = with_values_of(submitted, call.arguments, call.origin.generated)
+            if intent.raw.get("trigger") == call.trigger and same(payload, submitted):
+                digests = (intent.raw.get("metadata") or {}).get(MEMBER) or {}
+                yield intent, Form(payload, digests.get("owner"))
 
 
 async def _submitted_payload(api: Api, intent: Intent) -> Any:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal
 
 from . import _io
@@ -33,6 +33,10 @@ class Report:
     @property
     def is_retryable(self) -> bool:
         return self.result.get(RETRYABLE) is True
+
+    def as_final(self) -> Report:
+        """For a worker: the agent that waits for it has to get the failure, not submit again."""
+        return replace(self, result={n: v for n, v in self.result.items() if n != RETRYABLE})
 
     @staticmethod
     def of_value(value: object, keep: bool, failures: Failures) -> Report:

@@ -39,6 +39,10 @@ class Origin:
     """What may also differ in a retry, such as a connection. It does not get past a doubt."""
     is_tool_call: bool = False
     """An adapter made the key, and a model's repeat has another."""
+    owner: tuple[Any, ...] = ()
+    """For whom and where a tool writes, as far as an adapter can infer it."""
+    has_unique_key: bool = True
+    """False if the adapter's key may also be that of another owner's call."""
     is_told: bool = False
     """The adapter tells the model that the call is held, and the model repeats it."""
     generated: tuple[tuple[str | int, ...], ...] = ()

@@ -20,6 +20,7 @@ from ._lease import Lease, Report, log
 from .call import Call, Options, Permit, current_scope, scope
 from .errors import GateError, InDoubt, NotDone
 from .models import Simulation
+from .outcomes import Outcome, record, with_note
 
 # How long an interrupted or cancelled caller stays for its report.
 _FAREWELL_SECONDS = 2.0
@@ -120,13 +121,33 @@ class _Run:
         self._has_returned = False
         self._permit: Permit | None = None
         self._report: Report | None = None
+        self._revised: Any = None
         self._value: Any = None
         self._error: Exception | None = None
 
     def without_write(self, begun: Recorded | Simulation) -> Any:
         if isinstance(begun, Simulation):
             return begun.for_model if self._call.hold == "tell" else begun
-        return self._write.convert(begun.value) if begun.is_returned else begun.value
+        if begun.is_replay:
+            log.info("%s was carried out earlier; the call returns its result", begun.intent.id)
+        if begun.intent.revision > 1:
+            self._note_revision(begun.intent.raw.get("payload"))
+        outcome = self._record(succeeded=True, is_replay=begun.is_replay)
+        value = self._write.convert(begun.value) if begun.is_returned else begun.value
+        return self._told(value, outcome)
+
+    def _note_revision(self, payload: Any) -> None:
+        self._revised = None if same(payload, self.attempt.submitted) else encode(payload)
+
+    def _record(self, succeeded: bool, is_replay: bool = False) -> Outcome:
+        attempt = self.attempt
+        assert attempt.intent is not None, "a write has an intent"
+        outcome = Outcome(attempt.intent.id, succeeded, is_replay, attempt.submitted, self._revised)
+        record(outcome)
+        return outcome
+
+    def _told(self, value: Any, outcome: Outcome) -> Any:
+        return with_note(value, outcome.for_model) if self._call.hold == "tell" else value
 
     def approved(self, lease: Lease) -> dict[str, Any]:
         if lease.order.lost.is_set():
@@ -141,7 +162,8 @@ class _Run:
         gate = self._write.permit_for
         self._permit = None if gate is None else Permit(gate, self._call, encode(approved))
         self._is_started = True
-        is_revised = not same(approved, self.attempt.submitted)
+        self._note_revision(approved)
+        is_revised = self._revised is not None
         running = current_scope().running | {self._call.resource}
         return scope(Options(running=running, permit=self._permit, is_revised=is_revised))
 
@@ -165,8 +187,9 @@ class _Run:
 
     def result(self) -> Any:
         error, intent = self._error, self.attempt.intent
+        outcome = self._record(succeeded=self.final_report().status == "succeeded")
         if error is None:
-            return self._value
+            return self._told(self._value, outcome)
         assert intent is not None, "a write has an intent"
         if self.final_report().is_retryable:
             raise error

@@ -87,8 +87,8 @@ class Worker:
 
     def _returned(self, value: object) -> Report:
         refuse_lazy(value)
-        return Report.of_value(value, keep=True, failures=self.failures)
+        return Report.of_value(value, keep=True, failures=self.failures).as_final()
 
     def _raised(self, lease: Lease, error: BaseException) -> Report:
         log.error("%s failed", lease.order.intent_id, exc_info=error)
-        return Report.of_error(error, self.failures)
+        return Report.of_error(error, self.failures).as_final()

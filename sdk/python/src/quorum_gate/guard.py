@@ -13,9 +13,9 @@ from . import _run
 from ._api import Api
 from ._context import Context, ContextSource, read_context
 from ._failures import Failures
-from ._hidden import Hidden
 from ._json import encode, same
 from ._origin import Origin, name_of
+from ._values.hidden import Hidden
 from ._values.parameters import Parameters, Snapshot
 from ._values.restore import Mismatch
 from .call import Call, Options, Permit, current_scope, scope
@@ -47,6 +47,7 @@ class Guard:
         gate: the client that it asks.
         template: its resource, trigger and options, as a call without arguments.
         has_key: whether it names its calls itself.
+        context_names: the parameters that it sends as context.
     """
 
     def __init__(
@@ -79,9 +80,9 @@ class Guard:
         self._key = key
         self._payload = payload
         self._context = context if isinstance(context, Mapping) or callable(context) else None
-        self._context_names = _names(context, function) if self._context is None else []
+        self.context_names = _names(context, function) if self._context is None else []
         excluded = [exclude] if isinstance(exclude, str) else exclude
-        self._parameters = Parameters(function, [*excluded, *self._context_names])
+        self._parameters = Parameters(function, [*excluded, *self.context_names])
         self._hidden = Hidden(function, self._parameters)
 
     def call(self, /, *args: Any, **kwargs: Any) -> Call:
@@ -161,9 +162,9 @@ class Guard:
         call = options.apply(replace(call, context=self._own_context(named, args, kwargs)))
         if self._scope is not None:
             text = _filled("scope", self._scope, named, args, kwargs)
-            return replace(call, scope=text, origin=origin)
+            return replace(call, scope=text, origin=replace(origin, owner=()))
         hidden = named if self._payload else self._parameters.hidden(named)
-        hidden = {name: value for name, value in hidden.items() if name not in self._context_names}
+        hidden = {name: value for name, value in hidden.items() if name not in self.context_names}
         if origin.is_tool_call:
             found = self._hidden.of_tool_call(hidden)
         else:
@@ -175,7 +176,7 @@ class Guard:
     ) -> Context | None:
         if self._context is not None:
             return read_context(self._context, *args, **kwargs)
-        return {name: named[name] for name in self._context_names if named[name] is not None}
+        return {name: named[name] for name in self.context_names if named[name] is not None}
 
     def _prepare(
         self, args: tuple[Any, ...], kwargs: dict[str, Any]

@@ -1,7 +1,9 @@
 """What must hold in every framework. A test class names its `driver`, and inherits the tests."""
 
+import importlib
 import json
 import signal
+import sys
 import threading
 from concurrent.futures import Future
 
@@ -18,12 +20,14 @@ from adapter_support import (
     die_after_write,
     http_server,
     in_process,
+    is_replay,
     run_example,
     shop_tools,
     short_lease,
 )
 
 from quorum_gate import NotDone, Unavailable, call_context
+from quorum_gate.adapters import Target
 from quorum_gate.testing import DevGate
 
 
@@ -80,7 +84,8 @@ class Scenarios:
 
     def test_what_a_reviewer_revised_is_written(self, crm):
         revise = revise_to(crm, contacts(4) | {"notify": False})
-        assert decided(crm, crm.agent(self.driver), contacts(3), revise) == "written"
+        told = decided(crm, crm.agent(self.driver), contacts(3), revise)
+        assert told.startswith("written")
         assert crm.writes == [contacts(4) | {"quiet": 1}]
 
     @pytest.mark.parametrize(
@@ -101,7 +106,7 @@ class Scenarios:
                 "PUT", f"/v1/destinations/{crm.resource}", yaml=json.dumps(document)
             )
             told = decided(crm, crm.agent(self.driver), contacts(3), crm.dev.reviewer.approve)
-        assert "ticket" in told
+        assert "ticket" in told and "not run again" not in told
         assert [json.loads(body) for body in bodies] == [contacts(3) | {"notify": True}]
         assert crm.writes == []
 
@@ -211,9 +216,9 @@ class AdapterScenarios(Scenarios):
         function = guard(crm.function(self.driver.is_async))
         agent = self.driver(gate, function, crm.resource if named else None, crm.folder)
         revise = revise_to(crm, contacts(4) | {"notify": True})
-        assert decided(crm, agent, contacts(3), revise) == "written"
+        assert "records has 4 items instead of 3" in decided(crm, agent, contacts(3), revise)
         # The guard's own key holds across conversations.
-        assert agent.call(contacts(3)) == "written"
+        assert is_replay(agent.call(contacts(3)))
         assert crm.writes == [contacts(4)]
         assert [intent.raw["trigger"] for intent in crm.intents()] == ["update"]
 
@@ -252,6 +257,58 @@ class AdapterScenarios(Scenarios):
         self.driver(gate, function, target, crm.folder, **options).call(contacts(1))
         assert [intent.raw["effect"] for intent in crm.intents()] == ["none"]
 
+    def test_the_model_is_told_of_a_revision(self, crm):
+        revise = revise_to(crm, contacts(3) | {"notify": False})
+        told = decided(crm, crm.agent(self.driver), contacts(3), revise)
+        assert told.startswith("written") and "notify is false instead of true" in told
+
+    def test_a_reworded_label_is_the_same_call(self, crm):
+        def update_contacts(records: list[dict], description: str) -> str:
+            """Updates contacts."""
+            return crm.write(description=description)
+
+        function = as_async(update_contacts) if self.driver.is_async else update_contacts
+        target = Target(crm.resource, context=["description"])
+        agent = self.driver(crm.dev.agent, function, target, crm.folder, hold="tell")
+        agent.conversation = "one"
+        agent.call(contacts(3) | {"description": "Fix the list"})
+        approved = crm.dev.reviewer.approve(crm.intents()[0].id)
+        assert approved.payload == contacts(3)
+        assert approved.raw["context"] == {"description": "Fix the list"}
+        assert agent.call(contacts(3) | {"description": "Correct it"}) == "written"
+        assert crm.writes == [{"description": "Correct it"}]
+
+    def told_agent(self, crm, project, gate=None):
+        def update_contacts(records: list[dict]) -> str:
+            """Updates contacts."""
+            return crm.write(project=project)
+
+        function = as_async(update_contacts) if self.driver.is_async else update_contacts
+        agent = self.driver(gate or crm.dev.agent, function, crm.resource, crm.folder, hold="tell")
+        agent.conversation = "one"
+        return agent
+
+    def test_an_approval_for_one_project_is_not_used_in_another(self, crm):
+        self.told_agent(crm, "staging").call(contacts(3))
+        crm.dev.reviewer.approve(crm.intents()[0].id)
+        assert "Nothing was written" in self.told_agent(crm, "production").call(contacts(3))
+        assert self.told_agent(crm, "staging").call(contacts(3)) == "written"
+        assert crm.writes == [{"project": "staging"}]
+
+    def test_a_call_that_the_released_sdk_began_is_continued(self, crm, released, monkeypatch):
+        tests = sys.modules[self.driver.__module__]
+        adapter = importlib.import_module(
+            f"released_sdk.adapters.{tests.__name__.removeprefix('test_')}"
+        )
+        with monkeypatch.context() as patch:
+            for name in set(adapter.__all__) & set(vars(tests)):
+                patch.setattr(tests, name, getattr(adapter, name))
+            gate = released.Gate(crm.dev.endpoints, crm.dev.keys["agent"])
+            self.told_agent(crm, "staging", gate).call(contacts(3))
+        crm.dev.reviewer.approve(crm.intents()[0].id)
+        assert self.told_agent(crm, "staging").call(contacts(3)) == "written"
+        assert len(crm.intents()) == 1
+
     def test_invalid_arguments_make_no_intent(self, crm):
         assert "records" in crm.agent(self.driver).call({"records": 7})
         assert (crm.writes, crm.intents()) == ([], [])
@@ -286,7 +343,8 @@ class SuspendScenarios(AdapterScenarios):
         agent = crm.agent(self.driver)
         paused = agent.call(contacts(3))
         crm.dev.reviewer.approve(*paused.intent_ids)
-        assert [agent.resume(paused), agent.resume(paused)] == ["written"] * 2
+        assert agent.resume(paused) == "written"
+        assert is_replay(agent.resume(paused)) is not agent.has_checkpoints
         assert crm.writes == [contacts(3)]
         assert len(crm.intents()) == 1
 

@@ -43,6 +43,8 @@ class Driver:
     passes_context_variables = True
     raises_tool_errors = False
     """Whether the framework lets an exception of a tool end the run."""
+    has_checkpoints = False
+    """Whether the framework itself knows that a resumed run has ended."""
     conversation = None
     """If set, calls continue the conversation of this name."""
 
@@ -57,6 +59,10 @@ class Driver:
 
 def contacts(count):
     return {"records": [{"id": f"c{number}"} for number in range(count)]}
+
+
+def is_replay(told):
+    return told.startswith("written") and "was not run again" in told
 
 
 def as_async(function):

@@ -4,10 +4,11 @@ import uuid
 
 import pytest
 from adapter_scenarios import AdapterScenarios, ProcessScenarios
-from adapter_support import Driver, contacts
+from adapter_support import Driver, contacts, is_replay
 from crewai import Agent, BaseLLM, Crew, Task
 from crewai.tools import BaseTool, tool
 from crewai.tools.tool_failure import ToolFailure
+from pydantic import BaseModel, Field
 
 from quorum_gate.adapters.crewai import guard_tool
 
@@ -35,7 +36,7 @@ class Model(BaseLLM):
             for m in messages
             if m["role"] == "assistant" and "Observation:" in (m["content"] or "")
         ]
-        self.told = texts[-1].split("\n\n")[0].strip() if texts else ""
+        self.told = texts[-1].split("\n\n\n")[0].strip() if texts else ""
         if not self.script:
             return "Thought: done\nFinal Answer: done"
         name, arguments = self.script.pop(0)
@@ -99,15 +100,50 @@ def test_without_the_gate_a_tool_that_raises_writes_six_times(crm):
     assert len(crm.writes) == 6
 
 
-@pytest.mark.parametrize("is_native", [True, False])
 @pytest.mark.parametrize("told", ["written", "In doubt"])
-def test_equal_calls_in_one_task_are_one_write(crm, is_native, told):
+def test_equal_calls_in_one_task_are_one_write(crm, told):
     if told != "written":
         crm.fail_after_write(ConnectionError("reset"))
-    crew, model = crew_of(gated(crm), [contacts(1), contacts(2), contacts(1)], is_native)
+    crew, model = crew_of(gated(crm), [contacts(2), contacts(1), contacts(1)])
     crew.kickoff()
-    assert told in model.told
-    assert crm.writes == [contacts(1), contacts(2)]
+    assert is_replay(model.told) if told == "written" else told in model.told
+    assert crm.writes == [contacts(2), contacts(1)]
+
+
+@pytest.mark.parametrize("is_native", [True, False])
+def test_on_off_on_is_three_writes_also_if_the_task_is_retried(crm, is_native):
+    calls, verdicts = [contacts(1), contacts(2), contacts(1)], [False, True]
+    crew, model = crew_of(gated(crm), calls, is_native)
+
+    def guardrail(output):
+        assert crm.writes == calls
+        model.script.extend(("update_contacts", arguments) for arguments in calls)
+        return verdicts.pop(0), "Do it again."
+
+    task = Task(
+        description="Write.", expected_output="A word.", agent=crew.agents[0], guardrail=guardrail
+    )
+    Crew(agents=crew.agents, tasks=[task], tracing=False).kickoff()
+    assert verdicts == [] and is_replay(model.told)
+
+
+class Ticket(BaseModel):
+    id: str = Field(default_factory=lambda: uuid.uuid4().hex)
+
+
+@pytest.mark.parametrize("is_native", [True, False])
+def test_a_told_call_keeps_the_generated_default_that_was_approved(crm, is_native):
+    @tool
+    def open_ticket(records: list[dict], ticket: Ticket) -> str:
+        """Opens a ticket."""
+        return crm.write(**ticket)
+
+    guarded = guard_tool(crm.dev.agent, open_ticket, crm.resource, hold="tell", run_id="job")
+    crew_of(guarded, [contacts(3) | {"ticket": {}}], is_native)[0].kickoff()
+    approved = crm.dev.reviewer.approve(crm.intents()[0].id)
+    crew_of(guarded, [contacts(3) | {"ticket": {}}] * 2, is_native)[0].kickoff()
+    assert crm.writes == [approved.payload["ticket"]]
+    assert len(crm.intents()) == 1
 
 
 @pytest.mark.parametrize(("run_id", "writes"), [(None, 2), ("ticket-7", 1)])
@@ -116,7 +152,7 @@ def test_another_kickoff_is_another_run_unless_it_is_named(crm, run_id, writes):
     for _ in range(2):
         model.script.append(("update_contacts", contacts(1)))
         crew.kickoff()
-        assert model.told == "written"
+        assert model.told.startswith("written")
     assert len(crm.writes) == writes
 
 

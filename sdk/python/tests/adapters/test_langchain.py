@@ -10,7 +10,16 @@ from typing import Annotated, TypedDict
 
 import pytest
 from adapter_scenarios import ProcessScenarios, SuspendScenarios, revise_to
-from adapter_support import DEADLINE_SECONDS, Crm, Driver, Paused, contacts, die, in_process
+from adapter_support import (
+    DEADLINE_SECONDS,
+    Crm,
+    Driver,
+    Paused,
+    contacts,
+    die,
+    in_process,
+    is_replay,
+)
 from langchain.agents import create_agent
 from langchain.agents.middleware import ToolRetryMiddleware, wrap_tool_call
 from langchain.tools import InjectedState, ToolRuntime
@@ -92,6 +101,7 @@ def simple(crm, function=None, build=agent_of, **options):
 class Sync(Driver):
     suspends = True
     raises_tool_errors = True
+    has_checkpoints = True
     build = staticmethod(agent_of)
 
     def call(self, arguments):
@@ -189,7 +199,8 @@ def replay_two_calls(folder):
         agent = agent_of(
             [tool(crm.function())], GateMiddleware(Gate(), {NAME: crm.resource}), saver
         )
-        assert told(agent.invoke(None, before_tools(agent, thread("t")))) == ["written"] * 2
+        replayed = told(agent.invoke(None, before_tools(agent, thread("t"))))
+        assert list(map(is_replay, replayed)) == [True] * 2
 
 
 def before_tools(agent, config):
@@ -205,7 +216,7 @@ def test_parallel_calls_are_decided_one_by_one(crm, build):
     assert intent_ids(agent.invoke(None, config)) == [by_count[4]]
     crm.dev.reviewer.approve(by_count[4])
     first, second, third = told(agent.invoke(None, config))
-    assert (first, second[:8], third) == ("written", "Rejected", "written")
+    assert (first[:7], second[:8], third) == ("written", "Rejected", "written")
     assert crm.writes == [contacts(1), contacts(4)]
 
 
@@ -243,7 +254,7 @@ def test_a_call_id_that_is_reused_in_a_later_turn_is_another_call(crm):
 def test_a_replayed_checkpoint_gets_the_recorded_result(crm):
     agent, config = simple(crm), thread()
     agent.invoke(ask(contacts(1)), config)
-    assert told(agent.invoke(None, before_tools(agent, config))) == ["written"]
+    assert is_replay(*told(agent.invoke(None, before_tools(agent, config))))
     assert len(crm.writes) == 1
 
 

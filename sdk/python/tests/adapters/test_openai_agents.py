@@ -4,7 +4,7 @@ import uuid
 
 import pytest
 from adapter_scenarios import ProcessScenarios, SuspendScenarios
-from adapter_support import Driver, Paused, contacts
+from adapter_support import Driver, Paused, contacts, is_replay
 from agents import Agent, FunctionTool, RunContextWrapper, Runner, RunState, function_tool
 from agents.testing import ModelStep, ScriptedModel, assistant_message, function_call
 from pydantic import BaseModel
@@ -120,18 +120,39 @@ def test_the_context_stays_out_of_the_payload_of_a_strict_tool(crm, is_guarded):
     assert crm.writes == [{"id": "c0", "context": ["run"]}]
 
 
-def test_without_a_run_id_a_reused_call_id_never_writes_twice(crm):
-    tool = function_tool(crm.function(), strict_mode=False)
-    for count in (1, 1, 2):
-        assert asyncio.run(start(gated(crm, tool), contacts(count))).final_output == "written"
-    assert crm.writes == [contacts(1), contacts(2)]
+@pytest.mark.parametrize("count", [1, 3], ids=["allowed", "held"])
+def test_without_a_run_id_a_reused_call_id_does_not_serve_another_customer(crm, count):
+    def run(user):
+        agent = gated(crm, function_tool(crm.function(), strict_mode=False))
+        return Runner.run_sync(agent, json.dumps([contacts(count)]), context={"user": user})
+
+    first = run("ann")
+    with pytest.raises(Exception, match="run_id"):
+        run("bob")
+    assert first.interruptions or is_replay(run("ann").final_output)
+    assert len(crm.intents()) == 1
+
+
+def test_without_a_run_id_a_call_is_resumed_although_its_context_changed(crm):
+    async def run():
+        agent = gated(crm, function_tool(crm.function(), strict_mode=False))
+        saved = (await start(agent, contacts(3), contacts(4))).to_state().to_string()
+        for intent in crm.intents():
+            crm.dev.reviewer.approve(intent.id)
+            state = await RunState.from_string(agent, saved, context_override={"run": intent.id})
+            result = await Runner.run(agent, await wake(state))
+            saved = result.to_state().to_string()
+
+    asyncio.run(run())
+    assert [intent.phase for intent in crm.intents()] == ["succeeded"] * 2
 
 
 def test_a_run_id_may_be_a_text_and_tell_needs_one(crm):
     tool = function_tool(crm.function(), strict_mode=False)
     for run_id in ("job-1", "job-2", "job-1"):
         result = asyncio.run(start(gated(crm, tool, run_id=run_id), contacts(1)))
-        assert result.final_output == "written"
+        assert result.final_output.startswith("written")
+    assert is_replay(result.final_output)
     assert len(crm.writes) == 2
     for options in ({"hold": "tell"}, {"run_id": 7}):
         with pytest.raises(Misconfigured, match="run_id"):

@@ -168,7 +168,7 @@ def test_a_revision_is_validated_and_the_context_stays_out_of_it(crm):
     result = agent.run_sync(ask(asked))
     assert crm.dev.reviewer.intent(*intent_ids(result)).payload == {"renewal": asked}
     revise_to(crm, {"renewal": asked | {"until": "2028-01-01"}})(*intent_ids(result))
-    assert wake(agent, result).output == "written"
+    assert 'renewal.until is "2028-01-01"' in wake(agent, result).output
     assert crm.writes == [{"year": 2028, "call": "call_0"}]
 
 
@@ -204,6 +204,31 @@ def test_generated_defaults_keep_their_approved_values_on_a_resume(crm, is_guard
     assert wake(agent, result).output == "written"
     ids = [shown["ticket"]["id"], shown["stamp"]["id"], shown["ref"]]
     assert crm.writes == [{"ids": ids, "set": []}]
+
+
+def test_an_approval_for_one_user_is_not_used_for_another(crm):
+    agent = gated(crm)
+    first = agent.run_sync(ask(contacts(3)), user_id="ann", conversation_id="one")
+    crm.dev.reviewer.approve(*intent_ids(first))
+    agent.run_sync(ask(contacts(3)), user_id="bob", conversation_id="one")
+    assert crm.writes == []
+    assert wake(agent, first).output == "written"
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_delegate_cannot_run_a_shared_tool_without_the_gate(crm, is_async):
+    shared = Tool(crm.function(is_async))
+    helper = Agent(FunctionModel(respond), tools=[shared])
+
+    async def delegate() -> str:
+        return (await helper.run(ask(contacts(3)))).output
+
+    capability = GateCapability(crm.dev.agent, {shared.name: crm.resource})
+    agent = Agent(FunctionModel(respond), tools=[delegate, shared], capabilities=[capability])
+    with pytest.raises(Misconfigured, match="subagent"):
+        agent.run_sync(ask({}))
+    assert crm.writes == []
+    assert agent_of(shared, capability).run_sync(ask(contacts(1))).output == "written"
 
 
 def test_a_misspelled_name_stops_the_run(crm):

@@ -8,11 +8,15 @@ from typing import Any
 
 def is_array_type(kind: object) -> bool:
     """Whether it is a type of NumPy or pandas that has no counterpart in Python."""
-    return isinstance(kind, type) and issubclass(kind, _scalar_types() + _container_types())
+    try:
+        return isinstance(kind, type) and issubclass(kind, _scalar_types() + _container_types())
+    except AttributeError:
+        # Another thread is still importing the library.
+        return False
 
 
 def is_container(value: object) -> bool:
-    return isinstance(value, _container_types())
+    return is_array_type(type(value)) and isinstance(value, _container_types())
 
 
 def to_plain(value: Any) -> Any:

@@ -42,13 +42,13 @@ def generated_paths(value: Any, sent: Any = None, path: Path = ()) -> Iterator[P
 
     A dataclass does not record which fields were set. `sent`, the JSON that it was made from, does.
     """
-    generated = _generated_names(value, sent)
+    generated, sent_members = _generated_names(value, sent), _members(sent)
     for name, member in _members(value).items():
         if name in generated:
             if may_vary(member):
                 yield (*path, name)
         elif not isinstance(member, str | int | float | None):
-            yield from generated_paths(member, _members(sent).get(name), (*path, name))
+            yield from generated_paths(member, sent_members.get(name), (*path, name))
 
 
 def may_vary(default: object) -> bool:
@@ -68,6 +68,17 @@ def with_values_of(earlier: Any, payload: Any, paths: Collection[Path]) -> Any:
         except (LookupError, TypeError):
             continue
     return merged
+
+
+def without(payload: Any, paths: Collection[Path], path: Path = ()) -> Any:
+    """A copy of the payload that has null in these places."""
+    if path in paths:
+        return None
+    if isinstance(payload, dict):
+        return {name: without(item, paths, (*path, name)) for name, item in payload.items()}
+    if isinstance(payload, list):
+        return [without(item, paths, (*path, index)) for index, item in enumerate(payload)]
+    return payload
 
 
 def _generated_names(value: Any, sent: Any) -> set[str]:

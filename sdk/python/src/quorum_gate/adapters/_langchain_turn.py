@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
+import copy
 import threading
 import weakref
 from collections import deque
@@ -69,7 +70,8 @@ class Turn:
             try:
                 yield not self._has_ungated
             except Exception as error:
-                self._stop = self._stop or error
+                # A copy, because the traceback would keep the graph's state in memory.
+                self._stop = self._stop or copy.copy(error)
                 raise
 
     def admit_ungated(self) -> None:
@@ -93,7 +95,7 @@ class Turn:
     def _admit(self) -> None:
         with self._lock:
             if self._stop is not None:
-                raise self._stop
+                raise copy.copy(self._stop)
             self._has_ungated = True
 
     def _finish(self, future: Future[None] | None) -> None:

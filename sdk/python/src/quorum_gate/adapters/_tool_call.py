@@ -4,27 +4,32 @@ from __future__ import annotations
 
 import hashlib
 import logging
-from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
-from contextlib import AbstractContextManager
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import KW_ONLY, dataclass, field, replace
 from functools import partial
 from typing import Any, Literal
 
-from .._context import Context, ContextSource, check_source, merge, read_context
+from .._context import Context, ContextSource, check_source, merge, names_in, read_context
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode, same
 from .._origin import Origin
+from .._values.fields import Path
 from ..call import Call, Options, current_scope, scope
 from ..client import BaseGate
 from ..errors import AlreadyDone, GateError, Held, InDoubt, Misconfigured, Refused, Unavailable
 from ..guard import Guard, guard_of
 from ..models import Intent
+from ..outcomes import Outcome, record_outcomes
 from ._schema import Schema
 
 log = logging.getLogger("quorum_gate")
 
 ToolHold = Literal["suspend", "wait", "tell"]
 """What a held call does: pause the run as the framework does, block, or return text."""
+
+ToolContextSource = ContextSource | Collection[str]
+"""Context, a function of the tool's arguments by name, or the names of arguments."""
 
 # Refusals that the arguments can cause. Others, such as a wrong API key, are not for a model.
 _ABOUT_THE_CALL = (400, 409, 413, 422)
@@ -34,7 +39,8 @@ _ABOUT_THE_CALL = (400, 409, 413, 422)
 class Target:
     """A resource with options, where its name alone will not do. `Call` explains them.
 
-    `context` may also be a function, which gets the tool's arguments by name.
+    `context` may also be a function, which gets the tool's arguments by name, or a list of
+    the arguments that are labels. Those are sent as context instead of in the payload.
     """
 
     resource: str
@@ -47,7 +53,7 @@ class Target:
     lease: float = 30
     join: bool = True
     keep_result: bool = True
-    context: ContextSource | None = None
+    context: ToolContextSource | None = None
     not_done: ErrorTypes = ()
     atomic: bool | None = None
     not_done_if: ResultTest | None = None
@@ -68,7 +74,7 @@ class Route:
     template: Call
     guard: Guard | None = None
     """Set if the tool's guard asks the gate, with all its options, in place of the adapter."""
-    contexts: tuple[ContextSource | None, ...] = ()
+    contexts: tuple[ToolContextSource | None, ...] = ()
     """The adapter's, then the target's."""
     failures: Failures = field(default_factory=Failures)
     """What the adapter declares."""
@@ -78,7 +84,7 @@ class Route:
         gate: BaseGate,
         target: str | Target | None,
         function: object,
-        context: ContextSource | None,
+        context: ToolContextSource | None,
         failures: Failures,
     ) -> Route | None:
         """None for a tool that has neither a target nor a guard."""
@@ -93,6 +99,13 @@ class Route:
         return Route(gate, template_of(target), None, contexts, failures.raised_by(function))
 
     @property
+    def labels(self) -> set[str]:
+        """The arguments that are context, and so no part of a call's payload and identity."""
+        if self.guard is not None:
+            return set(self.guard.context_names)
+        return {name for source in self.contexts for name in names_in(source)}
+
+    @property
     def names_errors(self) -> bool:
         return bool(self.template.not_done or self.failures.errors or self.gate._failures.errors)
 
@@ -101,7 +114,7 @@ class ToolCall:
     """A call of a tool, named by `identity`: what tells it from others and survives a resume.
 
     It joins only calls of the tool `name` with an equal `origin`, which must survive a resume too.
-    `sent` is what the model sent, if the payload has been validated since.
+    `find_generated` is needed if the payload has been validated since the model sent it.
     """
 
     def __init__(
@@ -113,16 +126,18 @@ class ToolCall:
         hold: ToolHold,
         name: str,
         origin: Origin,
-        sent: Mapping[str, Any] | None = None,
+        find_generated: Callable[[Mapping[str, Any]], Iterable[Path]] | None = None,
     ) -> None:
         self._route = route
         self._schema = schema
         self._payload = payload
-        self._find_generated = partial(schema.generated, sent=payload if sent is None else sent)
+        self._find_generated = find_generated or partial(schema.generated, sent=payload)
+        self._labels = {name: payload[name] for name in route.labels if name in payload}
+        asked = {name: value for name, value in payload.items() if name not in self._labels}
         self._call = replace(
             route.template,
             # A guard makes its own payload, and may leave out what is not JSON.
-            arguments={} if route.guard else encode(payload, "arguments"),
+            arguments={} if route.guard else encode(asked, "arguments"),
             key=hashlib.sha256(canonical(encode(identity, "arguments")).encode()).hexdigest(),
             hold="wait" if hold == "wait" else "raise",
             action=name,
@@ -135,6 +150,16 @@ class ToolCall:
             ),
         )
         self._results: list[Any] = []
+        self._outcomes: list[Outcome] = []
+
+    @property
+    def has_succeeded(self) -> bool:
+        return bool(self._outcomes) and self._outcomes[-1].succeeded
+
+    @property
+    def note(self) -> str:
+        """What the model has to read after the result or the error, if anything."""
+        return self._outcomes[-1].for_model if self._outcomes else ""
 
     def run(
         self,
@@ -190,30 +215,38 @@ class ToolCall:
             call = self._route.guard.call(*args, **kwargs)
         return await self._route.gate.acheck(call)
 
-    def _options(self) -> AbstractContextManager[None]:
-        call = self._call
-        options = Options(
-            running=current_scope().running,
-            failures=self._route.failures,
-            find_generated=self._find_generated,
-        )
-        if self._route.guard is None:
-            return scope(options)
-        context = self._context()
-        return scope(
-            replace(options, key=call.key, hold=call.hold, origin=call.origin, context=context)
-        )
+    @contextmanager
+    def _options(self) -> Iterator[None]:
+        call, route, running = self._call, self._route, current_scope().running
+        options = Options(running=running, failures=route.failures)
+        if route.guard is not None:
+            options = replace(
+                options,
+                key=call.key,
+                hold=call.hold,
+                origin=call.origin,
+                context=self._context(),
+                find_generated=self._find_generated,
+            )
+        with scope(options), record_outcomes() as self._outcomes:
+            yield
 
     def _with_context(self) -> Call:
         return replace(self._call, context=self._context())
 
     def _context(self) -> Context | None:
         """Not read before the call is made: adapters validate the model's arguments first."""
-        return merge(*(read_context(source, **self._payload) for source in self._route.contexts))
+        return merge(*map(self._read_context, self._route.contexts))
+
+    def _read_context(self, source: ToolContextSource | None) -> Context | None:
+        if source is None or isinstance(source, Mapping) or callable(source):
+            return read_context(source, **self._payload)
+        return {name: self._payload[name] for name in source if name in self._payload}
 
     def _revision(self, approved: dict[str, Any]) -> dict[str, Any] | None:
         if same(approved, self._call.arguments):
             return None
+        approved = {**encode(self._labels), **approved}
         self._schema.check_revision(self._payload, approved)
         return approved
 
@@ -235,7 +268,7 @@ def check_options(
     hold: str,
     holds: Sequence[str] = ("suspend", "wait", "tell"),
     *,
-    context: ContextSource | None = None,
+    context: ToolContextSource | None = None,
 ) -> None:
     """Fails when the agent is built, rather than at its first write."""
     if hold not in holds:

@@ -13,8 +13,10 @@ import asyncio
 import contextvars
 import inspect
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from dataclasses import replace
 from typing import Any, Literal
 
 from crewai.context import get_current_task_id
@@ -23,14 +25,26 @@ from crewai.tools import BaseTool
 from crewai.tools.tool_failure import ToolFailure
 from pydantic import PrivateAttr, ValidationError
 
-from .._context import ContextSource
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
-from .._json import encode
-from .._origin import Origin
+from .._json import canonical, encode
+from .._origin import Origin, constant_of
+from .._values.fields import without
+from .._values.hidden import place_of
 from ..client import BaseGate
 from ..errors import GateError, Misconfigured
+from ..outcomes import with_note
+from ._crewai_calls import current_history, generated_in, noting_generated
 from ._schema import Schema, invalid
-from ._tool_call import Recorded, Route, Target, ToolCall, check_options, check_run_id, for_model
+from ._tool_call import (
+    Recorded,
+    Route,
+    Target,
+    ToolCall,
+    ToolContextSource,
+    check_options,
+    check_run_id,
+    for_model,
+)
 
 __all__ = ["guard_tool"]
 
@@ -42,7 +56,8 @@ def guard_tool(
     *,
     hold: Literal["wait", "tell"] = "wait",
     run_id: str | Callable[[], str] | None = None,
-    context: ContextSource | None = None,
+    scope: str | Callable[[], str] | None = None,
+    context: ToolContextSource | None = None,
     not_done: ErrorTypes = (),
     atomic: bool | None = None,
     not_done_if: ResultTest | None = None,
@@ -50,14 +65,16 @@ def guard_tool(
     """A tool with the same name and schema, that runs `tool` only as the gate allows.
 
     CrewAI gives tools no call ids. So equal calls within one task of one kickoff are one call: the
-    first writes, and the others get its outcome.
+    first writes, and the others get its outcome with a note. Only if the agent has made another
+    write since the first succeeded, an equal call is a new one.
 
     Args:
         target: the resource; not needed for a guarded function.
         hold: a held call blocks until people decide, or returns text for the model.
         run_id: names the job, such as a ticket, in place of kickoff and task. Equal calls are then
             one call also after a restart. `tell` needs it.
-        context: for rules and reviewers: a mapping, or a function of the tool's arguments by name.
+        scope: where the tool writes. Default: the constants in its fields and its closure.
+        context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
     check_options({}, hold, ("wait", "tell"), context=context)
@@ -73,13 +90,19 @@ def guard_tool(
     fields = {name: getattr(tool, name) for name in BaseTool.model_fields}
     # A cached answer would keep saying "held" after the approval.
     fields["cache_function"] = _never
+    fields["args_schema"] = noting_generated(tool.args_schema)
     guarded = GuardedTool(**fields)
+    guarded._scope, guarded._place = scope, _place(tool)
     guarded._tool, guarded._route, guarded._hold, guarded._run_id = tool, route, hold, run_id
     return guarded
 
 
 class ToolReportedError(ErrorResult):
     """The tool returned a `ToolFailure`, so it may have written."""
+
+
+class _NotedText(str):
+    """A result that is already formatted for the agent."""
 
 
 class GuardedTool(BaseTool):
@@ -89,16 +112,20 @@ class GuardedTool(BaseTool):
     _route: Route = PrivateAttr()
     _hold: Literal["wait", "tell"] = PrivateAttr()
     _run_id: str | Callable[[], str] | None = PrivateAttr()
+    _scope: str | Callable[[], str] | None = PrivateAttr()
+    _place: tuple[Any, ...] = PrivateAttr()
 
     def _run(self, /, *args: Any, **kwargs: Any) -> Any:
         def invoke(revised: dict[str, Any] | None) -> Any:
             result = self._tool._run(**self._arguments(kwargs, revised))
             return self._checked(_finish(result) if inspect.iscoroutine(result) else result)
 
+        call = None
         try:
-            return _value(self._call(args, kwargs).run(invoke))
+            with self._call(args, kwargs) as call:
+                return self._noted(call.run(invoke), call)
         except GateError as error:
-            return _failure(error)
+            return self._noted(_failure(error), call)
 
     async def _arun(self, /, *args: Any, **kwargs: Any) -> Any:
         async def invoke(revised: dict[str, Any] | None) -> Any:
@@ -110,17 +137,22 @@ class GuardedTool(BaseTool):
             result = await asyncio.to_thread(lambda: tool._run(**arguments))
             return self._checked(await result if inspect.isawaitable(result) else result)
 
+        call = None
         try:
-            return _value(await self._call(args, kwargs).arun(invoke))
+            with self._call(args, kwargs) as call:
+                return self._noted(await call.arun(invoke), call)
         except GateError as error:
-            return _failure(error)
+            return self._noted(_failure(error), call)
 
     def format_output_for_agent(self, raw_result: Any) -> str:
+        if isinstance(raw_result, _NotedText):
+            return str(raw_result)
         if isinstance(raw_result, ToolFailure):
             return super().format_output_for_agent(raw_result)
         return self._tool.format_output_for_agent(raw_result)
 
-    def _call(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> ToolCall:
+    @contextmanager
+    def _call(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Iterator[ToolCall]:
         if args:
             raise TypeError(f"pass the arguments of {self.name} by name")
         if self._run_id is not None:
@@ -132,8 +164,39 @@ class GuardedTool(BaseTool):
             origin = Origin(presumed=(run,))
         schema = Schema(self.args_schema.model_json_schema())
         payload = schema.of_validated(kwargs)
-        identity = ["crewai", run, self.name, payload]
-        return ToolCall(self._route, schema, payload, identity, self._hold, self.name, origin)
+        route, generated = self._route, generated_in(kwargs)
+        essential = {name: value for name, value in payload.items() if name not in route.labels}
+        # The keys of a guarded function's calls have always included its labels.
+        identity: list[object] = ["crewai", run, self.name, payload if route.guard else essential]
+        if self._scope is None:
+            origin = replace(origin, owner=self._place, has_unique_key=False)
+        else:
+            scope = str(self._scope() if callable(self._scope) else self._scope)
+            origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
+        history = current_history()
+        equal = canonical(
+            [
+                encode(run),
+                self.name,
+                origin.known,
+                without(encode(essential, "arguments"), generated),
+            ]
+        )
+        identity = history.identity(equal, identity)
+        call = ToolCall(
+            route, schema, payload, identity, self._hold, self.name, origin, lambda _: generated
+        )
+        yield call
+        if call.has_succeeded:
+            history.succeeded(equal)
+
+    def _noted(self, result: Any, call: ToolCall | None) -> Any:
+        value = result.value if isinstance(result, Recorded) else result
+        if call is None or not call.note:
+            return value
+        if isinstance(value, ToolFailure):
+            return value.model_copy(update={"message": with_note(value.message, call.note)})
+        return _NotedText(with_note(self._tool.format_output_for_agent(value), call.note))
 
     def _arguments(self, asked: dict[str, Any], revised: dict[str, Any] | None) -> dict[str, Any]:
         if revised is None:
@@ -155,8 +218,10 @@ def _finish(coroutine: Any) -> Any:
         return thread.submit(contextvars.copy_context().run, asyncio.run, coroutine).result()
 
 
-def _value(result: Any) -> Any:
-    return result.value if isinstance(result, Recorded) else result
+def _place(tool: BaseTool) -> tuple[Any, ...]:
+    own = sorted(type(tool).model_fields.keys() - BaseTool.model_fields.keys())
+    constants = filter(None, (constant_of(getattr(tool, name)) for name in own))
+    return (*constants, *place_of(getattr(tool, "func", None)))
 
 
 def _failure(error: GateError) -> ToolFailure:

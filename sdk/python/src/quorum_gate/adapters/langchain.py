@@ -17,7 +17,7 @@ import json
 import threading
 import uuid
 from collections.abc import Awaitable, Callable, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from typing import Any, NoReturn
 
 from langchain.agents.middleware import AgentMiddleware
@@ -28,13 +28,15 @@ from langgraph.prebuilt.tool_node import ToolCallRequest, ToolRuntime
 from langgraph.types import Command, interrupt
 from pydantic import BaseModel, ValidationError
 
-from .._context import ContextSource
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
 from .._origin import Origin, data_of
+from .._values.hidden import place_of
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured, NotDone
 from ..guard import guard_of
+from ._langchain_results import append_note, are_blocks, content_of, messages_in
+from ._langchain_subagents import watching_subagents
 from ._langchain_turn import Turn, turn_of
 from ._schema import Schema, invalid
 from ._tool_call import (
@@ -42,6 +44,7 @@ from ._tool_call import (
     Route,
     Target,
     ToolCall,
+    ToolContextSource,
     ToolHold,
     check_names,
     check_options,
@@ -71,13 +74,14 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
     A repeated call gets the recorded content, without artifacts or updates of the state.
 
     Args:
-        tools: tool names with their resources. Other tools run as before.
+        tools: tool names with their resources. Other tools run as before. A subagent that calls a
+            named tool without this middleware stops the run, unless the tool's function is guarded.
         hold: `suspend` needs a checkpointer; in a run without a `thread_id` it waits.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
         scope: reads from the runtime what decides where a write goes, besides thread and node.
             Default: the data in `context`, for tools that take the runtime. A resume with another
             scope raises `KeyReused`.
-        context: for rules and reviewers: a mapping, or a function of the tool's arguments by name.
+        context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
 
@@ -89,7 +93,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         hold: ToolHold = "suspend",
         allow_missing: bool = False,
         scope: _Scope | None = None,
-        context: ContextSource | None = None,
+        context: ToolContextSource | None = None,
         not_done: ErrorTypes = (),
         atomic: bool | None = None,
         not_done_if: ResultTest | None = None,
@@ -111,15 +115,16 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         route, turn = self._route(request), self._turn(request)
         if route is None:
             turn.admit_ungated()
-            return handler(request)
+            with self._watching(request, None):
+                return handler(request)
         run = _Run(request, self._hold, self._scope, turn)
 
         def invoke(revised: dict[str, Any] | None) -> _Result:
             return run.checked(handler(run.request_for(revised)))
 
-        with turn.gated_call(request.tool_call["id"]):
+        with turn.gated_call(request.tool_call["id"]), self._watching(request, route):
             try:
-                return run.message(run.call(route).run(invoke, _content))
+                return run.message(run.call(route).run(invoke, content_of))
             except GateError as error:
                 return run.refused(error)
             except Exception as error:
@@ -131,16 +136,17 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         route, turn = self._route(request), self._turn(request)
         if route is None:
             await turn.aadmit_ungated()
-            return await handler(request)
+            with self._watching(request, None):
+                return await handler(request)
         run = _Run(request, self._hold, self._scope, turn)
 
         async def invoke(revised: dict[str, Any] | None) -> _Result:
             return run.checked(await handler(run.request_for(revised)))
 
-        with turn.gated_call(request.tool_call["id"]):
+        with turn.gated_call(request.tool_call["id"]), self._watching(request, route):
             try:
                 with self._among_siblings(run.task_id):
-                    return run.message(await run.call(route).arun(invoke, _content))
+                    return run.message(await run.call(route).arun(invoke, content_of))
             except GateError as error:
                 # A ToolNode ends at its first exception, and would abandon other calls' writes.
                 if siblings := self._running.get(run.task_id):
@@ -155,6 +161,12 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             check_names(self._targets, {name, *(known.name for known in request.runtime.tools)})
         target, function = self._targets.get(name), _function(request.tool)
         return Route.find(self._gate, target, function, self._context, self._failures)
+
+    def _watching(
+        self, request: ToolCallRequest, route: Route | None
+    ) -> AbstractContextManager[None]:
+        passing = None if route is None else request.tool_call["name"]
+        return watching_subagents(self._targets.keys() - _guarded_names(request), passing)
 
     def _turn(self, request: ToolCallRequest) -> Turn:
         info = request.runtime.execution_info
@@ -200,6 +212,7 @@ class _Run:
         self._name, self._id = request.tool_call["name"], request.tool_call["id"]
         self._schema = Schema(_json_schema(request.tool))
         self._payload = self._schema.of_sent(request.tool_call["args"])
+        self._call: ToolCall | None = None
         self._once: _Once | None = None
         self._answer: _Result | None = None
         self._names_errors = False
@@ -224,16 +237,20 @@ class _Run:
         sent = self._request.tool_call["args"]
         identity = ["langchain", str(self._thread_id), turn, self._id, self._name, sent]
         origin = self._origin(turns)
-        return ToolCall(
+        self._call = ToolCall(
             route, self._schema, self._payload, identity, self._hold, self._name, origin
         )
+        return self._call
 
     def _origin(self, turns: list[AIMessage]) -> Origin:
         request = self._request
         scope = None if self._scope is None else str(self._scope(request.runtime))
         presumed = _context(request) if scope is None else ()
         if self._thread_id is not None:
-            return Origin((str(self._thread_id), self._nodes, scope), presumed)
+            owner = (
+                place_of(_function(request.tool) or _method(request.tool)) if scope is None else ()
+            )
+            return Origin((str(self._thread_id), self._nodes, scope), presumed, owner=owner)
         # Without a thread, only the history shows that a call is a repeat.
         asked = (m for m in turns if any(_are_equal(c, request.tool_call) for c in m.tool_calls))
         first = next((message.id for message in asked), None)
@@ -267,17 +284,24 @@ class _Run:
         """For an error that wrote nothing: the message that the node made of it, if it made one."""
         if self._answer is None or self._once is None or error is not self._once.error:
             raise error
-        return self._answer
+        return self._noted(self._answer)
 
     def message(self, result: _Result | Recorded) -> _Result:
         if not isinstance(result, Recorded):
-            return result
+            return self._noted(result)
         content = result.value
-        if not isinstance(content, str) and not _are_blocks(content):
+        if not isinstance(content, str) and not are_blocks(content):
             content = json.dumps(content, ensure_ascii=False)
-        return ToolMessage(content, name=self._name, tool_call_id=self._id)
+        return self._noted(ToolMessage(content, name=self._name, tool_call_id=self._id))
 
-    def refused(self, error: GateError) -> ToolMessage:
+    def _noted(self, result: _Result) -> _Result:
+        if self._call is not None and self._call.note:
+            for message in messages_in(result):
+                if message.tool_call_id == self._id:
+                    append_note(message, self._call.note)
+        return result
+
+    def refused(self, error: GateError) -> _Result:
         # Under the adapter's key only the context can differ, and a resume can put that right.
         stops = stops_the_run(error) or (isinstance(error, KeyReused) and not self._has_own_key)
         with self._turn.stopping() as may_interrupt:
@@ -285,7 +309,10 @@ class _Run:
                 raise error
             if isinstance(error, Held) and self._hold == "suspend" and may_interrupt:
                 _suspend({**describe(error), "tool": self._name, "tool_call_id": self._id})
-        return ToolMessage(for_model(error), name=self._name, tool_call_id=self._id, status="error")
+        text = for_model(error)
+        return self._noted(
+            ToolMessage(text, name=self._name, tool_call_id=self._id, status="error")
+        )
 
     def _validate(self, arguments: dict[str, Any]) -> None:
         """Before the tool starts, so that a mistake neither bothers a reviewer nor is a doubt."""
@@ -375,6 +402,11 @@ def _function(tool: BaseTool | None) -> object:
     return function if getattr(tool, "coroutine", None) in (None, function) else None
 
 
+def _method(tool: BaseTool | None) -> object:
+    """For a tool that is a class of its own."""
+    return None if tool is None or hasattr(tool, "func") else tool._run
+
+
 def _guarded_names(request: ToolCallRequest) -> set[str]:
     return {tool.name for tool in request.runtime.tools if guard_of(_function(tool))}
 
@@ -428,16 +460,3 @@ def _context(request: ToolCallRequest) -> tuple[Any, ...]:
     if not any(n == "runtime" or "Runtime" in str(f.annotation) for n, f in fields.items()):
         return ()
     return (data_of(context) or {n: data_of(v) for n, v in _channels(context).items()},)
-
-
-def _content(result: object) -> Any:
-    """What the model sees of a result."""
-    if isinstance(result, Command) and isinstance(result.update, dict):
-        result = result.update.get("messages")
-    if isinstance(result, list):
-        return next(filter(None, map(_content, result)), None)
-    return result.content if isinstance(result, ToolMessage) else None
-
-
-def _are_blocks(content: object) -> bool:
-    return isinstance(content, list) and all(isinstance(b, dict) and "type" in b for b in content)

@@ -13,10 +13,20 @@ from __future__ import annotations
 
 import copy
 import json
+import re
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
-from agents import FunctionTool, RunContextWrapper, RunState, ToolApprovalItem
+from agents import (
+    FunctionTool,
+    RunContextWrapper,
+    RunState,
+    ToolApprovalItem,
+    ToolOutputFileContent,
+    ToolOutputImage,
+    ToolOutputText,
+)
 from agents.exceptions import ToolTimeoutError
 from agents.function_schema import FuncSchema, function_schema
 from agents.tool import (
@@ -29,19 +39,21 @@ from agents.tool import (
 from agents.tool_context import ToolContext
 from pydantic import ValidationError
 
-from .._context import ContextSource
 from .._failures import ErrorTypes, Failures, ResultTest, describe_error
 from .._json import encode
-from .._origin import Origin
+from .._origin import Origin, data_of, token_of
+from .._values.hidden import place_of
 from ..client import BaseGate
-from ..errors import GateError, InDoubt, Misconfigured, NotDone
+from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
+from ..outcomes import with_note
 from ._schema import Schema, invalid
 from ._tool_call import (
     Recorded,
     Route,
     Target,
     ToolCall,
+    ToolContextSource,
     ToolHold,
     check_options,
     check_run_id,
@@ -53,6 +65,10 @@ __all__ = ["guard_tool", "held_intents", "wake"]
 
 RunId = str | Callable[[RunContextWrapper[Any]], str]
 
+# The ids of most providers, which no other run has. Some count from 0 in every run instead.
+_RANDOM_ID = re.compile(r"[A-Za-z0-9]{20}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+_OWNERS_MAX = 1024
+
 
 def guard_tool(
     gate: BaseGate,
@@ -61,7 +77,8 @@ def guard_tool(
     *,
     hold: ToolHold = "suspend",
     run_id: RunId | None = None,
-    context: ContextSource | None = None,
+    scope: RunId | None = None,
+    context: ToolContextSource | None = None,
     not_done: ErrorTypes = (),
     atomic: bool | None = None,
     not_done_if: ResultTest | None = None,
@@ -76,8 +93,9 @@ def guard_tool(
         run_id: names the conversation, or reads its name from the context, also after a resume.
             The SDK has no such id. Without it a model's repeat of a held call is another intent,
             so `tell` needs it. So does a provider that reuses call ids, as `call_0`: else an equal
-            call of another run gets the first one's approval and outcome.
-        context: for rules and reviewers: a mapping, or a function of the tool's arguments by name.
+            call of a run with another context or prompt stops that run.
+        scope: where the tool writes, given like `run_id`. Default: the constants in its closure.
+        context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
     check_options({}, hold, context=context)
@@ -90,7 +108,7 @@ def guard_tool(
     route = Route.find(gate, target, getattr(tool, "__wrapped__", None), context, failures)
     if route is None:
         raise Misconfigured(f"name the resource that {tool.name} writes to")
-    gated = _Gated(tool, route, hold, run_id)
+    gated = _Gated(tool, route, hold, run_id, scope)
     guarded = copy.copy(tool)
     # With its own invokers the SDK skips `needs_approval`, and pauses, if defaults fill arguments.
     guarded.on_invoke_tool = gated.invoke
@@ -125,17 +143,28 @@ async def _paused(state: RunState[Any, Any]) -> list[tuple[ToolApprovalItem, Int
         for tool in item.agent.tools:
             gated = getattr(getattr(tool, "on_invoke_tool", None), "__self__", None)
             if isinstance(gated, _Gated) and gated.name == item.qualified_name and item.call_id:
-                found.append((item, await gated.check(context, item.arguments or "", item.call_id)))
+                sent = item.arguments or ""
+                found.append((item, await gated.check(context, sent, item.call_id, is_paused=True)))
     return found
 
 
 class _Gated:
-    def __init__(self, tool: FunctionTool, route: Route, hold: ToolHold, run_id: RunId | None):
+    def __init__(
+        self,
+        tool: FunctionTool,
+        route: Route,
+        hold: ToolHold,
+        run_id: RunId | None,
+        scope: RunId | None,
+    ):
         self.name = tool.qualified_name
         self._original = tool
         self._route = route
         self._hold = hold
         self._run_id = run_id
+        self._scope = scope
+        self._place = place_of(getattr(tool, "__wrapped__", None)) if scope is None else ()
+        self._owners: dict[tuple[str, str], tuple[Any, ...]] = {}
         self._schema = Schema(tool.params_json_schema)
         self._function = _signature(tool)
         # By default the SDK turns exceptions and timeouts into results, which would be successes.
@@ -149,18 +178,17 @@ class _Gated:
         return intent is not None and intent.awaits_approval
 
     async def check(
-        self, context: RunContextWrapper[Any], sent: str, call_id: str
+        self, context: RunContextWrapper[Any], sent: str, call_id: str, is_paused: bool = False
     ) -> Intent | None:
         """None if the call has no intent of its own; `invoke` tells the model why."""
         if self._route.template.dry_run:
             return None
         try:
-            call, payload = self._call(context, sent, call_id)
+            call, payload = self._call(context, sent, call_id, is_paused)
             args, kwargs = self._bind(context, payload)
             return await call.check(*args, **kwargs)
         except GateError as error:
-            if stops_the_run(error):
-                raise
+            self._raise_if_fatal(error, call_id)
             return None
 
     async def invoke(self, context: ToolContext[Any], sent: str) -> Any:
@@ -181,23 +209,52 @@ class _Gated:
                 raised.append(error)
                 raise
 
+        call = None
         try:
             call, payload = self._call(context, sent, context.tool_call_id)
             self._bind(context, payload)
             result = await call.arun(write)
         except GateError as error:
-            if stops_the_run(error):
-                raise
+            self._raise_if_fatal(error, context.tool_call_id)
             cause = error.__cause__ if isinstance(error, InDoubt) else None
             if isinstance(cause, Exception) and (text := await self._formatted(context, cause)):
                 error.detail = text
-            return for_model(error)
+            result = for_model(error)
         except Exception as error:
             handler = resolve_function_tool_failure_error_function(self._original, context)
             if handler is None or error not in raised:
                 raise
-            return await self._formatted(context, error) or NotDone(describe_error(error)).for_model
-        return result.value if isinstance(result, Recorded) else result
+            result = (
+                await self._formatted(context, error) or NotDone(describe_error(error)).for_model
+            )
+        value = result.value if isinstance(result, Recorded) else result
+        return _noted(value, call.note if call else "")
+
+    def _raise_if_fatal(self, error: GateError, call_id: str) -> None:
+        has_own_key = self._route.guard is not None and self._route.guard.has_key
+        if isinstance(error, KeyReused) and self._may_be_reused(call_id) and not has_own_key:
+            raise Misconfigured(
+                f"another run has called {self.name} with the same arguments and the same call id, "
+                f"{call_id!r}, so this call was not run. The model reuses its call ids: pass "
+                "run_id= to guard_tool, to name the conversation"
+            ) from error
+        if stops_the_run(error):
+            raise error
+
+    def _may_be_reused(self, call_id: str) -> bool:
+        return self._run_id is None and not self._is_random(call_id)
+
+    def _is_random(self, call_id: str) -> bool:
+        return _RANDOM_ID.search(call_id.replace(self.name, "")) is not None
+
+    def _owner(self, context: RunContextWrapper[Any], call_id: str) -> tuple[Any, ...]:
+        """As it was when the call was made: other tools of its turn may change the context."""
+        key = (token_of(context.usage), call_id)
+        if key not in self._owners:
+            if len(self._owners) >= _OWNERS_MAX:
+                self._owners.pop(next(iter(self._owners)), None)
+            self._owners[key] = (_data_in(context.context), _prompt(context), *self._place)
+        return self._owners[key]
 
     async def _formatted(self, context: ToolContext[Any], error: Exception) -> str | None:
         """What the application's own error function or formatter makes of the tool's error."""
@@ -208,7 +265,7 @@ class _Gated:
         return None if text == default_tool_error_function(context, error) else text
 
     def _call(
-        self, context: RunContextWrapper[Any], sent: str, call_id: str
+        self, context: RunContextWrapper[Any], sent: str, call_id: str, is_paused: bool = False
     ) -> tuple[ToolCall, dict[str, Any]]:
         try:
             arguments = json.loads(sent.strip() or "{}")
@@ -221,6 +278,16 @@ class _Gated:
         run = encode(self._run_id(context) if callable(self._run_id) else self._run_id, "run_id")
         origin = Origin(presumed=(call_id,)) if run is None else Origin(known=(run,))
         identity = ["openai-agents", run, call_id, self.name, arguments]
+        # Another owner's call with this key is refused before it can pause.
+        is_resumed = is_paused or bool(context.is_tool_approved(self.name, call_id))
+        origin = replace(origin, has_unique_key=is_resumed or self._is_random(call_id))
+        if self._may_be_reused(call_id):
+            origin = replace(origin, owner=self._owner(context, call_id))
+        elif run is not None:
+            origin = replace(origin, owner=self._place)
+        if self._scope is not None:
+            scope = str(self._scope(context) if callable(self._scope) else self._scope)
+            origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
         call = ToolCall(self._route, self._schema, payload, identity, self._hold, self.name, origin)
         return call, payload
 
@@ -237,6 +304,25 @@ class _Gated:
             raise invalid(error.errors()) from None
         args, kwargs = function.to_call_args(parsed)
         return [context, *args] if function.takes_context else args, kwargs
+
+
+def _data_in(context: object) -> object:
+    attributes = getattr(context, "__dict__", {})
+    return data_of(context) or {name: data_of(value) for name, value in attributes.items()}
+
+
+def _prompt(context: RunContextWrapper[Any]) -> object:
+    items: list[Any] = context.turn_input
+    prompts = [item for item in items if isinstance(item, dict) and item.get("role") == "user"]
+    return data_of(prompts[-1].get("content")) if prompts else None
+
+
+def _noted(result: Any, note: str) -> Any:
+    parts = result if isinstance(result, list) else [result]
+    kinds = (ToolOutputText, ToolOutputImage, ToolOutputFileContent)
+    if note and parts and all(isinstance(part, kinds) for part in parts):
+        return [*parts, ToolOutputText(text=note)]
+    return with_note(result, note)
 
 
 def _signature(tool: FunctionTool) -> FuncSchema | None:

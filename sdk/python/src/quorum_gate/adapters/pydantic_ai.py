@@ -10,8 +10,9 @@ deferred again. `override_args` are refused; reviewers revise at the gate.
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Mapping
-from dataclasses import KW_ONLY, dataclass, field
+from dataclasses import KW_ONLY, dataclass, field, replace
 from typing import Any
 
 from pydantic import ValidationError
@@ -21,20 +22,24 @@ from pydantic_ai.exceptions import ApprovalRequired, ToolFailed
 from pydantic_ai.messages import ModelResponse, ToolCallPart, ToolReturn
 from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
 
-from .._context import ContextSource
 from .._failures import ErrorTypes, Failures, ResultTest
 from .._json import dump
 from .._origin import Origin, constant_of
 from .._values.fields import keep_unset
+from .._values.hidden import place_of
 from ..call import current_scope
 from ..client import BaseGate
 from ..errors import GateError, Held
+from ..guard import guard_of
+from ..outcomes import with_note
 from ._schema import Schema, invalid
+from ._subagents import check_start, inside_tool_call
 from ._tool_call import (
     Recorded,
     Route,
     Target,
     ToolCall,
+    ToolContextSource,
     ToolHold,
     check_names,
     check_options,
@@ -45,6 +50,8 @@ from ._tool_call import (
 
 __all__ = ["GateCapability"]
 
+_WATCHED = "__quorum_gate_watched__"
+
 
 @dataclass
 class GateCapability(AbstractCapability[Any]):
@@ -54,12 +61,13 @@ class GateCapability(AbstractCapability[Any]):
     from a tool is a doubt like any exception, unless `not_done` or `atomic` covers it.
 
     Attributes:
-        tools: tool names with their resources. Other tools run as before.
+        tools: tool names with their resources. Other tools run as before. A delegate that shares
+            a named tool but lacks this capability stops the run, unless the function is guarded.
         hold: `suspend` needs `DeferredToolRequests` among the agent's output types.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
         scope: reads from the context what decides where a write goes, besides the conversation.
             Default: `deps`, if that is immutable data. It must be the same on a resume.
-        context: for rules and reviewers: a mapping, or a function of the tool's arguments by name.
+        context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
 
@@ -69,7 +77,7 @@ class GateCapability(AbstractCapability[Any]):
     hold: ToolHold = "suspend"
     allow_missing: bool = False
     scope: Callable[[RunContext[Any]], str] | None = None
-    context: ContextSource | None = None
+    context: ToolContextSource | None = None
     not_done: ErrorTypes = ()
     atomic: bool | None = None
     not_done_if: ResultTest | None = None
@@ -96,6 +104,8 @@ class _GateToolset(WrapperToolset[Any]):
         tools = await super().get_tools(ctx)
         if not self.options.allow_missing:
             check_names(self.options.tools, tools)
+        for name in self.options.tools.keys() & tools.keys():
+            _watch_subagents(name, tools[name])
         return tools
 
     async def call_tool(
@@ -104,8 +114,20 @@ class _GateToolset(WrapperToolset[Any]):
         options = self.options
         target, function = options.tools.get(name), _function(tool)
         route = Route.find(options.gate, target, function, options.context, options._failures)
-        if route is None:
-            return await self.wrapped.call_tool(name, tool_args, ctx, tool)
+        with inside_tool_call(options.tools, None if route is None else name):
+            if route is None:
+                return await self.wrapped.call_tool(name, tool_args, ctx, tool)
+            return await self._call_gated(route, name, tool_args, ctx, tool)
+
+    async def _call_gated(
+        self,
+        route: Route,
+        name: str,
+        tool_args: dict[str, Any],
+        ctx: RunContext[Any],
+        tool: ToolsetTool[Any],
+    ) -> Any:
+        options = self.options
 
         async def invoke(revised: dict[str, Any] | None) -> Any:
             arguments = tool_args if revised is None else _validate(revised, ctx, tool)
@@ -114,21 +136,23 @@ class _GateToolset(WrapperToolset[Any]):
 
         schema = Schema(tool.tool_def.parameters_json_schema)
         payload = schema.of_validated(tool_args)
+        call = None
         try:
-            uses, origin = _uses(ctx), _origin(ctx, options)
+            uses, origin = _uses(ctx), _origin(ctx, options, tool)
             # With what the model sent, `override_args` cannot make a second call of it.
             sent = uses[-1].args_as_dict() if uses else payload
             # A resumed run has a new `run_id`, but the conversation's id and the history stay.
             identity = ["pydantic-ai", ctx.conversation_id, len(uses), ctx.tool_call_id, name, sent]
-            call = ToolCall(route, schema, payload, identity, options.hold, name, origin, sent)
+            generated = functools.partial(schema.generated, sent=sent)
+            call = ToolCall(route, schema, payload, identity, options.hold, name, origin, generated)
             result = await call.arun(invoke, _return_value)
         except GateError as error:
             if stops_the_run(error):
                 raise
             if isinstance(error, Held) and options.hold == "suspend":
                 raise ApprovalRequired(describe(error)) from None
-            raise ToolFailed(for_model(error)) from error
-        return result.value if isinstance(result, Recorded) else result
+            raise ToolFailed(with_note(for_model(error), call.note if call else "")) from error
+        return _noted(result.value if isinstance(result, Recorded) else result, call.note)
 
 
 def _uses(ctx: RunContext[Any]) -> list[ToolCallPart]:
@@ -142,11 +166,14 @@ def _uses(ctx: RunContext[Any]) -> list[ToolCallPart]:
     ]
 
 
-def _origin(ctx: RunContext[Any], options: GateCapability) -> Origin:
+def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any]) -> Origin:
     if options.scope is not None:
         return Origin(known=(ctx.conversation_id, str(options.scope(ctx))))
     deps = None if ctx.deps is None else constant_of(ctx.deps)
-    return Origin(known=(ctx.conversation_id,), presumed=tuple(deps or ()))
+    owner = (*place_of(_function(tool)), *filter(None, [ctx.user_id]))
+    # Another owner's call with this key is refused before it can be deferred.
+    is_resumed = ctx.tool_call_approved
+    return Origin((ctx.conversation_id,), tuple(deps or ()), owner=owner, has_unique_key=is_resumed)
 
 
 def _validate(revised: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]) -> Any:
@@ -156,11 +183,48 @@ def _validate(revised: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[A
         raise invalid(error.errors()) from None
 
 
-def _function(tool: ToolsetTool[Any]) -> object:
-    """The function behind a tool, if there is one."""
+def _function_schema(tool: ToolsetTool[Any]) -> Any:
     while hasattr(tool, "source_tool"):
         tool = tool.source_tool
-    return getattr(getattr(getattr(tool, "call_func", None), "__self__", None), "function", None)
+    return getattr(getattr(tool, "call_func", None), "__self__", None)
+
+
+def _function(tool: ToolsetTool[Any]) -> Any:
+    """The function behind a tool, if there is one."""
+    function = getattr(_function_schema(tool), "function", None)
+    is_watched = function is not None and getattr(function, _WATCHED, None) is function
+    return getattr(function, "__wrapped__", None) if is_watched else function
+
+
+def _watch_subagents(name: str, tool: ToolsetTool[Any]) -> None:
+    """Pydantic AI has no hook for the runs of other agents, so the tool itself has to check."""
+    function, schema = _function(tool), _function_schema(tool)
+    if function is None or function is not schema.function or guard_of(function):
+        return
+
+    def watched(*args: Any, **kwargs: Any) -> Any:
+        check_start(name)
+        return function(*args, **kwargs)
+
+    async def watched_async(*args: Any, **kwargs: Any) -> Any:
+        return await watched(*args, **kwargs)
+
+    wrapper = functools.wraps(function)(watched_async if schema.is_async else watched)
+    setattr(wrapper, _WATCHED, wrapper)
+    schema.function = wrapper
+
+
+def _noted(result: Any, note: str) -> Any:
+    if not note:
+        return result
+    returned = result if isinstance(result, ToolReturn) else ToolReturn(result)
+    value: Any = returned.return_value
+    if isinstance(value, str):
+        return replace(returned, return_value=with_note(value, note))
+    # Other values may be files, which must not become text.
+    return replace(
+        returned, return_value=[*value, note] if isinstance(value, list) else [value, note]
+    )
 
 
 def _return_value(result: Any) -> Any:

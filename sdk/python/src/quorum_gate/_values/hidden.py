@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import functools
 import inspect
+import weakref
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
-from ._origin import constant_of, data_of, token_of
-from ._values.parameters import Parameters
-from .errors import Misconfigured
+from .._origin import constant_of, data_of, token_of
+from ..errors import Misconfigured
+from .parameters import Parameters
 
 # New for each call, and without a say in where it writes.
 _PLUMBING = {"CancellationToken", "BaseRunManager", "BaseCallbackManager"}
@@ -24,30 +25,17 @@ _CONVERSATIONS: tuple[Callable[[Any], Any], ...] = (
     lambda context: token_of(context.session),
 )
 
+_places: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
+
 
 class Hidden:
     """Data is compared by value, and any other object by identity."""
 
     def __init__(self, function: Callable[..., Any], parameters: Parameters) -> None:
         self._parameters = parameters
-        self._bound: dict[str, object] = {}
-        while True:
-            if inspect.ismethod(function):
-                self._bound["self"], function = function.__self__, function.__func__
-            elif isinstance(function, functools.partial):
-                self._bound |= {f"argument {n + 1}": v for n, v in enumerate(function.args)}
-                function = function.func
-            elif hasattr(function, "__wrapped__"):
-                function = function.__wrapped__
-            else:
-                break
-        if not inspect.isroutine(function):
-            self._bound["self"] = function
+        self._bound, cells = _surroundings(function)
         # As they are now: a function may count its own calls in a variable around it.
-        self._enclosed: list[Any] = []
-        for cell in getattr(function, "__closure__", None) or ():
-            with suppress(ValueError):
-                self._enclosed.append(_fixed(cell.cell_contents))
+        self._enclosed = [_fixed(value) for value in cells]
 
     def of_call(self, named: Mapping[str, Any], has_key: bool) -> tuple[Any, ...]:
         """For the arguments that are not in the payload."""
@@ -80,6 +68,47 @@ class Hidden:
             if name not in ("self", "cls") and not self._parameters.is_injected(name, value)
             if (data := data_of(value))
         )
+
+
+def place_of(function: Any) -> tuple[Any, ...]:
+    """What a tool's function was built for, such as a project, as it was when it was first seen.
+
+    That is the constants in its closure, and the texts among the attributes of its `self`.
+    """
+    if not callable(function):
+        return ()
+    with suppress(KeyError, TypeError):
+        return _places[function]
+    bound, cells = _surroundings(function)
+    values = [*bound.values(), *cells]
+    attributes = getattr(bound.get("self"), "__dict__", {})
+    values += [value for value in attributes.values() if isinstance(value, str)]
+    place = tuple(filter(None, (constant_of(v) for v in values if not isinstance(v, type | None))))
+    with suppress(TypeError):
+        _places[function] = place
+    return place
+
+
+def _surroundings(function: Callable[..., Any]) -> tuple[dict[str, object], list[object]]:
+    """What is bound to the function, by name, and the values in its closure."""
+    bound: dict[str, object] = {}
+    while True:
+        if inspect.ismethod(function):
+            bound["self"], function = function.__self__, function.__func__
+        elif isinstance(function, functools.partial):
+            bound |= {f"argument {n + 1}": v for n, v in enumerate(function.args)}
+            function = function.func
+        elif hasattr(function, "__wrapped__"):
+            function = function.__wrapped__
+        else:
+            break
+    if not inspect.isroutine(function):
+        bound["self"] = function
+    cells = []
+    for cell in getattr(function, "__closure__", None) or ():
+        with suppress(ValueError):
+            cells.append(cell.cell_contents)
+    return bound, cells
 
 
 def _fixed(value: object) -> list[Any] | str:
