@@ -248,6 +248,51 @@ class AdapterScenarios(Scenarios):
         assert crm.writes == []
         assert call("one") == "written"
 
+    def test_invalid_arguments_make_no_intent(self, crm):
+        assert "records" in crm.agent(self.driver).call({"records": 7})
+        assert (crm.writes, crm.intents()) == ([], [])
+
+
+class SuspendScenarios(AdapterScenarios):
+    def test_the_frameworks_approval_without_the_gates_writes_nothing(self, crm):
+        agent = crm.agent(self.driver)
+        paused = agent.call(contacts(3))
+        for _ in range(2):
+            again = agent.resume(paused)
+            if isinstance(again, Paused):
+                assert again.intent_ids == paused.intent_ids
+                paused = again
+            else:
+                assert "Held for a person's approval" in again
+        assert crm.writes == []
+        assert [intent.phase for intent in crm.intents()] == ["held"]
+        crm.dev.reviewer.approve(*paused.intent_ids)
+        assert agent.resume(paused) == "written"
+        assert crm.writes == [contacts(3)]
+
+    def test_a_resume_while_the_gate_is_down_can_be_repeated(self, crm):
+        paused = crm.agent(self.driver).call(contacts(3))
+        crm.dev.reviewer.approve(*paused.intent_ids)
+        with broken_gate("unreachable") as gate, pytest.raises(Exception, match="unavailable"):
+            crm.agent(self.driver, gate).resume(paused)
+        assert crm.agent(self.driver).resume(paused) == "written"
+        assert crm.writes == [contacts(3)]
+
+    def test_a_state_that_is_resumed_twice_gets_the_recorded_result(self, crm):
+        agent = crm.agent(self.driver)
+        paused = agent.call(contacts(3))
+        crm.dev.reviewer.approve(*paused.intent_ids)
+        assert agent.resume(paused) == "written"
+        assert is_replay(agent.resume(paused)) is not agent.has_checkpoints
+        assert crm.writes == [contacts(3)]
+        assert len(crm.intents()) == 1
+
+
+class SharedCodeScenarios:
+    """What does not depend on how a framework runs its tools, and so runs for one driver only."""
+
+    driver = None
+
     @pytest.mark.parametrize("place", ["guard", "adapter"])
     def test_a_declaration_reaches_a_guarded_function(self, crm, place):
         gate, declared = crm.dev.agent, {"not_done_if": bool}
@@ -307,45 +352,6 @@ class AdapterScenarios(Scenarios):
             self.told_agent(crm, "staging", gate).call(contacts(3))
         crm.dev.reviewer.approve(crm.intents()[0].id)
         assert self.told_agent(crm, "staging").call(contacts(3)) == "written"
-        assert len(crm.intents()) == 1
-
-    def test_invalid_arguments_make_no_intent(self, crm):
-        assert "records" in crm.agent(self.driver).call({"records": 7})
-        assert (crm.writes, crm.intents()) == ([], [])
-
-
-class SuspendScenarios(AdapterScenarios):
-    def test_the_frameworks_approval_without_the_gates_writes_nothing(self, crm):
-        agent = crm.agent(self.driver)
-        paused = agent.call(contacts(3))
-        for _ in range(2):
-            again = agent.resume(paused)
-            if isinstance(again, Paused):
-                assert again.intent_ids == paused.intent_ids
-                paused = again
-            else:
-                assert "Held for a person's approval" in again
-        assert crm.writes == []
-        assert [intent.phase for intent in crm.intents()] == ["held"]
-        crm.dev.reviewer.approve(*paused.intent_ids)
-        assert agent.resume(paused) == "written"
-        assert crm.writes == [contacts(3)]
-
-    def test_a_resume_while_the_gate_is_down_can_be_repeated(self, crm):
-        paused = crm.agent(self.driver).call(contacts(3))
-        crm.dev.reviewer.approve(*paused.intent_ids)
-        with broken_gate("unreachable") as gate, pytest.raises(Exception, match="unavailable"):
-            crm.agent(self.driver, gate).resume(paused)
-        assert crm.agent(self.driver).resume(paused) == "written"
-        assert crm.writes == [contacts(3)]
-
-    def test_a_state_that_is_resumed_twice_gets_the_recorded_result(self, crm):
-        agent = crm.agent(self.driver)
-        paused = agent.call(contacts(3))
-        crm.dev.reviewer.approve(*paused.intent_ids)
-        assert agent.resume(paused) == "written"
-        assert is_replay(agent.resume(paused)) is not agent.has_checkpoints
-        assert crm.writes == [contacts(3)]
         assert len(crm.intents()) == 1
 
 

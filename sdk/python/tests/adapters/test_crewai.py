@@ -3,7 +3,7 @@ import json
 import uuid
 
 import pytest
-from adapter_scenarios import AdapterScenarios, ProcessScenarios
+from adapter_scenarios import AdapterScenarios, ProcessScenarios, SharedCodeScenarios
 from adapter_support import Driver, contacts, is_replay
 from crewai import Agent, BaseLLM, Crew, Task
 from crewai.tools import BaseTool, tool
@@ -82,7 +82,7 @@ class Async(Native):
     is_async = True
 
 
-class TestNative(AdapterScenarios, ProcessScenarios):
+class TestNative(AdapterScenarios, SharedCodeScenarios, ProcessScenarios):
     driver, example = Native, "crewai"
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Annotated, TypedDict
 
 import pytest
-from adapter_scenarios import ProcessScenarios, SuspendScenarios, revise_to
+from adapter_scenarios import ProcessScenarios, SharedCodeScenarios, SuspendScenarios, revise_to
 from adapter_support import (
     DEADLINE_SECONDS,
     Crm,
@@ -142,7 +142,7 @@ class Node(Sync):
     build = staticmethod(graph_of)
 
 
-class TestSync(SuspendScenarios, ProcessScenarios):
+class TestSync(SuspendScenarios, SharedCodeScenarios, ProcessScenarios):
     driver, example = Sync, "langchain"
 
 

@@ -3,7 +3,7 @@ import json
 import uuid
 
 import pytest
-from adapter_scenarios import ProcessScenarios, SuspendScenarios
+from adapter_scenarios import ProcessScenarios, SharedCodeScenarios, SuspendScenarios
 from adapter_support import Driver, Paused, contacts, is_replay
 from agents import Agent, FunctionTool, RunContextWrapper, Runner, RunState, function_tool
 from agents.testing import ModelStep, ScriptedModel, assistant_message, function_call
@@ -77,7 +77,7 @@ class AsyncStreamed(Sync):
         return asyncio.run(stream())
 
 
-class TestSync(SuspendScenarios, ProcessScenarios):
+class TestSync(SuspendScenarios, SharedCodeScenarios, ProcessScenarios):
     driver, example = Sync, "openai-agents"
 
 

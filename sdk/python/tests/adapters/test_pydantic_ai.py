@@ -6,7 +6,7 @@ from datetime import date
 from typing import Annotated
 
 import pytest
-from adapter_scenarios import ProcessScenarios, SuspendScenarios, revise_to
+from adapter_scenarios import ProcessScenarios, SharedCodeScenarios, SuspendScenarios, revise_to
 from adapter_support import Driver, Paused, contacts
 from pydantic import BaseModel, Field
 from pydantic_ai import (
@@ -93,7 +93,7 @@ class Async(Sync):
     is_async = True
 
 
-class TestSync(SuspendScenarios, ProcessScenarios):
+class TestSync(SuspendScenarios, SharedCodeScenarios, ProcessScenarios):
     driver, example = Sync, "pydantic-ai"
 
 
