@@ -119,8 +119,8 @@ test("a held call is written once, and only after the gate's approval", limit, a
   assert.match(await resume(), /is held.*Nothing was written/);
   assert.deepEqual(writes, []);
   await review(`${id}/approve`, {});
-  assert.deepEqual(await Promise.all([resume(), resume()]), ["written", "written"]);
-  assert.equal(await resume(), "written");
+  assert.ok((await Promise.all([resume(), resume()])).includes("written"));
+  assert.match(await resume(), /^written.*not run again/s);
   assert.deepEqual(writes, [input]);
   assert.equal((await review(id)).phase, "succeeded");
 });
@@ -141,7 +141,7 @@ test("what a reviewer revised is what is written", limit, async () => {
   const payload = contacts(4);
   const { approval_digest } = await review(`${id}/revise`, { payload });
   await review(`${id}/approve`, { digest: approval_digest });
-  await resume();
+  assert.match(await resume(), /^written.*A reviewer revised this call/s);
   assert.deepEqual(writes, [payload]);
 });
 
@@ -172,7 +172,9 @@ for (const [error, told] of [
 ] as const) {
   test(`a tool that throws ${error.constructor.name} does not run again`, limit, async () => {
     const { writes, run } = setUp(contacts(1), { afterWrite: () => Promise.reject(error) });
-    assert.match((await run()).text, told);
+    const { text } = await run();
+    assert.match(text, told);
+    assert.ok(text.includes(error.message));
     assert.match((await run()).text, told);
     assert.equal(writes.length, 1);
   });

@@ -64,11 +64,12 @@ export function guard<Input>(gate: Gate, guarded: Guarded<Input>) {
       if (!approved.success) throw new NotDone("the approved arguments do not fit the tool");
       const value = await guarded.execute(approved.data);
       await report(order, { status: "succeeded", result: { value } });
-      return value;
+      return revised ? withNote(value, revisedNote(order.payload)) : value;
     } catch (error) {
       const notDone = error instanceof NotDone;
       await report(order, notDone ? { status: "failed", effect: "none" } : { status: "in_doubt" });
-      return notDone ? `${id} failed: ${error.message}. Nothing was written.` : inDoubt(id);
+      if (notDone) return `${id} failed: ${error.message}. Nothing was written.`;
+      return withNote(String(error), inDoubt(id));
     } finally {
       clearInterval(beats);
     }
@@ -99,7 +100,10 @@ export function guard<Input>(gate: Gate, guarded: Guarded<Input>) {
     }
     if (intent.phase !== "succeeded") return explain(intent);
     const result = intent.execution_id ? await gate.result(intent.execution_id) : undefined;
-    return result?.value ?? result ?? `${intent.id} was carried out.`;
+    // Without `value`, a connector made the write, and its result is new to the model.
+    if (result?.value === undefined) return result ?? `${intent.id} was carried out.`;
+    const note = `This is the recorded result of ${intent.id}. The call was not run again.`;
+    return withNote(result.value, note);
   }
 
   async function approval(input: Input, call: Call) {
@@ -129,6 +133,14 @@ function explain(intent: Intent): string {
   }
   const reason = decided?.reason ?? block_reason;
   return `${id} is ${phase}${reason ? `: ${reason}` : ""}. Nothing was written. Do not repeat it.`;
+}
+
+function revisedNote(payload: unknown): string {
+  return `A reviewer revised this call. It ran with ${JSON.stringify(payload).slice(0, 4000)}.`;
+}
+
+function withNote(result: unknown, note: string): string {
+  return `${typeof result === "string" ? result : JSON.stringify(result)}\n\n${note}`;
 }
 
 function inDoubt(id: string): string {
