@@ -102,4 +102,4 @@ pub use outline::{Amount, Amounts, Figure, Outline, Sample, Shown};
 #[cfg(feature = "parse")]
 pub use payload::{AgentView, Inputs, Payload, Subject};
 #[cfg(feature = "parse")]
-pub use text::person_name;
+pub use text::{mask, person_name};

@@ -109,6 +109,14 @@ fn checked(keys: &Path, lines: &str) -> Result<String, Fault> {
     check_stream(&verify::Files { file, keys, witnesses: None, trusted: None }, &[])
 }
 
+async fn report_a_password(node: &Node) {
+    let id = node.submit("phone.calls", json!({ "lead_id": "password" })).await;
+    let order = node.agent.post(&["v1", "intents", &id, "execute"], &json!({})).await.unwrap();
+    let report = json!({ "status": "succeeded", "result": { "out": "DB_PASSWORD=open-sesame" } });
+    let path = ["v1", "executions", order.text("execution_id").unwrap(), "report"];
+    node.agent.post(&path, &report).await.unwrap();
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn every_kind_of_sink_gets_the_whole_log() {
     let _turn = turns::together();
@@ -142,6 +150,7 @@ async fn every_kind_of_sink_gets_the_whole_log() {
     for lead in 0..20 {
         node.submit("phone.calls", json!({ "lead_id": lead })).await;
     }
+    report_a_password(&node).await;
     let last = all_have_it(&node).await;
     let listed = node.qgate(&node.keys[0], &["sink", "list"]);
     let listed = String::from_utf8(listed.stdout).unwrap();
@@ -157,6 +166,7 @@ async fn every_kind_of_sink_gets_the_whole_log() {
         let found = checked(&keys, lines).unwrap();
         assert!(found.starts_with(&format!("leaves 0 to {last} of quorum-gate/")), "{found}");
         assert!(found.ends_with("not signed for yet: 0"), "{found}");
+        assert!(lines.contains("DB_PASSWORD=****") && !lines.contains("open-sesame"));
     }
     // A missing line is detected, and named.
     let is_other = |line: &&str| !line.starts_with("{\"sequence\":7,");

@@ -2,5 +2,6 @@
 
 pub(crate) mod checkpoints;
 pub(crate) mod heads;
+pub(crate) mod results;
 pub(crate) mod retention;
 pub(crate) mod sinks;

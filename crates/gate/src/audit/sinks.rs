@@ -3,6 +3,7 @@
 //! Invariant: a sink gets the same view of the log as readers in its namespace, and only leaves
 //! that a signed head covers.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +18,7 @@ use types::{LogTime, NamespaceId, Sink};
 
 use crate::admin::checks::DocumentChecks;
 use crate::admin::settings::{NewSetting, NewSettings, Setting, SettingChange};
+use crate::audit::results::shown_reason;
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::people::caller::Caller;
@@ -136,7 +138,10 @@ fn part_of(
         return Ok(None);
     }
     let shown = query::shown_to(namespace);
-    let (before, leaves) = query::stretch(state, &shown, (from, to), SINK_BYTES_MAX)?;
+    let (before, mut leaves) = query::stretch(state, &shown, (from, to), SINK_BYTES_MAX)?;
+    for entry in leaves.iter_mut().filter_map(|leaf| leaf.entry.as_mut()) {
+        entry.detail.reason = shown_reason(&entry.leaf, &entry.detail).map(Cow::into_owned);
+    }
     let Some(last) = leaves.last() else { return Ok(None) };
     let is_signed = last.sequence + 1 == signed.size;
     let cluster = query::cluster(state)?.filter(|_| is_signed);

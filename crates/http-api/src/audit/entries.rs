@@ -12,6 +12,7 @@ pub(crate) fn entry_rows(entries: &[LeafEntry]) -> Vec<Value> {
 
 fn entry(entry: &LeafEntry) -> Value {
     let mut view = audit_json::show(entry);
+    view["reason"] = gate::shown_reason(&entry.leaf, &entry.detail).into();
     if let Some(redaction) = &entry.detail.redacted {
         view["redacted"] = redaction_view(redaction);
     }

@@ -101,7 +101,8 @@ const EXECUTOR: &str = "executor";
 
 fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
     let actor = detail.actor_name.as_deref().unwrap_or(SYSTEM);
-    let reason = detail.reason.as_deref();
+    let reason = gate::shown_reason(leaf, detail);
+    let reason = reason.as_deref();
     match &leaf.body {
         LeafBody::Submitted { phase, .. } => {
             let decision = &content.decision;

@@ -87,7 +87,7 @@ pub(crate) async fn order(State(app): State<App>, call: Authed) -> Result<Succes
     let id = execution_id(&call)?;
     let namespace = call.namespace();
     let key = EvidenceKey::of(&app.gate);
-    let ((order, content, evidence, may_report), point) = call
+    let ((order, content, evidence, may_report, is_own), point) = call
         .read(|state, reader, _| {
             let unknown = || Problem::not_found(UNKNOWN, "no such order");
             let order = query::order(state, namespace, id)?.ok_or_else(unknown)?;
@@ -99,13 +99,19 @@ pub(crate) async fn order(State(app): State<App>, call: Authed) -> Result<Succes
             }
             let content = query::content(state, namespace, order.intent, head.revision)?;
             let evidence = evidence(&key, &head, &content, Some(&order));
-            Ok((order, content, evidence, may_report))
+            let is_own = reader.id == head.agent || reader.id == order.issued_to;
+            Ok((order, content, evidence, may_report, is_own))
         })
         .await?;
     // A used token is no longer valid, and is not shown.
     let is_open = order.report.is_none();
     let token = if may_report && is_open { app.gate.token_of(&order) } else { None };
-    Ok(Success::ok(&order_view(&order, &content, token.as_deref(), evidence.as_ref())).at(point))
+    let mut view = order_view(&order, &content, token.as_deref(), evidence.as_ref());
+    // The agent needs its result unchanged, because a repeated call returns it.
+    if !is_own {
+        policy::mask::value(&mut view["result"]);
+    }
+    Ok(Success::ok(&view).at(point))
 }
 
 /// The authenticated reporter, determined before the body is read.
@@ -253,7 +259,7 @@ fn read_report(execution: ExecutionId, body: Value) -> Result<ReportRequest, Pro
 /// The reason for people and channels; the whole result stays with the order.
 fn why_in_doubt(result: Option<&Value>) -> String {
     let reported = "the outcome was reported as unknown";
-    match result.and_then(|result| result["error"].as_str()) {
+    match result.and_then(|result| result["error"].as_str()).map(policy::mask::text) {
         Some(error) => format!("{reported}: {error:.DOUBT_ERROR_CHARS_MAX$}"),
         None => reported.into(),
     }

@@ -7,6 +7,7 @@ pub(crate) mod fold;
 pub(crate) mod html;
 pub(crate) mod key;
 pub(crate) mod mailbox;
+pub mod mask;
 pub(crate) mod path;
 pub(crate) mod pii;
 mod record_id;

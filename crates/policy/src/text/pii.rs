@@ -5,7 +5,7 @@
 //! Invariant: a detector returns only a masked form, with at most four characters of the secret.
 
 use std::borrow::Cow;
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 use std::sync::LazyLock;
 
 use regex::bytes::{Regex, RegexBuilder};
@@ -115,29 +115,48 @@ pub(crate) fn normalized(text: &str) -> Cow<'_, str> {
 
 /// The first payment card number.
 pub(crate) fn card_number(text: &str) -> Option<Masked> {
-    let bytes = text.as_bytes();
-    let mut iban_end = 0;
-    let digits = word_starts(bytes).find_map(|start| {
-        // Four groups of an IBAN pass for a card now and then.
-        if let Some((_, length)) = iban_at(&bytes[start..]) {
-            iban_end = start + length;
-        }
-        if start < iban_end { None } else { card_at(bytes, start) }
-    })?;
-    Some(Masked { kind: "a card number", shown: format!("****{}", last_four(&digits)) })
+    card_numbers(text).next().map(|(_, masked)| masked)
 }
 
 /// The first international bank account number.
 pub(crate) fn iban(text: &str) -> Option<Masked> {
-    let bytes = text.as_bytes();
-    let (signs, _) = word_starts(bytes).find_map(|start| iban_at(&bytes[start..]))?;
-    let country = String::from_utf8_lossy(&signs[..2]);
-    Some(Masked { kind: "an IBAN", shown: format!("{country}****{}", last_four(&signs)) })
+    ibans(text).next().map(|(_, masked)| masked)
 }
 
 /// The first API key or private key.
 pub(crate) fn api_key(text: &str) -> Option<Masked> {
-    KEY_PATTERN.captures_iter(text.as_bytes()).find_map(|groups| {
+    api_keys(text).next().map(|(_, masked)| masked)
+}
+
+/// All payment card numbers, each with its place in the text.
+pub(super) fn card_numbers(text: &str) -> impl Iterator<Item = (Range<usize>, Masked)> {
+    let bytes = text.as_bytes();
+    let mut iban_end = 0;
+    word_starts(bytes).filter_map(move |start| {
+        // Four groups of an IBAN pass for a card now and then.
+        if let Some((_, length)) = iban_at(&bytes[start..]) {
+            iban_end = start + length;
+        }
+        let (digits, end) = if start < iban_end { None } else { card_at(bytes, start) }?;
+        let shown = format!("****{}", last_four(&digits));
+        Some((start..end, Masked { kind: "a card number", shown }))
+    })
+}
+
+/// All international bank account numbers, each with its place in the text.
+pub(super) fn ibans(text: &str) -> impl Iterator<Item = (Range<usize>, Masked)> {
+    let bytes = text.as_bytes();
+    word_starts(bytes).filter_map(|start| {
+        let (signs, length) = iban_at(&bytes[start..])?;
+        let shown = format!("{}****{}", String::from_utf8_lossy(&signs[..2]), last_four(&signs));
+        Some((start..start + length, Masked { kind: "an IBAN", shown }))
+    })
+}
+
+/// All API keys and private keys, each with its place in the text. The place of a private key ends
+/// where it was recognised, which is before its end.
+pub(super) fn api_keys(text: &str) -> impl Iterator<Item = (Range<usize>, Masked)> {
+    KEY_PATTERN.captures_iter(text.as_bytes()).filter_map(|groups| {
         let (at, prefix) = (0..KEYS.len()).find_map(|at| Some((at, groups.get(2 * at + 1)?)))?;
         let secret = groups.get(2 * at + 2)?.as_bytes();
         let signs = secret.iter().fold(0_u128, |signs, byte| signs | 1 << (byte & 0x7f));
@@ -145,7 +164,8 @@ pub(crate) fn api_key(text: &str) -> Option<Masked> {
         // The keys in AWS's documentation end like this.
         let is_real = is_varied && !secret.ends_with(b"EXAMPLE");
         let shown = format!("{}****", String::from_utf8_lossy(prefix.as_bytes()));
-        is_real.then_some(Masked { kind: KEYS[at].0, shown })
+        let place = prefix.start()..prefix.end() + secret.len();
+        is_real.then_some((place, Masked { kind: KEYS[at].0, shown }))
     })
 }
 
@@ -158,8 +178,9 @@ fn last_four(signs: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(&signs[signs.len().saturating_sub(4)..])
 }
 
-/// The digits of the card number that starts here: in one piece, or in groups as cards print them.
-fn card_at(bytes: &[u8], start: usize) -> Option<Vec<u8>> {
+/// The digits and the end of the card number that starts here: in one piece, or in groups as cards
+/// print them.
+fn card_at(bytes: &[u8], start: usize) -> Option<(Vec<u8>, usize)> {
     let group_at = |at: usize| {
         let rest = bytes.get(at..).unwrap_or_default();
         let digits = rest.iter().take(CARD_DIGITS_MAX + 1).take_while(|byte| byte.is_ascii_digit());
@@ -172,7 +193,8 @@ fn card_at(bytes: &[u8], start: usize) -> Option<Vec<u8>> {
     }
     if first.len() > 4 {
         let is_phone = before.ends_with(b"+") && first.len() <= 15;
-        return (!is_phone && ends_number(&bytes[end..]) && is_card(first)).then(|| first.to_vec());
+        let is_found = !is_phone && ends_number(&bytes[end..]) && is_card(first);
+        return is_found.then(|| (first.to_vec(), end));
     }
     let separator = *bytes.get(end).filter(|byte| matches!(byte, b' ' | b'-'))?;
     // Dashes join the groups of one identifier; after a space an expiry date may follow.
@@ -188,7 +210,7 @@ fn card_at(bytes: &[u8], start: usize) -> Option<Vec<u8>> {
         let rest = &bytes[end..];
         let continues = is_dashed && matches!(rest, [b'-', b'0'..=b'9', ..]);
         if (2..=6).contains(&group.len()) && !continues && ends_number(rest) && is_card(&digits) {
-            return Some(digits);
+            return Some((digits, end));
         }
         if !(4..=6).contains(&group.len()) {
             break;

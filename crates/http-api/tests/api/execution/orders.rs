@@ -233,3 +233,28 @@ async fn a_reported_doubt_stops_equal_calls_until_it_is_settled() {
     assert_eq!(api.post(&report, token, doubt).await.is(409).text("error"), "already_reported");
     assert_ne!(api.submit(call).await, id);
 }
+
+#[tokio::test]
+async fn secrets_in_a_result_are_masked_for_all_but_its_agent() {
+    let api = api().await;
+    let (id, order) = ordered(&api).await;
+    let path = format!("/v1/executions/{}", order.text("executionId"));
+    let secret = "aB3dE5gH7j".repeat(4);
+    let result = json!({ "error": format!("PORT=80\nPAY=sk_live_{secret}") });
+    for status in ["in_doubt", "failed"] {
+        let report = json!({ "status": status, "result": result });
+        api.post(&format!("{path}/report"), &api.agent, report).await.is(200);
+        assert_eq!(api.get(&path, &api.agent).await.is(200).body["result"], result);
+        let reads = [
+            (path.clone(), &api.reviewer),
+            (path.clone(), &api.admin),
+            (format!("/v1/intents/{id}"), &api.reviewer),
+            (format!("/v1/intents/{id}/audit"), &api.auditor),
+            (format!("/v1/audit/entries?intent={id}"), &api.auditor),
+        ];
+        for (path, reader) in reads {
+            let shown = api.get(&path, reader).await.is(200).body.to_string();
+            assert!(shown.contains("PAY=sk_live_****") && !shown.contains(&secret), "{path}");
+        }
+    }
+}

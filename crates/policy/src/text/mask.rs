@@ -1,0 +1,160 @@
+//! Masks secrets in the results of calls before people read them.
+//!
+//! It finds what `block_if_pii` finds, and also passwords that only their surroundings give away.
+//! Invariant: everything else stays as it is, and JSON keeps its structure.
+
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::ops::Range;
+use std::sync::LazyLock;
+
+use regex::bytes::{Regex, RegexBuilder};
+use serde_json::Value;
+
+use super::pii;
+
+const MASK: &str = "****";
+const PEM_BEGIN: &str = "-----BEGIN";
+const PEM_END: &str = "-----END";
+
+/// The password of a URL, or the value of an environment variable whose name says that it is
+/// secret. The one group that takes part in a match is the secret.
+static PASSWORD: LazyLock<Regex> = LazyLock::new(|| {
+    let in_url = r"://[^\s:/@]*:([^\s/]+)@";
+    let name = r"(?:PASSWORD|PASSWD|SECRET|TOKEN|_PASS|_KEY|APIKEY)(?:_[A-Z0-9]+)*";
+    let value = r#"(?:\\?"([^"\r\n]+)|'([^'\r\n]+)|([^\s"']+))"#;
+    let pattern = format!("{in_url}|{name}={value}");
+    RegexBuilder::new(&pattern).unicode(false).build().expect("the pattern is constant")
+});
+
+/// Masks the secrets in the strings and keys of a value, and returns whether it had any.
+pub fn value(value: &mut Value) -> bool {
+    let each = |found, member| self::value(member) | found;
+    match value {
+        Value::String(string) => match text(string) {
+            Cow::Borrowed(_) => false,
+            Cow::Owned(masked) => {
+                *string = masked;
+                true
+            }
+        },
+        Value::Array(items) => items.iter_mut().fold(false, each),
+        Value::Object(members) => {
+            let is_in_keys = members.keys().any(|key| text(key) != key.as_str());
+            if is_in_keys {
+                let masked = |(key, member): (String, Value)| (text(&key).into_owned(), member);
+                *members = std::mem::take(members).into_iter().map(masked).collect();
+            }
+            members.values_mut().fold(is_in_keys, each)
+        }
+        _ => false,
+    }
+}
+
+/// Masks the secrets in a stored result, which is JSON or plain text.
+#[must_use]
+pub fn stored(result: &str) -> Cow<'_, str> {
+    let Ok(mut parsed) = serde_json::from_str(result) else { return text(result) };
+    if value(&mut parsed) { parsed.to_string().into() } else { result.into() }
+}
+
+/// Masks the secrets in a text.
+#[must_use]
+pub fn text(text: &str) -> Cow<'_, str> {
+    // Tools return JSON inside strings, where an escaped line break would join two words. Each
+    // replacement has the length of its escape, so places are the same in both texts.
+    let mut plain = Cow::Borrowed(text);
+    if text.contains('\\') {
+        let escapes = [(r"\n", " \n"), (r"\r", " \r"), (r"\t", " \t")];
+        plain =
+            escapes.iter().fold(text.to_owned(), |all, (from, to)| all.replace(from, to)).into();
+    }
+    let mut secrets = find(text);
+    if plain != text {
+        secrets.extend(find(&plain));
+    }
+    if secrets.is_empty() {
+        return text.into();
+    }
+    secrets.sort_by_key(|(place, _)| (place.start, Reverse(place.end)));
+    let (mut masked, mut done) = (String::with_capacity(text.len()), 0);
+    for (place, shown) in secrets {
+        if place.start >= done {
+            masked.push_str(&text[done..place.start]);
+            masked.push_str(&shown);
+        }
+        done = done.max(place.end);
+    }
+    (masked + &text[done..]).into()
+}
+
+/// The place of each secret, and what is shown instead. Places may overlap.
+fn find(text: &str) -> Vec<(Range<usize>, String)> {
+    let mut secrets = Vec::new();
+    let mut pem_end = 0;
+    let detected = pii::api_keys(text).chain(pii::card_numbers(text)).chain(pii::ibans(text));
+    for (mut place, masked) in detected {
+        if masked.shown.starts_with(PEM_BEGIN) {
+            if pem_end < place.end {
+                pem_end = text[place.end..].find(PEM_END).map_or(text.len(), |at| place.end + at);
+            }
+            place.end = pem_end;
+        }
+        secrets.push((place, masked.shown));
+    }
+    let passwords = PASSWORD.captures_iter(text.as_bytes());
+    let passwords = passwords.filter_map(|groups| groups.iter().skip(1).flatten().next());
+    secrets.extend(passwords.map(|password| (password.range(), MASK.to_owned())));
+    secrets
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use serde_json::json;
+
+    use super::*;
+
+    /// Stands for the secret part of a key, so that no literal looks like one.
+    fn secret(length: usize) -> String {
+        "aB3dE5gH7j".chars().cycle().take(length).collect()
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn secrets_are_masked_and_the_rest_is_kept() {
+        let (key, line) = (format!("sk_live_{}", secret(24)), secret(64));
+        let (begin, end) = (format!("{PEM_BEGIN} PRIVATE KEY-----"), "-----END PRIVATE KEY-----");
+        let cases = [
+            (format!("é {key}, {key}."),                "é sk_live_****, sk_live_****.".to_owned()),
+            (format!(r"one\n{key}\ntwo"),               r"one\nsk_live_****\ntwo".into()),
+            (format!("{begin}\n{line}\n{line}\n{end}"), format!("{begin}****{end}")),
+            (format!("{begin}\n{line}\n{line}"),        format!("{begin}****")),
+            ("card 4111 1111 1111 1111 ok".into(),      "card ****1111 ok".into()),
+            ("to NL91ABNA0417164300.".into(),           "to NL****4300.".into()),
+            ("DB_PASSWORD=hünter\nPORT=80".into(),      "DB_PASSWORD=****\nPORT=80".into()),
+            ("SECRET_KEY_BASE=\"a b\" x".into(),        "SECRET_KEY_BASE=\"****\" x".into()),
+            ("postgres://ann:p@ss@db/shop".into(),      "postgres://ann:****@db/shop".into()),
+            ("MAX_TOKENS=5 http://a:80/b@c".into(),     "MAX_TOKENS=5 http://a:80/b@c".into()),
+        ];
+        for (given, expected) in cases {
+            assert_eq!(text(&given), expected, "{given}");
+        }
+    }
+
+    #[test]
+    fn json_keeps_its_structure() {
+        let key = format!("ghp_{}", secret(36));
+        let result = json!({ "all": [1, { &key: key }], "n": 4_111_111_111_111_111_u64 });
+        let expected = r#"{"all":[1,{"ghp_****":"ghp_****"}],"n":4111111111111111}"#;
+        assert_eq!(stored(&result.to_string()), expected);
+        assert_eq!(stored(r#"{ "a": 1.50 }"#), r#"{ "a": 1.50 }"#);
+    }
+
+    proptest! {
+        #[test]
+        fn no_text_panics(given in r#"(4111|TOKEN=|://|[:@ "'\\n]|é|\PC){0,30}"#) {
+            _ = text(&given);
+        }
+    }
+}
