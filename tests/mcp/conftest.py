@@ -5,11 +5,11 @@ from __future__ import annotations
 import itertools
 import json
 import signal
-from subprocess import PIPE
+from subprocess import PIPE, check_output
 
 import pytest
 from clients import HttpClient, StdioClient
-from processes import QGATE, Gate, Processes, python_server
+from processes import HERE, QGATE, Gate, Processes, python_server
 
 NAMES = (f"shop{number}" for number in itertools.count())
 
@@ -29,9 +29,9 @@ class Shop:
             self.upstream = processes.listening(python_server("shop", self.journal, "http"))
             self.server = ["--upstream", self.upstream.url]
 
-    def connect(self, *options, capabilities=None, env=None, headers=None):
+    def connect(self, *options, capabilities=None, env=None, headers=None, qgate=QGATE):
         """Starts a proxy, and returns a client of it."""
-        command = [QGATE, "mcp", "--name", self.name, "--read", "read_*", *options]
+        command = [qgate, "mcp", "--name", self.name, "--read", "read_*", *options]
         env = self.gate.env() | (env or {})
         if self.front == "stdio":
             process = self.processes.start([*command, *self.server], env, stdin=PIPE, stdout=PIPE)
@@ -63,6 +63,12 @@ def gate(tmp_path_factory):
         yield Gate(processes)
     finally:
         processes.close()
+
+
+@pytest.fixture(scope="session")
+def released():
+    """The `qgate` of an earlier release, whose open calls an upgrade finds."""
+    return check_output([HERE / "../../scripts/build-commit", "a23f655"], text=True).strip()
 
 
 @pytest.fixture

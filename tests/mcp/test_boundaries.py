@@ -24,11 +24,21 @@ def test_ambiguous_messages_are_refused(shop):
         WRITE.replace('"name"', '"name":"read_stock","Name"'),
         WRITE.replace('"write"', '"read_\\u0000"'),
         WRITE.replace("{}", '{"a":"' + "a" * 17_000_000 + '"}'),
+        '{"method":"ping","params":{"id":1,"a":"' + "a" * 17_000_000 + '"},"id":9}',
+        WRITE.replace("{}", '{"a":NaN}'),
     ]:
-        assert "error" in client.response(client.post(text.encode())), text[:200]
+        refusal = client.response(client.post(text.encode()))
+        assert "error" in refusal and refusal["id"] == (9 if '"id"' in text else None), text[:200]
     twice = client.response(client.post(WRITE.replace("{}", '{"a":1,"a":2}').encode()))
     assert "Nothing was done" in text_of(twice["result"])
     assert (shop.calls(), shop.intents()) == ([], [])
+
+
+@pytest.mark.routes("child", "handshake")
+def test_each_request_of_a_batch_is_refused(shop):
+    answers = shop.connect().post(f"[{WRITE},{WRITE.replace('9', '10')}]".encode())
+    refusals = next(answers) if shop.front == "http" else [next(answers), next(answers)]
+    assert [refusal["id"] for refusal in refusals] == [9, 10]
 
 
 @pytest.mark.routes("http", "child", "handshake")
@@ -120,7 +130,9 @@ def test_the_server_gets_its_own_credentials_and_not_the_clients(shop):
 @pytest.mark.routes("http", "url", "handshake")
 def test_web_pages_and_callers_without_the_token_are_refused(shop):
     def status(client, headers):
-        return send(client.process.url, WRITE.encode(), headers).status
+        response = send(client.process.url, WRITE.encode(), headers)
+        assert response.status == 200 or json.load(response)["id"] == 9
+        return response.status
 
     client = shop.connect()
     assert status(client, {"Origin": "https://page.example"}) == 403

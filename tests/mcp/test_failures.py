@@ -2,6 +2,7 @@
 
 import json
 import os
+import select
 import signal
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -102,6 +103,61 @@ def test_a_cancelled_call_is_cancelled_at_the_server_and_in_doubt(shop, gate):
     (cancelled,) = until(lambda: shop.received("notifications/cancelled"), "the cancellation")
     sent = shop.received("tools/call")[0]["message"]
     assert cancelled["message"]["params"]["requestId"] == sent["id"]
+
+
+@pytest.mark.routes("http", "handshake")
+def test_a_late_answer_settles_a_doubt_and_answers_the_repeat(shop, gate):
+    client = shop.connect()
+    for tool in ["wait_fail", "wait"]:
+        message = client.message("tools/call", name=tool, arguments={}, _meta=PROGRESS)
+        next(client.post(message))
+        client.notify("notifications/cancelled", requestId=message["id"])
+        intent = gate.reaches(shop.intents()[-1]["id"], "in_doubt")["id"]
+    client.call("read_release")
+    until(lambda: shop.outcomes() == [("failed", "unknown"), ("succeeded", None)], "late answers")
+    replayed = client.call("wait")
+    assert f"did {{}}\nThis is the recorded result of the equal call {intent}" in text_of(replayed)
+    assert replayed["_meta"]["quorum-gate/intent"]["replayed"]
+    assert text_of(client.call("wait")) == "did {}"
+    assert [name for name, _ in shop.calls()].count("wait") == 2
+
+
+@pytest.mark.routes("stdio", "child", "handshake")
+def test_a_doubt_that_the_gate_settles_by_itself_is_not_told(shop, gate):
+    statuses = [200, 500]
+
+    class Target(BaseHTTPRequestHandler):
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.send_response(statuses.pop())
+            self.end_headers()
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Target) as target:
+        threading.Thread(target=target.serve_forever, args=(0.02,), daemon=True).start()
+        request = {"method": "POST", "url": f"http://127.0.0.1:{target.server_port}", "body": "{}"}
+        document = {"kind": "http", "request": request, "idempotency": "header"}
+        body = {"destinations": {f"mcp.{shop.name}.write": json.dumps(document)}}
+        gate.ask("/v1/destinations", body, key=gate.admin_key, method="PUT")
+        assert "was carried out" in text_of(shop.connect().call("write"))
+        target.shutdown()
+    assert (statuses, shop.calls()) == ([], [])
+
+
+@pytest.mark.routes("stdio", "child", "handshake")
+def test_the_servers_process_group_ends_with_the_proxy(shop, tmp_path):
+    server, clients, pipes = shop.server[1:], [], []
+    for name in ["closed", "killed"]:
+        os.mkfifo(tmp_path / name)
+        pipes.append(os.open(tmp_path / name, os.O_RDONLY | os.O_NONBLOCK))
+        # The pipe ends when the server and its helper, which ignores SIGTERM, are both gone.
+        script = f'exec 3>"$0"; trap "" TERM; sleep {2 * DEADLINE} >/dev/null & exec "$@"'
+        shop.server = ["--", "sh", "-c", script, str(tmp_path / name), *server]
+        clients.append(shop.connect())
+    clients[0].process.stdin.close()
+    kill(clients[1].process)
+    for pipe in pipes:
+        assert select.select([pipe], [], [], DEADLINE)[0]
+        os.close(pipe)
 
 
 @pytest.mark.routes("url", "stateless")

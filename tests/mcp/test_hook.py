@@ -1,5 +1,6 @@
 """`qgate hook`: with events as Claude Code sends them, and with Claude Code itself."""
 
+import http.client
 import itertools
 import json
 import os
@@ -7,6 +8,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import parity
 import pytest
@@ -15,13 +17,14 @@ from processes import DEADLINE, QGATE, Gate, free_ports, node_file, send, until
 
 NUMBERS = itertools.count()
 AFTER = ["PostToolUse", "PostToolUseFailure", "PermissionDenied", "PostToolBatch"]
+AFTER += ["UserPromptSubmit", "Stop", "SubagentStop", "SessionEnd"]
 
 
 class Hook:
-    def __init__(self, processes, gate, *options, prefix="claude", env=None):
+    def __init__(self, processes, gate, *options, prefix="claude", env=None, qgate=QGATE):
         self.gate = gate
         self.prefix = prefix if "." in prefix else f"{prefix}.n{next(NUMBERS)}"
-        command = [QGATE, "hook", "--listen", "127.0.0.1:0", "--prefix", self.prefix, *options]
+        command = [qgate, "hook", "--listen", "127.0.0.1:0", "--prefix", self.prefix, *options]
         self.url = processes.listening([*command, "--read", "Read"], gate.env() | (env or {})).url
 
     def post(self, body, headers=None):
@@ -29,9 +32,9 @@ class Hook:
         assert response.status == 200
         return json.load(response).get("hookSpecificOutput", {})
 
-    def before(self, tool, arguments, use=None):
+    def before(self, tool, arguments, use=None, **members):
         self.use = use or f"toolu_{next(NUMBERS)}"
-        return self.event("PreToolUse", tool_name=tool, tool_input=arguments)
+        return self.event("PreToolUse", tool_name=tool, tool_input=arguments, **members)
 
     def event(self, name, **members):
         call = {"session_id": "s", "tool_use_id": self.use}
@@ -95,6 +98,104 @@ def test_an_approval_is_for_its_session_and_directory(processes, gate):
     assert "updatedInput" in reset("a", "/scratch")
 
 
+def test_a_reworded_description_is_the_same_command_also_after_an_upgrade(
+    processes, gate, released
+):
+    old = Hook(processes, gate, prefix="reviewed", qgate=released)
+    earlier = intent_in(denial(old.before("Bash", {"command": "a", "description": "Old"})))
+    hook = Hook(processes, gate, prefix=old.prefix)
+
+    def ask(tool, command, description):
+        return hook.before(tool, {"command": command, "description": description})
+
+    intent = intent_in(denial(ask("Bash", "b", "One")))
+    assert gate.intent(intent)["context"] == {"reason": "One"}
+    gate.approve(intent)
+    assert ask("Bash", "b", "Two")["updatedInput"] == {"command": "b", "description": "Two"}
+    assert intent_in(denial(ask("Bash", "a", "New"))) == earlier
+    gate.approve(earlier)
+    assert ask("Bash", "a", "Newer")["updatedInput"]["command"] == "a"
+    tickets = {intent_in(denial(ask("mcp__tickets__create", "a", text))) for text in "xy"}
+    assert len(tickets) == 2
+
+
+def test_an_interrupted_command_has_an_unknown_effect_and_asks_again(processes, gate):
+    hook = Hook(processes, gate, prefix="reviewed")
+
+    def start(command, **members):
+        intent = intent_in(denial(hook.before("Bash", {"command": command}, **members)))
+        gate.approve(intent)
+        assert "updatedInput" in hook.before("Bash", {"command": command}, **members)
+
+    running, interrupted = ("claimed", None), ("failed", "unknown")
+    start("in a subagent", agent_id="a")
+    start("test")
+    hook.event("UserPromptSubmit", session_id="another")
+    assert hook.outcomes() == [running, running]
+    hook.event("UserPromptSubmit")
+    assert hook.outcomes() == [running, interrupted]
+    # Settings without that event still show a new prompt by its id.
+    start("test", prompt_id="1")
+    start("test", prompt_id="2")
+    hook.event("SubagentStop", agent_id="a")
+    assert hook.outcomes() == [interrupted] * 3 + [running]
+    hook.event("SessionEnd")
+    assert hook.outcomes() == [interrupted] * 4
+    start("in a subagent", agent_id="b")
+    hook.event("Stop", background_tasks=[{"id": "b"}])
+    assert hook.outcomes()[-1] == running
+    hook.event("Stop", background_tasks=[])
+    assert hook.outcomes()[-1] == interrupted
+
+
+def test_a_held_call_that_claude_code_gives_up_is_withdrawn(processes, gate):
+    hook = Hook(processes, gate, prefix="reviewed")
+    intent = intent_in(denial(hook.before("Write", {"a": 1})))
+    hook.event("PostToolBatch", tool_calls=[{"tool_use_id": hook.use}])
+    assert gate.intent(intent)["phase"] == "held"
+    hook.event("PermissionDenied", reason="not in this mode")
+    assert gate.intent(intent)["phase"] == "cancelled"
+
+    hook = Hook(processes, gate, "--wait", "1h", prefix="reviewed")
+    event = {"hook_event_name": "PreToolUse", "session_id": "s", "tool_use_id": "interrupted"}
+    event |= {"tool_name": "Write", "tool_input": {}}
+    connection = http.client.HTTPConnection(urlsplit(hook.url).netloc)
+    connection.request("POST", "/", json.dumps(event), {"Content-Type": "application/json"})
+    (held,) = until(lambda: gate.intents(hook.prefix), "the call")
+    connection.close()
+    gate.reaches(held["id"], "cancelled")
+
+
+def test_only_the_approved_call_that_ran_to_its_end_succeeds(processes, gate):
+    hook = Hook(processes, gate, "--keep", "outcome")
+    asked = {"command": "echo asked"}
+    for ran, response, outcome in [
+        (asked | {"description": "Says it"}, {}, ("succeeded", None)),
+        (asked, {"backgroundTaskId": "b1"}, ("failed", "unknown")),
+        (asked, {"interrupted": True}, ("failed", "unknown")),
+        ({"command": "echo other"}, {}, ("failed", "unknown")),
+    ]:
+        hook.before("Bash", asked)
+        response["stdout"] = "what it printed"
+        told = hook.event("PostToolUse", tool_name="Bash", tool_input=ran, tool_response=response)
+        assert hook.outcomes()[-1] == outcome
+        stored = json.dumps(gate.intent(gate.intents(hook.prefix)[-1]["id"]))
+        assert "what it printed" not in stored
+        assert ("other arguments" in told.get("additionalContext", "")) == ("echo other" in stored)
+    assert "echo other" in stored
+
+
+def test_a_managed_hook_is_asked_again_when_the_input_changes(processes, gate):
+    hook = Hook(processes, gate)
+    assert "updatedInput" in hook.before("Write", {"file_path": "note"}, cwd="/shop")
+    assert "being carried out" in denial(
+        hook.before("Write", {"file_path": "note"}, hook.use, cwd="/shop")
+    )
+    assert hook.before("Write", {"file_path": "/shop/note"}, hook.use, cwd="/shop") == {}
+    assert "were changed" in denial(hook.before("Write", {"file_path": "/note"}, hook.use))
+    assert hook.outcomes() == [("claimed", None)]
+
+
 def test_whatever_is_wrong_is_a_deny_with_status_200(processes, gate):
     event = {"hook_event_name": "PreToolUse", "session_id": "s", "tool_use_id": "t"}
     event |= {"tool_name": "Write", "tool_input": {}}
@@ -137,7 +238,7 @@ class Model(BaseHTTPRequestHandler):
         block = {"type": "text", "text": ""}
         delta = {"type": "text_delta", "text": "done"}
         if is_first:
-            block = {"type": "tool_use", "id": "toolu_1", "name": "Write", "input": {}}
+            block = {"type": "tool_use", "id": "toolu_1", "name": self.server.tool, "input": {}}
             delta = {"type": "input_json_delta", "partial_json": json.dumps(self.server.call)}
         usage = {"input_tokens": 1, "output_tokens": 1}
         message = {"id": f"msg_{next(NUMBERS)}", "role": "assistant", "content": [], "usage": usage}
@@ -162,12 +263,12 @@ def claude(processes, tmp_path):
     """Runs Claude Code with a hook, and returns what its model was told of the call."""
     (program,) = Path(node_file("node_modules/@anthropic-ai")).glob("claude-agent-sdk-*/claude")
 
-    def run(url, call, *options):
+    def run(url, call, *options, tool="Write"):
         http = {"type": "http", "url": url}
         hooks = {name: [{"hooks": [http]}] for name in AFTER}
         hooks["PreToolUse"] = [{"hooks": [http | {"onFailure": "block", "timeout": 120}]}]
         with ThreadingHTTPServer(("127.0.0.1", 0), Model) as model:
-            model.call, model.requests = call, []
+            model.tool, model.call, model.requests = tool, call, []
             threading.Thread(target=model.serve_forever, args=(0.02,), daemon=True).start()
             env = {
                 "PATH": os.environ["PATH"],
@@ -193,7 +294,7 @@ def test_claude_code_writes_what_the_reviewer_approved(processes, gate, claude, 
         told = pool.submit(claude, hook.url, call, "--allowedTools", "Write")
         (intent,) = until(lambda: gate.intents(hook.prefix) or (told.done() and [told]), "a call")
         assert not (tmp_path / "note").exists()
-        gate.approve(intent["id"], payload=call | {"content": "approved"})
+        gate.approve(intent["id"], payload={"file_path": "note", "content": "approved"})
         assert "A reviewer changed the arguments" in told.result()
     assert (tmp_path / "note").read_text() == "approved"
     assert hook.outcomes() == [("succeeded", None)]
@@ -208,3 +309,12 @@ def test_claude_code_obeys_the_gate_and_its_own_permissions(processes, gate, cla
     assert hook.outcomes() == [("blocked", None), ("failed", "unknown")]
     claude(f"http://127.0.0.1:{free_ports(1)}/", call, "--allowedTools", "Write")
     assert not (tmp_path / "note").exists()
+
+
+def test_a_background_command_of_claude_code_does_not_succeed(processes, gate, claude):
+    hook = Hook(processes, gate)
+    call = {"command": "exit 7", "description": "Fails", "run_in_background": True}
+    claude(hook.url, call, "--allowedTools", "Bash", tool="Bash")
+    (intent,) = gate.intents(hook.prefix)
+    assert hook.outcomes() == [("failed", "unknown")]
+    assert "continues in the background" in json.dumps(gate.intent(intent["id"]))

@@ -20,9 +20,10 @@ mod wire;
 
 pub use catalog::{Tool, list_tools};
 pub use error::Error;
+pub use gate::Keep;
 pub use hook::{HookSettings, serve_hook};
 pub use listener::Listener;
 pub use names::{Patterns, is_plain_name};
-pub use proxy::ProxySettings;
+pub use proxy::{ProxySettings, RunOn};
 pub use serve::{serve_http, serve_stdio};
 pub use upstream::{ChildCommand, Server, ServerUrl};

@@ -10,12 +10,18 @@ pub(crate) const SERVER_MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub(crate) const BODIES_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// Bytes of a result that is stored at the gate; of a larger one only the outcome is.
 pub(crate) const RESULT_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// Bytes of the results that a proxy keeps in memory because the gate must not store them.
+pub(crate) const KEPT_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// Characters of revised arguments that a model is shown.
+pub(crate) const REVISED_CHARS_MAX: usize = 4_000;
 /// Bytes of a tool's name.
 pub(crate) const TOOL_NAME_BYTES_MAX: usize = 256;
 /// Characters of a description that the hook sends as the reason; escaped, they fit a context.
 pub(crate) const REASON_CHARS_MAX: usize = 2_000;
 /// Bytes of a request id.
 pub(crate) const ID_BYTES_MAX: usize = 1024;
+/// Bytes of the ids under which a refused message is answered.
+pub(crate) const REFUSED_ID_BYTES_MAX: usize = 64 * 1024;
 /// Bytes of a client's capabilities that are kept for its held calls.
 pub(crate) const CAPABILITIES_BYTES_MAX: usize = 8 * 1024;
 /// HTTP connections at a time; more wait in the accept queue.
@@ -26,7 +32,13 @@ pub(crate) const REQUESTS_MAX: usize = 1_024;
 pub(crate) const CALLS_MAX: usize = 1_024;
 /// Approved calls that are carried out at a time.
 pub(crate) const APPROVED_CALLS_MAX: usize = 8;
-/// Held calls whose session is remembered, and allowed intents that are watched.
+/// Calls in doubt whose late answer is awaited at a time.
+pub(crate) const LATE_ANSWERS_MAX: usize = 256;
+/// Clients that are remembered for one call, which they have all made.
+pub(crate) const CALL_CLIENTS_MAX: usize = 16;
+/// Intents that are read at a time when a proxy or hook starts.
+pub(crate) const READS_MAX: usize = 8;
+/// Open calls that are remembered, and allowed intents that are watched.
 pub(crate) const WATCHED_MAX: usize = 10_000;
 /// Sessions with a child process each.
 pub(crate) const SESSIONS_MAX: usize = 64;
@@ -65,3 +77,11 @@ pub(crate) const RUNNING_WAIT: Duration = Duration::from_secs(20);
 pub(crate) const RESULT_WAIT_MAX: Duration = Duration::from_secs(45);
 /// How long an approved call is left to the proxy that held it before any other claims it.
 pub(crate) const TAKEOVER_WAIT: Duration = Duration::from_secs(5);
+/// How long a server's answer is awaited after its call has become a doubt.
+pub(crate) const LATE_WAIT: Duration = Duration::from_secs(15 * 60);
+/// How long the gate gets to settle a doubt about a write of its own before a model is told of it.
+pub(crate) const SETTLE_WAIT: Duration = Duration::from_secs(5);
+/// How long a call waits for the submit of its client's previous call.
+pub(crate) const TURN_WAIT: Duration = Duration::from_secs(7);
+/// How long a call waits while a proxy that has just started reads the open calls.
+pub(crate) const BACKLOG_WAIT: Duration = Duration::from_secs(20);

@@ -19,6 +19,7 @@ use hyper::service::service_fn;
 use hyper::{HeaderMap, Request, StatusCode, Uri};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
+use serde_json::Value;
 use subtle::ConstantTimeEq as _;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -30,6 +31,7 @@ use crate::limits::{
     BODIES_BYTES_MAX, BODY_WAIT, CLIENT_MESSAGE_BYTES_MAX, CONNECTIONS_MAX, EXIT_WAIT, HEAD_WAIT,
 };
 use crate::wire::headers;
+use crate::wire::ids::RequestIds;
 use crate::wire::reply::{Body, Reply};
 use crate::wire::sse::Event;
 
@@ -155,45 +157,65 @@ impl Admission {
         fits.then_some(()).ok_or(Refused(StatusCode::UNAUTHORIZED, why.into()))
     }
 
-    /// Reads a JSON body. Its bytes count against the limit until the permit is dropped.
+    /// Reads the JSON body of a request that is admitted. Its bytes count against the limit until
+    /// the permit is dropped. A refusal comes with the ids of the JSON-RPC requests in the body.
     pub(crate) async fn body(
         &self,
         request: Request<Incoming>,
-    ) -> Result<(Vec<u8>, SemaphorePermit<'_>), Refused> {
-        let kind = headers::text(request.headers(), CONTENT_TYPE.as_str()).unwrap_or_default();
-        let kind = kind.split(';').next().unwrap_or_default().trim();
-        if !kind.eq_ignore_ascii_case("application/json") {
-            let why = "Content-Type must be application/json";
-            return Err(Refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, why.into()));
-        }
-        let mut body = request.into_body();
-        let late = Refused(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time".into());
-        let read = timeout(BODY_WAIT, self.read(&mut body)).await.map_err(|_| late)?;
-        if read.is_err() {
-            let _ = timeout(LINGER, async { while let Some(Ok(_)) = body.frame().await {} }).await;
-        }
-        read
+    ) -> Result<(Vec<u8>, SemaphorePermit<'_>), (Refused, Vec<Value>)> {
+        let (head, mut body) = request.into_parts();
+        let mut bytes = Vec::new();
+        let read = async {
+            self.check(&head.headers)?;
+            let kind = headers::text(&head.headers, CONTENT_TYPE.as_str()).unwrap_or_default();
+            let kind = kind.split(';').next().unwrap_or_default().trim();
+            if !kind.eq_ignore_ascii_case("application/json") {
+                let why = "Content-Type must be application/json";
+                return Err(Refused(StatusCode::UNSUPPORTED_MEDIA_TYPE, why.into()));
+            }
+            let late = "the body did not arrive in time";
+            let read = timeout(BODY_WAIT, self.read(&mut body, &mut bytes)).await;
+            read.map_err(|_| Refused(StatusCode::REQUEST_TIMEOUT, late.into()))?
+        };
+        let refused = match read.await {
+            Ok(permit) => return Ok((bytes, permit)),
+            Err(refused) => refused,
+        };
+        let mut ids = RequestIds::default();
+        ids.push(&bytes);
+        drop(bytes);
+        let rest = async {
+            while let Some(Ok(frame)) = body.frame().await {
+                ids.push(&frame.into_data().unwrap_or_default());
+            }
+        };
+        let _ = timeout(LINGER, rest).await;
+        Err((refused, ids.finish()))
     }
 
-    async fn read(&self, body: &mut Incoming) -> Result<(Vec<u8>, SemaphorePermit<'_>), Refused> {
+    async fn read(
+        &self,
+        body: &mut Incoming,
+        bytes: &mut Vec<u8>,
+    ) -> Result<SemaphorePermit<'_>, Refused> {
         let reserve = |bytes: usize| {
             let why = "too many large requests are in flight; try again";
             let permit = u32::try_from(bytes).ok().map(|n| self.body_bytes.try_acquire_many(n));
             permit.and_then(Result::ok).ok_or(Refused(StatusCode::SERVICE_UNAVAILABLE, why.into()))
         };
-        let (mut bytes, mut permit) = (Vec::new(), reserve(0)?);
+        let mut permit = reserve(0)?;
         loop {
             let announced = usize::try_from(body.size_hint().lower()).unwrap_or(usize::MAX);
             if bytes.len().saturating_add(announced) > CLIENT_MESSAGE_BYTES_MAX {
                 let why = format!("the message exceeds {CLIENT_MESSAGE_BYTES_MAX} bytes");
                 return Err(Refused(StatusCode::PAYLOAD_TOO_LARGE, why));
             }
-            let Some(frame) = body.frame().await else { return Ok((bytes, permit)) };
+            let Some(frame) = body.frame().await else { return Ok(permit) };
             let frame =
                 frame.map_err(|error| Refused(StatusCode::BAD_REQUEST, error.to_string()))?;
             let chunk = frame.into_data().unwrap_or_default();
-            permit.merge(reserve(chunk.len())?);
             bytes.extend_from_slice(&chunk);
+            permit.merge(reserve(chunk.len())?);
         }
     }
 }
@@ -226,7 +248,7 @@ pub(crate) fn response(reply: Reply) -> Response {
 }
 
 /// Whether an origin, or a host with its port, names this machine.
-fn is_loopback(text: &str) -> bool {
+pub(crate) fn is_loopback(text: &str) -> bool {
     let Ok(url) = text.parse::<Uri>() else { return false };
     let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
     let address = host.parse::<IpAddr>().map(|address| address.to_canonical());

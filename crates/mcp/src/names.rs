@@ -16,6 +16,10 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-').remove(b'
 pub struct Patterns(Vec<String>);
 
 impl Patterns {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub(crate) fn matches(&self, tool: &str) -> bool {
         self.0.iter().any(|pattern| matches(pattern, tool))
     }

@@ -45,7 +45,9 @@ def call(params, notify):
             released.set()
         case "forget":
             sessions.clear()
-        case "fail":
+        case "fail" | "wait_fail":
+            if tool == "wait_fail":
+                released.wait()
             return text("disk full") | {"isError": True}
         case "repeat":
             return text(chr(arguments["code"]) * arguments["times"])

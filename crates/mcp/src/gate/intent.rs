@@ -5,6 +5,8 @@
 use client::Error;
 use serde_json::Value;
 
+use crate::limits::REVISED_CHARS_MAX;
+
 /// Reasons of a decision that a model is told.
 const REASONS_SHOWN: usize = 20;
 
@@ -51,6 +53,11 @@ impl Phase {
     pub(crate) fn is_pending(self) -> bool {
         matches!(self, Self::Held | Self::Allowed | Self::Claimed)
     }
+
+    /// Whether an equal call joins it.
+    pub(crate) fn is_open(self) -> bool {
+        self.is_pending() || self == Self::InDoubt
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -62,8 +69,12 @@ pub(crate) struct Intent {
     pub(crate) changed_at: String,
     /// Whether people decided it, not policy alone.
     pub(crate) is_reviewed: bool,
-    /// Whether a reviewer changed its arguments.
-    pub(crate) is_revised: bool,
+    /// What a model is told if a reviewer changed its arguments.
+    pub(crate) revision: Option<String>,
+    /// Its metadata, which says where the call was made.
+    pub(crate) origin: Value,
+    /// The place in the audit log at which the agent last made the call.
+    pub(crate) position: u64,
     /// Whether the submit that it answers created it.
     pub(crate) is_new: bool,
     /// Why it cannot start though it is allowed.
@@ -93,7 +104,9 @@ impl Intent {
             changed_at: text("changed_at").unwrap_or_else(|| created_at.clone()),
             created_at,
             is_reviewed: body["votes"].get(0).is_some(),
-            is_revised: body["revision"].as_u64() > Some(1),
+            revision: (body["revision"].as_u64() > Some(1)).then(|| revision(&body["payload"])),
+            origin: body["metadata"].clone(),
+            position: position(body),
             is_new: false,
             held_back: text("held_back").map(|why| why.replace('_', " ")),
             execution: text("execution_id"),
@@ -151,8 +164,18 @@ impl Intent {
 /// What a model is told about a call that failed with an unknown effect.
 pub(crate) fn failed(id: &str) -> String {
     format!(
-        "The call {id} failed. It may have changed something. Do not repeat it before you have \
-         checked what it did."
+        "The call {id} failed. It may have changed something: unless the error rules that out, \
+         check what it did before you correct or repeat it."
+    )
+}
+
+/// What a model is told about a call whose arguments a reviewer replaced with these.
+pub(crate) fn revision(arguments: &Value) -> String {
+    let all = arguments.to_string();
+    let rest = if all.chars().nth(REVISED_CHARS_MAX).is_some() { " (shortened)" } else { "" };
+    format!(
+        "A reviewer changed the arguments before approving. The call was made with these instead \
+         of yours: {all:.REVISED_CHARS_MAX$}{rest}"
     )
 }
 
@@ -178,6 +201,12 @@ pub(crate) fn not_asked(error: &Error) -> String {
 pub(crate) fn is_intent_id(text: &str) -> bool {
     let digits = text.strip_prefix("int_").unwrap_or_default();
     digits.len() == 16 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
+}
+
+fn position(body: &Value) -> u64 {
+    let trail = body["auditTrail"].as_array().map_or(&[][..], Vec::as_slice);
+    let last = trail.iter().rfind(|row| row["event_type"] == "intent_joined").or(trail.first());
+    last.map_or(&body["audit_leaf"], |row| &row["sequence"]).as_u64().unwrap_or_default()
 }
 
 fn earlier_rejection(before: &Value) -> Option<String> {

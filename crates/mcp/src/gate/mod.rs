@@ -4,6 +4,7 @@
 //! not understood is an error.
 
 mod intent;
+mod open;
 mod order;
 
 use std::time::Duration;
@@ -12,7 +13,9 @@ use client::{ApiResponse, Client, Error, Request, Shape, Verdict};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-pub(crate) use intent::{Intent, Phase, failed, in_doubt, is_intent_id, not_asked};
+pub(crate) use intent::{Intent, Phase, failed, in_doubt, is_intent_id, not_asked, revision};
+pub(crate) use open::Fingerprint;
+pub use order::Keep;
 pub(crate) use order::{Effect, Order, Outcome};
 
 use crate::names::{resource_of, tool_of};
@@ -28,6 +31,7 @@ pub(crate) struct Gate {
     /// Of resources, without the dot before the tool.
     pub(crate) prefix: String,
     pub(crate) expires_in: Duration,
+    pub(crate) keep: Keep,
     /// The keys of metadata that its own intents have. No rule reads them.
     pub(crate) origin_keys: &'static [&'static str],
 }
@@ -48,29 +52,25 @@ pub(crate) struct Change {
 }
 
 impl Gate {
-    /// Submits a call, or joins the equal one that is open. `origin` is its key, and metadata that
+    /// Submits a call under a key, or joins the equal one that is open. `origin` is metadata that
     /// reviewers see and that an equal call must share. An equal call may have another `context`.
     pub(crate) async fn submit(
         &self,
         tool: &str,
         arguments: &RawValue,
-        origin: Option<(String, Value)>,
+        (key, origin): (String, &Value),
         context: Option<&RawValue>,
     ) -> Result<Intent, Error> {
         let mut body = Object::of(&json!({
             "resource": resource_of(&self.prefix, tool), "trigger": TRIGGER, "join": true,
-            "expiresIn": seconds(self.expires_in),
+            "expiresIn": seconds(self.expires_in), "metadata": origin,
         }));
-        let (key, metadata) = origin.unzip();
-        if let Some(metadata) = metadata {
-            body = body.with("metadata", &metadata);
-        }
         if let Some(context) = context {
             body = body.with("context", context);
         }
         let request = Request::post(&["v1", "intents"], &Value::Null)
             .json_text(body.with("payload", arguments).to_string())
-            .idempotency_key(key.unwrap_or_else(client::fresh_key));
+            .idempotency_key(key);
         let client::Submitted { verdict, id, answer } = self.client.submit_request(request).await?;
         if verdict == Verdict::Duplicate {
             return Ok(Intent::of(id, tool.into(), Phase::Duplicate, &answer.body));
@@ -81,7 +81,7 @@ impl Gate {
             return intent.ok_or_else(|| not_a_gate(&answer, "an intent that cannot be read"));
         }
         let mut intent = Intent::of(id, tool.into(), phase(&answer)?, &answer.body);
-        intent.is_new = true;
+        (intent.is_new, intent.origin) = (true, origin.clone());
         Ok(intent)
     }
 
@@ -98,7 +98,9 @@ impl Gate {
         }
         let what = || format!("{} is no longer known", intent.id);
         let gone = || Error::NotAGate { endpoint: "the gate".into(), what: what() };
-        self.fetch(&intent.id, request).await?.ok_or_else(gone)
+        let mut now = self.fetch(&intent.id, request).await?.ok_or_else(gone)?;
+        now.is_new = intent.is_new;
+        Ok(now)
     }
 
     /// Asks for the order of an allowed intent. Without a lease it lasts 15 minutes.
@@ -119,7 +121,7 @@ impl Gate {
         if answer.text("run_by") != Some("caller") {
             return Ok(Claim::Gone);
         }
-        let order = Order::of(&self.client, id, &answer, lease)?;
+        let order = Order::of(self, id, &answer, lease)?;
         // The first answer was lost, and the order may have ended since.
         if answer.is_replayed() && lease.is_some() && !order.renew().await? {
             order.report(&Outcome::not_done("the order ended before the call was sent")).await;
@@ -135,30 +137,19 @@ impl Gate {
         Ok(order::unpacked(self.client.send(request).await?.body["result"].take()))
     }
 
+    /// Whether the gate itself carries an intent out, and not its caller.
+    pub(crate) async fn is_run_by_gate(&self, intent: &Intent) -> Result<bool, Error> {
+        let Some(id) = &intent.execution else { return Ok(false) };
+        Ok(self.client.get(&["v1", "executions", id]).await?.text("run_by") == Some("gate"))
+    }
+
     /// Withdraws an intent. One that has started or ended stays as it is.
-    pub(crate) async fn cancel(&self, id: &str) -> Result<(), Error> {
-        let body = json!({"reason": "cancelled by the MCP client"});
+    pub(crate) async fn cancel(&self, id: &str, reason: &str) -> Result<(), Error> {
+        let body = json!({"reason": reason});
         match self.client.post(&["v1", "intents", id, "cancel"], &body).await {
             Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => Ok(()),
             answer => answer.map(drop),
         }
-    }
-
-    /// One page of the ids of allowed intents, and the cursor of the next.
-    pub(crate) async fn allowed(
-        &self,
-        before: Option<String>,
-    ) -> Result<(Vec<String>, Option<String>), Error> {
-        let request = Request::get(&["v1", "intents"])
-            .query("phase", "allowed")
-            .query("limit", "1000")
-            .query_if("before", before)
-            .expecting(&[("intents", Shape::List)]);
-        let answer = self.client.send(request).await?;
-        let rows = answer.body["intents"].as_array().into_iter().flatten();
-        let own = rows.filter(|row| self.tool_in(row).is_some());
-        let ids = own.filter_map(|row| row["id"].as_str().map(str::to_owned)).collect();
-        Ok((ids, answer.text("next").map(str::to_owned)))
     }
 
     /// Waits for changes after a cursor, and returns them with the next; without one, only that.

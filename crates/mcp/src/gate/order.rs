@@ -9,9 +9,18 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::not_a_gate;
+use super::{Gate, not_a_gate};
 use crate::limits::{ORDER_LIFE, RESULT_BYTES_MAX};
 use crate::wire::json::{Object, Raw, raw};
+
+/// What the gate stores of a call that has run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Keep {
+    /// Its outcome and what the tool returned.
+    Result,
+    /// Only whether it succeeded.
+    Outcome,
+}
 
 pub(crate) struct Order {
     pub(crate) intent: String,
@@ -24,6 +33,7 @@ pub(crate) struct Order {
     client: Client,
     lease: Duration,
     ends: Instant,
+    keep: Keep,
 }
 
 /// What a call changed.
@@ -37,7 +47,7 @@ pub(crate) enum Effect {
     Failed,
 }
 
-/// What is reported: `result` has `value`, `error` or `message`.
+/// What is reported. In `result`, `value` and `error` are the tool's words, and `message` is ours.
 pub(crate) struct Outcome {
     pub(crate) effect: Effect,
     pub(crate) result: Object,
@@ -55,11 +65,25 @@ impl Outcome {
     pub(crate) fn unknown(why: &str) -> Self {
         Self::new(Effect::Unknown, "message", &raw(why))
     }
+
+    /// A call that has ended, of which nobody can say what it changed.
+    pub(crate) fn unconfirmed(why: &str) -> Self {
+        Self::new(Effect::Failed, "message", &raw(why))
+    }
+
+    /// The result without the tool's words.
+    fn without_output(&self) -> Object {
+        let rest = self.result.clone().without("value").without("error");
+        match rest.has("message") {
+            true => rest,
+            false => rest.with("message", "The tool's output was not stored (--keep outcome)."),
+        }
+    }
 }
 
 impl Order {
     pub(super) fn of(
-        client: &Client,
+        gate: &Gate,
         intent: &str,
         answer: &ApiResponse,
         lease: Option<Duration>,
@@ -78,7 +102,8 @@ impl Order {
             arguments: arguments.clone(),
             is_revised: revision > 1,
             id: id.to_owned(),
-            client: client.with_key(token)?,
+            client: gate.client.with_key(token)?,
+            keep: gate.keep,
             lease: lease.unwrap_or(ORDER_LIFE),
             ends: Instant::now() + ORDER_LIFE,
         })
@@ -126,7 +151,8 @@ impl Order {
             Effect::Unknown => json!({"status": "in_doubt"}),
             Effect::Failed => json!({"status": "failed", "effect": "unknown"}),
         });
-        for result in forms(&outcome.result) {
+        let kept = (self.keep == Keep::Outcome).then(|| outcome.without_output());
+        for result in forms(kept.as_ref().unwrap_or(&outcome.result)) {
             let request = Request::post(&["v1", "executions", &self.id, "report"], &Value::Null)
                 .json_text(body.clone().with("result", &result).to_string());
             match self.client.send(request).await {

@@ -1,26 +1,38 @@
 //! Carries out calls that were allowed after their client got its answer.
 //!
 //! The proxy that held a call claims it at once, in its client's session. Any other with the same
-//! name and agent does after a few seconds, so a restart loses nothing; the gate grants one claim.
+//! identity and agent does after a few seconds, so a restart loses nothing; the gate grants one
+//! claim. Either waits until the client's earlier calls have ended.
 //! Invariant: nothing is claimed before the server has answered in the context of the call.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Backoff, Error};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::caller::Caller;
+use super::identity::Relation;
 use super::state::{Definition, Due, Stage, State};
 use super::{run, tools};
 use crate::gate::{Change, Claim, Intent, Phase};
-use crate::limits::{APPROVED_CALLS_MAX, TAKEOVER_WAIT};
+use crate::limits::{APPROVED_CALLS_MAX, READS_MAX, TAKEOVER_WAIT};
 use crate::upstream::{Peer, Upstream};
 use crate::wire::json::Object;
 
 /// The longest pause before an intent that could not start is tried again.
 const RETRY_MAX: Duration = Duration::from_secs(30);
+
+/// What came of trying an allowed intent.
+enum Attempt {
+    Ran,
+    /// It is not, or no longer, for this proxy to run.
+    Gone,
+    /// This earlier call has to end first.
+    After(String),
+}
 
 /// Runs until shutdown, and until the calls that it began have ended.
 pub(super) async fn watch(state: Arc<State>) {
@@ -33,39 +45,62 @@ pub(super) async fn watch(state: Arc<State>) {
     running.join_all().await;
 }
 
+/// Reads the open calls unless that is done, and returns the cursor of the changes since then.
+pub(super) async fn loaded(state: &State) -> Result<u64, Error> {
+    state.loaded.get_or_try_init(|| load(state)).await.copied()
+}
+
 async fn follow(state: &State) {
-    let (mut cursor, mut backoff) = (None, Backoff::default());
+    let (mut cursor, mut is_lost, mut backoff) = (None, false, Backoff::default());
     loop {
-        match advance(state, cursor).await {
-            Ok(next) => (cursor, backoff) = (Some(next), Backoff::default()),
+        let next = match cursor {
+            _ if is_lost => load(state).await,
+            Some(cursor) => advance(state, cursor).await,
+            None => loaded(state).await,
+        };
+        match next {
+            Ok(next) => (cursor, is_lost, backoff) = (Some(next), false, Backoff::default()),
             Err(error) => {
                 if backoff.rounds() == 0 {
                     tracing::warn!(%error, "approved calls wait until the gate answers");
                 }
                 // After a restore, the gate may not know the cursor.
-                cursor = cursor.filter(|_| !matches!(error, Error::Refused(_)));
+                is_lost |= cursor.is_some() && matches!(error, Error::Refused(_));
                 sleep(backoff.pause()).await;
             }
         }
     }
 }
 
-/// Notes the changes after a cursor, or without one all that is allowed; returns the next cursor.
-async fn advance(state: &State, cursor: Option<u64>) -> Result<u64, Error> {
-    let (changes, next) = state.gate.changes(cursor).await?;
-    let mut page = cursor.is_none().then_some(None);
-    while let Some(before) = page {
-        let (ids, next) = state.gate.allowed(before).await?;
-        for id in ids {
-            note(state, &Change { id, phase: Some(Phase::Allowed) });
-        }
-        page = next.map(Some);
+async fn load(state: &State) -> Result<u64, Error> {
+    let (_, cursor) = state.gate.changes(None).await?;
+    let open = state.gate.open(|_| true).await?;
+    let read = |id: String| async move { state.refreshed(&id).await.map(drop) };
+    let ids: Vec<String> = open.iter().map(|(id, _)| id.clone()).collect();
+    stream::iter(ids).map(read).buffer_unordered(READS_MAX).try_collect::<()>().await?;
+    // Only now, so that no call starts before the earlier ones are known.
+    for (id, _) in open.into_iter().filter(|(_, phase)| *phase == Phase::Allowed) {
+        note(state, &Change { id, phase: Some(Phase::Allowed) });
     }
-    changes.iter().for_each(|change| note(state, change));
+    Ok(cursor)
+}
+
+/// Notes the changes after a cursor, and returns the next cursor.
+async fn advance(state: &State, cursor: u64) -> Result<u64, Error> {
+    let (changes, next) = state.gate.changes(Some(cursor)).await?;
+    for change in &changes {
+        // These phases last long enough for a client to repeat the call through this proxy.
+        let is_lasting = matches!(change.phase, Some(Phase::Held | Phase::InDoubt));
+        if is_lasting && !state.backlog.lock().contains(&change.id) {
+            state.refreshed(&change.id).await?;
+        }
+        note(state, change);
+    }
     Ok(next)
 }
 
 fn note(state: &State, Change { id, phase }: &Change) {
+    state.backlog.lock().set_phase(id, *phase);
     match phase {
         Some(Phase::Allowed) => {
             let is_own = state.origins.lock().contains_key(id);
@@ -76,6 +111,9 @@ fn note(state: &State, Change { id, phase }: &Change) {
             state.allowed.lock().remove(id);
             state.origins.lock().remove(id);
         }
+    }
+    if !phase.is_some_and(Phase::is_pending) {
+        state.release(id, false);
     }
 }
 
@@ -103,33 +141,51 @@ async fn start_due(state: &Arc<State>, running: &mut JoinSet<()>) {
 }
 
 async fn attend(state: Arc<State>, id: String) {
-    let attempted = attempt(&state, &id).await;
-    let mut allowed = state.allowed.lock();
-    let Err(why) = attempted else {
-        allowed.remove(&id);
-        state.origins.lock().remove(&id);
-        return;
+    let (after, trouble) = match attempt(&state, &id).await {
+        Ok(Attempt::After(earlier)) => (Some(earlier), None),
+        Ok(ended) => {
+            state.allowed.lock().remove(&id);
+            state.origins.lock().remove(&id);
+            return state.release(&id, matches!(ended, Attempt::Ran));
+        }
+        Err(why) => (None, Some(why)),
     };
-    if let Some(due) = allowed.get_mut(&id) {
-        if due.attempts == 0 {
+    if let Some(due) = state.allowed.lock().get_mut(&id) {
+        if let (0, Some(why)) = (due.attempts, trouble) {
             tracing::warn!(intent = id, why, "an allowed call cannot start yet");
         }
         let pause = Duration::from_secs(1 << due.attempts.min(8)).min(RETRY_MAX);
-        *due = Due { at: Some(Instant::now() + pause), attempts: due.attempts.saturating_add(1) };
+        let at = Some(Instant::now() + if after.is_some() { RETRY_MAX } else { pause });
+        *due = Due { at, attempts: due.attempts.saturating_add(1), after: after.clone() };
+    }
+    // The earlier call may have ended or moved during the attempt.
+    let now = state.backlog.lock().predecessor(&id);
+    if let Some(earlier) = after.filter(|earlier| now.as_ref() != Some(earlier)) {
+        state.release(&earlier, false);
     }
 }
 
 /// Carries an intent out if it is for this proxy; fails if it has to be tried again.
-async fn attempt(state: &State, id: &str) -> Result<(), String> {
+async fn attempt(state: &Arc<State>, id: &str) -> Result<Attempt, String> {
     let _permit = state.admit()?;
-    let intent = state.gate.read(id, Duration::ZERO).await.map_err(|error| error.to_string())?;
+    loaded(state).await.map_err(|error| error.to_string())?;
+    let intent = state.refreshed(id).await.map_err(|error| error.to_string())?;
     let Some(intent) = intent.filter(|intent| intent.phase == Phase::Allowed) else {
-        return Ok(());
+        return Ok(Attempt::Gone);
     };
     let origin = state.origins.lock().get(id).cloned();
-    // Policy allowed it at once, so its caller either runs it or was told that nothing was done.
-    if origin.is_none() && !intent.is_reviewed {
-        return Ok(());
+    let is_own = match state.relation(&intent) {
+        // If policy allowed it at once, its caller runs it or was told that nothing was done.
+        Relation::Same => origin.is_some() || intent.is_reviewed,
+        // Only a client that asks for it shows that it was meant for this server.
+        Relation::Unstated => origin.is_some(),
+        Relation::Similar | Relation::Other => false,
+    };
+    if !is_own || state.backlog.lock().is_withdrawn(id) {
+        return Ok(Attempt::Gone);
+    }
+    if let Some(earlier) = predecessor(state, id).await.map_err(|error| error.to_string())? {
+        return Ok(Attempt::After(earlier));
     }
     if let Some(why) = intent.held_back {
         return Err(why);
@@ -156,19 +212,32 @@ async fn attempt(state: &State, id: &str) -> Result<(), String> {
     done
 }
 
+/// The earlier call that an allowed one has to wait for, as the gate confirms it.
+pub(super) async fn predecessor(state: &State, id: &str) -> Result<Option<String>, Error> {
+    let mut confirmed = None;
+    loop {
+        let earlier = state.backlog.lock().predecessor(id);
+        match &earlier {
+            Some(id) if earlier != confirmed => drop(state.refreshed(id).await?),
+            _ => return Ok(earlier),
+        }
+        confirmed = earlier;
+    }
+}
+
 async fn claim(
-    state: &State,
+    state: &Arc<State>,
     intent: &Intent,
     peer: Peer,
     definition: &Definition,
-) -> Result<(), String> {
+) -> Result<Attempt, String> {
     if *state.stage.borrow() != Stage::Serving {
-        return Ok(());
+        return Ok(Attempt::Gone);
     }
     let claim = state.gate.claim(&intent.id, Some(state.settings.lease)).await;
     let order = match claim.map_err(|error| error.to_string())? {
         Claim::Granted(order) => *order,
-        Claim::Gone => return Ok(()),
+        Claim::Gone => return Ok(Attempt::Gone),
         Claim::Deferred(why) => return Err(why),
     };
     let params = match definition.needs_task && !peer.is_stateless() {
@@ -176,5 +245,5 @@ async fn claim(
         false => Object::default(),
     };
     run::carry_out(state, order, &intent.tool, Caller::absent(peer, params)).await;
-    Ok(())
+    Ok(Attempt::Ran)
 }

@@ -4,16 +4,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::Error;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::caller::Caller;
 use super::state::{Stage, State};
-use super::{results, run, tasks};
+use super::submit::submit;
+use super::turns::Turn;
+use super::{approved, results, run, tasks, withdraw};
 use crate::gate::{Claim, Intent, Phase, is_intent_id, not_asked};
-use crate::limits::{RESULT_WAIT_MAX, RUNNING_WAIT};
-use crate::wire::json::{Object, raw};
+use crate::limits::{RESULT_WAIT_MAX, RUNNING_WAIT, SETTLE_WAIT};
 use crate::wire::message::INVALID_PARAMS;
 
+/// How often a doubt that the gate may settle is read again.
+const SETTLE_POLL: Duration = Duration::from_millis(100);
 /// How often a call that runs is checked for a question of its server.
 const RUNNING_POLL: Duration = Duration::from_secs(1);
 
@@ -21,14 +24,18 @@ const RUNNING_POLL: Duration = Duration::from_secs(1);
 pub(super) const REQUEST_STATE: &str = "requestState";
 pub(super) const INPUT_RESPONSES: &str = "inputResponses";
 
-/// The member of `_meta` in which a client sends the context of a call.
-const META_CONTEXT: &str = "quorum-gate/context";
-
 const UNKNOWN_STATE: &str = "requestState belongs to no call that waits for input at this proxy: \
     it was changed or used already, or the retry reached another proxy; nothing was sent";
 
 /// Submits a call and answers it.
-pub(super) async fn gated(state: Arc<State>, caller: Caller) {
+pub(super) fn gated(state: Arc<State>, caller: Caller) -> impl Future<Output = ()> {
+    // It is taken before the task starts, since tasks start in any order. Requests without a
+    // session arrive on separate connections, and have no order to keep.
+    let turn = caller.key.is_some().then(|| state.turns.take(caller.client));
+    in_turn(state, caller, turn)
+}
+
+async fn in_turn(state: Arc<State>, caller: Caller, turn: Option<Turn>) {
     let tool = caller.params.text("name").unwrap_or_default();
     if let Some(given) = caller.params.raw(REQUEST_STATE) {
         let given: Option<String> = serde_json::from_str(given.get()).ok();
@@ -39,15 +46,9 @@ pub(super) async fn gated(state: Arc<State>, caller: Caller) {
             return caller.error(INVALID_PARAMS, UNKNOWN_STATE).await;
         }
     }
-    let none = raw(&Object::default());
-    let arguments = caller.params.raw("arguments").unwrap_or(&none);
-    let meta = caller.params.object("_meta");
-    match state.gate.submit(&tool, arguments, None, meta.raw(META_CONTEXT)).await {
-        Ok(intent) => {
-            tracing::info!(intent = intent.id, ?tool, phase = intent.phase.name(), "submitted");
-            decided(&state, caller, intent).await;
-        }
-        Err(error) => refuse(caller, &error).await,
+    match submit(&state, &caller, &tool, turn).await {
+        Ok(intent) => decided(&state, caller, intent).await,
+        Err(why) => caller.result(results::failure(&why)).await,
     }
 }
 
@@ -57,23 +58,29 @@ pub(super) async fn result(state: Arc<State>, caller: Caller) {
     let id = arguments.text("intent_id").unwrap_or_default();
     let wait = arguments.get::<f64>("wait_seconds").unwrap_or_default();
     let wait = Duration::from_secs_f64(wait.clamp(0.0, RESULT_WAIT_MAX.as_secs_f64()));
-    let found = async {
-        let intent = match is_intent_id(&id) {
-            true => state.gate.read(&id, Duration::ZERO).await?,
-            false => None,
-        };
-        let Some(intent) = intent else { return Ok(None) };
-        followed(&state, &caller, intent, wait).await.map(Some)
-    };
-    match found.await {
-        Ok(Some(intent)) => resume_or_tell(&state, caller, &intent).await,
-        Ok(None) => {
-            let text = "No call of this server has this intent_id. Pass the id that the held call \
-                        named, like int_2c2846cac3071a90.";
-            caller.result(results::failure(text)).await;
-        }
-        Err(error) => caller.result(results::unreadable(&error)).await,
+    let withdraws = arguments.get::<bool>("withdraw");
+    if withdraws.is_none() && arguments.has("withdraw") {
+        let text = "Nothing was withdrawn: withdraw must be true or false.";
+        return caller.result(results::failure(text)).await;
     }
+    let found = match is_intent_id(&id) {
+        true => state.gate.read(&id, Duration::ZERO).await,
+        false => Ok(None),
+    };
+    let result = match found {
+        Ok(Some(intent)) if !state.identity.may_show(&intent.origin) => results::foreign(&intent),
+        Ok(Some(intent)) if withdraws == Some(true) => withdraw::asked(&state, &intent).await,
+        Ok(Some(intent)) => match followed(&state, &caller, intent, wait).await {
+            Ok(intent) => return resume_or_tell(&state, caller, &intent).await,
+            Err(error) => results::unreadable(&error),
+        },
+        Ok(None) => results::failure(
+            "No call of this server has this intent_id. Pass the id that the held call named, \
+             like int_2c2846cac3071a90.",
+        ),
+        Err(error) => results::unreadable(&error),
+    };
+    caller.result(result).await;
 }
 
 /// Waits this long while an intent is held, and a while in any case once it is allowed; but not
@@ -86,10 +93,16 @@ pub(super) async fn followed(
 ) -> Result<Intent, Error> {
     let began = Instant::now();
     loop {
-        if intent.phase == Phase::Allowed {
-            state.adopt(&intent.id, &caller.peer);
+        state.adopt(&intent, &caller.peer);
+        if intent.phase == Phase::InDoubt {
+            return settled(state, intent).await;
         }
-        let is_stuck = intent.phase == Phase::Held || intent.held_back.is_some();
+        if state.awaits_repeat(&intent) {
+            return Ok(intent);
+        }
+        let is_stuck = intent.phase == Phase::Held
+            || intent.held_back.is_some()
+            || state.held_before(&intent.id).is_some();
         let left = if is_stuck { wait } else { wait.max(RUNNING_WAIT) };
         let left = left.saturating_sub(began.elapsed());
         let is_over = left.is_zero() || !caller.is_listening() || caller.is_cancelled();
@@ -105,43 +118,67 @@ pub(super) async fn followed(
     }
 }
 
-async fn decided(state: &State, caller: Caller, mut intent: Intent) {
+/// Gives the gate a moment to settle a doubt about its own write, as after a change of leader.
+async fn settled(state: &State, mut intent: Intent) -> Result<Intent, Error> {
+    let ends = Instant::now() + SETTLE_WAIT;
+    if state.gate.is_run_by_gate(&intent).await? {
+        while intent.phase.is_open() && Instant::now() < ends {
+            sleep(SETTLE_POLL).await;
+            intent = state.gate.follow(&intent, Duration::ZERO).await?;
+        }
+    }
+    Ok(intent)
+}
+
+async fn decided(state: &Arc<State>, caller: Caller, mut intent: Intent) {
     if intent.phase == Phase::Claimed && state.suspended.lock().contains_key(&intent.id) {
         return resume_or_tell(state, caller, &intent).await;
     }
     let is_stray = caller.params.has(REQUEST_STATE);
     if matches!(intent.phase, Phase::Held | Phase::Allowed) && (is_stray || caller.is_cancelled()) {
         // One that it joined is still wanted by its first caller.
-        if intent.is_new
-            && let Err(error) = state.gate.cancel(&intent.id).await
-        {
-            tracing::warn!(intent = intent.id, %error, "an unwanted call stays open");
+        if intent.is_new {
+            withdraw::cancelled(state, &intent.id).await;
         }
         let why = if is_stray { UNKNOWN_STATE } else { "the call was cancelled; nothing was sent" };
         return caller.error(INVALID_PARAMS, why).await;
     }
-    if intent.phase == Phase::Allowed {
+    let mut may_start = intent.phase == Phase::Allowed;
+    if may_start && !intent.is_new && !state.runs_on_repeat() {
+        match approved::predecessor(state, &intent.id).await {
+            Ok(earlier) => may_start = earlier.is_none(),
+            Err(error) => return caller.result(results::unreadable(&error)).await,
+        }
+    }
+    if may_start {
         match state.gate.claim(&intent.id, Some(state.settings.lease)).await {
             Ok(Claim::Granted(order)) => {
                 return run::carry_out(state, *order, &intent.tool, caller).await;
             }
-            Ok(Claim::Deferred(why)) => intent.held_back = Some(why),
+            Ok(Claim::Deferred(why)) => {
+                intent.held_back = Some(why);
+                state.backlog.lock().queue(&intent.id);
+            }
             Ok(Claim::Gone) => match state.gate.follow(&intent, Duration::ZERO).await {
                 Ok(now) => intent = now,
                 Err(error) => return caller.result(results::unreadable(&error)).await,
             },
-            Err(error) => return refuse(caller, &error).await,
+            Err(error) => {
+                tracing::warn!(%error, "a call was refused: the gate did not allow it");
+                return caller.result(results::failure(&not_asked(&error))).await;
+            }
         }
     }
     if intent.phase == Phase::Held {
         state.remember(&intent.id, &caller.peer);
     }
-    if intent.phase == Phase::Allowed {
-        state.adopt(&intent.id, &caller.peer);
-    }
-    let wants_task = caller.peer.knows_tasks() && intent.phase.is_pending();
+    state.adopt(&intent, &caller.peer);
+    // A task promises to finish without another call.
+    let wants_task = caller.peer.knows_tasks()
+        && intent.phase.is_pending()
+        && (intent.phase == Phase::Claimed || !state.runs_on_repeat());
     if wants_task || (!caller.peer.is_stateless() && caller.params.has("task")) {
-        let task = tasks::created(&intent, &caller.peer);
+        let task = tasks::created(state, &intent, &caller.peer);
         return caller.result(task).await;
     }
     match followed(state, &caller, intent, Duration::ZERO).await {
@@ -154,7 +191,9 @@ async fn decided(state: &State, caller: Caller, mut intent: Intent) {
 async fn resume_or_tell(state: &State, caller: Caller, intent: &Intent) {
     let question = state.suspended.lock().get(&intent.id).map(|call| call.question.clone());
     let Some(question) = question.filter(|_| caller.peer.is_stateless()) else {
+        let is_repeat = !intent.is_new && caller.params.is("name", &intent.tool);
         let result = results::of(state, intent).await;
+        let result = result.map(|it| if is_repeat { results::replayed(it, intent) } else { it });
         return caller.result(result.unwrap_or_else(|error| results::unreadable(&error))).await;
     };
     let given = caller.params.text(REQUEST_STATE);
@@ -168,9 +207,4 @@ async fn resume_or_tell(state: &State, caller: Caller, intent: &Intent) {
     if let Some(caller) = run::resume(state, &intent.id, caller) {
         caller.error(INVALID_PARAMS, UNKNOWN_STATE).await;
     }
-}
-
-async fn refuse(caller: Caller, error: &Error) {
-    tracing::warn!(%error, "a call was refused: the gate did not allow it");
-    caller.result(results::failure(&not_asked(error))).await;
 }

@@ -3,6 +3,7 @@
 //! Invariant: a caller gets one response, with its own id, and cannot hold up the call.
 
 use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use hyper::{HeaderMap, StatusCode};
 use parking_lot::Mutex;
@@ -13,12 +14,25 @@ use crate::limits::{QUEUE_MESSAGES_MAX, READER_WAIT};
 use crate::upstream::{Peer, Request, Sender};
 use crate::wire::headers::{self, SESSION};
 use crate::wire::json::Object;
-use crate::wire::message::{self, INTERNAL_ERROR};
+use crate::wire::message::{self, INTERNAL_ERROR, META_CLIENT};
 use crate::wire::reply::{Body, Reply, received};
 use crate::wire::sse::Event;
 
+/// The member of `_meta` in which a client without a session names itself.
+const META_CLIENT_NAME: &str = "quorum-gate/client";
+
+/// Tells the clients of a proxy apart, as far as their requests do.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
+pub(super) struct ClientId(u64);
+
+/// The session and the id by which `notifications/cancelled` names a request.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub(super) struct RequestKey(String, String);
+
 pub(super) struct Caller {
     pub(super) sender: Sender,
+    pub(super) client: ClientId,
+    pub(super) key: Option<RequestKey>,
     pub(super) id: Value,
     pub(super) method: String,
     pub(super) params: Object,
@@ -37,7 +51,7 @@ enum Way {
 
 /// The requests that `notifications/cancelled` can name, by session and id.
 #[derive(Default)]
-pub(super) struct Cancels(Mutex<HashMap<(String, String), watch::Sender<bool>>>);
+pub(super) struct Cancels(Mutex<HashMap<RequestKey, watch::Sender<bool>>>);
 
 impl Caller {
     /// With the reply that it will get.
@@ -46,13 +60,15 @@ impl Caller {
         cancels: &Cancels,
     ) -> (Self, impl Future<Output = Reply> + use<>) {
         let id = request.message.id.clone().unwrap_or_default();
-        let (peer, cancelled) = (Peer::of(&request), cancels.register(&request, &id));
+        let (client, key) = (ClientId::new(&request), RequestKey::new(&request, &id));
+        let (peer, cancelled) = (Peer::of(&request), key.clone().map(|key| cancels.register(key)));
         let (head, reply) = oneshot::channel();
         let Request { sender, headers, message } = request;
         let (method, params, way) = (message.method, message.params, Way::Head(head));
         let why = "the proxy stopped before it had an answer";
         let stopped = Reply::error(StatusCode::SERVICE_UNAVAILABLE, Some(&id), INTERNAL_ERROR, why);
-        let caller = Self { sender, id, method, params, headers, peer, cancelled, way };
+        let caller =
+            Self { sender, client, key, id, method, params, headers, peer, cancelled, way };
         (caller, async { reply.await.unwrap_or(stopped) })
     }
 
@@ -60,6 +76,8 @@ impl Caller {
     pub(super) fn absent(peer: Peer, params: Object) -> Self {
         Self {
             sender: Sender::Proxy,
+            client: ClientId::default(),
+            key: None,
             id: Value::Null,
             method: message::CALL.into(),
             params,
@@ -79,7 +97,10 @@ impl Caller {
     }
 
     pub(super) fn is_cancelled(&self) -> bool {
-        self.cancelled.as_ref().is_some_and(|cancelled| *cancelled.borrow())
+        // Over HTTP without sessions, a client cancels by closing the stream.
+        let has_left =
+            self.sender == Sender::Http && self.peer.is_stateless() && !self.is_listening();
+        has_left || self.cancelled.as_ref().is_some_and(|cancelled| *cancelled.borrow())
     }
 
     /// Completes when the client cancels the request.
@@ -153,27 +174,41 @@ impl Caller {
 }
 
 impl Cancels {
-    /// Passes on a `notifications/cancelled`, and returns whether it names such a request.
-    pub(super) fn cancel(&self, notification: &Request) -> bool {
-        let id = notification.message.params.get("requestId").unwrap_or_default();
-        let found = key(notification, &id).and_then(|key| self.0.lock().remove(&key));
-        found.is_some_and(|cancel| cancel.send(true).is_ok())
+    /// Passes on a cancellation, and returns whether it names such a request.
+    pub(super) fn cancel(&self, key: &RequestKey) -> bool {
+        self.0.lock().remove(key).is_some_and(|cancel| cancel.send(true).is_ok())
     }
 
-    fn register(&self, request: &Request, id: &Value) -> Option<watch::Receiver<bool>> {
+    fn register(&self, key: RequestKey) -> watch::Receiver<bool> {
         let (cancel, cancelled) = watch::channel(false);
         let mut all = self.0.lock();
         all.retain(|_, cancel| !cancel.is_closed());
-        all.insert(key(request, id)?, cancel);
-        Some(cancelled)
+        all.insert(key, cancel);
+        cancelled
     }
 }
 
-/// None over HTTP without a session: there the ids of different clients cannot be told apart.
-fn key(request: &Request, id: &Value) -> Option<(String, String)> {
-    let session = match request.sender {
-        Sender::Stdio => "",
-        _ => headers::text(&request.headers, SESSION)?,
-    };
-    Some((session.to_owned(), id.to_string()))
+impl ClientId {
+    pub(super) fn new(request: &Request) -> Self {
+        let (meta, mut hasher) = (request.message.params.object("_meta"), DefaultHasher::new());
+        match session(request) {
+            Some(session) => session.hash(&mut hasher),
+            None => meta.only(&[META_CLIENT, META_CLIENT_NAME]).to_string().hash(&mut hasher),
+        }
+        Self(hasher.finish())
+    }
+}
+
+impl RequestKey {
+    /// None over HTTP without a session: there the ids of different clients cannot be told apart.
+    pub(super) fn new(request: &Request, id: &Value) -> Option<Self> {
+        Some(Self(session(request)?.to_owned(), id.to_string()))
+    }
+}
+
+fn session(request: &Request) -> Option<&str> {
+    match request.sender {
+        Sender::Stdio => Some(""),
+        _ => headers::text(&request.headers, SESSION),
+    }
 }

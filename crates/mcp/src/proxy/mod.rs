@@ -4,51 +4,41 @@
 //! every other call leaves through `run`, under an order.
 
 mod approved;
+mod backlog;
 mod call;
 mod caller;
+mod end;
+mod exchange;
+mod identity;
+mod kept;
 mod results;
 mod run;
+mod settings;
 mod state;
+mod submit;
 mod tasks;
 mod tools;
+mod turns;
+mod withdraw;
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use client::Client;
 use hyper::{HeaderMap, Method};
 use serde_json::Value;
 use tokio::time::timeout;
 
+use crate::error::Error;
 use crate::gate::{Gate, is_intent_id};
 use crate::limits::DRAIN_WAIT;
-use crate::names::Patterns;
 use crate::tasks::Tasks;
-use crate::upstream::{Peer, Request, Sender, Upstream};
+use crate::upstream::{Peer, Request, Sender, Server, Upstream};
 use crate::wire::json::Object;
 use crate::wire::message::{CALL, CANCELLED, TASKS_EXTENSION, answers, replaced_id};
 use crate::wire::reply::Reply;
-use caller::Caller;
+use caller::{Caller, ClientId, RequestKey};
+use identity::Identity;
+pub use settings::{ProxySettings, RunOn};
 use state::{Stage, State};
-
-/// How a proxy treats the tools of its server.
-#[derive(Clone)]
-pub struct ProxySettings {
-    /// With the agent's key.
-    pub client: Client,
-    /// The server's name in resources, `mcp.<name>.<tool>`; a plain name.
-    pub name: String,
-    /// Tools that only read, and are not submitted.
-    pub reading: Patterns,
-    /// Tools that have changed nothing when they answer with an error.
-    pub atomic: Patterns,
-    /// The name of the tool that returns the results of held calls.
-    pub result_tool: String,
-    /// How long a held call waits for its decision.
-    pub expires_in: Duration,
-    /// How long after the proxy's death a running call is in doubt.
-    pub lease: Duration,
-}
 
 pub(crate) struct Proxy {
     state: Arc<State>,
@@ -57,17 +47,23 @@ pub(crate) struct Proxy {
 
 impl Proxy {
     /// Starts one, which from now on carries out the calls that people approve.
-    pub(crate) fn start(settings: ProxySettings, upstream: Upstream) -> Arc<Self> {
+    pub(crate) fn start(
+        settings: ProxySettings,
+        server: Server,
+        connect: impl FnOnce(Server) -> Result<Upstream, Error>,
+    ) -> Result<Arc<Self>, Error> {
+        let identity = Identity::new(&settings, &server);
         let gate = Gate {
             client: settings.client.clone(),
             prefix: format!("mcp.{}", settings.name),
             expires_in: settings.expires_in,
-            origin_keys: &[],
+            keep: settings.keep,
+            origin_keys: &identity::KEYS,
         };
-        let state = Arc::new(State::new(settings, gate, upstream));
+        let state = Arc::new(State::new(settings, gate, identity, connect(server)?));
         let calls = Tasks::default();
         calls.spawn(approved::watch(state.clone()));
-        Arc::new(Self { state, calls })
+        Ok(Arc::new(Self { state, calls }))
     }
 
     pub(crate) fn upstream(&self) -> &Upstream {
@@ -82,6 +78,11 @@ impl Proxy {
     pub(crate) async fn handle(&self, request: Request) -> Reply {
         let (state, params) = (self.state.clone(), &request.message.params);
         let is_request = request.message.request_id().is_some();
+        // A client may use an id again, and a cancellation then means the newer request.
+        if let Some(key) = request.message.request_id().and_then(|id| RequestKey::new(&request, id))
+        {
+            state.backlog.lock().take_request(&key);
+        }
         match request.message.method.as_str() {
             CALL => {
                 let tool = params.text("name").unwrap_or_default();
@@ -100,7 +101,7 @@ impl Proxy {
             {
                 self.answer(request, tasks::answer).await
             }
-            CANCELLED if state.cancels.cancel(&request) => Reply::accepted(),
+            CANCELLED if self.cancel(&request) => Reply::accepted(),
             "tools/list" => {
                 let is_first_page = !params.has("cursor");
                 let amend = move |result| tools::amended(&state, result, is_first_page);
@@ -129,7 +130,26 @@ impl Proxy {
                 break;
             }
         }
+        self.state.stage.send_replace(Stage::Stopped);
         self.upstream().close().await;
+    }
+
+    /// Acts on a `notifications/cancelled`, and returns whether it names a gated call.
+    fn cancel(&self, notification: &Request) -> bool {
+        let id = notification.message.params.get("requestId").unwrap_or_default();
+        let Some(key) = RequestKey::new(notification, &id) else { return false };
+        let is_in_flight = self.state.cancels.cancel(&key);
+        // A client ignores the answer to a request that it has cancelled, so its model may never
+        // learn that the call is held.
+        let Some(intent) = self.state.backlog.lock().take_request(&key) else {
+            return is_in_flight;
+        };
+        self.calls.spawn(withdraw::in_turn(
+            self.state.clone(),
+            ClientId::new(notification),
+            intent,
+        ));
+        true
     }
 
     /// Answers from a task of its own: a client that disconnects does not interrupt a write.

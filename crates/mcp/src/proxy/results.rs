@@ -13,29 +13,78 @@ use crate::wire::json::{Object, Raw, raw};
 /// The member of `_meta` that names the intent for programs.
 const META_INTENT: &str = "quorum-gate/intent";
 
-pub(super) const REVISED: &str =
-    "A reviewer changed the arguments before approving; the call ran with the changed ones.";
-
 /// The result of an intent's call, or why there is none.
 pub(super) async fn of(state: &State, intent: &Intent) -> Result<Object, Error> {
-    let mut text = intent.described();
     let result = match intent.phase {
         Phase::Succeeded | Phase::Failed | Phase::InDoubt => {
-            reported(intent, &state.gate.result(intent).await?)
-        }
-        phase => {
-            if phase.is_pending() {
-                let (tool, id) = (&state.settings.result_tool, &intent.id);
-                text += &format!(
-                    " Do not repeat the call or work around it: it is carried out once it may be. \
-                     Continue with other work; {tool} with intent_id {id} returns its result."
-                );
+            let kept = state.kept.lock().get(&intent.id);
+            match kept {
+                Some(kept) => reported(intent, &kept),
+                None => reported(intent, &state.gate.result(intent).await?),
             }
-            failure(&text)
         }
+        _ => failure(&status(state, intent)),
     };
     let named = json!({"id": intent.id, "phase": intent.phase.name()});
     Ok(result.editing("_meta", |meta| meta.with(META_INTENT, &named)))
+}
+
+/// An intent's state for a model, and what to do while it is pending.
+pub(super) fn status(state: &State, intent: &Intent) -> String {
+    let (text, tool, id) = (intent.described(), &state.settings.result_tool, &intent.id);
+    let withdraw = match intent.phase {
+        Phase::Held | Phase::Allowed => " With withdraw set to true, it withdraws the call.",
+        Phase::Claimed => "",
+        _ => return text,
+    };
+    if !state.relation(intent).is_own() && intent.phase != Phase::Claimed {
+        return format!(
+            "{text} It was made through a proxy with another environment, and only such a proxy \
+             runs it. If that proxy is gone, call {tool} with intent_id {id} and withdraw set to \
+             true, and then make the call again."
+        );
+    }
+    if state.runs_on_repeat() && intent.phase != Phase::Claimed {
+        let when = if intent.phase == Phase::Held { "Once it is approved, check" } else { "Check" };
+        return format!(
+            "{text} It does not run by itself. {when} that it is still right, and then repeat it \
+             with exactly the same arguments. Do not work around it. {tool} with intent_id {id} \
+             returns its state.{withdraw}"
+        );
+    }
+    let earlier = state.held_before(id).or_else(|| state.backlog.lock().predecessor(id));
+    let earlier = earlier.filter(|_| intent.phase == Phase::Allowed).map(|earlier| {
+        format!(" It waits for the earlier call {earlier}; ask {tool} about that one.")
+    });
+    format!(
+        "{text}{} Do not repeat the call or work around it: it is carried out once it may be. \
+         Continue with other work; {tool} with intent_id {id} returns its result.{withdraw}",
+        earlier.unwrap_or_default()
+    )
+}
+
+/// The result for a call that repeats this intent's, which did not run a second time.
+pub(super) fn replayed(result: Object, intent: &Intent) -> Object {
+    if !matches!(intent.phase, Phase::Succeeded | Phase::Failed) {
+        return result;
+    }
+    let note = format!(
+        "This is the recorded result of the equal call {}. The tool was not called again.",
+        intent.id
+    );
+    let marked = |named: Object| named.with("replayed", &true);
+    noting(result, &note).editing("_meta", |meta| meta.editing(META_INTENT, marked))
+}
+
+/// Only the phase of a call that was made elsewhere, so that a model does not simply repeat it.
+pub(super) fn foreign(intent: &Intent) -> Object {
+    failure(&format!(
+        "No call of this server has this intent_id. The call {} was made through a proxy with \
+         another server, directory or credentials, and only such a proxy runs it or \
+         returns its result. Its phase is {}. Tell the user before you make it again.",
+        intent.id,
+        intent.phase.name()
+    ))
 }
 
 pub(super) fn failure(text: &str) -> Object {
@@ -64,13 +113,14 @@ fn reported(intent: &Intent, stored: &Value) -> Object {
         if has_failed { noting(result, &intent.described()) } else { result }
     } else {
         // The proxy's own note, the server's error, or what a connector or a person reported.
-        let detail = stored["message"].as_str().map(str::to_owned);
+        let detail = stored["message"].as_str().filter(|_| stored.get("error").is_none());
+        let detail = detail.map(str::to_owned);
         let detail = detail.or_else(|| stored.is_object().then(|| stored.to_string()));
         let detail = detail.map(|detail| format!(" Reported: {detail}")).unwrap_or_default();
         noting(Object::default(), &(intent.described() + &detail))
     };
-    if intent.is_revised {
-        result = noting(result, REVISED);
+    if let Some(revision) = &intent.revision {
+        result = noting(result, revision);
     }
     if has_failed { result.with("isError", &true) } else { result }
 }

@@ -4,9 +4,9 @@
 //! The outcome is "nothing done" only where the call provably did not reach the tool.
 
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
-use futures::StreamExt as _;
 use hyper::StatusCode;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
@@ -14,18 +14,18 @@ use tokio::time::{sleep, timeout};
 
 use super::call::{INPUT_RESPONSES, REQUEST_STATE};
 use super::caller::Caller;
+use super::end::End;
+use super::exchange::{Exchange, Step};
 use super::state::{Stage, State, Suspended};
-use super::{results, tools};
-use crate::gate::{Effect, Order, Outcome, failed, in_doubt};
-use crate::limits::{EXIT_WAIT, INPUT_WAIT};
-use crate::upstream::{Peer, Request, SendError, Sender};
+use super::tools;
+use crate::gate::{Effect, Order, Outcome};
+use crate::limits::{CALLS_MAX, EXIT_WAIT, INPUT_WAIT};
+use crate::upstream::{Peer, Request, SendError, Sender, Upstream};
 use crate::wire::headers::PARAM;
 use crate::wire::json::{Object, Raw};
 use crate::wire::message::{
-    self, CALL, CANCELLED, HEADER_MISMATCH, INTERNAL_ERROR, METHOD_NOT_FOUND, Message, PARSE_ERROR,
-    UNSUPPORTED_VERSION, own_id,
+    self, CALL, CANCELLED, INTERNAL_ERROR, METHOD_NOT_FOUND, Message, own_id,
 };
-use crate::wire::reply::Body;
 use crate::wire::sse::Event;
 
 /// Bounds of the interval at which a server's task is polled.
@@ -41,38 +41,39 @@ struct Run<'r> {
     caller: Option<Caller>,
     /// What tells the server to stop what is under way.
     stop: Option<Request>,
+    /// The request that the server has not answered yet.
+    open: Option<Exchange>,
 }
 
-/// How a call ended, and how its caller is told.
-struct End {
-    outcome: Outcome,
-    status: StatusCode,
-    event: Event,
-    /// Of the server, if it sent one.
-    response: Option<Object>,
-}
-
-pub(super) async fn carry_out(state: &State, order: Order, tool: &str, caller: Caller) {
+pub(super) async fn carry_out(state: &Arc<State>, order: Order, tool: &str, caller: Caller) {
     let is_call = caller.params.is("name", tool);
     let arguments = order.arguments_like(caller.params.raw("arguments").filter(|_| is_call));
-    let mut run = Run { state, order: &order, tool, arguments, caller: Some(caller), stop: None };
+    // Over HTTP without sessions only closing the stream cancels a call, so it cannot stay open.
+    let may_answer_late =
+        !caller.peer.is_stateless() || matches!(state.upstream, Upstream::Child(_));
+    let caller = Some(caller);
+    let mut run = Run { state, order: &order, tool, arguments, caller, stop: None, open: None };
     let end = tokio::select! {
         end = run.rounds() => end,
         () = order.over() => End::unknown("its order ended before the server answered"),
         () = state.reached(Stage::Aborting) => End::unknown("the proxy stopped during the call"),
     };
     state.suspended.lock().remove(&order.intent);
+    let open = run.open.take().filter(|_| may_answer_late);
     if let Some(stop) = run.stop.take() {
         let _ = timeout(EXIT_WAIT, state.upstream.post(stop)).await;
     }
     tracing::info!(intent = order.intent, ?tool, effect = ?end.outcome.effect, "called");
-    let is_reported = order.report(&end.outcome).await;
+    let is_reported = end.report(state, &order).await;
     if let Some(caller) = run.caller {
         let response = end.for_client(&order);
         caller.respond(end.status, end.event, response).await;
     }
-    if !is_reported {
-        order.report_again(&end.outcome).await;
+    match open {
+        // If the report was lost, the end of the lease makes the call a doubt all the same.
+        Some(open) => open.settle_late(state, order, state.settings.atomic.matches(tool)),
+        None if !is_reported => order.report_again(&end.outcome).await,
+        None => {}
     }
 }
 
@@ -126,15 +127,34 @@ impl Run<'_> {
     /// One request and its response, unless the client cancels it.
     async fn round(&mut self) -> End {
         let request = self.request().await;
+        if self.caller().is_cancelled() {
+            return End::of(Outcome::not_done("the client cancelled it before it was sent"));
+        }
         let params = Object::of(&json!({"requestId": request.message.id}));
         self.stop = Some(self.caller().peer.notification(CANCELLED, params));
         let cancellation = self.caller().cancellation();
+        self.open = Some(Exchange::new(self.state.upstream.clone(), request));
         let end = tokio::select! {
-            end = self.exchange(request) => end,
-            () = cancellation => return End::unknown("the client cancelled it while it ran"),
+            // The call must be on its way before its cancellation is.
+            biased;
+            end = self.exchange() => end,
+            () = cancellation => return self.abandon(),
         };
-        self.stop = None;
+        (self.stop, self.open) = (None, None);
         end
+    }
+
+    /// Notes that the client will not see the answer, so that its repeat does not write again.
+    fn abandon(&mut self) -> End {
+        let (state, client) = (self.state, self.caller().client);
+        let fingerprint = state.fingerprint(self.tool, self.caller().params.get("arguments"));
+        let mut abandoned = state.abandoned.lock();
+        // Clients that have left never take their entry.
+        if abandoned.len() >= CALLS_MAX {
+            abandoned.clear();
+        }
+        abandoned.insert(client, (self.order.intent.clone(), fingerprint));
+        End::unknown("the client cancelled it while it ran")
     }
 
     async fn request(&mut self) -> Request {
@@ -160,24 +180,29 @@ impl Run<'_> {
         request
     }
 
-    async fn exchange(&mut self, request: Request) -> End {
-        let id = request.message.id.clone().unwrap_or_default();
-        let reply = match self.state.upstream.exchange(request).await {
-            Ok(reply) => reply,
-            Err(error @ SendError::NotSent(_)) => {
-                return End::of(Outcome::not_done(&error.to_string()));
-            }
-            Err(error) => return End::unknown(&error.to_string()),
-        };
-        if matches!(reply.body, Body::Events(_)) {
-            self.caller().open(reply.headers);
-        }
-        let (status, mut events) = (reply.status, reply.body.into_events());
-        let mut refusal = None;
-        while let Some(event) = events.next().await {
+    async fn exchange(&mut self) -> End {
+        let id = self.open.as_ref().map(|open| open.id.clone()).unwrap_or_default();
+        let (mut status, mut refusal) = (StatusCode::OK, None);
+        while let Some(open) = &mut self.open
+            && let Some(step) = open.next().await
+        {
+            let event = match step {
+                Step::Event(event) => event,
+                Step::Head(found, stream) => {
+                    status = found;
+                    if let Some(headers) = stream {
+                        self.caller().open(headers);
+                    }
+                    continue;
+                }
+                Step::Failed(error @ SendError::NotSent(_)) => {
+                    return End::of(Outcome::not_done(&error.to_string()));
+                }
+                Step::Failed(error) => return End::unknown(&error.to_string()),
+            };
             match event.message() {
                 Some(response) if message::answers(&response, &id) => {
-                    return End { status, event, ..self.judged(response) };
+                    return End { status, event, ..End::judged(response, self.is_atomic()) };
                 }
                 Some(asked) if asked.has("id") && asked.has("method") => {
                     self.relay_request(&asked, event).await;
@@ -187,13 +212,16 @@ impl Run<'_> {
             }
         }
         let code = status.as_u16();
+        let said = refusal.as_ref().and_then(|refusal| refusal.raw("error"));
         // The transport refuses with these before it looks at the message.
         if matches!(code, 400 | 403..=406 | 413 | 415 | 421 | 429) {
             let why = format!("the MCP server refused the request with status {code}");
+            let end = End::of(Outcome::not_done(&why)).quoting(said);
             let response = refusal.or_else(|| Some(message::error(&id, INTERNAL_ERROR, &why)));
-            return End { status, response, ..End::of(Outcome::not_done(&why)) };
+            return End { status, response, ..end };
         }
         End::unknown(&format!("the MCP server did not answer the call (status {code})"))
+            .quoting(said)
     }
 
     /// Relays a request of the server, or refuses it where no client would answer.
@@ -260,11 +288,14 @@ impl Run<'_> {
                 Some("input_required") => {
                     return End::unknown("the server's task asked for input, and no client has it");
                 }
-                _ => return End::unknown("the server's task was cancelled or lost"),
+                _ => {
+                    let said = task.raw("statusMessage").or_else(|| polled.raw("error"));
+                    return End::unknown("the server's task was cancelled or lost").quoting(said);
+                }
             }
         };
         self.stop = None;
-        self.judged(response)
+        End::judged(response, self.is_atomic())
     }
 
     /// Relays a response that is not the call's last word.
@@ -274,69 +305,11 @@ impl Run<'_> {
         }
     }
 
-    fn judged(&self, response: Object) -> End {
-        let failed = if self.is_atomic() { Effect::Nothing } else { Effect::Failed };
-        let outcome = match (response.raw("error"), response.raw("result")) {
-            // Servers also use the other codes after the tool has run: for an invalid output, or to
-            // pass on an error of the client's.
-            (Some(error), _) => match response.object("error").get("code") {
-                Some(PARSE_ERROR | HEADER_MISMATCH | UNSUPPORTED_VERSION) => {
-                    Outcome::new(Effect::Nothing, "error", error)
-                }
-                _ => Outcome::new(failed, "error", error),
-            },
-            (None, Some(result)) => match Object::parse(result.get()) {
-                Ok(members) if members.get("isError") == Some(true) => {
-                    Outcome::new(failed, "value", result)
-                }
-                Ok(_) => Outcome::new(Effect::Done, "value", result),
-                Err(_) => return End::unknown("the server's result is not valid"),
-            },
-            (None, None) => return End::unknown("the server's response has no result"),
-        };
-        End { response: Some(response), ..End::of(outcome) }
-    }
-
     fn is_atomic(&self) -> bool {
         self.state.settings.atomic.matches(self.tool)
     }
 
     fn caller(&mut self) -> &mut Caller {
         self.caller.as_mut().expect("a round has a caller")
-    }
-}
-
-impl End {
-    fn of(outcome: Outcome) -> Self {
-        Self { outcome, status: StatusCode::OK, event: Event::of(String::new()), response: None }
-    }
-
-    fn unknown(why: &str) -> Self {
-        Self::of(Outcome::unknown(why))
-    }
-
-    /// The server's response, with a note where the model must know more than it says.
-    fn for_client(&self, order: &Order) -> Object {
-        let Some(response) = self.response.clone() else {
-            let why = self.outcome.result.text("message").unwrap_or_default();
-            let text = match self.outcome.effect {
-                Effect::Nothing => format!("Nothing was done: {why}. The call may be repeated."),
-                _ => format!("{} Cause: {why}.", in_doubt(&order.intent)),
-            };
-            let result = results::failure(&text).with("resultType", "complete");
-            return message::result(&Value::Null, &result);
-        };
-        let note = match self.outcome.effect {
-            Effect::Unknown | Effect::Failed => failed(&order.intent),
-            _ if order.is_revised => results::REVISED.to_owned(),
-            _ => return response,
-        };
-        match response.has("error") {
-            true => response.editing("error", |error| {
-                let message = error.text("message").unwrap_or_default();
-                error.with("message", &format!("{message} ({note})"))
-            }),
-            false => response.editing("result", |result| results::noting(result, &note)),
-        }
     }
 }

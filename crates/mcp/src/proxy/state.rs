@@ -1,18 +1,25 @@
-//! What the tasks of a proxy share. None of it is needed to find a result or to avoid a second
-//! write: that is at the gate.
+//! What the tasks of a proxy share. The gate decides what runs; this is what the proxy knows
+//! besides.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use client::Error;
 use parking_lot::Mutex;
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot, watch};
+use serde_json::{Value, json};
+use tokio::sync::{Notify, OnceCell, OwnedSemaphorePermit, Semaphore, oneshot, watch};
 use tokio::time::Instant;
 
-use super::ProxySettings;
-use super::caller::{Caller, Cancels};
-use crate::gate::Gate;
-use crate::limits::{CALLS_MAX, WATCHED_MAX};
+use super::backlog::Backlog;
+use super::caller::{Caller, Cancels, ClientId};
+use super::identity::{Identity, Relation};
+use super::kept::Kept;
+use super::settings::{ProxySettings, RunOn};
+use super::turns::Turns;
+use crate::gate::{Fingerprint, Gate, Intent, Phase};
+use crate::limits::{CALLS_MAX, LATE_ANSWERS_MAX, TAKEOVER_WAIT, WATCHED_MAX};
+use crate::tasks::Tasks;
 use crate::upstream::{Peer, Upstream};
 use crate::wire::json::Object;
 
@@ -23,11 +30,14 @@ pub(super) enum Stage {
     Draining,
     /// What still runs is reported as in doubt.
     Aborting,
+    /// Late answers are no longer awaited.
+    Stopped,
 }
 
 pub(super) struct State {
     pub(super) settings: ProxySettings,
     pub(super) gate: Gate,
+    pub(super) identity: Identity,
     pub(super) upstream: Upstream,
     pub(super) stage: watch::Sender<Stage>,
     pub(super) cancels: Cancels,
@@ -42,6 +52,15 @@ pub(super) struct State {
     pub(super) wake: Notify,
     /// By intent: calls whose server has asked the client something.
     pub(super) suspended: Mutex<HashMap<String, Suspended>>,
+    pub(super) backlog: Mutex<Backlog>,
+    /// The cursor of changes at which the backlog was first read.
+    pub(super) loaded: OnceCell<u64>,
+    pub(super) turns: Turns,
+    /// By client: its last call, if it cancelled that while it ran.
+    pub(super) abandoned: Mutex<HashMap<ClientId, (String, Fingerprint)>>,
+    pub(super) kept: Mutex<Kept>,
+    /// The tasks that wait for late answers, and the places for them.
+    pub(super) late: (Tasks, Arc<Semaphore>),
     permits: Arc<Semaphore>,
 }
 
@@ -55,11 +74,13 @@ pub(super) struct Definition {
 }
 
 /// When an allowed intent is tried.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) struct Due {
     /// `None` while it is being tried.
     pub(super) at: Option<Instant>,
     pub(super) attempts: u32,
+    /// The earlier call that it waits for.
+    pub(super) after: Option<String>,
 }
 
 /// A call that keeps its order until the client answers the server's question.
@@ -71,10 +92,16 @@ pub(super) struct Suspended {
 }
 
 impl State {
-    pub(super) fn new(settings: ProxySettings, gate: Gate, upstream: Upstream) -> Self {
+    pub(super) fn new(
+        settings: ProxySettings,
+        gate: Gate,
+        identity: Identity,
+        upstream: Upstream,
+    ) -> Self {
         Self {
             settings,
             gate,
+            identity,
             upstream,
             stage: watch::Sender::new(Stage::Serving),
             cancels: Cancels::default(),
@@ -84,6 +111,12 @@ impl State {
             allowed: Mutex::default(),
             wake: Notify::new(),
             suspended: Mutex::default(),
+            backlog: Mutex::default(),
+            loaded: OnceCell::new(),
+            turns: Turns::default(),
+            abandoned: Mutex::default(),
+            kept: Mutex::default(),
+            late: (Tasks::default(), Arc::new(Semaphore::new(LATE_ANSWERS_MAX))),
             permits: Arc::new(Semaphore::new(CALLS_MAX)),
         }
     }
@@ -107,6 +140,48 @@ impl State {
         drop(self.stage.subscribe().wait_for(|now| *now >= stage).await);
     }
 
+    pub(super) fn relation(&self, intent: &Intent) -> Relation {
+        self.identity.relation(&intent.origin)
+    }
+
+    pub(super) fn fingerprint(&self, tool: &str, arguments: Option<Value>) -> Fingerprint {
+        let arguments = arguments.unwrap_or_else(|| json!({}));
+        Fingerprint::new(tool, arguments, |name| self.settings.labels.matches(name))
+    }
+
+    /// Reads an intent, and brings the backlog up to date with it.
+    pub(super) async fn refreshed(&self, id: &str) -> Result<Option<Intent>, Error> {
+        let Some(intent) = self.gate.read(id, Duration::ZERO).await? else {
+            self.backlog.lock().set_phase(id, None);
+            return Ok(None);
+        };
+        let (relation, is_known) = (self.relation(&intent), self.backlog.lock().contains(id));
+        if !is_known && relation != Relation::Other && intent.phase.is_open() {
+            let fingerprint = self.fingerprint(&intent.tool, Some(self.gate.asked(id).await?));
+            self.backlog.lock().insert(&intent, relation, fingerprint);
+        }
+        let has_moved = self.backlog.lock().refresh(&intent);
+        if has_moved {
+            self.release(id, false);
+        }
+        Ok(Some(intent))
+    }
+
+    /// Whether approval only permits a call, which then runs when its client repeats it.
+    pub(super) fn runs_on_repeat(&self) -> bool {
+        self.settings.run_on == RunOn::Repeat
+    }
+
+    /// Whether nothing happens to an intent until its client repeats the call.
+    pub(super) fn awaits_repeat(&self, intent: &Intent) -> bool {
+        self.runs_on_repeat() && intent.phase == Phase::Allowed
+    }
+
+    /// The held call that an allowed one waits for.
+    pub(super) fn held_before(&self, intent: &str) -> Option<String> {
+        self.backlog.lock().held_before(intent).filter(|_| !self.runs_on_repeat())
+    }
+
     /// Remembers where a call came from. Beyond the limit it is carried out like another proxy's.
     pub(super) fn remember(&self, intent: &str, peer: &Peer) {
         let mut origins = self.origins.lock();
@@ -117,20 +192,37 @@ impl State {
 
     /// Has an allowed intent tried after this time, unless it has been tried already.
     pub(super) fn schedule(&self, intent: &str, after: Duration) {
+        if self.runs_on_repeat() {
+            return;
+        }
         let (mut allowed, at) = (self.allowed.lock(), Instant::now() + after);
         if let Some(due) = allowed.get_mut(intent) {
             due.at = due.at.map(|old| if due.attempts == 0 { old.min(at) } else { old });
         } else if allowed.len() < WATCHED_MAX {
-            allowed.insert(intent.to_owned(), Due { at: Some(at), attempts: 0 });
+            allowed.insert(intent.to_owned(), Due { at: Some(at), attempts: 0, after: None });
         }
         self.wake.notify_one();
     }
 
-    /// Has an allowed intent carried out at once, for a client that asks for it.
-    pub(super) fn adopt(&self, intent: &str, peer: &Peer) {
-        if !self.origins.lock().contains_key(intent) {
-            self.remember(intent, peer);
+    /// Has the calls that wait for this one tried again. Another proxy's calls are left to it for a
+    /// while, unless it is known to be gone because this proxy has just run its previous call.
+    pub(super) fn release(&self, earlier: &str, has_run_here: bool) {
+        let (mut allowed, now) = (self.allowed.lock(), Instant::now());
+        for (id, due) in allowed.iter_mut().filter(|it| it.1.after.as_deref() == Some(earlier)) {
+            let is_own = has_run_here || self.origins.lock().contains_key(id);
+            due.at = due.at.map(|at| at.min(if is_own { now } else { now + TAKEOVER_WAIT }));
+            self.wake.notify_one();
         }
-        self.schedule(intent, Duration::ZERO);
+    }
+
+    /// Has an intent carried out as soon as it is allowed, for a client that asks for it.
+    pub(super) fn adopt(&self, intent: &Intent, peer: &Peer) {
+        let is_waiting = matches!(intent.phase, Phase::Held | Phase::Allowed);
+        if is_waiting && !self.origins.lock().contains_key(&intent.id) {
+            self.remember(&intent.id, peer);
+        }
+        if intent.phase == Phase::Allowed {
+            self.schedule(&intent.id, Duration::ZERO);
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! Intents as tasks: of the Tasks extension, and of revision 2025-11-25 if a client asks for one.
 //!
-//! Invariant: a task's id is its intent's, so every proxy of the same name can answer for it.
+//! Invariant: a task's id is its intent's, so every proxy of the same server can answer for it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use serde_json::json;
 use super::call::{self, INPUT_RESPONSES, REQUEST_STATE};
 use super::caller::Caller;
 use super::state::{Stage, State};
-use super::{results, run};
+use super::{results, run, withdraw};
 use crate::gate::{Intent, Phase};
 use crate::limits::RESULT_WAIT_MAX;
 use crate::upstream::Peer;
@@ -23,8 +23,8 @@ const POLL_MS: u64 = 2_000;
 const RELATED_TASK: &str = "io.modelcontextprotocol/related-task";
 
 /// The result that says that a call has become a task.
-pub(super) fn created(intent: &Intent, peer: &Peer) -> Object {
-    let task = task(intent, peer).with("status", "working");
+pub(super) fn created(state: &State, intent: &Intent, peer: &Peer) -> Object {
+    let task = task(state, intent, peer).with("status", "working");
     match peer.is_stateless() {
         true => task.with("resultType", "task"),
         false => Object::default().with("task", &task),
@@ -49,7 +49,8 @@ pub(super) async fn answer(state: Arc<State>, caller: Caller) {
 
 async fn result(state: &State, caller: &Caller) -> Result<Result<Object, &'static str>, Error> {
     let (id, peer) = (caller.params.text("taskId").unwrap_or_default(), &caller.peer);
-    let Some(intent) = state.gate.read(&id, Duration::ZERO).await? else {
+    let intent = state.gate.read(&id, Duration::ZERO).await?;
+    let Some(intent) = intent.filter(|intent| state.identity.may_show(&intent.origin)) else {
         return Ok(Err("no task of this server has this taskId"));
     };
     match caller.method.as_str() {
@@ -60,7 +61,7 @@ async fn result(state: &State, caller: &Caller) -> Result<Result<Object, &'stati
             Ok(Ok(Object::default()))
         }
         _ => {
-            state.gate.cancel(&id).await?;
+            state.gate.cancel(&id, withdraw::REASON).await?;
             // A call that waits for input ends when nobody can bring it any more.
             state.suspended.lock().remove(&id);
             if peer.is_stateless() {
@@ -68,16 +69,14 @@ async fn result(state: &State, caller: &Caller) -> Result<Result<Object, &'stati
             }
             let now = state.gate.follow(&intent, Duration::ZERO).await?;
             let is_cancelled = intent.phase.is_pending() && now.phase == Phase::Cancelled;
-            Ok(is_cancelled.then(|| task(&now, peer)).ok_or("the task has started or ended"))
+            Ok(is_cancelled.then(|| task(state, &now, peer)).ok_or("the task has started or ended"))
         }
     }
 }
 
 async fn detailed(state: &State, intent: &Intent, peer: &Peer) -> Result<Object, Error> {
-    if intent.phase == Phase::Allowed {
-        state.adopt(&intent.id, peer);
-    }
-    let task = task(intent, peer);
+    state.adopt(intent, peer);
+    let task = task(state, intent, peer);
     if !peer.is_stateless() {
         return Ok(task);
     }
@@ -98,7 +97,7 @@ async fn awaited(
     caller: &Caller,
     mut intent: Intent,
 ) -> Result<Result<Object, &'static str>, Error> {
-    while intent.phase.is_pending() {
+    while intent.phase.is_pending() && !state.awaits_repeat(&intent) {
         let is_stopping = *state.stage.borrow() != Stage::Serving;
         let is_stuck = state.suspended.lock().contains_key(&intent.id);
         if is_stopping || is_stuck || !caller.is_listening() || caller.is_cancelled() {
@@ -123,10 +122,10 @@ fn update(state: &State, intent: &str, caller: &Caller) {
     }
 }
 
-fn task(intent: &Intent, peer: &Peer) -> Object {
+fn task(state: &State, intent: &Intent, peer: &Peer) -> Object {
     // In the extension, a result with `isError` completes its task; before, it fails it.
     let status = match intent.phase {
-        phase if phase.is_pending() => "working",
+        phase if phase.is_pending() && !state.awaits_repeat(intent) => "working",
         Phase::Cancelled => "cancelled",
         Phase::Succeeded => "completed",
         _ if peer.is_stateless() => "completed",

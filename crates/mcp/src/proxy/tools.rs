@@ -126,7 +126,7 @@ fn result_tool(name: &str) -> Value {
         "title": "Result of a held call",
         "description": "Returns the result of a call to this server that was held for a person's \
             approval, or says that it is still held, was rejected or has expired. Use it instead \
-            of repeating the held call.",
+            of repeating the held call. It can also withdraw a call that is no longer wanted.",
         "inputSchema": {
             "type": "object",
             "properties": {
@@ -138,9 +138,15 @@ fn result_tool(name: &str) -> Value {
                     "type": "integer", "minimum": 0, "maximum": RESULT_WAIT_MAX.as_secs(),
                     "description": "How long to wait for the decision; 0 if omitted.",
                 },
+                "withdraw": {
+                    "type": "boolean",
+                    "description": "Withdraws the call, so that it never runs, unless it has \
+                        started. Use it when the user no longer wants the call.",
+                },
             },
             "required": ["intent_id"],
         },
+        // Withdrawing only prevents a write, so clients need not ask before it either.
         "annotations": {"readOnlyHint": true},
     })
 }

@@ -5,13 +5,16 @@ use std::sync::Arc;
 use hyper::body::Incoming;
 use hyper::header::{ALLOW, HeaderValue, WWW_AUTHENTICATE};
 use hyper::{Method, StatusCode};
+use serde_json::Value;
 
 use crate::error::Error;
 use crate::listener::{Admission, Listener, Refused, response};
 use crate::proxy::{Proxy, ProxySettings};
 use crate::upstream::{Request, Sender, Server, Upstream};
 use crate::wire::headers;
-use crate::wire::message::{INVALID_REQUEST, Message};
+use crate::wire::ids::RequestIds;
+use crate::wire::json::raw;
+use crate::wire::message::{self, INVALID_REQUEST, Invalid, Message};
 use crate::wire::reply::{Body, Reply};
 
 /// Serves clients until `stop` completes, then lets running calls finish.
@@ -24,11 +27,11 @@ pub async fn serve_http(
     listener: Listener,
     stop: impl Future,
 ) -> Result<(), Error> {
-    let proxy = Proxy::start(settings, Upstream::for_many(server)?);
+    let proxy = Proxy::start(settings, server, Upstream::for_many)?;
     let serving = proxy.clone();
     let answer = move |admission, request| {
         let proxy = serving.clone();
-        async move { response(answer(&proxy, admission, request).await.unwrap_or_else(refusal)) }
+        async move { response(answer(&proxy, admission, request).await) }
     };
     let stopped = async {
         stop.await;
@@ -42,32 +45,48 @@ async fn answer(
     proxy: &Proxy,
     admission: Arc<Admission>,
     request: hyper::Request<Incoming>,
-) -> Result<Reply, Refused> {
-    admission.check(request.headers())?;
-    if !matches!(request.uri().path(), "/mcp" | "/mcp/") {
-        return Err(Refused(StatusCode::NOT_FOUND, "the MCP endpoint is /mcp".into()));
+) -> Reply {
+    let is_endpoint = matches!(request.uri().path(), "/mcp" | "/mcp/");
+    let elsewhere = || Refused(StatusCode::NOT_FOUND, "the MCP endpoint is /mcp".into());
+    let (method, headers) = (request.method().clone(), headers::relayed(request.headers()));
+    if method != Method::POST {
+        return match admission.check(request.headers()) {
+            Err(refused) => refusal(refused, INVALID_REQUEST, &[]),
+            Ok(()) if !is_endpoint => refusal(elsewhere(), INVALID_REQUEST, &[]),
+            Ok(()) if matches!(method, Method::GET | Method::DELETE) => {
+                proxy.session(method, headers).await
+            }
+            Ok(()) => {
+                let mut reply = Reply::new(StatusCode::METHOD_NOT_ALLOWED, Body::Empty);
+                reply.headers.insert(ALLOW, HeaderValue::from_static("GET, POST, DELETE"));
+                reply
+            }
+        };
     }
-    let headers = headers::relayed(request.headers());
-    match request.method().clone() {
-        Method::POST => {}
-        method @ (Method::GET | Method::DELETE) => return Ok(proxy.session(method, headers).await),
-        _ => {
-            let mut reply = Reply::new(StatusCode::METHOD_NOT_ALLOWED, Body::Empty);
-            reply.headers.insert(ALLOW, HeaderValue::from_static("GET, POST, DELETE"));
-            return Ok(reply);
+    let (bytes, _permit) = match admission.body(request).await {
+        Ok(body) => body,
+        Err((refused, ids)) => return refusal(refused, INVALID_REQUEST, &ids),
+    };
+    if !is_endpoint {
+        return refusal(elsewhere(), INVALID_REQUEST, &RequestIds::in_message(&bytes));
+    }
+    let message = Message::parse(&bytes);
+    match message.and_then(|message| headers::check(&headers, &message).map(|()| message)) {
+        Ok(message) => {
+            drop(bytes);
+            proxy.handle(Request { sender: Sender::Http, headers, message }).await
+        }
+        Err(Invalid { code, why, .. }) => {
+            refusal(Refused(StatusCode::BAD_REQUEST, why), code, &RequestIds::in_message(&bytes))
         }
     }
-    let (bytes, _permit) = admission.body(request).await?;
-    let message = Message::parse(&bytes);
-    drop(bytes);
-    Ok(match message.and_then(|message| headers::check(&headers, &message).map(|()| message)) {
-        Ok(message) => proxy.handle(Request { sender: Sender::Http, headers, message }).await,
-        Err(invalid) => invalid.into(),
-    })
 }
 
-fn refusal(Refused(status, why): Refused) -> Reply {
-    let mut reply = Reply::error(status, None, INVALID_REQUEST, &why);
+fn refusal(Refused(status, why): Refused, code: i64, ids: &[Value]) -> Reply {
+    let mut reply = match &message::refusals(ids, code, &why)[..] {
+        [only] => Reply::json(status, only),
+        batch => Reply::new(status, Body::Json(raw(batch).get().to_owned())),
+    };
     if status == StatusCode::UNAUTHORIZED {
         reply.headers.insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }

@@ -22,11 +22,12 @@ use crate::limits::{CLIENT_MESSAGE_BYTES_MAX, DRAIN_WAIT, EXIT_WAIT, REQUEST_WAI
 use crate::proxy::{Proxy, ProxySettings};
 use crate::upstream::{Peer, Request, Sender, Server, Upstream};
 use crate::wire::headers::{self, SESSION};
+use crate::wire::ids::RequestIds;
 use crate::wire::json::Object;
 use crate::wire::lines::Line;
 use crate::wire::message::{
-    self, CALL, CANCELLED, INITIALIZE, INITIALIZED, INTERNAL_ERROR, INVALID_REQUEST, LISTEN,
-    METHOD_NOT_FOUND, Message, one_line,
+    self, CALL, CANCELLED, INITIALIZE, INITIALIZED, INTERNAL_ERROR, INVALID_REQUEST, Invalid,
+    LISTEN, METHOD_NOT_FOUND, Message, one_line,
 };
 use crate::wire::reply::{Body, Reply};
 
@@ -61,7 +62,7 @@ pub async fn serve_stdio(
     stop: impl Future,
 ) -> Result<(), Error> {
     let (output, written) = streams::output();
-    let proxy = Proxy::start(settings, Upstream::for_one(server, output.clone())?);
+    let proxy = Proxy::start(settings, server, |server| Upstream::for_one(server, output.clone()))?;
     let (session, handshake, renewed) = Default::default();
     let connection = Arc::new(Connection { proxy, output, session, handshake, renewed });
     let (requests, streams, by_id) = Default::default();
@@ -88,21 +89,27 @@ impl Reader {
     async fn read(&mut self) {
         let mut lines = streams::input();
         while let Some(line) = lines.recv().await {
-            let refusal = match line {
+            let refusals = match line {
                 Line::Complete(line) if line.trim_ascii().is_empty() => continue,
                 Line::Complete(line) => match Message::parse(&line) {
                     Ok(message) => {
                         self.accept(message).await;
                         continue;
                     }
-                    Err(invalid) => invalid.response(),
+                    Err(Invalid { code, why, .. }) => {
+                        message::refusals(&RequestIds::in_message(&line), code, &why)
+                    }
                 },
-                Line::TooLong => {
+                // It is answered at its end, because its id may come last.
+                Line::TooLong => continue,
+                Line::Skipped(ids) => {
                     let why = format!("the message exceeds {CLIENT_MESSAGE_BYTES_MAX} bytes");
-                    message::error(&Value::Null, INVALID_REQUEST, &why)
+                    message::refusals(&ids, INVALID_REQUEST, &why)
                 }
             };
-            self.connection.write(&refusal.to_string()).await;
+            for refusal in refusals {
+                self.connection.write(&refusal.to_string()).await;
+            }
         }
         let _ = timeout(DRAIN_WAIT, self.finish()).await;
     }

@@ -14,7 +14,7 @@ use tokio::process::{ChildStdin, ChildStdout};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::time::Instant;
 
-use super::process::{self, ChildCommand};
+use super::process::ChildCommand;
 use super::{Request, SendError, Sender};
 use crate::error::Error;
 use crate::limits::{QUEUE_MESSAGES_MAX, READER_WAIT, REQUESTS_MAX, SERVER_MESSAGE_BYTES_MAX};
@@ -75,8 +75,8 @@ struct Registration {
 impl Child {
     pub(crate) fn start(command: &ChildCommand, clients: Clients) -> Result<Arc<Self>, Error> {
         let mut process = command.spawn()?;
-        let stdin = process.stdin.take().expect("the input is piped");
-        let stdout = process.stdout.take().expect("the output is piped");
+        let stdin = process.leader.stdin.take().expect("the input is piped");
+        let stdout = process.leader.stdout.take().expect("the output is piped");
         let (input, lines) = mpsc::channel(QUEUE_MESSAGES_MAX);
         let routes =
             Arc::new(Routes { clients, input, pending: Mutex::default(), stop: Notify::new() });
@@ -89,7 +89,7 @@ impl Child {
                 () = driven.stop.notified() => {}
             }
             driven.pending.lock().clear();
-            end.send_replace(Some(process::end(process).await));
+            end.send_replace(Some(process.end().await));
         });
         Ok(Arc::new(Self { routes, ended, _driver: driver }))
     }
@@ -163,12 +163,12 @@ impl Routes {
         let mut buffer = vec![0; 64 * 1024];
         while let Ok(count @ 1..) = stdout.read(&mut buffer).await {
             for line in lines.push(&buffer[..count]) {
-                let Line::Complete(line) = line else {
+                if line == Line::TooLong {
                     // Whose response it was is unknown, and that request must not wait for ever.
                     tracing::warn!("a message of the MCP server is too large; open requests fail");
                     self.pending.lock().retain(|_, pending| pending.is_subscription);
-                    continue;
-                };
+                }
+                let Line::Complete(line) = line else { continue };
                 let text = String::from_utf8_lossy(&line).into_owned();
                 match Object::parse(&text) {
                     Ok(message) if message.has("method") => self.route(message, text).await,

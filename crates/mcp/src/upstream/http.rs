@@ -32,8 +32,8 @@ const IDLE: Duration = Duration::from_secs(2);
 /// The URL of a server, and the headers that it is sent with every request.
 #[derive(Debug, Clone)]
 pub struct ServerUrl {
-    url: Uri,
-    headers: HeaderMap,
+    pub(crate) url: Uri,
+    pub(crate) headers: HeaderMap,
 }
 
 impl ServerUrl {

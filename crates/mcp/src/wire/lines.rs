@@ -1,11 +1,17 @@
 //! Splits a stream of bytes into lines of bounded length.
 
+use serde_json::Value;
+
+use super::ids::RequestIds;
+
 /// One line, without its end.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Line {
     Complete(Vec<u8>),
     /// It exceeded the limit, and its bytes were discarded.
     TooLong,
+    /// The end of a line that was too long, with the ids of the requests in it.
+    Skipped(Vec<Value>),
 }
 
 /// Lines end with LF, CR or CRLF.
@@ -13,12 +19,18 @@ pub(crate) struct Lines {
     bytes_max: usize,
     /// `None` while the rest of a line that is too long is skipped.
     current: Option<Vec<u8>>,
+    skipped: RequestIds,
     after_return: bool,
 }
 
 impl Lines {
     pub(crate) fn new(bytes_max: usize) -> Self {
-        Self { bytes_max, current: Some(Vec::new()), after_return: false }
+        Self {
+            bytes_max,
+            current: Some(Vec::new()),
+            skipped: RequestIds::default(),
+            after_return: false,
+        }
     }
 
     /// The lines that these bytes complete. One that is too long is reported at once.
@@ -31,14 +43,19 @@ impl Lines {
             }
             let ended = piece.strip_suffix(b"\n").or_else(|| piece.strip_suffix(b"\r"));
             let text = ended.unwrap_or(piece);
-            if self.current.take_if(|line| line.len() + text.len() > self.bytes_max).is_some() {
+            if let Some(begun) = self.current.take_if(|it| it.len() + text.len() > self.bytes_max) {
+                self.skipped.push(&begun);
                 lines.push(Line::TooLong);
             }
-            if let Some(line) = &mut self.current {
-                line.extend_from_slice(text);
+            match &mut self.current {
+                Some(line) => line.extend_from_slice(text),
+                None => self.skipped.push(text),
             }
             if ended.is_some() {
-                lines.extend(self.current.replace(Vec::new()).map(Line::Complete));
+                lines.push(match self.current.replace(Vec::new()) {
+                    Some(line) => Line::Complete(line),
+                    None => Line::Skipped(std::mem::take(&mut self.skipped).finish()),
+                });
             }
         }
         lines
@@ -56,7 +73,9 @@ mod tests {
         for size in 1..=bytes.len() {
             let mut lines = Lines::new(4);
             let found: Vec<_> = bytes.chunks(size).flat_map(|chunk| lines.push(chunk)).collect();
-            assert_eq!(found, [line("one"), line(""), Line::TooLong, line("four")], "{size}");
+            let skipped = Line::Skipped(Vec::new());
+            let expected = [line("one"), line(""), Line::TooLong, skipped, line("four")];
+            assert_eq!(found, expected, "{size}");
         }
     }
 }

@@ -118,6 +118,12 @@ impl Invalid {
     }
 }
 
+/// The responses to a refused message: one for each of its requests, or else one without an id.
+pub(crate) fn refusals(ids: &[Value], code: i64, why: &str) -> Vec<Object> {
+    let ids = if ids.is_empty() { &[Value::Null] } else { ids };
+    ids.iter().map(|id| error(id, code, why)).collect()
+}
+
 pub(crate) fn result(id: &Value, result: &Object) -> Object {
     Object::default().with("jsonrpc", "2.0").with("id", id).with("result", result)
 }

@@ -1,6 +1,7 @@
 //! What is sent between clients and servers: JSON, messages, lines, events and headers.
 
 pub(crate) mod headers;
+pub(crate) mod ids;
 pub(crate) mod json;
 pub(crate) mod lines;
 pub(crate) mod message;

@@ -18,10 +18,11 @@ const WAIT_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
 
 /// Serve a hook for Claude Code: uses of its tools become intents for PREFIX.TOOL.
 #[derive(Debug, Args)]
-#[command(after_help = "Example: qgate hook --listen 127.0.0.1:4011 --read 'Read,Glob,Grep'\n\n\
+#[command(after_help = "Example: \
+    qgate hook --listen 127.0.0.1:4011 --read 'Read,Glob,Grep' --keep outcome\n\n\
     Set it as an http hook for PreToolUse, with \"onFailure\": \"block\" and a timeout of 30\n\
-    seconds more than --wait, and for PostToolUse, PostToolUseFailure, PermissionDenied and\n\
-    PostToolBatch.")]
+    seconds more than --wait, and for PostToolUse, PostToolUseFailure, PermissionDenied,\n\
+    PostToolBatch, UserPromptSubmit, Stop, SubagentStop and SessionEnd.")]
 pub(crate) struct HookArgs {
     /// Address to serve at, e.g. 127.0.0.1:4011
     #[arg(long, value_name = "ADDRESS")]
@@ -47,6 +48,7 @@ pub(crate) async fn run(global: &Global, args: HookArgs) -> Outcome {
         prefix: args.prefix,
         reading: args.calls.read.into_iter().collect(),
         expires_in: args.calls.expires_in,
+        keep: args.calls.keep,
         wait: args.wait,
     };
     logging::start(&Log::default())?;

@@ -6,9 +6,10 @@ use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use clap::builder::{NonEmptyStringValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{ArgGroup, Args};
 use client::Client;
-use mcp::{ChildCommand, Listener, Patterns, ProxySettings, Server, ServerUrl};
+use mcp::{ChildCommand, Keep, Listener, Patterns, ProxySettings, RunOn, Server, ServerUrl};
 use types::limits::{EXPIRES_IN_MS_MAX, LEASE_MS_MIN, ORDER_MS};
 
 use crate::config::Log;
@@ -31,10 +32,22 @@ pub(crate) struct McpArgs {
     /// The server's name in resources; equal for all proxies of one server, e.g. files
     #[arg(long, value_name = "NAME", value_parser = plain_name)]
     name: String,
+    /// Where the server writes and for whom; proxies with one name and scope share their calls.
+    /// By default it follows from the command and its environment, or the URL, e.g. production
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    scope: Option<String>,
     #[command(flatten)]
     calls: CallArgs,
-    /// Tools that have changed nothing when they answer with an error, which else leaves a call in
-    /// doubt, e.g. 'move_file,create_*'
+    /// Whether a held call runs once it is approved, or only when the agent then repeats it,
+    /// e.g. repeat
+    #[arg(long, value_name = "EVENT", default_value = "approval",
+        value_parser = choice([("approval", RunOn::Approval), ("repeat", RunOn::Repeat)]))]
+    run_on: RunOn,
+    /// Arguments that only describe a call, so that a repeat may reword them, e.g. explanation
+    #[arg(long, value_name = "ARGUMENT,...")]
+    label: Vec<Patterns>,
+    /// Tools that have changed nothing when they answer with an error; otherwise the effect of an
+    /// error is unknown, e.g. 'move_file,create_*'
     #[arg(long, value_name = "TOOL,...")]
     atomic: Vec<Patterns>,
     /// Name of the tool that returns the results of held calls, e.g. files_result
@@ -75,6 +88,10 @@ pub(super) struct CallArgs {
     #[arg(long, value_name = "TIME", default_value = "3d",
         value_parser = time(1_000, EXPIRES_IN_MS_MAX))]
     pub(super) expires_in: Duration,
+    /// Whether the gate stores what a tool returned, or only whether it succeeded, e.g. outcome
+    #[arg(long, value_name = "WHAT", default_value = "result",
+        value_parser = choice([("result", Keep::Result), ("outcome", Keep::Outcome)]))]
+    pub(super) keep: Keep,
 }
 
 /// Runs `qgate mcp`.
@@ -83,6 +100,11 @@ pub(crate) async fn run(global: &Global, args: McpArgs) -> Outcome {
     let settings = ProxySettings {
         client: agent(global)?,
         name: args.name,
+        scope: args.scope,
+        key: global.key.clone().unwrap_or_default(),
+        labels: args.label.into_iter().collect(),
+        run_on: args.run_on,
+        keep: args.calls.keep,
         reading: args.calls.read.into_iter().collect(),
         atomic: args.atomic.into_iter().collect(),
         result_tool: args.result_tool,
@@ -141,6 +163,14 @@ pub(super) fn time(
         let bounds = || format!("write a time from {} to {}", shown(least_ms), shown(most_ms));
         ms.map(Duration::from_millis).ok_or_else(bounds)
     }
+}
+
+/// A parser of two words, each with its meaning.
+fn choice<T: Copy + Send + Sync + 'static>(
+    [first, second]: [(&'static str, T); 2],
+) -> impl TypedValueParser<Value = T> {
+    let meaning = move |word: String| if word == first.0 { first.1 } else { second.1 };
+    PossibleValuesParser::new([first.0, second.0]).map(meaning)
 }
 
 fn server(args: &McpArgs) -> Result<Server, Failure> {

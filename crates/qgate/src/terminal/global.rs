@@ -24,7 +24,7 @@ pub(crate) struct Global {
     endpoint: String,
     /// API key, e.g. gate_sk_... ; better in the environment, hidden from other users
     #[arg(long, global = true, env = "QGATE_API_KEY", value_name = "KEY", hide_env_values = true)]
-    key: Option<String>,
+    pub(crate) key: Option<String>,
     /// CAs that https endpoints are verified with, in place of the system's, e.g. ca.pem
     #[arg(long, global = true, env = "QGATE_CA_FILE", value_name = "FILE")]
     ca_file: Option<PathBuf>,

@@ -1,0 +1,58 @@
+//! Open calls that this process did not submit, and how equal calls are recognised among them.
+
+use client::{Error, Request, Shape};
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+use super::{Gate, Phase};
+use crate::limits::WATCHED_MAX;
+
+/// Equal for two calls of one tool whose arguments differ at most in order and in labels.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Fingerprint([u8; 32]);
+
+impl Fingerprint {
+    pub(crate) fn new(tool: &str, mut arguments: Value, is_label: impl Fn(&str) -> bool) -> Self {
+        if let Some(members) = arguments.as_object_mut() {
+            members.retain(|name, _| !is_label(name));
+        }
+        arguments.sort_all_objects();
+        Self(Sha256::digest(format!("{tool}\n{arguments}")).into())
+    }
+}
+
+impl Gate {
+    /// The ids and phases of the open intents for the wanted tools.
+    pub(crate) async fn open(
+        &self,
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> Result<Vec<(String, Phase)>, Error> {
+        let mut open = Vec::new();
+        // In the order in which an intent passes them, so that none slips between two lists.
+        for phase in [Phase::Held, Phase::Allowed, Phase::Claimed, Phase::InDoubt] {
+            let (mut before, full) = (None, open.len() + WATCHED_MAX);
+            loop {
+                let request = Request::get(&["v1", "intents"])
+                    .query("phase", phase.name())
+                    .query("limit", "1000")
+                    .query_if("before", before)
+                    .expecting(&[("intents", Shape::List)]);
+                let answer = self.client.send(request).await?;
+                let rows = answer.body["intents"].as_array().into_iter().flatten();
+                let own = rows.filter(|row| self.tool_in(row).is_some_and(|tool| is_wanted(&tool)));
+                open.extend(own.filter_map(|row| Some((row["id"].as_str()?.to_owned(), phase))));
+                before = answer.text("next").map(str::to_owned);
+                if before.is_none() || open.len() >= full {
+                    break;
+                }
+            }
+        }
+        Ok(open)
+    }
+
+    /// The arguments that the agent sent, which are those that it repeats after a revision.
+    pub(crate) async fn asked(&self, id: &str) -> Result<Value, Error> {
+        let request = Request::get(&["v1", "intents", id, "revisions", "1"]);
+        Ok(self.client.send(request).await?.body["payload"].take())
+    }
+}

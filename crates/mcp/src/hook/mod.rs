@@ -1,0 +1,270 @@
+//! The gate as an HTTP hook of Claude Code: `PreToolUse` submits and claims, later events report.
+//!
+//! Claude Code runs the tool if a hook fails, so whatever is wrong is answered with 200 and a deny.
+//! Invariant: the hook never answers `allow`, which would skip Claude Code's own permission
+//! prompts; a call that the gate has granted gets no decision, only its approved arguments.
+
+mod earlier;
+mod input;
+mod uses;
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use client::{Client, Error};
+use hyper::body::Incoming;
+use hyper::{Request, StatusCode};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use tokio::sync::oneshot;
+use tokio::time::{Instant, timeout};
+
+use crate::gate::{Claim, Gate, Intent, Keep, Order, Outcome, Phase, not_asked, revision};
+use crate::limits::CALLS_MAX;
+use crate::listener::{Admission, Listener, Refused, response};
+use crate::names::{Patterns, is_tool_name};
+use crate::tasks::Tasks;
+use crate::wire::json::{Object, raw};
+use crate::wire::reply::Reply;
+use earlier::Earlier;
+use uses::Uses;
+
+/// How long the gate gets for one event, besides the wait for a person.
+const GATE_WAIT: Duration = Duration::from_secs(20);
+/// The fields of an event that go into the intent: a command does something else elsewhere.
+const ORIGIN_KEYS: [&str; 2] = ["session_id", "cwd"];
+
+const BEFORE: &str = "PreToolUse";
+
+/// The way back to Claude Code, for the hook's output or the reason of a denial.
+type OutputSender = oneshot::Sender<Result<Value, String>>;
+
+/// How a hook treats the tools of Claude Code.
+pub struct HookSettings {
+    /// With the agent's key.
+    pub client: Client,
+    /// Of resources, `<prefix>.<tool>`.
+    pub prefix: String,
+    /// Tools that only read, and are not submitted.
+    pub reading: Patterns,
+    /// How long a held call waits for its decision at the gate.
+    pub expires_in: Duration,
+    /// What the gate stores of a call that has run.
+    pub keep: Keep,
+    /// How long the hook waits for a decision before it denies the call.
+    pub wait: Duration,
+}
+
+struct Hook {
+    gate: Gate,
+    reading: Patterns,
+    wait: Duration,
+    uses: Uses,
+    earlier: Earlier,
+    /// The newest uses that were denied because they are held, each with its intent.
+    held: Mutex<VecDeque<(String, String)>>,
+    /// Set at shutdown, when a closed connection no longer means that the user interrupted a call.
+    is_stopping: AtomicBool,
+    tasks: Tasks,
+}
+
+/// Answers the events of Claude Code until `stop` completes.
+pub async fn serve_hook(settings: HookSettings, listener: Listener, stop: impl Future) {
+    let HookSettings { client, prefix, reading, expires_in, keep, wait } = settings;
+    let gate = Gate { client, prefix, expires_in, keep, origin_keys: &ORIGIN_KEYS };
+    let (uses, earlier, held, is_stopping, tasks) = Default::default();
+    let hook = Arc::new(Hook { gate, reading, wait, uses, earlier, held, is_stopping, tasks });
+    let stopping = hook.clone();
+    let stop = async {
+        stop.await;
+        stopping.is_stopping.store(true, Ordering::Relaxed);
+    };
+    let answer = move |admission: Arc<Admission>, request| {
+        let hook = hook.clone();
+        async move {
+            let said = hook.answer(&admission, request).await.unwrap_or_else(|why| {
+                output(
+                    BEFORE,
+                    json!({"permissionDecision": "deny", "permissionDecisionReason": why}),
+                )
+            });
+            response(Reply::json(StatusCode::OK, &Object::of(&said)))
+        }
+    };
+    listener.serve(answer, stop).await;
+}
+
+impl Hook {
+    /// The hook's output, or why the call is denied.
+    async fn answer(
+        self: Arc<Self>,
+        admission: &Admission,
+        request: Request<Incoming>,
+    ) -> Result<Value, String> {
+        let refused = |(Refused(_, why), _)| unusable(&why);
+        let (bytes, _permit) = admission.body(request).await.map_err(refused)?;
+        let event: Object =
+            serde_json::from_slice(&bytes).map_err(|error| unusable(&error.to_string()))?;
+        let name = event.text("hook_event_name").ok_or_else(|| unusable("no hook_event_name"))?;
+        if name != BEFORE {
+            if name == "PermissionDenied" {
+                self.denied(&event).await;
+            }
+            let told = self.uses.after(&name, &event).await;
+            return Ok(told.map_or(json!({}), |it| output(&name, json!({"additionalContext": it}))));
+        }
+        // In a task, so that it can clean up after a user who interrupts the wait.
+        let (answer, answered) = oneshot::channel();
+        self.tasks.spawn(self.clone().attend(event, answer));
+        answered.await.unwrap_or_else(|_| Err(unusable("the hook is shutting down")))
+    }
+
+    async fn attend(self: Arc<Self>, event: Object, mut answer: OutputSender) {
+        let late = "Quorum Gate did not answer in time. Nothing was done. Try again later; do not \
+                    work around the gate.";
+        let said = timeout(self.wait + GATE_WAIT, self.before(&event, &mut answer)).await;
+        if let Err(Ok(_)) = answer.send(said.unwrap_or_else(|_| Err(late.into()))) {
+            let outcome = Outcome::not_done("Claude Code stopped waiting before the call began.");
+            self.uses.end(&call_key(&event, &event).unwrap_or_default(), outcome).await;
+        }
+    }
+
+    async fn before(&self, event: &Object, answer: &mut OutputSender) -> Result<Value, String> {
+        let tool = event.text("tool_name").filter(|tool| is_tool_name(tool));
+        let tool = tool.ok_or_else(|| unusable("no valid tool_name"))?;
+        if self.reading.matches(&tool) {
+            return Ok(json!({}));
+        }
+        let input = event.get::<Object>("tool_input");
+        let input =
+            input.ok_or_else(|| unusable("tool_input is not an object with unique keys"))?;
+        let key = call_key(event, event).ok_or_else(|| unusable("no session_id or tool_use_id"))?;
+        self.uses.end_interrupted(BEFORE, event).await;
+        if let Some(is_approved) = self.uses.check_again(&key, event) {
+            let why = "The arguments were changed after Quorum Gate allowed the call, perhaps by \
+                       another hook. Nothing was done. Tell the user.";
+            return if is_approved { Ok(json!({})) } else { Err(why.into()) };
+        }
+        self.uses.make_room()?;
+        let intent = self.submit(&tool, &input, &key, event).await.map_err(refused)?;
+        let order = self.claim(intent, &key, answer).await?;
+        if !order.arguments.is_object() {
+            let why = "the approved payload is not an object of arguments";
+            order.report(&Outcome::not_done(why)).await;
+            return Err(format!("Nothing was done: {why}. Tell the user."));
+        }
+        let mut granted = json!({"updatedInput": input::labelled(&tool, &order.arguments, &input)});
+        if order.is_revised {
+            granted["additionalContext"] = revision(&order.arguments).into();
+        }
+        self.uses.insert(key, order, event);
+        Ok(output(BEFORE, granted))
+    }
+
+    async fn submit(
+        &self,
+        tool: &str,
+        input: &Object,
+        key: &str,
+        event: &Object,
+    ) -> Result<Intent, Error> {
+        let origin: Value = ORIGIN_KEYS.into_iter().map(|key| (key, event.text(key))).collect();
+        let (payload, context) = (input::payload(tool, input), input::context(input));
+        let intent = match self.earlier.repeated(&self.gate, tool, (&payload, &origin)).await? {
+            Some(intent) => intent,
+            None => {
+                let origin = (key.to_owned(), &origin);
+                self.gate.submit(tool, &raw(&payload), origin, context.as_deref()).await?
+            }
+        };
+        tracing::info!(intent = intent.id, ?tool, phase = intent.phase.name(), "submitted");
+        Ok(intent)
+    }
+
+    async fn claim(
+        &self,
+        mut intent: Intent,
+        key: &str,
+        answer: &mut OutputSender,
+    ) -> Result<Order, String> {
+        let ends = Instant::now() + self.wait;
+        while intent.phase == Phase::Held && Instant::now() < ends {
+            let left = (ends - Instant::now()).min(Duration::from_secs(30));
+            tokio::select! {
+                next = self.gate.follow(&intent, left) => intent = next.map_err(refused)?,
+                () = answer.closed() => break,
+            }
+        }
+        if answer.is_closed() {
+            let is_waiting = matches!(intent.phase, Phase::Held | Phase::Allowed);
+            if is_waiting && !self.is_stopping.load(Ordering::Relaxed) {
+                self.withdraw(&intent.id, "Claude Code stopped waiting for the call").await;
+            }
+            return Err(intent.described());
+        }
+        if intent.phase == Phase::Allowed {
+            // Without a lease: Claude Code gives no sign of life while its tool runs.
+            match self.gate.claim(&intent.id, None).await.map_err(refused)? {
+                Claim::Granted(order) => return Ok(*order),
+                Claim::Deferred(why) => intent.held_back = Some(why),
+                Claim::Gone => {
+                    intent = self.gate.follow(&intent, Duration::ZERO).await.map_err(refused)?;
+                }
+            }
+        }
+        let next = match intent.phase {
+            Phase::Held | Phase::Allowed => {
+                let mut held = self.held.lock();
+                if held.len() >= CALLS_MAX {
+                    held.pop_front();
+                }
+                held.push_back((key.to_owned(), intent.id.clone()));
+                " Do not work around it; tell the user. Once it is approved, repeat the call with \
+                 exactly the same arguments: it then runs, once."
+            }
+            Phase::Claimed | Phase::Succeeded => {
+                " This call did not run it again. Do not repeat it."
+            }
+            _ => "",
+        };
+        Err(intent.described() + next)
+    }
+
+    /// Withdraws a held call that Claude Code itself has denied.
+    async fn denied(&self, event: &Object) {
+        let key = call_key(event, event);
+        let held = self.held.lock().iter().find(|(held, _)| Some(held) == key.as_ref()).cloned();
+        if let Some((_, intent)) = held {
+            self.withdraw(&intent, "Claude Code denied the call").await;
+        }
+    }
+
+    /// If this fails, the call still runs only when Claude repeats it.
+    async fn withdraw(&self, intent: &str, reason: &str) {
+        if let Err(error) = self.gate.cancel(intent, reason).await {
+            tracing::warn!(intent, %error, "an unwanted call stays open");
+        }
+    }
+}
+
+/// Names one use of a tool, also as its `Idempotency-Key`.
+fn call_key(event: &Object, call: &Object) -> Option<String> {
+    Some(format!("hook:{}:{}", event.text("session_id")?, call.text("tool_use_id")?))
+}
+
+fn output(event: &str, mut members: Value) -> Value {
+    members["hookEventName"] = event.into();
+    json!({"hookSpecificOutput": members})
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+fn refused(error: Error) -> String {
+    tracing::warn!(%error, "a call was denied: the gate did not allow it");
+    not_asked(&error)
+}
+
+fn unusable(why: &str) -> String {
+    format!("The Quorum Gate hook cannot check this call: {why}. Nothing was done. Tell the user.")
+}

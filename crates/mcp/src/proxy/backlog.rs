@@ -1,0 +1,146 @@
+//! The open calls of a server, as far as this proxy knows them: their order, and which are equal.
+//!
+//! An entry may be out of date, so whoever acts on one reads its intent again.
+//! Invariant: calls are ordered by the audit log, on which all proxies agree.
+
+use std::collections::HashMap;
+
+use super::caller::{ClientId, RequestKey};
+use super::identity::Relation;
+use crate::gate::{Fingerprint, Intent, Phase};
+use crate::limits::{CALL_CLIENTS_MAX, WATCHED_MAX};
+
+/// By intent.
+#[derive(Default)]
+pub(super) struct Backlog(HashMap<String, Call>);
+
+struct Call {
+    relation: Relation,
+    fingerprint: Fingerprint,
+    phase: Phase,
+    position: u64,
+    /// Whether it had to wait. Later calls do not wait for one that policy allowed at once.
+    is_queued: bool,
+    /// Whether it was submitted here. Otherwise its first client is unknown.
+    is_local: bool,
+    clients: Vec<ClientId>,
+    /// The request whose cancellation withdraws it.
+    request: Option<RequestKey>,
+    is_withdrawn: bool,
+}
+
+impl Backlog {
+    pub(super) fn contains(&self, id: &str) -> bool {
+        self.0.contains_key(id)
+    }
+
+    /// Adds an open call of this or a similar proxy.
+    pub(super) fn insert(&mut self, intent: &Intent, relation: Relation, fingerprint: Fingerprint) {
+        if self.0.len() < WATCHED_MAX && relation != Relation::Other {
+            self.0.entry(intent.id.clone()).or_insert(Call {
+                relation,
+                fingerprint,
+                phase: intent.phase,
+                position: intent.position,
+                is_queued: false,
+                is_local: false,
+                clients: Vec::new(),
+                request: None,
+                is_withdrawn: false,
+            });
+        }
+        self.refresh(intent);
+    }
+
+    /// Notes what a read has shown of a call, and returns whether a repeat has moved it.
+    pub(super) fn refresh(&mut self, intent: &Intent) -> bool {
+        self.set_phase(&intent.id, Some(intent.phase));
+        let Some(call) = self.0.get_mut(&intent.id) else { return false };
+        call.is_queued |= intent.is_reviewed;
+        let has_moved = intent.position > call.position;
+        call.position = call.position.max(intent.position);
+        has_moved
+    }
+
+    pub(super) fn set_phase(&mut self, id: &str, phase: Option<Phase>) {
+        match (phase.filter(|phase| phase.is_open()), self.0.get_mut(id)) {
+            (Some(phase), Some(call)) => {
+                call.phase = phase;
+                call.is_queued |= phase == Phase::Held;
+            }
+            _ => drop(self.0.remove(id)),
+        }
+    }
+
+    /// Has the later calls of its client wait for a call that is allowed but cannot start.
+    pub(super) fn queue(&mut self, id: &str) {
+        if let Some(call) = self.0.get_mut(id) {
+            call.is_queued = true;
+        }
+    }
+
+    /// Notes that a client has made a call. A repeat moves it behind all others, so that "on, off,
+    /// on" ends as "on" although each call runs only once.
+    pub(super) fn made(&mut self, intent: &Intent, client: ClientId, request: Option<RequestKey>) {
+        let last = self.0.values().map(|call| call.position).max().unwrap_or_default();
+        let Some(call) = self.0.get_mut(&intent.id) else { return };
+        if !intent.is_new && call.position < last {
+            call.position = last + 1;
+        }
+        call.is_local |= intent.is_new;
+        // A call that was made twice is still wanted if one of its requests is cancelled.
+        call.request = request.filter(|_| intent.is_new);
+        if !call.clients.contains(&client) && call.clients.len() < CALL_CLIENTS_MAX {
+            call.clients.push(client);
+        }
+    }
+
+    /// The call that a request has created. The request's id is free afterwards.
+    pub(super) fn take_request(&mut self, request: &RequestKey) -> Option<String> {
+        let mut calls = self.0.iter_mut();
+        calls.find_map(|(id, call)| call.request.take_if(|own| own == request).map(|_| id.clone()))
+    }
+
+    pub(super) fn withdraw(&mut self, id: &str) {
+        if let Some(call) = self.0.get_mut(id) {
+            call.is_withdrawn = true;
+        }
+    }
+
+    /// Whether its client has withdrawn it, which the gate may not know yet.
+    pub(super) fn is_withdrawn(&self, id: &str) -> bool {
+        self.0.get(id).is_some_and(|call| call.is_withdrawn)
+    }
+
+    /// The equal calls, with this proxy's own first.
+    pub(super) fn equal(&self, fingerprint: Fingerprint) -> Vec<(String, Relation)> {
+        let mut equal: Vec<_> =
+            self.0.iter().filter(|it| it.1.fingerprint == fingerprint).collect();
+        equal.sort_by_key(|(_, call)| (!call.relation.is_own(), call.position));
+        equal.into_iter().map(|(id, call)| (id.clone(), call.relation)).collect()
+    }
+
+    /// The last call that has to end before this one starts.
+    pub(super) fn predecessor(&self, id: &str) -> Option<String> {
+        self.earlier(id).max_by_key(|(id, call)| (call.position, *id)).map(|(id, _)| id.clone())
+    }
+
+    /// The first call that has to be decided before this one starts.
+    pub(super) fn held_before(&self, id: &str) -> Option<String> {
+        let held = self.earlier(id).filter(|(_, call)| call.phase == Phase::Held);
+        held.min_by_key(|(id, call)| (call.position, *id)).map(|(id, _)| id.clone())
+    }
+
+    /// The earlier calls of the same client; if that is unknown, those that may be its calls.
+    fn earlier(&self, id: &str) -> impl Iterator<Item = (&String, &Call)> {
+        let later = self.0.get_key_value(id);
+        self.0.iter().filter(move |(id, call)| {
+            let Some((later_id, later)) = later else { return false };
+            let shares_client = call.clients.iter().any(|client| later.clients.contains(client));
+            (shares_client || (!later.is_local && call.relation == later.relation))
+                && call.is_queued
+                && call.phase.is_pending()
+                && (call.position, *id) < (later.position, later_id)
+        })
+    }
+}

@@ -1,0 +1,105 @@
+//! Finds the intent of a call: an equal one that it repeats, or else a new one.
+//!
+//! The gate joins calls that are exactly equal. This adds the repeats that the gate cannot see.
+
+use std::time::Duration;
+
+use client::Error;
+use tokio::time::timeout;
+
+use super::approved;
+use super::caller::Caller;
+use super::identity::Relation;
+use super::state::State;
+use super::turns::Turn;
+use crate::gate::{Fingerprint, Intent, Phase, not_asked};
+use crate::limits::BACKLOG_WAIT;
+use crate::wire::json::{Object, raw};
+
+/// The member of `_meta` in which a client sends the context of a call.
+const META_CONTEXT: &str = "quorum-gate/context";
+
+/// The intent of a call, or what the model is told instead.
+pub(super) async fn submit(
+    state: &State,
+    caller: &Caller,
+    tool: &str,
+    mut turn: Option<Turn>,
+) -> Result<Intent, String> {
+    let refused = |error: Error| {
+        tracing::warn!(%error, "a call was refused: the gate did not allow it");
+        not_asked(&error)
+    };
+    let late = "Quorum Gate has not listed the open calls yet. Nothing was done. Try again later; \
+                do not work around the gate.";
+    timeout(BACKLOG_WAIT, approved::loaded(state)).await.map_err(|_| late)?.map_err(refused)?;
+    if let Some(turn) = &mut turn {
+        turn.wait().await;
+    }
+    let fingerprint = state.fingerprint(tool, caller.params.get("arguments"));
+    let intent = match repeated(state, caller, fingerprint).await.map_err(refused)? {
+        Some(intent) if state.relation(&intent).is_own() => intent,
+        Some(intent) => return Err(barred(&intent)),
+        None => {
+            let (none, meta) = (raw(&Object::default()), caller.params.object("_meta"));
+            let arguments = caller.params.raw("arguments").unwrap_or(&none);
+            let origin = (client::fresh_key(), &state.identity.0);
+            let submit = state.gate.submit(tool, arguments, origin, meta.raw(META_CONTEXT));
+            submit.await.map_err(refused)?
+        }
+    };
+    tracing::info!(intent = intent.id, ?tool, phase = intent.phase.name(), "submitted");
+    // The id of a duplicate is that of another call.
+    if intent.phase != Phase::Duplicate {
+        let mut backlog = state.backlog.lock();
+        backlog.insert(&intent, state.relation(&intent), fingerprint);
+        backlog.made(&intent, caller.client, caller.key.clone());
+        drop(backlog);
+        state.release(&intent.id, false);
+    }
+    Ok(intent)
+}
+
+/// The earlier call that this one repeats or that bars it, unless the gate will find that itself.
+async fn repeated(
+    state: &State,
+    caller: &Caller,
+    fingerprint: Fingerprint,
+) -> Result<Option<Intent>, Error> {
+    // A client that gave up on a call and makes it again wants it done once.
+    let abandoned = state.abandoned.lock().get(&caller.client).cloned();
+    if let Some((id, earlier)) = abandoned {
+        let intent = match earlier == fingerprint {
+            true => state.gate.read(&id, Duration::ZERO).await?,
+            false => None,
+        };
+        if !intent.as_ref().is_some_and(|intent| intent.phase.is_open()) {
+            state.abandoned.lock().remove(&caller.client);
+        }
+        let may_have_run = |it: &Intent| it.phase.is_open() || it.phase == Phase::Succeeded;
+        if let Some(intent) = intent.filter(may_have_run) {
+            return Ok(Some(intent));
+        }
+    }
+    let equal = state.backlog.lock().equal(fingerprint);
+    for (id, relation) in equal {
+        // A join at the gate is recorded there, but needs the same labels.
+        if relation == Relation::Same && state.settings.labels.is_empty() {
+            continue;
+        }
+        let Some(intent) = state.refreshed(&id).await? else { continue };
+        let may_have_run = matches!(intent.phase, Phase::Claimed | Phase::InDoubt);
+        if may_have_run || (relation.is_own() && intent.phase.is_open()) {
+            return Ok(Some(intent));
+        }
+    }
+    Ok(None)
+}
+
+fn barred(equal: &Intent) -> String {
+    format!(
+        "This call was not sent, because an equal one was made through another proxy that may \
+         write to the same place. {}",
+        equal.described()
+    )
+}
