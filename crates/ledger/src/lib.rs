@@ -101,7 +101,7 @@ pub use people::events::{LeafPeople, PeopleEvent};
 pub use people::kind::KindOf;
 pub use people::many::NO_KEY;
 pub use people::refusals::PeopleRefusal;
-pub use people::rejections::RequestDigests;
+pub use people::rejections::{RejectedRequests, RequestDigests};
 pub use people::roster::{Ballot, Roster, Tally};
 pub use people::rows::{
     DelegationRow, FormerNames, GroupRow, Identity, StandingBounds, StandingLimits, StandingRow,

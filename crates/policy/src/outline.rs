@@ -348,12 +348,13 @@ fn steps<'v>(value: &'v Value, listed: &Records) -> impl Iterator<Item = (Step<'
 
 impl Step<'_> {
     fn after(self, path: &str) -> String {
-        cut(&match self {
-            Self::Item => format!("{path}[]"),
+        let whole = match self {
+            Self::Item => [path, "[]"].concat(),
             Self::Metadata => METADATA.into(),
             Self::Member(name) if path.is_empty() => name.into(),
-            Self::Member(name) => format!("{path}.{name}"),
-        })
+            Self::Member(name) => [path, ".", name].concat(),
+        };
+        if whole.len() > CHARS_SHOWN { cut(&whole) } else { whole }
     }
 }
 

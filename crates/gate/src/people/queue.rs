@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, OnceLock};
 
 use ledger::query::LeafSearch;
-use ledger::{Direction, Fault, Head, Read, RequestDigests, Term, query};
+use ledger::{Direction, Fault, Head, Read, RejectedRequests, Term, query};
 use parking_lot::Mutex;
 use policy::describe::Description;
 use types::codec::encode;
@@ -151,7 +151,14 @@ impl Queue {
         let held = counts.iter().find(|(phase, _)| *phase == Phase::Held).map_or(0, |(_, n)| *n);
         let mut next = Self { held, tree_size, presentations, ..Self::default() };
         let now = query::log_time(state)?;
-        let rejected = rejected_between(state, namespace, (self.tree_size, tree_size))?;
+        // A first queue is compared with all rejections, and a later one with the new ones.
+        let is_first = known.is_empty();
+        let rejected = if is_first {
+            let limit = usize::try_from(held).unwrap_or(usize::MAX).min(QUEUE_INTENTS_MAX);
+            RejectedRequests::all(state, namespace, limit)?
+        } else {
+            rejected_between(state, namespace, (self.tree_size, tree_size))?
+        };
         let (mut first_equal, mut bytes) = (HashMap::with_capacity(known.len()), 0);
         // Both lists ascend by id.
         let mut rest = known.as_slice();
@@ -176,10 +183,10 @@ impl Queue {
             let had_none = known.is_some_and(|known| {
                 known.rejected_before.is_none() && Arc::ptr_eq(&known.summary, &held.summary)
             });
-            let is_equal = |request: &RequestDigests| request.matches(&held.summary.request);
+            let request = &held.summary.request;
             held.rejected_before = match &rejected {
-                Some(rejected) if had_none && !rejected.iter().any(is_equal) => None,
-                _ => query::rejected_before(state, namespace, &held.summary.request, now)?,
+                Some(rejected) if (is_first || had_none) && !rejected.contains(request) => None,
+                _ => query::rejected_before(state, namespace, request, now)?,
             };
             let first = *first_equal.entry(held.summary.sameness).or_insert(id);
             held.repeats = (first != id).then_some(first);
@@ -225,7 +232,7 @@ fn rejected_between(
     state: &dyn Read,
     namespace: NamespaceId,
     (from, to): (u64, u64),
-) -> Result<Option<Vec<RequestDigests>>, GateError> {
+) -> Result<Option<RejectedRequests>, GateError> {
     let (namespaces, terms) = (&[namespace], &[Term::kind("rejected")]);
     let (order, limit) = (Direction::Ascending, REJECTIONS_MAX);
     let search = LeafSearch { namespaces, terms, intent: None, from, to, order, limit };
@@ -233,10 +240,12 @@ fn rejected_between(
     if page.next.is_some() {
         return Ok(None);
     }
-    let mut requests = Vec::new();
+    let mut requests = RejectedRequests::default();
     for id in page.entries.iter().filter_map(|entry| entry.leaf.intent) {
         let Some(head) = query::head(state, namespace, id)? else { continue };
-        requests.extend(query::rejected_requests(state, namespace, &head)?);
+        for request in query::rejected_requests(state, namespace, &head)? {
+            requests.insert(&request);
+        }
     }
     Ok(Some(requests))
 }

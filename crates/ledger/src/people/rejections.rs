@@ -6,6 +6,7 @@
 //! [`REJECTION_KEPT_MS`] at the latest.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use policy::Facts;
@@ -17,10 +18,10 @@ use crate::command::codec::REVIEW_LEVEL;
 use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::people::events::PeopleEvent;
-use crate::query::state;
+use crate::query::{outward, state};
 use crate::read::{Direction, Fault, Read};
 use crate::rows::{Content, Head};
-use crate::table::{Table, last_u64, with_digest};
+use crate::table::{self, Table, last_u64, with_digest};
 
 /// What equal requests have in common: the agent, the resource and the payload. A new idempotency
 /// key, label or estimate does not make a rejected request another one.
@@ -47,9 +48,41 @@ impl RequestDigests {
     }
 
     /// Whether the two requests are equal.
-    #[must_use]
-    pub fn matches(&self, other: &Self) -> bool {
+    pub(crate) fn matches(&self, other: &Self) -> bool {
         self.as_sent == other.as_sent || self.by_value == other.by_value
+    }
+}
+
+/// Some rejected requests, which spare a caller [`rejected_before`] for all other requests.
+#[derive(Debug, Default)]
+pub struct RejectedRequests(BTreeSet<Digest>);
+
+impl RejectedRequests {
+    /// All that a namespace remembers; `None` if it has more than `limit` rejections.
+    ///
+    /// # Errors
+    /// [`Fault`] if state cannot be read.
+    pub fn all(
+        ledger: &(impl Read + ?Sized),
+        namespace: NamespaceId,
+        limit: usize,
+    ) -> Result<Option<Self>, Fault> {
+        let list = table::prefix(namespace, Table::Rejections);
+        let keys = outward::keys(ledger, &list, &table::end_of(&list), limit.saturating_add(1))?;
+        let digest = |key: &Vec<u8>| Some(Digest(*key.get(list.len()..)?.first_chunk()?));
+        let digests: Option<_> = keys.iter().map(digest).collect();
+        Ok(digests.filter(|_| keys.len() <= limit).map(Self))
+    }
+
+    /// Adds one.
+    pub fn insert(&mut self, request: &RequestDigests) {
+        self.0.extend([request.as_sent, request.by_value]);
+    }
+
+    /// Whether one of them is equal to this request.
+    #[must_use]
+    pub fn contains(&self, request: &RequestDigests) -> bool {
+        self.0.contains(&request.as_sent) || self.0.contains(&request.by_value)
     }
 }
 

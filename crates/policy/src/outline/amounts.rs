@@ -97,11 +97,13 @@ impl Walk<'_> {
             let currency = if own.is_empty() { currency } else { &own };
             for (step, within) in steps(value, self.listed) {
                 let name = if let Step::Member(member) = step { member } else { name };
-                self.add(within, (&step.after(path), name), currency);
+                if within.is_object() || within.is_array() || may_be_amount(name) {
+                    self.add(within, (&step.after(path), name), currency);
+                }
             }
             return;
         }
-        if path.is_empty() || !may_be_amount(name) {
+        if path.is_empty() {
             return;
         }
         let is_kept = read(value, currency).is_some_and(|amount| self.keep(path, amount));

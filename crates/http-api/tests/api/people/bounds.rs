@@ -256,3 +256,21 @@ async fn an_intent_and_its_kind_say_whether_a_standing_approval_can_cover_them()
         );
     }
 }
+
+#[tokio::test]
+async fn the_first_queue_of_a_node_knows_earlier_rejections() {
+    // With more rejections than held intents, each intent is looked up.
+    for rejections in [1, 3] {
+        let api = open().await;
+        let mut rejected = String::new();
+        for amount in (1..=rejections).rev() {
+            rejected = submit(&api, &json!({ "amount": amount })).await.text("intentId").into();
+            reject(&api, &rejected).await;
+        }
+        submit(&api, &json!({ "amount": 1.0 })).await;
+        submit(&api, &json!({ "amount": 9 })).await;
+        let queue = api.get("/v1/queue/intents?sort=smallest:amount", &api.reviewer).await.body;
+        let found = list(&queue, "intents").iter().map(|one| one["rejected_before"].clone());
+        assert_eq!(found.collect::<Value>(), json!([rejected, null]), "{rejections}");
+    }
+}
