@@ -54,6 +54,11 @@ impl Phase {
         matches!(self, Self::Held | Self::Allowed | Self::Claimed)
     }
 
+    /// Whether it has not started yet, and still can.
+    pub(crate) fn is_waiting(self) -> bool {
+        matches!(self, Self::Held | Self::Allowed)
+    }
+
     /// Whether an equal call joins it.
     pub(crate) fn is_open(self) -> bool {
         self.is_pending() || self == Self::InDoubt
@@ -187,9 +192,11 @@ pub(crate) fn in_doubt(id: &str) -> String {
     )
 }
 
-/// What a model is told when the gate gave no decision or no order.
-pub(crate) fn not_asked(error: &Error) -> String {
-    let next = match error {
+/// Logs that the gate gave no decision or no order, and returns what the model is told.
+#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+pub(crate) fn not_asked(error: Error) -> String {
+    tracing::warn!(%error, "a call was refused: the gate did not allow it");
+    let next = match &error {
         Error::Refused(refusal) if matches!(refusal.status, 400 | 413) => "Correct the arguments.",
         Error::Refused(refusal) if refusal.status < 429 => "Tell the user.",
         _ => "Try again later; do not work around the gate.",

@@ -148,7 +148,7 @@ impl Hook {
             return if is_approved { Ok(json!({})) } else { Err(why.into()) };
         }
         self.uses.make_room()?;
-        let intent = self.submit(&tool, &input, &key, event).await.map_err(refused)?;
+        let intent = self.submit(&tool, &input, &key, event).await.map_err(not_asked)?;
         let order = self.claim(intent, &key, answer).await?;
         if !order.arguments.is_object() {
             let why = "the approved payload is not an object of arguments";
@@ -193,24 +193,23 @@ impl Hook {
         while intent.phase == Phase::Held && Instant::now() < ends {
             let left = (ends - Instant::now()).min(Duration::from_secs(30));
             tokio::select! {
-                next = self.gate.follow(&intent, left) => intent = next.map_err(refused)?,
+                next = self.gate.follow(&intent, left) => intent = next.map_err(not_asked)?,
                 () = answer.closed() => break,
             }
         }
         if answer.is_closed() {
-            let is_waiting = matches!(intent.phase, Phase::Held | Phase::Allowed);
-            if is_waiting && !self.is_stopping.load(Ordering::Relaxed) {
+            if intent.phase.is_waiting() && !self.is_stopping.load(Ordering::Relaxed) {
                 self.withdraw(&intent.id, "Claude Code stopped waiting for the call").await;
             }
             return Err(intent.described());
         }
         if intent.phase == Phase::Allowed {
             // Without a lease: Claude Code gives no sign of life while its tool runs.
-            match self.gate.claim(&intent.id, None).await.map_err(refused)? {
+            match self.gate.claim(&intent.id, None).await.map_err(not_asked)? {
                 Claim::Granted(order) => return Ok(*order),
                 Claim::Deferred(why) => intent.held_back = Some(why),
                 Claim::Gone => {
-                    intent = self.gate.follow(&intent, Duration::ZERO).await.map_err(refused)?;
+                    intent = self.gate.follow(&intent, Duration::ZERO).await.map_err(not_asked)?;
                 }
             }
         }
@@ -257,12 +256,6 @@ fn call_key(event: &Object, call: &Object) -> Option<String> {
 fn output(event: &str, mut members: Value) -> Value {
     members["hookEventName"] = event.into();
     json!({"hookSpecificOutput": members})
-}
-
-#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
-fn refused(error: Error) -> String {
-    tracing::warn!(%error, "a call was denied: the gate did not allow it");
-    not_asked(&error)
 }
 
 fn unusable(why: &str) -> String {

@@ -135,7 +135,7 @@ async fn decided(state: &Arc<State>, caller: Caller, mut intent: Intent) {
         return resume_or_tell(state, caller, &intent).await;
     }
     let is_stray = caller.params.has(REQUEST_STATE);
-    if matches!(intent.phase, Phase::Held | Phase::Allowed) && (is_stray || caller.is_cancelled()) {
+    if intent.phase.is_waiting() && (is_stray || caller.is_cancelled()) {
         // One that it joined is still wanted by its first caller.
         if intent.is_new {
             withdraw::cancelled(state, &intent.id).await;
@@ -163,10 +163,7 @@ async fn decided(state: &Arc<State>, caller: Caller, mut intent: Intent) {
                 Ok(now) => intent = now,
                 Err(error) => return caller.result(results::unreadable(&error)).await,
             },
-            Err(error) => {
-                tracing::warn!(%error, "a call was refused: the gate did not allow it");
-                return caller.result(results::failure(&not_asked(&error))).await;
-            }
+            Err(error) => return caller.result(results::failure(&not_asked(error))).await,
         }
     }
     if intent.phase == Phase::Held {

@@ -217,8 +217,7 @@ impl State {
 
     /// Has an intent carried out as soon as it is allowed, for a client that asks for it.
     pub(super) fn adopt(&self, intent: &Intent, peer: &Peer) {
-        let is_waiting = matches!(intent.phase, Phase::Held | Phase::Allowed);
-        if is_waiting && !self.origins.lock().contains_key(&intent.id) {
+        if intent.phase.is_waiting() && !self.origins.lock().contains_key(&intent.id) {
             self.remember(&intent.id, peer);
         }
         if intent.phase == Phase::Allowed {

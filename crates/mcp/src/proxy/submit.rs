@@ -26,18 +26,14 @@ pub(super) async fn submit(
     tool: &str,
     mut turn: Option<Turn>,
 ) -> Result<Intent, String> {
-    let refused = |error: Error| {
-        tracing::warn!(%error, "a call was refused: the gate did not allow it");
-        not_asked(&error)
-    };
     let late = "Quorum Gate has not listed the open calls yet. Nothing was done. Try again later; \
                 do not work around the gate.";
-    timeout(BACKLOG_WAIT, approved::loaded(state)).await.map_err(|_| late)?.map_err(refused)?;
+    timeout(BACKLOG_WAIT, approved::loaded(state)).await.map_err(|_| late)?.map_err(not_asked)?;
     if let Some(turn) = &mut turn {
         turn.wait().await;
     }
     let fingerprint = state.fingerprint(tool, caller.params.get("arguments"));
-    let intent = match repeated(state, caller, fingerprint).await.map_err(refused)? {
+    let intent = match repeated(state, caller, fingerprint).await.map_err(not_asked)? {
         Some(intent) if state.relation(&intent).is_own() => intent,
         Some(intent) => return Err(barred(&intent)),
         None => {
@@ -45,7 +41,7 @@ pub(super) async fn submit(
             let arguments = caller.params.raw("arguments").unwrap_or(&none);
             let origin = (client::fresh_key(), &state.identity.0);
             let submit = state.gate.submit(tool, arguments, origin, meta.raw(META_CONTEXT));
-            submit.await.map_err(refused)?
+            submit.await.map_err(not_asked)?
         }
     };
     tracing::info!(intent = intent.id, ?tool, phase = intent.phase.name(), "submitted");
