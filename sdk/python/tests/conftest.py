@@ -1,4 +1,5 @@
 import importlib.util
+import os
 import subprocess
 import sys
 import uuid
@@ -37,7 +38,9 @@ def fake(fake_qgate):
 @pytest.fixture(scope="session")
 def released(tmp_path_factory):
     """The last released SDK, imported under another name."""
-    folder, root = tmp_path_factory.mktemp("released"), Path(__file__).parents[3]
+    folder = tmp_path_factory.mktemp("released")
+    # The checks run in a copy of the sources that has no history.
+    root = os.environ.get("QGATE_REPOSITORY") or Path(__file__).parents[3]
     command = ["git", "archive", f"{RELEASED}:sdk/python/src/quorum_gate"]
     archive = subprocess.run(command, cwd=root, check=True, stdout=subprocess.PIPE).stdout
     subprocess.run(["tar", "-x"], cwd=folder, input=archive, check=True)
