@@ -12,6 +12,7 @@ mod hot;
 mod incoming;
 mod install;
 mod reader;
+mod row_map;
 mod snapshot;
 mod versions;
 

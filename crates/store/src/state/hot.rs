@@ -5,9 +5,10 @@
 //! Invariant: a row that was read is cached only if nothing was written meanwhile, and a view uses
 //! the cache only until the next write.
 
-use hashbrown::HashMap;
 use ledger::table::{self, Table};
 use parking_lot::Mutex;
+
+use super::row_map::RowMap;
 
 /// Tables with few rows that are read all the time; accounts, which a submit reads twice; and their
 /// chunks, the oldest of which is read whenever one is added.
@@ -29,16 +30,15 @@ const TABLES: [Table; 14] = [
 ];
 /// Bytes of the namespace and the table, with which a key begins.
 const PREFIX: usize = 5;
-/// The most rows in the cache.
-const ROWS_MAX: usize = 4_096;
+/// The memory that the cache may use. It is enough for a million accounts with five bookings each,
+/// so that a submit costs the same whichever of them it books in.
+const BYTES_MAX: usize = 256 * 1024 * 1024;
 
 /// Belongs to one generation.
-#[derive(Default)]
 pub(super) struct Hot(Mutex<RowCache>);
 
-#[derive(Default)]
 struct RowCache {
-    rows: HashMap<Vec<u8>, Option<Vec<u8>>>,
+    rows: RowMap,
     writes: u64,
     /// The database may be ahead of the cache.
     is_writing: bool,
@@ -73,6 +73,13 @@ pub(super) fn is_usually_empty(from: &[u8], to: &[u8]) -> bool {
     from.len() == PREFIX && from[PREFIX - 1] == Table::Freezes as u8 && to == table::end_of(from)
 }
 
+impl Default for Hot {
+    fn default() -> Self {
+        let rows = RowMap::new(BYTES_MAX);
+        Self(Mutex::new(RowCache { rows, writes: 0, is_writing: false, applied: None }))
+    }
+}
+
 impl Hot {
     /// `None` during a write.
     pub(super) fn moment(&self) -> Option<Moment> {
@@ -85,7 +92,7 @@ impl Hot {
         let kept = self.0.lock();
         let writes = after.unwrap_or(kept.writes);
         match kept.rows.get(key) {
-            Some(row) if writes == kept.writes => CachedRow::Row(row.clone()),
+            Some(row) if writes == kept.writes => CachedRow::Row(row.map(<[u8]>::to_vec)),
             _ => CachedRow::Nothing { writes },
         }
     }
@@ -101,10 +108,7 @@ impl Hot {
         if kept.writes != writes || kept.is_writing {
             return;
         }
-        if kept.rows.len() >= ROWS_MAX {
-            kept.rows.clear();
-        }
-        kept.rows.insert(key.to_vec(), row.map(<[u8]>::to_vec));
+        kept.rows.insert(key, row);
     }
 
     /// Updates the cache with the rows that were written up to this entry.
@@ -115,10 +119,9 @@ impl Hot {
             if key[PREFIX - 1] == Table::Freezes as u8 {
                 kept.rows.remove(&key[..PREFIX]);
             }
-            match (kept.rows.get_mut(key), row) {
-                (Some(Some(known)), Some(row)) => row.clone_into(known),
-                (Some(known), _) => *known = row.map(<[u8]>::to_vec),
-                (None, _) => {}
+            match row {
+                Some(row) => kept.rows.update(key, row),
+                None => _ = kept.rows.remove(key),
             }
         }
     }
@@ -148,7 +151,7 @@ mod tests {
         hot.written(&[(&key, Some(&[1]))], 1);
         assert_eq!(row(&hot, &key), Some(Some(vec![1])));
         hot.written(&[(&key, None)], 1);
-        assert_eq!(row(&hot, &key), Some(None));
+        assert_eq!(row(&hot, &key), None, "a deleted row takes no memory");
     }
 
     #[test]
