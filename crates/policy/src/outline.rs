@@ -8,6 +8,7 @@
 mod amounts;
 
 use std::borrow::Cow;
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
@@ -120,7 +121,8 @@ struct Added {
     paths: usize,
 }
 
-type Records = BTreeSet<*const Value>;
+/// Says whether a member of an object in the payload is a record.
+type Records<'r> = dyn Fn(&Value) -> bool + 'r;
 
 impl Outline {
     /// The outline of a payload, and of the metadata, which destinations may write too.
@@ -186,7 +188,7 @@ impl Outline {
     fn read<T>(
         payload: &Payload,
         metadata: Option<&Value>,
-        make: impl FnOnce(Shape, usize, (&Fields<'_>, &Operations), (&Value, &Records)) -> T,
+        make: impl FnOnce(Shape, usize, (&Fields<'_>, &Operations), (&Value, &Records<'_>)) -> T,
     ) -> Option<T> {
         let reading = Reading::of(match payload {
             Payload::Absent => Cow::Owned(Value::Null),
@@ -194,16 +196,11 @@ impl Outline {
             Payload::Json(value) => Cow::Borrowed(value),
             Payload::Dense(_) => return None,
         });
-        let (value, mut listed) = (&*reading.value, Records::new());
-        let originals =
-            Originals::of(value, reading.texts.opened.iter().filter(|text| text.is_lossy));
+        let value = &*reading.value;
         let tally = Tally::new(value, &reading.texts, RecordDeclaration::NONE);
-        records::visit(value, (&originals, RecordDeclaration::NONE), &mut |record, path| {
-            // Only members are looked up.
-            if matches!(path, Path::Key(..)) {
-                listed.insert(core::ptr::from_ref(record));
-            }
-        });
+        // Finding them takes a second count, and only members that are named like ids need it.
+        let members = LazyCell::new(|| member_records(&reading));
+        let listed = |member: &Value| members.contains(&core::ptr::from_ref(member));
         let (mut fields, mut added) = (Fields::default(), Added::default());
         fields.add(value, &listed, &mut added)?;
         if let Some(metadata) = metadata {
@@ -235,6 +232,18 @@ impl Outline {
     }
 }
 
+/// The addresses of the records that are members of an object.
+fn member_records(reading: &Reading<'_>) -> BTreeSet<*const Value> {
+    let (value, mut found) = (&*reading.value, BTreeSet::new());
+    let originals = Originals::of(value, reading.texts.opened.iter().filter(|text| text.is_lossy));
+    records::visit(value, (&originals, RecordDeclaration::NONE), &mut |record, path| {
+        if matches!(path, Path::Key(..)) {
+            found.insert(core::ptr::from_ref(record));
+        }
+    });
+    found
+}
+
 fn samples(fields: &Fields<'_>) -> Vec<Sample> {
     let (mut shown, mut further) = (Vec::<(String, Values<'_>)>::new(), Vec::new());
     fields.visit("", &mut |path, values| match path {
@@ -249,7 +258,7 @@ fn samples(fields: &Fields<'_>) -> Vec<Sample> {
         path: if path.is_empty() { "text".into() } else { path },
         first: Shown::of(values.first),
         other: values.other.map(Shown::of),
-        largest: values.largest.map(|(size, value)| Amount { size, text: Shown::of(value).text }),
+        largest: values.largest.map(|(size, value)| Amount { size, text: Shown::text(value) }),
     };
     let summed = |all: Vec<&Value>| {
         let digest = Digest::of(serde_json::json!(all).to_string().as_bytes());
@@ -268,9 +277,15 @@ fn samples(fields: &Fields<'_>) -> Vec<Sample> {
 
 impl Shown {
     fn of(value: &Value) -> Self {
-        let json = value.to_string();
-        let text = cut(value.as_str().filter(|text| !text.is_empty()).unwrap_or(&json));
-        Self { text, digest: Digest::of(json.as_bytes()) }
+        Self { text: Self::text(value), digest: Digest::of(value.to_string().as_bytes()) }
+    }
+
+    fn text(value: &Value) -> String {
+        match value {
+            Value::String(text) if !text.is_empty() => cut(text),
+            Value::Number(number) => cut(number.as_str()),
+            other => cut(&other.to_string()),
+        }
     }
 }
 
@@ -285,7 +300,7 @@ fn size(value: &Value) -> Option<u64> {
 }
 
 impl<'v> Fields<'v> {
-    fn add(&mut self, value: &'v Value, listed: &Records, added: &mut Added) -> Option<()> {
+    fn add(&mut self, value: &'v Value, listed: &Records<'_>, added: &mut Added) -> Option<()> {
         added.paths += usize::from(self.within.is_empty() && self.values.is_none());
         if added.paths > PATHS_MAX {
             return None;
@@ -334,9 +349,11 @@ impl<'v> Fields<'v> {
 
 /// The values within one. Members are records under their ids if all of them are records, and
 /// none is named by a mere word, as a field may be.
-fn steps<'v>(value: &'v Value, listed: &Records) -> impl Iterator<Item = (Step<'v>, &'v Value)> {
+fn steps<'v>(
+    value: &'v Value,
+    is_listed: &Records<'_>,
+) -> impl Iterator<Item = (Step<'v>, &'v Value)> + use<'v> {
     let members = value.as_object();
-    let is_listed = |member: &Value| listed.contains(&core::ptr::from_ref(member));
     let is_id =
         |name: &str| name.contains('@') || name.bytes().filter(u8::is_ascii_digit).count() > 2;
     let is_by_id =
@@ -348,13 +365,19 @@ fn steps<'v>(value: &'v Value, listed: &Records) -> impl Iterator<Item = (Step<'
 
 impl Step<'_> {
     fn after(self, path: &str) -> String {
-        let whole = match self {
-            Self::Item => [path, "[]"].concat(),
-            Self::Metadata => METADATA.into(),
-            Self::Member(name) if path.is_empty() => name.into(),
-            Self::Member(name) => [path, ".", name].concat(),
-        };
+        let mut whole = String::with_capacity(CHARS_SHOWN);
+        whole.push_str(path);
+        self.append_to(&mut whole);
         if whole.len() > CHARS_SHOWN { cut(&whole) } else { whole }
+    }
+
+    fn append_to(self, path: &mut String) {
+        match self {
+            Self::Item => path.push_str("[]"),
+            Self::Metadata => path.push_str(METADATA),
+            Self::Member(name) if path.is_empty() => path.push_str(name),
+            Self::Member(name) => path.extend([".", name]),
+        }
     }
 }
 

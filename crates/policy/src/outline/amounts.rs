@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use expression::Number;
 use serde_json::Value;
 
-use super::{Records, Step, cut, steps};
+use super::{CHARS_SHOWN, Records, Step, cut, steps};
 use crate::text::amount::{Amount, is_currency_field};
 
 /// Pairs of field and currency that are kept of one payload.
@@ -53,7 +53,9 @@ pub struct Figure {
 
 /// A walk over one payload.
 struct Walk<'w> {
-    listed: &'w Records,
+    listed: &'w Records<'w>,
+    /// Whether the intent names a currency anywhere.
+    has_currencies: bool,
     /// Numbers by path and currency.
     found: Vec<(String, String, Vec<Number>)>,
     /// Paths with a value that is not in `found`.
@@ -64,14 +66,19 @@ struct Walk<'w> {
 impl Amounts {
     /// An amount has the currency of the nearest object around it that names one. If none does, it
     /// has those that the intent names anywhere else.
-    pub(super) fn new(payload: &Value, metadata: Option<&Value>, listed: &Records) -> Self {
+    pub(super) fn new(payload: &Value, metadata: Option<&Value>, listed: &Records<'_>) -> Self {
         let mut anywhere = BTreeSet::new();
         for value in [Some(payload), metadata].into_iter().flatten() {
             add_currencies(value, &mut anywhere);
         }
-        let mut walk =
-            Walk { listed, found: Vec::new(), partial: BTreeSet::new(), has_more: false };
-        walk.add(payload, ("", ""), &label(anywhere));
+        let mut walk = Walk {
+            listed,
+            has_currencies: !anywhere.is_empty(),
+            found: Vec::new(),
+            partial: BTreeSet::new(),
+            has_more: false,
+        };
+        walk.add(payload, (&mut String::new(), ""), &label(anywhere));
         let Walk { found, partial, has_more, .. } = walk;
         let figure = |(path, currency, mut numbers): (String, String, Vec<Number>)| {
             numbers.sort_unstable();
@@ -91,14 +98,17 @@ impl Amounts {
 
 impl Walk<'_> {
     /// The items of a list have the name of the list.
-    fn add(&mut self, value: &Value, (path, name): (&str, &str), currency: &str) {
+    fn add(&mut self, value: &Value, (path, name): (&mut String, &str), currency: &str) {
         if value.is_object() || value.is_array() {
-            let own = label(currencies_in(value).collect());
-            let currency = if own.is_empty() { currency } else { &own };
+            let own = self.has_currencies.then(|| label(currencies_in(value).collect()));
+            let currency = own.as_deref().filter(|own| !own.is_empty()).unwrap_or(currency);
+            let length = path.len();
             for (step, within) in steps(value, self.listed) {
                 let name = if let Step::Member(member) = step { member } else { name };
                 if within.is_object() || within.is_array() || may_be_amount(name) {
-                    self.add(within, (&step.after(path), name), currency);
+                    step.append_to(path);
+                    self.add(within, (&mut *path, name), currency);
+                    path.truncate(length);
                 }
             }
             return;
@@ -106,6 +116,8 @@ impl Walk<'_> {
         if path.is_empty() {
             return;
         }
+        let shortened = (path.len() > CHARS_SHOWN).then(|| cut(path));
+        let path = shortened.as_deref().unwrap_or(path);
         let is_kept = read(value, currency).is_some_and(|amount| self.keep(path, amount));
         if !is_kept && !self.partial.contains(path) {
             self.partial.insert(path.into());
