@@ -70,7 +70,7 @@ pub use people::links::{IssuedLink, LINK_PREFIX, OpenedLink};
 pub use people::nonces::Nonce;
 pub use people::queue::{Held, Queue, Queues, Similar};
 pub use people::sessions::NewSession;
-pub use people::summary::{Impact, Summary};
+pub use people::summary::{Impact, Summary, outline};
 pub use policy::describe::{Audience, Description, KeyField};
 pub use policy::diff::is_same;
 pub use policy::json::canonical;

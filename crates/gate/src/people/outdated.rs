@@ -10,7 +10,7 @@ use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
 use ledger::query::{self, LeafSearch};
-use ledger::{Direction, LeafBody, LeafPeople, REVIEW_LEVEL, Read, StandingRow, Term};
+use ledger::{Content, Direction, LeafBody, LeafPeople, REVIEW_LEVEL, Read, StandingRow, Term};
 use policy::json::parse;
 use policy::{Outline, Payload};
 use types::limits::PAGE_LOOKS_MAX;
@@ -21,6 +21,21 @@ use crate::handle::Gate;
 use crate::intents::engines::InForce;
 
 impl Gate {
+    /// Whether an intent was judged by the rules and the destination that are in force now. If it
+    /// was not, a standing approval like it would be outdated at once, and the ledger refuses one.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn has_current_rules(
+        &self,
+        namespace: NamespaceId,
+        content: &Content,
+    ) -> Result<bool, GateError> {
+        let now = self.engines.in_force(self.log.as_ref(), namespace)?;
+        let Content { proposal, decision, .. } = content;
+        Ok(judged_by(&now, namespace, proposal) == (decision.rules_digest, decision.destination))
+    }
+
     /// For each of these whether it is outdated; `None` if that is unknown, since its intent was
     /// erased.
     ///

@@ -43,7 +43,7 @@ pub struct Summary {
     pub impact: Impact,
     /// Whether policy has blocked it since it was held, so that it can only be rejected.
     pub is_blocked: bool,
-    /// Whether a standing approval can cover intents of its kind.
+    /// Whether a standing approval can cover intents of its kind, as long as its rules are current.
     pub is_coverable: bool,
     description: OnceLock<Description>,
     pub(super) sameness: Digest,
@@ -146,13 +146,8 @@ impl Summary {
         };
         let mut impact = Impact::of(&content, preview.as_ref());
         impact.template_errors = impact.template_errors.max(outline.placeholders as u64);
-        let Proposal { destination, action, trigger, on_behalf_of, .. } = content.proposal.clone();
         Ok(Self {
             kind: kind.digest(outline.shape),
-            resource: destination,
-            action,
-            trigger,
-            on_behalf_of,
             reasons: kind.holding().take(REASONS_MAX).map(short).collect(),
             is_coverable: kind.needs_people().is_none() && outline.shape.is_counted,
             description,
@@ -162,6 +157,10 @@ impl Summary {
             sameness: Sameness::of(head.agent, &content.proposal, stored.as_deref()).by_value,
             request: RequestDigests::new(head.agent, &content),
             preview,
+            resource: content.proposal.destination,
+            action: content.proposal.action,
+            trigger: content.proposal.trigger,
+            on_behalf_of: content.proposal.on_behalf_of,
         })
     }
 }
@@ -175,8 +174,10 @@ fn in_list(
     Ok(describe(stored, &set, Audience::List))
 }
 
-/// Parsing takes many times a payload's size, so a large one is a kind of its own and stays unread.
-fn outline(proposal: &Proposal, payload: &[u8]) -> Outline {
+/// The outline of a stored intent. Parsing takes many times a payload's size, so a large one is a
+/// kind of its own and stays unread.
+#[must_use]
+pub fn outline(proposal: &Proposal, payload: &[u8]) -> Outline {
     let metadata = proposal.metadata.as_deref();
     if payload.len() > OUTLINE_BYTES_MAX {
         let content = Digest::of(&encode(&(proposal.payload_digest, metadata)));

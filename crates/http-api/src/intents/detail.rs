@@ -5,9 +5,9 @@
 use std::sync::Arc;
 
 use audit_json::votes::{with_origin, with_rejection};
-use gate::{Audience, describe};
+use gate::{Audience, describe, outline};
 use ledger::query::{Holdup, TrailPage};
-use ledger::{Content, Delegated, Head, KindOf, Vote};
+use ledger::{Content, Delegated, Head, Vote};
 use policy::PolicySet;
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -57,6 +57,8 @@ pub(crate) struct Rows {
     pub(crate) why_not: Option<String>,
     /// Whether the cluster's feature level has requests for changes.
     pub(crate) may_request_changes: bool,
+    /// Whether only its payload can still rule out a standing approval like it.
+    pub(crate) may_be_coverable: bool,
     /// The name of who decided, if that may have been through a link.
     pub(crate) decider: Option<String>,
     /// What prevents its execution.
@@ -166,8 +168,8 @@ impl Rows {
             too_few_approvers: self.too_few.as_ref(),
             approval: self.approval.as_ref(),
             may_request_changes: self.may_request_changes,
-            is_coverable: head.phase == Phase::Held
-                && KindOf::stored(head.agent, content, None).needs_people().is_none(),
+            is_coverable: self.may_be_coverable
+                && outline(proposal, payload.as_deref().unwrap_or_default()).shape.is_counted,
             you_may_approve: self.why_not.is_none(),
             why_not: self.why_not.as_deref(),
             decided: head.decided.as_ref().map(decided),

@@ -158,6 +158,9 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
                 may_request_changes: head.phase == Phase::Held
                     && reader.role.may_decide()
                     && query::feature_level(state)? >= ledger::REVIEW_LEVEL,
+                may_be_coverable: head.phase == Phase::Held
+                    && ledger::KindOf::stored(head.agent, &content, None).needs_people().is_none()
+                    && call.app.gate.has_current_rules(namespace, &content)?,
                 decider,
                 rejected_before: rejected_before(
                     state,

@@ -122,7 +122,7 @@ async fn listed(mut call: Authed, show: Show) -> Result<Success, Problem> {
         if let Some(text) = &filter.search {
             entries = searched(state, namespace, entries, text)?.ok_or_else(too_much_to_search)?;
         }
-        Ok(show((state, namespace), &queue, &entries, &filter)?)
+        Ok(show((&gate, state, namespace), &queue, &entries, &filter)?)
     })
     .await
 }

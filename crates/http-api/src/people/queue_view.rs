@@ -4,8 +4,8 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use gate::{GateError, Held, Impact, KindAmounts, Part, Queue, Similar};
-use ledger::Read;
+use gate::{Gate, GateError, Held, Impact, KindAmounts, Part, Queue, Similar};
+use ledger::{Read, query};
 use policy::{Amount, Number, Sample, Shown};
 use serde_json::{Map, Value, json};
 use types::{AgentId, NamespaceId, Reason, RuleSource};
@@ -30,8 +30,8 @@ pub(super) struct Entry<'q> {
     has_approved: bool,
 }
 
-/// The view of the state that the queue was made for, and the queue's namespace.
-pub(super) type Source<'s> = (&'s dyn Read, NamespaceId);
+/// The gate, the view of the state that the queue was made for, and the queue's namespace.
+pub(super) type Source<'s> = (&'s Gate, &'s dyn Read, NamespaceId);
 
 /// Entries by their kind.
 pub(super) struct Kinds<'e, 'q> {
@@ -94,6 +94,8 @@ impl Kind<'_, '_> {
             oldest = oldest.min(entry.held.head.submitted_at);
         }
         let counts = Counts::of(members);
+        let (gate, state, namespace) = source;
+        let content = query::content(state, namespace, head.id, head.revision)?;
         // The first, one from the middle and the last show more of a kind than three neighbours.
         let sample = BTreeSet::from([0, members.len() / 2, members.len() - 1]);
         let sample = sample.into_iter().map(|at| members[at].view(source, amounts));
@@ -105,7 +107,7 @@ impl Kind<'_, '_> {
             "you_approved": counts.you_approved,
             "repeats": counts.repeats,
             "rejected_before": counts.rejected_before,
-            "is_coverable": summary.is_coverable,
+            "is_coverable": summary.is_coverable && gate.has_current_rules(namespace, &content)?,
             "operations": summary.outline.operations,
             "agent_id": head.agent.to_string(),
             "agent_name": members[0].agent_name.as_deref(),
@@ -178,7 +180,7 @@ impl<'q> Entry<'q> {
 
     pub(super) fn view(
         &self,
-        (state, namespace): Source<'_>,
+        (_, state, namespace): Source<'_>,
         amounts: &KindAmounts,
     ) -> Result<Value, GateError> {
         let Held { head, summary, repeats, rejected_before, .. } = self.held;

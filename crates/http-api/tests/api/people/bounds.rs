@@ -242,6 +242,7 @@ async fn an_intent_and_its_kind_say_whether_a_standing_approval_can_cover_them()
     for (rule, payload, expected) in [
         (always, json!({ "amount": 1 }), true),
         (always, json!({ "sql": "DELETE FROM customers" }), false),
+        (always, json!([[1, 20], [2, 30], [3, 40]]), false),
         ("{require_approval_when: record.missing > 1}", json!({ "amount": 1 }), false),
     ] {
         let api = TestApi::policed(&[("all", &held_by(rule))]).await;
@@ -253,6 +254,26 @@ async fn an_intent_and_its_kind_say_whether_a_standing_approval_can_cover_them()
             json!([created.status == 201, group["is_coverable"], intent["is_coverable"]]),
             json!([expected, expected, expected]),
             "{rule} {payload}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn no_standing_approval_is_offered_once_the_rules_of_an_intent_have_changed() {
+    let api = open().await;
+    let held = submit(&api, &json!({ "amount": 1 })).await;
+    let path = format!("/v1/intents/{}", held.text("intentId"));
+    for (policy, expected) in [
+        (HOLD_ALL.replace("acme", "another"), true),
+        (HOLD_ALL.replace("require_approval: always", "require_approval_over: 0"), false),
+    ] {
+        api.put("/v1/policies", &api.admin, json!({ "policies": { "all": policy } })).await.is(200);
+        let group = api.get("/v1/queue", &api.reviewer).await.body["groups"][0].take();
+        let intent = api.get(&path, &api.reviewer).await.body;
+        assert_eq!(
+            json!([group["is_coverable"], intent["is_coverable"]]),
+            json!([expected, expected]),
+            "{policy}"
         );
     }
 }
