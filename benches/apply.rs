@@ -179,6 +179,8 @@ impl Node {
             facts: self.engine.facts(&subject),
             proposal,
             joins: None,
+            claim: None,
+            refuses_twins: None,
             context: None,
         };
         let mut envelope = self.envelope(Some(KEY), Command::Submit(Box::new(submit)));

@@ -81,11 +81,17 @@ pub enum Bug {
     ForkSigned,
     /// A budget lets an intent pass that does not fit, as long as it is not exceeded yet.
     BudgetIgnoresAsked,
+    /// Whoever repeats a submit gets the order that another caller has claimed with it.
+    ClaimIgnoresNonce,
+    /// An equal submit does not join an intent that is being carried out.
+    JoinMissesClaimed,
+    /// The approvals of an intent still count after its payload was revised.
+    RevisionKeepsVotes,
 }
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Self; 38] = [
+    pub const ALL: [Self; 41] = [
         Self::ReadsOwnState,
         Self::ReadsWithoutRound,
         Self::ReadsUnapplied,
@@ -124,6 +130,9 @@ impl Bug {
         Self::DriftIgnored,
         Self::ForkSigned,
         Self::BudgetIgnoresAsked,
+        Self::ClaimIgnoresNonce,
+        Self::JoinMissesClaimed,
+        Self::RevisionKeepsVotes,
     ];
 
     /// Its name on the command line.
@@ -167,6 +176,9 @@ impl Bug {
             Self::SilenceGivesBack => "silence-gives-back",
             Self::DriftIgnored => "drift-ignored",
             Self::BudgetIgnoresAsked => "budget-ignores-asked",
+            Self::ClaimIgnoresNonce => "claim-ignores-nonce",
+            Self::JoinMissesClaimed => "join-misses-claimed",
+            Self::RevisionKeepsVotes => "revision-keeps-votes",
             Self::ForkSigned => "fork-signed",
         }
     }

@@ -195,6 +195,7 @@ pub const CODES: &[&str] = &[
     "too_many_idempotency_keys",
     "too_many_keys",
     "too_many_requests",
+    "twins_open",
     "unauthorized",
     "unsupported_factor",
     "window_held",

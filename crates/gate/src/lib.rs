@@ -42,6 +42,7 @@ pub use execution::notify::{
 };
 pub use execution::run::{Claimed, Work, woken};
 pub use execution::secrets::{GrantLease, GrantTokens, OAuthGrant};
+pub use execution::submit_claim::SubmitOrder;
 pub use execution::workers::ClaimRequest;
 pub use fleet::quotas::Charge;
 pub use fleet::traffic::{Sent, Traffic};

@@ -179,7 +179,7 @@ impl GateMeters {
             }
         };
         let outcome = match &answer.reply {
-            Reply::Refused(_) => &meters.refused,
+            Reply::Refused(_) | Reply::Twins { .. } => &meters.refused,
             Reply::Replayed(_) => &meters.replayed,
             Reply::FactsNeeded { .. } | Reply::IdTaken => &meters.again,
             _ => &meters.done,

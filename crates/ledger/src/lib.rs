@@ -55,8 +55,8 @@ pub use command::audit::{EndorseKey, KeepCheckpoint};
 pub use command::breaker::SwitchBreaker;
 pub use command::cluster::{ChangeCluster, ClusterChange, NewNode};
 pub use command::codec::{
-    BatchHeader, BatchWork, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, REVIEW_LEVEL, batch_work,
-    decode_batch, encode_batch, level_needed, sender_of,
+    BatchHeader, BatchWork, CLAIM_LEVEL, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, REVIEW_LEVEL,
+    batch_work, decode_batch, encode_batch, level_needed, sender_of,
 };
 pub use command::freeze::Settled;
 pub use command::freeze::{Freeze, SettleFreezes, Unfreeze};
@@ -75,7 +75,7 @@ pub use command::retention::{LiftLegalHold, PlaceLegalHold};
 pub use command::retention::{Redact, Redacted, RetentionRefusal};
 pub use command::revise::{PayloadChange, Revise, RevisionFault};
 pub use command::worker::IssueOrder;
-pub use command::worker::{ClaimOrder, Heartbeat};
+pub use command::worker::{ClaimOrder, Heartbeat, SubmitClaim};
 pub use command::{
     ApplyPolicies, Approve, Bootstrap, Cancel, Command, CreateNamespace, Envelope, FirstKey,
     RegisterAgent, Reject, ReportOrder, RequestKey, Resolve, RotateKey, SetAgentStatus, SetRole,
@@ -89,6 +89,7 @@ pub use event::intent::{OpenEvent, Revision};
 pub use event::namespace::NamespaceEvent;
 pub use event::parts::{FreezeEnd, Judgement, RefusedBy};
 pub use event::retention::{Justification, RetentionEvent};
+pub use execution::submit_claim::USUAL_MODE;
 pub use identities::{Delegated, Identities, Vote};
 pub use intents::exclusions::Exclusions;
 pub use intents::involved::{Exclusion, Involved};

@@ -209,6 +209,16 @@ pub enum Reply {
     /// A delegation as it is now.
     #[n(52)]
     Delegation(#[n(0)] Box<DelegationRow>),
+    /// A submit that refuses twins may have some, and created no intent.
+    #[n(53)]
+    Twins {
+        /// The oldest of them.
+        #[n(0)]
+        twins: Vec<IntentId>,
+        /// False if there may be others.
+        #[n(1)]
+        is_complete: bool,
+    },
 }
 
 /// An intent after a decision on many.

@@ -15,6 +15,7 @@ use crate::command::{Command, Envelope, RequestKey};
 use crate::credential::principal;
 use crate::dispatch::transition;
 use crate::event::parts::namespace_of;
+use crate::execution::submit_claim::after_submit;
 use crate::intents::{request_keys, submit};
 use crate::query::state;
 use crate::read::{Fault, Overlay, Read};
@@ -130,17 +131,28 @@ impl<R: Read> Session<R> {
             return Ok(first);
         }
         let done = transition(&self.recorder.ledger, stamp, envelope)?;
-        let Transition { reply, events, effects } = done;
         let first_leaf = self.recorder.next_leaf();
-        for event in &events {
-            let namespace = namespace_of(event, envelope.namespace);
-            self.recorder.record(stamp, namespace, event)?;
+        self.record(stamp, envelope.namespace, &done)?;
+        if let Some(claim) = after_submit(&self.recorder.ledger, stamp, envelope, &done.events)? {
+            self.record(stamp, envelope.namespace, &claim)?;
         }
-        self.effects.extend(effects);
-        self.effects.append(&mut self.recorder.effects);
-        let reply = submit::filled_in(reply, stamp, first_leaf);
+        let reply = submit::filled_in(done.reply, stamp, first_leaf);
         self.remember(stamp, envelope, &reply)?;
         Ok(reply)
+    }
+
+    fn record(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        done: &Transition,
+    ) -> Result<(), Fault> {
+        for event in &done.events {
+            self.recorder.record(stamp, namespace_of(event, namespace), event)?;
+        }
+        self.effects.extend(&done.effects);
+        self.effects.append(&mut self.recorder.effects);
+        Ok(())
     }
 
     /// The first reply, if this request was answered before.
@@ -242,14 +254,19 @@ fn keeps_reply(envelope: &Envelope, reply: &Reply) -> bool {
     match envelope.command.properties().keeps_reply {
         KeepsReply::Always => true,
         KeepsReply::Never => false,
-        KeepsReply::Duplicate => matches!(reply, Reply::Duplicate(_) | Reply::Joined(_)),
+        KeepsReply::Duplicate => {
+            matches!(reply, Reply::Duplicate(_) | Reply::Joined(_) | Reply::Twins { .. })
+        }
     }
 }
 
 /// Whether an `Idempotency-Key` replays this reply. A reply that may differ for a repeated request,
 /// such as a refusal or a policy that changed in between, is computed again.
 fn is_final(reply: &Reply) -> bool {
-    !matches!(reply, Reply::Refused(_) | Reply::PolicyChanged { .. } | Reply::Replayed(_))
+    !matches!(
+        reply,
+        Reply::Refused(_) | Reply::PolicyChanged { .. } | Reply::Replayed(_) | Reply::Twins { .. }
+    )
 }
 
 /// Replies that only the node sees: nothing was decided.

@@ -109,6 +109,12 @@ pub const REPLY_KEPT_MS: u64 = 10 * 60 * 1_000;
 pub const REQUEST_KEY_KEPT_MS: u64 = 24 * 60 * 60 * 1_000;
 /// How often people may revise the payload of one intent.
 pub const REVISIONS_MAX: u32 = 32;
+
+/// Twins that the refusal of a submit names.
+pub const TWINS_LISTED_MAX: usize = 16;
+
+/// Older open intents that one submit adds to the index of twins.
+pub const TWINS_INDEXED_MAX: usize = 64;
 /// How long a body's `idempotency_key` binds, in milliseconds: 30 days.
 pub const IDEMPOTENCY_KEY_KEPT_MS: u64 = 30 * 24 * 60 * 60 * 1_000;
 /// Live rows of remembered `Idempotency-Key` headers; more get 429.

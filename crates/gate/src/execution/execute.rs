@@ -80,13 +80,13 @@ impl Gate {
         let mut facts = None;
         for _ in 0..TRIES_MAX {
             let execution = ExecutionId(self.ids.next());
-            let token = keys::draw::<20>(TOKEN_PREFIX);
+            let (token_hash, token_sealed) = self.new_token(execution);
             let issue = IssueOrder {
                 intent,
                 execution,
                 mode: mode.clone(),
-                token_hash: keys::hash(&token),
-                token_sealed: self.settings().data_key.seal(&execution.to_string(), &token),
+                token_hash,
+                token_sealed,
                 facts: facts.take(),
                 lease_ms: None,
             };
@@ -115,6 +115,12 @@ impl Gate {
             }
         }
         Err(GateError::PolicyMoving)
+    }
+
+    /// Draws the token of an order, and returns its hash and its sealed form.
+    pub(crate) fn new_token(&self, execution: ExecutionId) -> (Digest, Vec<u8>) {
+        let token = keys::draw::<20>(TOKEN_PREFIX);
+        (keys::hash(&token), self.settings().data_key.seal(&execution.to_string(), &token))
     }
 
     /// The token of an order, for callers that may see it. `None` if this node cannot decrypt it.

@@ -5,4 +5,5 @@ pub(crate) mod execute;
 pub(crate) mod notify;
 pub(crate) mod run;
 pub(crate) mod secrets;
+pub(crate) mod submit_claim;
 pub(crate) mod workers;

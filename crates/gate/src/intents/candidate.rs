@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ledger::{AgentRow, Command, Envelope, RequestKey, Submit, encode_command};
+use ledger::{AgentRow, Command, Envelope, RequestKey, Submit, SubmitClaim, encode_command};
 use policy::{AgentView, Facts, Inputs, Outline, Payload, Subject};
 use serde_json::Value;
 use types::codec::encode;
@@ -96,6 +96,8 @@ impl Candidate {
             facts,
             joins,
             context: said,
+            claim: request.claim,
+            refuses_twins: request.refuses_twins.then_some(true),
         };
         let envelope = Envelope {
             request: random(),
@@ -137,6 +139,11 @@ impl Candidate {
     /// Whether it asks to join an equal intent.
     pub(crate) fn joins(&self) -> bool {
         self.submit().joins.is_some()
+    }
+
+    /// Whether it asks to be refused while it has twins.
+    pub(crate) fn refuses_twins(&self) -> bool {
+        self.submit().refuses_twins.is_some()
     }
 
     /// Whether it has a context.
@@ -272,6 +279,10 @@ pub struct SubmitRequest {
     pub context: Option<Value>,
     /// Joins an equal intent that is still open.
     pub joins: bool,
+    /// Claims the intent if policy allows it; see [`crate::Gate::new_submit_claim`].
+    pub claim: Option<Box<SubmitClaim>>,
+    /// Creates no intent while the agent has an open one for the same call.
+    pub refuses_twins: bool,
     /// The `Idempotency-Key` header.
     pub request_key: Option<RequestKey>,
     /// Digest of the body as it was sent, if it differs from that in `request_key`: older builds

@@ -96,6 +96,8 @@ impl Gate {
             metadata: reason.map(|reason| json!({ "reason": reason })),
             context: None,
             joins: false,
+            claim: None,
+            refuses_twins: false,
             request_key,
             body_as_sent: None,
             body_bytes: bytes,

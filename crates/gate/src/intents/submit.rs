@@ -104,6 +104,9 @@ impl Gate {
         if candidate.has_context() {
             self.need_level(8, "`context`")?;
         }
+        if candidate.refuses_twins() {
+            self.need_level(ledger::CLAIM_LEVEL, "`twins`")?;
+        }
         if candidate.joins() { self.need_level(5, "`join`") } else { Ok(()) }
     }
 

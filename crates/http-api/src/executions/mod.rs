@@ -1,5 +1,6 @@
 //! Execution orders, for agents and for workers.
 
 pub(crate) mod orders;
+pub(crate) mod submit_claim;
 pub(crate) mod work;
 pub(crate) mod workers;

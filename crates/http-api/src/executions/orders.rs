@@ -8,7 +8,9 @@ use axum::extract::{FromRequestParts, State};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use gate::{ReportRequest, TOKEN_PREFIX};
-use ledger::{Content, Head, OrderRow, OrderStatus, Read, Refusal, Reply, Resolve, query};
+use ledger::{
+    Content, Head, OrderRow, OrderStatus, Read, Refusal, Reply, Resolve, USUAL_MODE, query,
+};
 use serde_json::{Value, json};
 use types::{Effect, ExecutionId, LogTime, NamespaceId, Phase, Role};
 
@@ -33,8 +35,6 @@ const UNKNOWN: &str = "Execution not found";
 const NAMED: &[&str] = &["intentId", "intent_id", "proposalId"];
 /// Characters of a reported error that the reason of a doubt repeats.
 const DOUBT_ERROR_CHARS_MAX: usize = 300;
-/// The default mode of an order.
-const USUAL_MODE: &str = "runner_exec";
 
 /// `POST /v1/intents/{id}/execute`.
 pub(crate) async fn execute(
@@ -133,6 +133,9 @@ impl FromRequestParts<App> for Reporter {
         }
         let id = execution_id(&call)?;
         let hash = gate::keys::hash(&bearer);
+        if app.gate.is_token_of_submit(id, hash)? {
+            return Ok(Self::Token { call, token: bearer });
+        }
         let fresh = gate::Freshness::default();
         let (fits, _) = bounded(app.gate.read(fresh, |state, _| {
             let found = query::find_order(state, id)?;

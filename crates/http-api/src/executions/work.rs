@@ -15,6 +15,9 @@ use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::server::state::App;
 
+/// The error for a lease that is not understood.
+pub(crate) const LEASE_EXPECTED: &str = "expected a span from 5s to 15m, such as 2m";
+
 /// An order with the data to execute it.
 pub(crate) struct Work {
     pub(crate) view: Value,
@@ -37,27 +40,35 @@ struct WorkView<'a> {
 impl Work {
     /// 201 with all of it.
     pub(crate) async fn answer(self, app: &App) -> Result<Success, Problem> {
-        let bytes = self.payload.as_ref().map_or(0, Vec::len);
-        let body = app.gate.pool().run(bytes, move || self.print()).await?;
-        Ok(Success::bytes(StatusCode::CREATED, body))
+        let bytes = self.bytes();
+        // Wire types have string keys only and cannot fail otherwise.
+        let print = move || serde_json::to_vec(&self.view()).unwrap_or_default();
+        Ok(Success::bytes(StatusCode::CREATED, app.gate.pool().run(bytes, print).await?))
     }
 
-    fn print(&self) -> Vec<u8> {
+    /// Adds all of it to another answer, as `order`.
+    pub(crate) async fn add_to(self, app: &App, said: Success) -> Result<Success, Problem> {
+        Ok(app.gate.pool().run(self.bytes(), move || said.with("order", &self.view())).await?)
+    }
+
+    fn bytes(&self) -> usize {
+        self.payload.as_ref().map_or(0, Vec::len)
+    }
+
+    fn view(&self) -> WorkView<'_> {
         let proposal = &self.content.proposal;
-        let view = WorkView {
+        WorkView {
             order: &self.view,
             resource: &proposal.destination,
             revision: self.revision,
             payload: payload_value(proposal.payload_kind, self.payload.as_deref()),
             metadata: raw(proposal.metadata.clone()),
             record_count: self.content.record_count,
-        };
-        // Wire types have string keys only and cannot fail otherwise.
-        serde_json::to_vec(&view).unwrap_or_default()
+        }
     }
 }
 
 /// The lease that a request asks for, in milliseconds.
 pub(crate) fn read_lease(fields: &mut Fields) -> Result<Option<u64>, Problem> {
-    fields.span("lease", lease_ms, "expected a span from 5s to 15m, such as 2m")
+    fields.span("lease", lease_ms, LEASE_EXPECTED)
 }

@@ -16,8 +16,9 @@ use types::{IntentId, NamespaceId, PayloadKind, Phase, Proposal, Role};
 use crate::audit::proofs::proof_of;
 use crate::compat::approval_asks::refuse_unmet;
 use crate::compat::spellings::{refuse_misspelled, respell};
+use crate::executions::submit_claim::ClaimHeaders;
 use crate::intents::equals::notes_at;
-use crate::intents::submitted::{Embedding, accepted, duplicate, joined};
+use crate::intents::submitted::{Embedding, accepted, duplicate, joined, twins_open};
 use crate::request::admission::delayed;
 use crate::request::body::{JsonBody, Unparsed};
 use crate::request::call::Authed;
@@ -59,23 +60,26 @@ impl Spelling {
 pub(crate) async fn intents(
     State(app): State<App>,
     call: Authed,
+    headers: ClaimHeaders,
     body: Unparsed,
 ) -> Result<Success, Problem> {
-    submit(app, call, body, Spelling::Intents).await
+    submit(app, call, headers, body, Spelling::Intents).await
 }
 
 /// `POST /v1/propose`.
 pub(crate) async fn propose(
     State(app): State<App>,
     call: Authed,
+    headers: ClaimHeaders,
     body: Unparsed,
 ) -> Result<Success, Problem> {
-    submit(app, call, body, Spelling::Propose).await
+    submit(app, call, headers, body, Spelling::Propose).await
 }
 
 async fn submit(
     app: App,
     mut call: Authed,
+    headers: ClaimHeaders,
     body: Unparsed,
     spelling: Spelling,
 ) -> Result<Success, Problem> {
@@ -87,6 +91,11 @@ async fn submit(
         Some("1") => true,
         Some(_) => return Err(Problem::field("proof", "expected 1, or nothing")),
     };
+    let refuses_twins = match call.query("twins")? {
+        None => false,
+        Some("refuse") => true,
+        Some(_) => return Err(Problem::field("twins", "expected refuse")),
+    };
     call.need(Role::may_submit, NEEDS).await?;
     let (scope, header) = (KeyScope::of(&call), call.idempotency_key.clone());
     if let Some(header) = &header {
@@ -97,6 +106,7 @@ async fn submit(
     let warnings = warnings(&body.value);
     let reading = move || read_named((scope, header.as_deref()), body, spelling, keeps_context);
     let request = app.gate.pool().run(bytes, reading).await??;
+    let request = SubmitRequest { claim: headers.claim(&app)?, refuses_twins, ..request };
     let answer = match app.gate.submit_in_turn(&call.caller, request, Some(&mut turn)).await {
         Ok(answer) => answer,
         Err(error) => {
@@ -107,6 +117,7 @@ async fn submit(
     turn.answered();
     let said = told(&app.gate, call.namespace(), &answer, Embedding::Body)?;
     let said = with_warnings(said, warnings.as_ref());
+    let said = headers.with_order(&app, (call.namespace(), answer.unwrapped().0), said).await?;
     let (Reply::Submitted(head, content), replayed) = answer.unwrapped() else { return Ok(said) };
     let notes = match replayed {
         true => Vec::new(),
@@ -137,6 +148,9 @@ pub(crate) fn told(
         }
         Reply::Duplicate(found) => duplicate(found, place),
         Reply::Joined(open) => with_holdup(joined(open, place), gate, (namespace, open.id), false),
+        Reply::Twins { twins, is_complete } => {
+            return Err(twins_open(twins, *is_complete).committed(answer));
+        }
         Reply::Refused(refusal) => return Err(refused(refusal).committed(answer)),
         other => return Err(unexpected(other)),
     };
@@ -257,6 +271,8 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         metadata,
         context,
         joins,
+        claim: None,
+        refuses_twins: false,
         request_key,
         body_as_sent,
         body_bytes,

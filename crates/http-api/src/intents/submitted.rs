@@ -5,7 +5,7 @@
 use axum::http::StatusCode;
 use ledger::{Content, Duplicate, Head, OpenIntent};
 use serde::Serialize;
-use types::{Phase, Proposal, Reason};
+use types::{IntentId, Phase, Proposal, Reason};
 
 use crate::compat::approval_asks::PROVIDER;
 use crate::intents::view::{
@@ -13,6 +13,7 @@ use crate::intents::view::{
     score,
 };
 use crate::response::answer::Success;
+use crate::response::problem::Problem;
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
 
@@ -237,6 +238,20 @@ pub(crate) fn joined(open: &OpenIntent, place: Embedding) -> Success {
         expires_at: iso(open.expires_at),
         message: format!("joined the equal intent {id}, which is {phase}; no new one was created"),
     })
+}
+
+/// 409: no intent was created, since the submit refuses twins and may have some.
+pub(crate) fn twins_open(twins: &[IntentId], is_complete: bool) -> Problem {
+    let cause = match twins.first() {
+        Some(first) => format!("{first} is open, and has the same resource, action and payload"),
+        None => {
+            "the gate has not indexed all open intents yet, and one may be the same call".into()
+        }
+    };
+    let message = format!("{cause}; if this call is not a retry, submit it again without `twins`");
+    Problem::new(StatusCode::CONFLICT, "twins_open", message)
+        .with("twins", twins.iter().map(ToString::to_string).collect::<Vec<_>>())
+        .with("complete", is_complete)
 }
 
 /// A simulated decision, with its reasons as in [`accepted`].

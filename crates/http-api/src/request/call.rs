@@ -283,7 +283,10 @@ fn too_many_in_flight() -> Problem {
 }
 
 /// A header that must not be repeated, since two values are ambiguous.
-fn only_one(headers: &HeaderMap, name: &HeaderName) -> Result<Option<HeaderValue>, Problem> {
+pub(crate) fn only_one(
+    headers: &HeaderMap,
+    name: &HeaderName,
+) -> Result<Option<HeaderValue>, Problem> {
     let mut values = headers.get_all(name).iter();
     match (values.next(), values.next()) {
         (found, None) => Ok(found.cloned()),

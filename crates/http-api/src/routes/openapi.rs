@@ -102,6 +102,11 @@ fn parameters(route: &Route) -> Vec<Value> {
             "name": "Idempotency-Key", "in": "header", "required": false, "schema": text,
         }));
     }
+    if matches!((route.path, route.body), ("/v1/intents" | "/v1/propose", Some(_))) {
+        let header =
+            |name| json!({ "name": name, "in": "header", "required": false, "schema": text });
+        parameters.extend(["Gate-Claim", "Gate-Lease"].map(header));
+    }
     if matches!(
         route.body,
         Some("Yaml" | "PolicySet" | "DestinationSet" | "ChannelSet" | "SinkSet")

@@ -28,7 +28,7 @@ const OBJECTS: &[(&str, Members)] = &[
     ("ProposeLine", PROPOSE),
     ("ProposeAnswer", &[("proposalId", "string"), ("intentId", "string"), ("messageId", "string"),
         ("status", "string"), ("phase", "string"), ("approvalState", "string?"),
-        ("approvalLinkToken", "string?"), ("profile", "string?"),
+        ("approvalLinkToken", "string?"), ("profile", "string?"), ("order", "ClaimedOrder"),
         ("profileSummary", "string?"), ("requiredApprovals", "integer"),
         ("blockReason", "string?"), ("expiresAt", "string"), ("riskScore", "number"),
         ("riskLevel", "string"), ("riskFactors", "strings"), ("reasons", "Reason[]"),

@@ -84,7 +84,7 @@ fn intent_routes() -> Vec<Route> {
     vec![
         post("/v1/intents", submit::intents, "Submit an intent")
             .who(submit)
-            .query(&["proof"])
+            .query(&["proof", "twins"])
             .body("Propose")
             .answers(PROPOSED),
         post("/v1/intents/batch", batch::batch, "Submit up to 1,000 intents as NDJSON")

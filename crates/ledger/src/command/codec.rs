@@ -30,7 +30,11 @@ use crate::read::Fault;
 /// | 9 | `records` of a gate; the variables `sql` and `shell`; `operations`, `statements` |
 /// | 10 | encrypted OAuth tokens; reports of destinations that wait for a secret |
 /// | 11 | bounded standing approvals, remembered rejections, origins of votes, leavers; titles |
-pub const FEATURE_LEVEL: u32 = 11;
+/// | 12 | a submit that claims its intent, or that refuses twins |
+pub const FEATURE_LEVEL: u32 = 12;
+
+/// The level from which a submit can claim its intent and refuse twins.
+pub const CLAIM_LEVEL: u32 = 12;
 
 /// The level from which the newer rules of review apply; see [`FEATURE_LEVEL`].
 pub const REVIEW_LEVEL: u32 = 11;

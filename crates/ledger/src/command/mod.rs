@@ -45,7 +45,7 @@ use crate::command::restore::RestoreCluster;
 use crate::command::retention::{LiftLegalHold, PlaceLegalHold, Redact};
 use crate::command::revise::Revise;
 pub use crate::command::worker::ReportOrder;
-use crate::command::worker::{ClaimOrder, Heartbeat, IssueOrder};
+use crate::command::worker::{ClaimOrder, Heartbeat, IssueOrder, SubmitClaim};
 use crate::identities::Identities;
 use crate::intents::origin::VoteChannel;
 use crate::people::commands as people;
@@ -329,6 +329,12 @@ pub struct Submit {
     /// What the agent says about the call, as canonical JSON; from feature level 8 on.
     #[n(7)]
     pub context: Option<String>,
+    /// Claims the intent if policy allows it; from feature level 12 on.
+    #[n(8)]
+    pub claim: Option<Box<SubmitClaim>>,
+    /// Creates no intent while it has open twins; from feature level 12 on.
+    #[n(9)]
+    pub refuses_twins: Option<bool>,
 }
 
 /// See [`Command::Approve`].

@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use policy::WindowToOpen;
-use types::{AgentId, IntentId, KeyId, LogTime};
+use types::{AgentId, Digest, IntentId, KeyId, LogTime};
 
 use crate::rows::{Content, Head};
 use crate::table::DueKind;
@@ -22,6 +22,18 @@ pub enum OpenEvent {
     },
     /// A person replaced the payload of a held intent.
     Revised(Box<Revision>),
+    /// An intent is added to the index of twins, if it is joinable and not there yet. No leaf.
+    TwinIndexed {
+        /// Which.
+        intent: IntentId,
+        /// What it has in common with its twins.
+        digest: Digest,
+    },
+    /// More of the older intents are in that index. No leaf.
+    TwinIndexAdvanced {
+        /// The key of the next joinable intent to add; `None` once all are added.
+        next: Option<Vec<u8>>,
+    },
     /// A row that lasts as long as its intent was due, and is looked at again later. No leaf.
     KeptLonger {
         /// The kind of row.

@@ -286,6 +286,7 @@ pub(crate) fn order(
         late: None,
         first_at: None,
         interruption: None,
+        nonce: None,
     }
 }
 

@@ -5,4 +5,5 @@ pub(crate) mod claim;
 pub(crate) mod deliveries;
 pub(crate) mod doubt;
 pub(crate) mod orders;
+pub(crate) mod submit_claim;
 pub(crate) mod workers;

@@ -147,6 +147,7 @@ fn worker_order(
         late: None,
         first_at: None,
         interruption: None,
+        nonce: None,
     }
 }
 

@@ -7,6 +7,7 @@
 
 use alloc::vec::Vec;
 
+use failpoints::Bug;
 use types::codec::encode;
 use types::{AgentId, Digest, IntentId, KeyId, LogTime, NamespaceId, Phase, Proposal};
 
@@ -42,6 +43,9 @@ pub(crate) fn join(
         let head = state::expect_head(ledger, namespace, id)?;
         // A tick may not have recorded the expiry yet.
         if matches!(head.phase, Phase::Held | Phase::Allowed) && now >= head.expires_at {
+            continue;
+        }
+        if Bug::JoinMissesClaimed.is_planted() && head.phase == Phase::Claimed {
             continue;
         }
         return Ok(Some(Transition {

@@ -18,4 +18,5 @@ pub(crate) mod revise;
 pub(crate) mod rollback;
 pub(crate) mod submit;
 pub(crate) mod turn;
+pub(crate) mod twins;
 pub(crate) mod windows;

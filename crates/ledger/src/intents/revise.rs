@@ -6,6 +6,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use failpoints::Bug;
 use policy::{ApprovalRule, Facts};
 use types::limits::REVISIONS_MAX;
 use types::{Digest, NamespaceId, Outcome, Phase, Reason, Role, Stamp};
@@ -159,7 +160,11 @@ fn next_head(
         approval: ApprovalState {
             rule,
             involved,
-            votes: Vec::new(),
+            votes: if Bug::RevisionKeepsVotes.is_planted() {
+                head.approval.votes.clone()
+            } else {
+                Vec::new()
+            },
             digest: head.approval.digest,
             digests: head.approval.digests.saturating_add(1),
         },

@@ -27,6 +27,7 @@ use crate::intents::judge::{
 };
 use crate::intents::preview;
 use crate::intents::rollback;
+use crate::intents::twins;
 use crate::people::kind::KindOf;
 use crate::people::rejections;
 use crate::people::standing_use::{self, Cover};
@@ -69,9 +70,11 @@ pub(crate) fn submit(
     if let Some(exhausted) = quota::exhausted(ledger, namespace, &quotas, stamp.time)? {
         return Err(Refusal::Quota(Box::new(exhausted)).into());
     }
-    let mut done = admitted(ledger, stamp, (envelope, command), (agent, key), &policy)?;
-    quota::set::charge(&mut done, quotas, command);
-    Ok(done)
+    twins::unless_refused(ledger, (namespace, agent.id), command, || {
+        let mut done = admitted(ledger, stamp, (envelope, command), (agent, key), &policy)?;
+        quota::set::charge(&mut done, quotas, command);
+        Ok(done)
+    })
 }
 
 /// The submit of a principal that may send it.

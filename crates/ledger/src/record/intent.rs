@@ -303,8 +303,8 @@ impl<R: Read> Recorder<R> {
         }
         self.settle(stamp.time, namespace, &mut head, phase)?;
         head.standing.take_if(|_| phase == Phase::Held);
-        if let Some(key) = head.join_key.take_if(|_| phase.is_terminal()) {
-            self.ledger.delete(table::joinable(namespace, &key, Some(id)));
+        if phase.is_terminal() {
+            self.unlist_joinable(namespace, &mut head)?;
         }
         let change = windows::change(&head, phase);
         if head.has_windows {

@@ -4,13 +4,14 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use types::codec::encode;
-use types::{Digest, NamespaceId, Phase, Stamp};
+use types::{Digest, IntentId, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafRevision};
 use crate::event::intent::{OpenEvent, Revision};
 use crate::execution::deliveries::Attribution;
 use crate::intents::join::join_key;
+use crate::intents::twins::{IndexRow, index_key, twin_key};
 use crate::intents::windows;
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -36,6 +37,13 @@ impl<R: Read> Recorder<R> {
                 self.leaf(stamp, namespace, Some(agent), Some(*intent), body, &detail)
             }
             OpenEvent::Revised(revision) => self.revised(stamp, namespace, revision),
+            OpenEvent::TwinIndexed { intent, digest } => {
+                self.index_twin(namespace, *intent, digest)
+            }
+            OpenEvent::TwinIndexAdvanced { next } => {
+                self.ledger.put_encoded(index_key(namespace), &IndexRow { next: next.clone() });
+                Ok(())
+            }
             OpenEvent::KeptLonger { kind, subject, until } => {
                 self.schedule.add(*until, namespace, *kind, subject);
                 Ok(())
@@ -54,6 +62,38 @@ impl<R: Read> Recorder<R> {
             let key = join_key(head.agent, &content.proposal);
             self.ledger.put(table::joinable(namespace, &key, Some(head.id)), []);
             head.join_key = Some(key);
+        }
+        Ok(())
+    }
+
+    /// Removes an intent that has ended from the joinable ones, and from the index of twins.
+    pub(crate) fn unlist_joinable(
+        &mut self,
+        namespace: NamespaceId,
+        head: &mut Head,
+    ) -> Result<(), Fault> {
+        let Some(key) = head.join_key.take() else { return Ok(()) };
+        let joinable = table::joinable(namespace, &key, Some(head.id));
+        if let Some(twin) = self.ledger.get(&joinable)?.filter(|twin| !twin.is_empty()) {
+            self.ledger.delete(twin);
+        }
+        self.ledger.delete(joinable);
+        Ok(())
+    }
+
+    fn index_twin(
+        &mut self,
+        namespace: NamespaceId,
+        intent: IntentId,
+        digest: &Digest,
+    ) -> Result<(), Fault> {
+        let head = state::expect_head(&self.ledger, namespace, intent)?;
+        let Some(key) = head.join_key else { return Ok(()) };
+        let joinable = table::joinable(namespace, &key, Some(intent));
+        if self.ledger.get(&joinable)?.is_some_and(|twin| twin.is_empty()) {
+            let twin = twin_key(namespace, digest, intent);
+            self.ledger.put(&twin, []);
+            self.ledger.put(joinable, twin);
         }
         Ok(())
     }

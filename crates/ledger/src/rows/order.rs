@@ -67,6 +67,9 @@ pub struct OrderRow {
     /// Set where its list was interrupted, by this attempt or the one before.
     #[n(17)]
     pub interruption: Option<Interruption>,
+    /// The [nonce](crate::SubmitClaim::nonce) of the submit that claimed it, if one did.
+    #[n(18)]
+    pub nonce: Option<Digest>,
 }
 
 /// The part of an order in a list that was interrupted between two requests.

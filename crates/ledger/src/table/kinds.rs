@@ -59,7 +59,8 @@ pub enum Table {
     FirstAnswers = 37,
     /// Cluster: used nonces, by digest, until they expire.
     UsedNonces = 38,
-    /// Open intents that equal submits may join, by their join key.
+    /// Open intents that equal submits may join, by their join key. The value is empty, or the
+    /// key of the intent's row in [`Table::Twins`].
     Joinable = 39,
     /// Intents by agent, each with its number among the agent's and its time.
     IntentsByAgent = 40,
@@ -161,6 +162,10 @@ pub enum Table {
     OAuthTokens = 95,
     /// Destinations whose secrets the executor cannot get, by name.
     SecretWaits = 96,
+    /// Joinable intents, by the digest that twins have in common.
+    Twins = 97,
+    /// How far that index is built: one row in each namespace that has it.
+    TwinIndex = 98,
 }
 
 /// Rows of [`Table::Meta`].

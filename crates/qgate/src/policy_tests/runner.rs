@@ -152,6 +152,8 @@ impl<'a> Runner<'a> {
             payload,
             facts: facts.clone(),
             joins: sent.request.joins.then_some(true),
+            claim: None,
+            refuses_twins: None,
             context: sent.request.context.as_ref().map(policy::json::canonical),
         }));
         let reply = self.sandbox.send(Some(sent.agent.id), command)?;

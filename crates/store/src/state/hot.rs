@@ -12,7 +12,7 @@ use super::row_map::RowMap;
 
 /// Tables with few rows that are read all the time; accounts, which a submit reads twice; and their
 /// chunks, the oldest of which is read whenever one is added.
-const TABLES: [Table; 14] = [
+const TABLES: [Table; 15] = [
     Table::Meta,
     Table::Namespaces,
     Table::Keys,
@@ -25,6 +25,7 @@ const TABLES: [Table; 14] = [
     Table::ApprovalWaits,
     Table::QuotaUse,
     Table::Freezes,
+    Table::TwinIndex,
     Table::Accounts,
     Table::AccountChunks,
 ];

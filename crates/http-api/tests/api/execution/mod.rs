@@ -1,5 +1,6 @@
 //! Orders, workers and webhooks.
 
 pub(crate) mod orders;
+pub(crate) mod submit_claims;
 pub(crate) mod webhooks;
 pub(crate) mod workers;

@@ -11,7 +11,7 @@ use crate::support::phone::{Scene, issue};
 use crate::support::{ADMIN, NS, Node, accepted, channel, http_destination, postgres_destination};
 
 /// One log for each level, with its name among the golden bytes.
-pub(crate) fn all(gates: &str) -> [(&'static str, Node); 11] {
+pub(crate) fn all(gates: &str) -> [(&'static str, Node); 12] {
     [
         ("reminded.", reminded(gates)),
         ("interrupted.", interrupted()),
@@ -24,6 +24,7 @@ pub(crate) fn all(gates: &str) -> [(&'static str, Node); 11] {
         ("left.", crate::people::access::golden_log()),
         ("rotated.", crate::execution::secrets::golden_log()),
         ("bounded.", crate::people::rejections::golden_log()),
+        ("twins.", crate::intents::claims::golden_log()),
     ]
 }
 

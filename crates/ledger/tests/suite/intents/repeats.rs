@@ -17,7 +17,7 @@ const GATES: &str = "gates:
 const HOUR: u64 = 60 * 60 * 1_000;
 const DAY: u64 = 24 * HOUR;
 
-fn cluster(level: u32) -> (Node, KeyId, KeyId) {
+pub(super) fn cluster(level: u32) -> (Node, KeyId, KeyId) {
     let mut node = Node::with_policies(&[("gates.yaml", GATES)]);
     node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
     let agent = node.register("bot", Role::Agent, None);
@@ -25,13 +25,13 @@ fn cluster(level: u32) -> (Node, KeyId, KeyId) {
     (node, agent, person)
 }
 
-fn call(records: u64, join: bool) -> Value {
+pub(super) fn call(records: u64, join: bool) -> Value {
     let records: Vec<Value> = (0..records).map(|id| json!({ "id": id })).collect();
     let (payload, join) = (json!({ "records": records }), join.then_some(true));
     json!({ "resource": "crm", "payload": payload, "expires_in_ms": 30 * DAY, "join": join })
 }
 
-fn rows(node: &Node, of: Table) -> usize {
+pub(super) fn rows(node: &Node, of: Table) -> usize {
     let prefix = table::prefix(NS, of);
     node.state.0.keys().filter(|key| key.starts_with(&prefix)).count()
 }

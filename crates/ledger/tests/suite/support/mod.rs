@@ -199,6 +199,8 @@ impl Node {
             facts: self.facts(&proposal, &payload, false),
             proposal,
             joins: request["join"].as_bool(),
+            claim: None,
+            refuses_twins: request["refuses_twins"].as_bool(),
             context: request.get("context").map(Value::to_string),
         }
     }

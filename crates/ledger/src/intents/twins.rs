@@ -1,0 +1,136 @@
+//! Twins: open intents of one agent with the same resource, action, trigger and payload.
+//!
+//! Twins do not join if their metadata differs, yet one may be a retry of the other, for example
+//! from a process that was restarted. A submit can therefore ask to be refused while it has twins.
+//! A namespace gets its index of them when a submit first asks, so that others pay nothing for it.
+//! Invariant: such a submit is accepted only if every joinable intent is in the index.
+
+use alloc::vec::Vec;
+
+use minicbor::{Decode, Encode};
+use types::codec::{decode, encode};
+use types::limits::{TWINS_INDEXED_MAX, TWINS_LISTED_MAX};
+use types::{AgentId, Digest, IntentId, NamespaceId, Proposal};
+
+use crate::command::Submit;
+use crate::event::Event;
+use crate::event::intent::OpenEvent;
+use crate::query::outward::keys;
+use crate::query::state;
+use crate::read::{Fault, Read};
+use crate::reply::Reply;
+use crate::table::{self, Table};
+use crate::transition::{Stop, Transition};
+
+/// How far the intents from before the index have been added to it.
+#[derive(Encode, Decode)]
+pub(crate) struct IndexRow {
+    /// The key of the next joinable intent to add; `None` once all are added.
+    #[cbor(n(0), with = "minicbor::bytes")]
+    pub(crate) next: Option<Vec<u8>>,
+}
+
+/// Runs `submit` unless the command refuses its twins and may have some, and keeps the index.
+pub(crate) fn unless_refused(
+    ledger: &impl Read,
+    (namespace, agent): (NamespaceId, AgentId),
+    command: &Submit,
+    submit: impl FnOnce() -> Result<Transition, Stop>,
+) -> Result<Transition, Stop> {
+    let stored = ledger.get(&index_key(namespace))?;
+    let refuses = command.refuses_twins == Some(true);
+    if stored.is_none() && !refuses {
+        return submit();
+    }
+    let own = twin_digest(agent, &command.proposal, command.facts.by_value);
+    let mut events = Vec::new();
+    if refuses {
+        // An older intent may be listed by the spelling of its numbers, and not by their values.
+        let as_sent = command.facts.by_value.map(|_| twin_digest(agent, &command.proposal, None));
+        let wanted: Vec<Digest> = [own].into_iter().chain(as_sent).collect();
+        let (mut twins, mut is_complete) = (indexed(ledger, namespace, &wanted)?, true);
+        let from = match stored {
+            Some(bytes) => decode::<IndexRow>(&bytes, "index of twins")?.next,
+            None => Some(table::prefix(namespace, Table::Joinable)),
+        };
+        if let Some(from) = from {
+            let Backlog { intents, next } = backlog(ledger, namespace, &from)?;
+            for (intent, digest) in intents {
+                twins.extend(wanted.contains(&digest).then_some(intent));
+                events.push(Event::Open(OpenEvent::TwinIndexed { intent, digest }));
+            }
+            is_complete = next.is_none();
+            events.push(Event::Open(OpenEvent::TwinIndexAdvanced { next }));
+        }
+        if !twins.is_empty() || !is_complete {
+            return Ok(Transition { events, ..Transition::reply(refusal(twins, is_complete)) });
+        }
+    }
+    let mut done = submit()?;
+    done.events.append(&mut events);
+    if let Reply::Submitted(head, _) = &done.reply {
+        done.events.push(Event::Open(OpenEvent::TwinIndexed { intent: head.id, digest: own }));
+    }
+    Ok(done)
+}
+
+/// The key of a namespace's [`IndexRow`].
+pub(crate) fn index_key(namespace: NamespaceId) -> Vec<u8> {
+    table::prefix(namespace, Table::TwinIndex)
+}
+
+/// The key of an intent in the index.
+pub(crate) fn twin_key(namespace: NamespaceId, digest: &Digest, intent: IntentId) -> Vec<u8> {
+    let mut key = table::with_digest(namespace, Table::Twins, digest);
+    key.extend_from_slice(&intent.0.to_be_bytes());
+    key
+}
+
+/// What twins have in common. `by_value` is [`policy::Facts::by_value`].
+fn twin_digest(agent: AgentId, proposal: &Proposal, by_value: Option<Digest>) -> Digest {
+    let Proposal { destination, action, trigger, payload_digest, .. } = proposal;
+    Digest::of(&encode(&(agent, destination, action, trigger, by_value.or(*payload_digest))))
+}
+
+/// The intents under these digests, with one more than a reply lists if there are that many.
+fn indexed(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    digests: &[Digest],
+) -> Result<Vec<IntentId>, Fault> {
+    let mut found = Vec::new();
+    for digest in digests {
+        let list = table::with_digest(namespace, Table::Twins, digest);
+        let listed = keys(ledger, &list, &table::end_of(&list), TWINS_LISTED_MAX + 1)?;
+        found.extend(listed.iter().filter_map(|key| table::last_u64(key)).map(IntentId));
+    }
+    Ok(found)
+}
+
+/// The joinable intents that one submit adds to the index.
+struct Backlog {
+    intents: Vec<(IntentId, Digest)>,
+    next: Option<Vec<u8>>,
+}
+
+fn backlog(ledger: &impl Read, namespace: NamespaceId, from: &[u8]) -> Result<Backlog, Fault> {
+    let end = table::end_of(&table::prefix(namespace, Table::Joinable));
+    let mut listed = keys(ledger, from, &end, TWINS_INDEXED_MAX + 1)?.into_iter();
+    let mut intents = Vec::new();
+    for key in listed.by_ref().take(TWINS_INDEXED_MAX) {
+        let id = IntentId(table::last_u64(&key).unwrap_or_default());
+        let agent = state::expect_head(ledger, namespace, id)?.agent;
+        // An agent repeats what it sent, also after a revision.
+        let content = state::content(ledger, namespace, id, 1)?;
+        intents.push((id, twin_digest(agent, &content.proposal, content.by_value)));
+    }
+    Ok(Backlog { intents, next: listed.next() })
+}
+
+fn refusal(mut twins: Vec<IntentId>, is_complete: bool) -> Reply {
+    twins.sort_unstable();
+    twins.dedup();
+    let is_complete = is_complete && twins.len() <= TWINS_LISTED_MAX;
+    twins.truncate(TWINS_LISTED_MAX);
+    Reply::Twins { twins, is_complete }
+}
