@@ -238,12 +238,23 @@ def intents_in_review(node: Node, agent: str, reviewer: str) -> dict[str, str]:
     return {name: answer["intentId"] for name, answer in made.items()}
 
 
+def intents_claimed_by_submit(node: Node, agent: str) -> dict[str, str]:
+    """From feature level 12 on, an intent that its submit has claimed, in the index of twins."""
+    if node.ask("/v1/cluster")["feature_level"] < 12:
+        return {}
+    body, claim = call("claimed") | {"join": True}, {"Gate-Claim": "nonce-of-the-sample"}
+    order = node.ask("/v1/intents?twins=refuse", body, agent, **claim)["order"]
+    node.ask(f"/v1/executions/{order['execution_id']}/report", {"status": "in_doubt"}, agent)
+    return {"claimed_by_submit": order["intent_id"]}
+
+
 def fill(node: Node) -> dict[str, Any]:
     node.run("health", "--ready", "--wait", "60s")
     people = register_people(node)
     configure(node)
     agent = node.ask("/v1/agents/register", {"name": "sample-agent"})
     ids = intents_in_review(node, agent["apiKey"], people["deputy"]["apiKey"])
+    ids |= intents_claimed_by_submit(node, agent["apiKey"])
     ids |= intents_in_every_phase(node, agent["apiKey"])
     ids |= intents_decided_together(node, agent["apiKey"], people)
     ids |= intents_under_rules(node, agent["apiKey"])
