@@ -4,6 +4,7 @@
 //! not understood is an error.
 
 mod intent;
+mod nonces;
 mod open;
 mod order;
 
@@ -14,6 +15,7 @@ use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 pub(crate) use intent::{Intent, Phase, failed, in_doubt, is_intent_id, not_asked, revision};
+pub(crate) use nonces::Nonces;
 pub(crate) use open::Fingerprint;
 pub use order::Keep;
 pub(crate) use order::{Effect, Order, Outcome};
@@ -34,7 +36,27 @@ pub(crate) struct Gate {
     pub(crate) keep: Keep,
     /// The keys of metadata that its own intents have. No rule reads them.
     pub(crate) origin_keys: &'static [&'static str],
+    /// That of its orders. Without a lease, an order lasts 15 minutes.
+    pub(crate) lease: Option<Duration>,
+    pub(crate) nonces: Nonces,
 }
+
+/// A call that is to be submitted.
+pub(crate) struct Submission<'s> {
+    pub(crate) tool: &'s str,
+    pub(crate) arguments: &'s RawValue,
+    /// Its `Idempotency-Key`.
+    pub(crate) key: String,
+    /// Metadata that reviewers see, and that an equal call must share.
+    pub(crate) origin: &'s Value,
+    /// An equal call may have another.
+    pub(crate) context: Option<&'s RawValue>,
+    /// Whether it starts at once if policy allows it.
+    pub(crate) claims: bool,
+}
+
+/// The intent of a call, with its order if the submit has claimed it.
+pub(crate) type Submitted = (Intent, Option<Box<Order>>);
 
 /// The answer to a request for an order.
 pub(crate) enum Claim {
@@ -52,37 +74,59 @@ pub(crate) struct Change {
 }
 
 impl Gate {
-    /// Submits a call under a key, or joins the equal one that is open. `origin` is metadata that
-    /// reviewers see and that an equal call must share. An equal call may have another `context`.
-    pub(crate) async fn submit(
-        &self,
-        tool: &str,
-        arguments: &RawValue,
-        (key, origin): (String, &Value),
-        context: Option<&RawValue>,
-    ) -> Result<Intent, Error> {
-        let mut body = Object::of(&json!({
-            "resource": resource_of(&self.prefix, tool), "trigger": TRIGGER, "join": true,
-            "expiresIn": seconds(self.expires_in), "metadata": origin,
+    /// Submits a call, or joins the equal one that is open. An older gate returns no order.
+    pub(crate) async fn submit(&self, call: Submission<'_>) -> Result<Submitted, Error> {
+        let body = Object::of(&json!({
+            "resource": resource_of(&self.prefix, call.tool), "trigger": TRIGGER, "join": true,
+            "expiresIn": seconds(self.expires_in), "metadata": call.origin,
         }));
-        if let Some(context) = context {
+        let mut body = body.with("payload", call.arguments);
+        let nonce = call.claims.then(|| self.nonces.take(&body.to_string()));
+        if let Some(context) = call.context {
             body = body.with("context", context);
         }
-        let request = Request::post(&["v1", "intents"], &Value::Null)
-            .json_text(body.with("payload", arguments).to_string())
-            .idempotency_key(key);
+        let mut request = Request::post(&["v1", "intents"], &Value::Null)
+            .json_text(body.to_string())
+            .idempotency_key(call.key.clone());
+        if let Some(nonce) = &nonce {
+            request = request.header("gate-claim", &nonce.value);
+            if let Some(lease) = self.lease {
+                request = request.header("gate-lease", seconds(lease));
+            }
+        }
+        let submitted = self.send_submit(&call, request).await;
+        if let Some(nonce) = nonce.filter(|_| submitted.is_err()) {
+            self.nonces.keep(nonce);
+        }
+        submitted
+    }
+
+    async fn send_submit(
+        &self,
+        call: &Submission<'_>,
+        request: Request,
+    ) -> Result<Submitted, Error> {
         let client::Submitted { verdict, id, answer } = self.client.submit_request(request).await?;
         if verdict == Verdict::Duplicate {
-            return Ok(Intent::of(id, tool.into(), Phase::Duplicate, &answer.body));
+            return Ok((Intent::of(id, call.tool.into(), Phase::Duplicate, &answer.body), None));
         }
-        // Neither answer has the present state.
-        if answer.is_replayed() || answer.body["joined"] == true {
+        let is_repeat = answer.is_replayed() || answer.body["joined"] == true;
+        let order = match answer.body.get("order").filter(|_| call.claims) {
+            Some(order) => self.granted(&id, (&answer, order), is_repeat).await?,
+            None => None,
+        };
+        // The answer to a repeat does not have the present state.
+        if is_repeat && order.is_none() {
             let intent = self.read(&id, Duration::ZERO).await?;
-            return intent.ok_or_else(|| not_a_gate(&answer, "an intent that cannot be read"));
+            return Ok((
+                intent.ok_or_else(|| not_a_gate(&answer, "an intent that cannot be read"))?,
+                None,
+            ));
         }
-        let mut intent = Intent::of(id, tool.into(), phase(&answer)?, &answer.body);
-        (intent.is_new, intent.origin) = (true, origin.clone());
-        Ok(intent)
+        let phase = if order.is_some() { Phase::Claimed } else { phase(&answer)? };
+        let mut intent = Intent::of(id, call.tool.into(), phase, &answer.body);
+        (intent.is_new, intent.origin) = (true, call.origin.clone());
+        Ok((intent, order))
     }
 
     /// Reads an intent, and waits so long for a decision. `None` if it is not one of the caller's.
@@ -103,9 +147,9 @@ impl Gate {
         Ok(now)
     }
 
-    /// Asks for the order of an allowed intent. Without a lease it lasts 15 minutes.
-    pub(crate) async fn claim(&self, id: &str, lease: Option<Duration>) -> Result<Claim, Error> {
-        let body = lease.map_or(json!({}), |lease| json!({"lease": seconds(lease)}));
+    /// Asks for the order of an allowed intent.
+    pub(crate) async fn claim(&self, id: &str) -> Result<Claim, Error> {
+        let body = self.lease.map_or(json!({}), |lease| json!({"lease": seconds(lease)}));
         // Its Idempotency-Key is random: under a shared one, two proxies would get the same order.
         let request = Request::post(&["v1", "intents", id, "execute"], &body)
             .expecting(&[("execution_id", Shape::Text), ("run_by", Shape::Text)]);
@@ -121,13 +165,23 @@ impl Gate {
         if answer.text("run_by") != Some("caller") {
             return Ok(Claim::Gone);
         }
-        let order = Order::of(self, id, &answer, lease)?;
-        // The first answer was lost, and the order may have ended since.
-        if answer.is_replayed() && lease.is_some() && !order.renew().await? {
+        let order = self.granted(id, (&answer, &answer.body), answer.is_replayed()).await?;
+        Ok(order.map_or(Claim::Gone, Claim::Granted))
+    }
+
+    /// The order in an answer, unless its first answer was lost and it has ended since.
+    async fn granted(
+        &self,
+        intent: &str,
+        (answer, order): (&ApiResponse, &Value),
+        is_repeat: bool,
+    ) -> Result<Option<Box<Order>>, Error> {
+        let order = Order::of(self, intent, (answer, order))?;
+        if is_repeat && !order.renew().await? {
             order.report(&Outcome::not_done("the order ended before the call was sent")).await;
-            return Ok(Claim::Gone);
+            return Ok(None);
         }
-        Ok(Claim::Granted(Box::new(order)))
+        Ok(Some(Box::new(order)))
     }
 
     /// What was reported for an intent that has ended.

@@ -85,15 +85,14 @@ impl Order {
     pub(super) fn of(
         gate: &Gate,
         intent: &str,
-        answer: &ApiResponse,
-        lease: Option<Duration>,
+        (answer, order): (&ApiResponse, &Value),
     ) -> Result<Self, Error> {
-        let text = |name| answer.text(name).filter(|_| answer.text("intent_id") == Some(intent));
+        let text = |name: &str| order[name].as_str().filter(|_| order["intent_id"] == intent);
         let (Some(id), Some(token), Some(arguments), Some(revision)) = (
             text("execution_id"),
             text("execution_token"),
-            answer.body.get("payload"),
-            answer.body["revision"].as_u64(),
+            order.get("payload"),
+            order["revision"].as_u64(),
         ) else {
             return Err(not_a_gate(answer, "an order without its intent, token or payload"));
         };
@@ -104,7 +103,7 @@ impl Order {
             id: id.to_owned(),
             client: gate.client.with_key(token)?,
             keep: gate.keep,
-            lease: lease.unwrap_or(ORDER_LIFE),
+            lease: gate.lease.unwrap_or(ORDER_LIFE),
             ends: Instant::now() + ORDER_LIFE,
         })
     }

@@ -21,7 +21,10 @@ use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 
-use crate::gate::{Claim, Gate, Intent, Keep, Order, Outcome, Phase, not_asked, revision};
+use crate::gate::{
+    Claim, Gate, Intent, Keep, Nonces, Order, Outcome, Phase, Submission, Submitted, not_asked,
+    revision,
+};
 use crate::limits::CALLS_MAX;
 use crate::listener::{Admission, Listener, Refused, response};
 use crate::names::{Patterns, is_tool_name};
@@ -73,7 +76,9 @@ struct Hook {
 /// Answers the events of Claude Code until `stop` completes.
 pub async fn serve_hook(settings: HookSettings, listener: Listener, stop: impl Future) {
     let HookSettings { client, prefix, reading, expires_in, keep, wait } = settings;
-    let gate = Gate { client, prefix, expires_in, keep, origin_keys: &ORIGIN_KEYS };
+    // Orders have no lease, since Claude Code gives no sign of life while its tool runs.
+    let (lease, nonces) = (None, Nonces::default());
+    let gate = Gate { client, prefix, expires_in, keep, origin_keys: &ORIGIN_KEYS, lease, nonces };
     let (uses, earlier, held, is_stopping, tasks) = Default::default();
     let hook = Arc::new(Hook { gate, reading, wait, uses, earlier, held, is_stopping, tasks });
     let stopping = hook.clone();
@@ -148,8 +153,10 @@ impl Hook {
             return if is_approved { Ok(json!({})) } else { Err(why.into()) };
         }
         self.uses.make_room()?;
-        let intent = self.submit(&tool, &input, &key, event).await.map_err(not_asked)?;
-        let order = self.claim(intent, &key, answer).await?;
+        let order = match self.submit(&tool, &input, &key, event).await.map_err(not_asked)? {
+            (_, Some(order)) => *order,
+            (intent, None) => self.claim(intent, &key, answer).await?,
+        };
         if !order.arguments.is_object() {
             let why = "the approved payload is not an object of arguments";
             order.report(&Outcome::not_done(why)).await;
@@ -169,18 +176,21 @@ impl Hook {
         input: &Object,
         key: &str,
         event: &Object,
-    ) -> Result<Intent, Error> {
+    ) -> Result<Submitted, Error> {
         let origin: Value = ORIGIN_KEYS.into_iter().map(|key| (key, event.text(key))).collect();
         let (payload, context) = (input::payload(tool, input), input::context(input));
-        let intent = match self.earlier.repeated(&self.gate, tool, (&payload, &origin)).await? {
-            Some(intent) => intent,
+        let earlier = self.earlier.repeated(&self.gate, tool, (&payload, &origin)).await?;
+        let (intent, order) = match earlier {
+            Some(intent) => (intent, None),
             None => {
-                let origin = (key.to_owned(), &origin);
-                self.gate.submit(tool, &raw(&payload), origin, context.as_deref()).await?
+                let (arguments, context) = (&*raw(&payload), context.as_deref());
+                let (key, origin) = (key.to_owned(), &origin);
+                let call = Submission { tool, arguments, key, origin, context, claims: true };
+                self.gate.submit(call).await?
             }
         };
         tracing::info!(intent = intent.id, ?tool, phase = intent.phase.name(), "submitted");
-        Ok(intent)
+        Ok((intent, order))
     }
 
     async fn claim(
@@ -204,8 +214,7 @@ impl Hook {
             return Err(intent.described());
         }
         if intent.phase == Phase::Allowed {
-            // Without a lease: Claude Code gives no sign of life while its tool runs.
-            match self.gate.claim(&intent.id, None).await.map_err(not_asked)? {
+            match self.gate.claim(&intent.id).await.map_err(not_asked)? {
                 Claim::Granted(order) => return Ok(*order),
                 Claim::Deferred(why) => intent.held_back = Some(why),
                 Claim::Gone => {

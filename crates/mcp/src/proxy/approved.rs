@@ -234,7 +234,7 @@ async fn claim(
     if *state.stage.borrow() != Stage::Serving {
         return Ok(Attempt::Gone);
     }
-    let claim = state.gate.claim(&intent.id, Some(state.settings.lease)).await;
+    let claim = state.gate.claim(&intent.id).await;
     let order = match claim.map_err(|error| error.to_string())? {
         Claim::Granted(order) => *order,
         Claim::Gone => return Ok(Attempt::Gone),

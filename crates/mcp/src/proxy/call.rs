@@ -46,8 +46,11 @@ async fn in_turn(state: Arc<State>, caller: Caller, turn: Option<Turn>) {
             return caller.error(INVALID_PARAMS, UNKNOWN_STATE).await;
         }
     }
-    match submit(&state, &caller, &tool, turn).await {
-        Ok(intent) => decided(&state, caller, intent).await,
+    // A retry with a server's state continues a call, and must not start one.
+    let may_start = !caller.params.has(REQUEST_STATE);
+    match submit(&state, &caller, (&tool, may_start), turn).await {
+        Ok((_, Some(order))) => run::carry_out(&state, *order, &tool, caller).await,
+        Ok((intent, None)) => decided(&state, caller, intent).await,
         Err(why) => caller.result(results::failure(&why)).await,
     }
 }
@@ -151,7 +154,7 @@ async fn decided(state: &Arc<State>, caller: Caller, mut intent: Intent) {
         }
     }
     if may_start {
-        match state.gate.claim(&intent.id, Some(state.settings.lease)).await {
+        match state.gate.claim(&intent.id).await {
             Ok(Claim::Granted(order)) => {
                 return run::carry_out(state, *order, &intent.tool, caller).await;
             }

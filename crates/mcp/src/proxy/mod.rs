@@ -59,6 +59,8 @@ impl Proxy {
             expires_in: settings.expires_in,
             keep: settings.keep,
             origin_keys: &identity::KEYS,
+            lease: Some(settings.lease),
+            nonces: crate::gate::Nonces::default(),
         };
         let state = Arc::new(State::new(settings, gate, identity, connect(server)?));
         let calls = Tasks::default();

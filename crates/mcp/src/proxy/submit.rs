@@ -12,7 +12,7 @@ use super::caller::Caller;
 use super::identity::Relation;
 use super::state::State;
 use super::turns::Turn;
-use crate::gate::{Fingerprint, Intent, Phase, not_asked};
+use crate::gate::{Fingerprint, Intent, Phase, Submission, Submitted, not_asked};
 use crate::limits::BACKLOG_WAIT;
 use crate::wire::json::{Object, raw};
 
@@ -23,9 +23,9 @@ const META_CONTEXT: &str = "quorum-gate/context";
 pub(super) async fn submit(
     state: &State,
     caller: &Caller,
-    tool: &str,
+    (tool, may_start): (&str, bool),
     mut turn: Option<Turn>,
-) -> Result<Intent, String> {
+) -> Result<Submitted, String> {
     let late = "Quorum Gate has not listed the open calls yet. Nothing was done. Try again later; \
                 do not work around the gate.";
     timeout(BACKLOG_WAIT, approved::loaded(state)).await.map_err(|_| late)?.map_err(not_asked)?;
@@ -33,15 +33,20 @@ pub(super) async fn submit(
         turn.wait().await;
     }
     let fingerprint = state.fingerprint(tool, caller.params.get("arguments"));
-    let intent = match repeated(state, caller, fingerprint).await.map_err(not_asked)? {
-        Some(intent) if state.relation(&intent).is_own() => intent,
+    let (intent, order) = match repeated(state, caller, fingerprint).await.map_err(not_asked)? {
+        Some(intent) if state.relation(&intent).is_own() => (intent, None),
         Some(intent) => return Err(barred(&intent)),
         None => {
             let (none, meta) = (raw(&Object::default()), caller.params.object("_meta"));
-            let arguments = caller.params.raw("arguments").unwrap_or(&none);
-            let origin = (client::fresh_key(), &state.identity.0);
-            let submit = state.gate.submit(tool, arguments, origin, meta.raw(META_CONTEXT));
-            submit.await.map_err(not_asked)?
+            let call = Submission {
+                tool,
+                arguments: caller.params.raw("arguments").unwrap_or(&none),
+                key: client::fresh_key(),
+                origin: &state.identity.0,
+                context: meta.raw(META_CONTEXT),
+                claims: may_start && !caller.is_cancelled(),
+            };
+            state.gate.submit(call).await.map_err(not_asked)?
         }
     };
     tracing::info!(intent = intent.id, ?tool, phase = intent.phase.name(), "submitted");
@@ -53,7 +58,7 @@ pub(super) async fn submit(
         drop(backlog);
         state.release(&intent.id, false);
     }
-    Ok(intent)
+    Ok((intent, order))
 }
 
 /// The earlier call that this one repeats or that bars it, unless the gate will find that itself.
