@@ -109,8 +109,13 @@ class Seen:
     def __init__(self, method, path, headers, body):
         self.method, self.path, self.headers, self.body = method, path, headers, body
 
-    def forward(self, gate, change=None):
-        """The real gate's answer, with the members of `change`."""
+    def forward(self, gate, change=None, claims=True):
+        """The real gate's answer, with the members of `change` in its order.
+
+        Without `claims`, a submit claims nothing, as at an older gate.
+        """
+        if not claims:
+            del self.headers["Gate-Claim"], self.headers["Gate-Lease"]
         connection = http.client.HTTPConnection(gate.endpoints[0].removeprefix("http://"))
         try:
             connection.request(self.method, self.path, self.body or None, dict(self.headers))
@@ -119,4 +124,7 @@ class Seen:
         finally:
             connection.close()
         replayed = "Idempotency-Replayed: true\r\n" * ("Idempotency-Replayed" in answer.headers)
-        return http_answer(answer.status, json.loads(body) | change if change else body, replayed)
+        if change:
+            body = json.loads(body)
+            (body if "/execute" in self.path else body.get("order", {})).update(change)
+        return http_answer(answer.status, body, replayed)

@@ -80,8 +80,9 @@ def test_nonsense_means_no_write(serve, name):
     "change",
     [{"intent_id": "int_1"}, {"resource": "x"}, {"run_by": None}, {"execution_token": "a\r\nb"}],
 )
-def test_an_order_that_is_not_for_this_call_means_no_write(real, serve, change):
-    proxy = serve(lambda seen: seen.forward(real, change if "/execute" in seen.path else None))
+@pytest.mark.parametrize("claims", [True, False])
+def test_an_order_that_is_not_for_this_call_means_no_write(real, serve, change, claims):
+    proxy = serve(lambda seen: seen.forward(real, change, claims))
     assert_no_write(proxy.url, real.keys["agent"], timeout=0.5)
 
 
@@ -108,16 +109,17 @@ def test_https_verifies_the_certificate_and_keeps_a_path(real, serve):
     assert gate.run(CALL, lambda _: 1) == 1
 
 
-def test_lost_answers_are_retried_under_the_same_key(real, serve):
+@pytest.mark.parametrize("claims", [True, False])
+def test_lost_answers_are_retried_under_the_same_key(real, serve, claims):
     def lose_each_first_answer(seen):
-        answer = seen.forward(real)
+        answer = seen.forward(real, claims=claims)
         return answer if sum(other.path == seen.path for other in proxy.requests) > 1 else None
 
     proxy, writes = serve(lose_each_first_answer), []
     qg.Gate(proxy.url, real.keys["agent"]).run(qg.Call("allow.notes", {}), writes.append)
     assert writes == [{}]
     assert [intent.phase for intent in real.agent.intents()] == ["succeeded"]
-    first, second = proxy.sent("/execute")
+    first, second = proxy.sent("/v1/intents" if claims else "/execute")
     assert first.headers["Idempotency-Key"] == second.headers["Idempotency-Key"]
 
 
@@ -311,7 +313,7 @@ def test_a_call_that_is_cancelled_during_its_claim_did_nothing(real, serve):
     claimed, release = threading.Event(), threading.Event()
 
     def delay_the_order(seen):
-        answer = seen.forward(real)
+        answer = seen.forward(real, claims=False)
         if "/execute" in seen.path:
             claimed.set()
             release.wait(DEADLINE)

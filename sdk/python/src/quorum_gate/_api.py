@@ -12,7 +12,8 @@ from contextlib import aclosing
 from dataclasses import replace
 from typing import Any, Literal
 
-from ._context import merge
+from ._bodies import duration, given, intent_body, submit_members
+from ._calls.claims import Claim, Claims
 from ._http import Malformed
 from ._json import dump, encode
 from ._settings import Settings, check_seconds
@@ -59,6 +60,7 @@ class Api:
         self.transport = Transport(settings)
         self.watcher = Watcher(self.transport, self.intent)
         self.twins = Twins(self.intents, self.intent)
+        self.claims = Claims()
         self.was_returned: dict[str, bool] = {}
         """For recent intents: whether a call has returned their result."""
         self._own_id: str | None = None
@@ -86,19 +88,33 @@ class Api:
         `context` is your claim about the call for rules and reviewers, usually with a `reason`. It
         may differ in a repeat; the intent keeps the first.
         """
-        body = _intent_body(resource, payload, trigger, policy, metadata, record_count, context)
-        body |= _given(action=action, expiresIn=expires_in) | ({"join": True} if join else {})
-        key = random_key() if key is None else header_key(key)
+        body = intent_body(resource, payload, trigger, policy, metadata, record_count, context)
+        body |= submit_members(action, expires_in, join)
+        return (await self.send_submit(body, random_key() if key is None else header_key(key)))[0]
+
+    async def send_submit(
+        self, body: dict[str, Any], key: str, claim: Claim | None = None, refuse_twins: bool = False
+    ) -> tuple[Intent, bool]:
+        """The intent, and whether it is an earlier one that `claim` has no order for."""
 
         def read(response: Response) -> tuple[Intent, bool]:
-            return read_intent(response.json(), response.endpoint), response.is_replay
+            answer = response.json()
+            # The order has a token, which must not stay in `Intent.raw`.
+            order = answer.pop("order", None)
+            intent = read_intent(answer, response.endpoint)
+            if claim is not None and claim.answered(intent, order):
+                return intent, False
+            return intent, response.is_replay or bool(answer.get("joined"))
 
+        query = {"twins": "refuse"} if refuse_twins else {}
+        request = Request("POST", "/v1/intents", dump(body), query, key, may_look_up=True)
         try:
-            request = Request("POST", "/v1/intents", dump(body), key=key, may_look_up=True)
-            intent, is_replay = await self.transport.send(request, read)
+            intent, is_earlier = await self.transport.send(
+                request if claim is None else claim.add_to(request), read
+            )
         except Refused as error:
             raise self._specific(error) from None
-        return await self.intent(intent.id) if is_replay or intent.raw.get("joined") else intent
+        return (await self.intent(intent.id) if is_earlier else intent), is_earlier
 
     async def batch(self, intents: Sequence[Mapping[str, Any]]) -> list[Intent | GateError]:
         """Submits up to 1,000 bodies of `POST /v1/intents`; returns an intent or an error for each.
@@ -135,7 +151,7 @@ class Api:
         context: Mapping[str, Any] | None = None,
     ) -> Simulation:
         """What policy would decide. Nothing is stored."""
-        body = _intent_body(resource, payload, trigger, policy, metadata, record_count, context)
+        body = intent_body(resource, payload, trigger, policy, metadata, record_count, context)
         request = Request("POST", "/v1/policies/simulate", dump(body), may_look_up=True)
         return await self.transport.send(request, lambda answer: read_simulation(answer.json()))
 
@@ -184,7 +200,7 @@ class Api:
         # The feed has only the caller's own intents.
         while intent.phase in pending and (left := deadline - time.monotonic()) > 0:
             wait = min(left, _POLL_SECONDS)
-            query = {"wait": _duration(wait), "until": "done" if until == "done" else None}
+            query = {"wait": duration(wait), "until": "done" if until == "done" else None}
             request = Request("GET", _intent_path(intent_id), None, query, wait=wait)
             intent = await self._read_intent(request, intent_id)
         return intent
@@ -266,7 +282,7 @@ class Api:
             return order
 
         # A random key: whoever repeats a claim's key gets its order, and would write again.
-        path, body = _intent_path(intent_id, "/execute"), dump({"lease": _duration(lease)})
+        path, body = _intent_path(intent_id, "/execute"), dump({"lease": duration(lease)})
         request = Request("POST", path, body, key=random_key(), may_look_up=True)
         try:
             return await self.transport.send(request, read)
@@ -278,7 +294,7 @@ class Api:
     ) -> Order | None:
         """For workers: claims the oldest allowed intent, if there is one within `wait` seconds."""
         named = [destinations] if isinstance(destinations, str) else destinations
-        body = _given(destinations=named, wait=_duration(wait), lease=_duration(lease))
+        body = given(destinations=named, wait=duration(wait), lease=duration(lease))
         path = "/v1/executions/claim"
         request = Request("POST", path, dump(body), key=random_key(), wait=wait, may_look_up=True)
         return await self.transport.send(
@@ -298,7 +314,7 @@ class Api:
         effect: Literal["none", "partial", "unknown"] | None = None,
     ) -> None:
         """Ends an order. A failure's `effect` is unknown unless you say otherwise."""
-        await self._on_order(order, "report", _given(status=status, result=result, effect=effect))
+        await self._on_order(order, "report", given(status=status, result=result, effect=effect))
 
     async def execution(self, execution_id: str) -> dict[str, Any]:
         """An order as the gate has it now, with its `status` and `result`."""
@@ -400,7 +416,7 @@ class Api:
         return await self.transport.send(request, read)
 
     async def _act(self, intent_id: str, verb: str, **members: Any) -> Intent:
-        path, body = _intent_path(intent_id, f"/{verb}"), dump(_given(**members))
+        path, body = _intent_path(intent_id, f"/{verb}"), dump(given(**members))
         is_judged = verb in ("approve", "revise")
         request = Request("POST", path, body, key=random_key(), may_look_up=is_judged)
         await self.transport.send(request, Response.json)
@@ -448,34 +464,6 @@ _REFUSALS: dict[str, type[GateError]] = {
     "window_held": Duplicate,
     "frozen": Frozen,
 }
-
-
-def _intent_body(
-    resource: str,
-    payload: Any,
-    trigger: str,
-    policy: str | None,
-    metadata: Mapping[str, Any] | None,
-    record_count: int | None,
-    context: Mapping[str, Any] | None,
-) -> dict[str, Any]:
-    body = _given(
-        resource=resource,
-        trigger=trigger,
-        policy=policy,
-        metadata=metadata,
-        recordCount=record_count,
-        context=merge(context),
-    )
-    return body | {"payload": encode(payload, "payload")}
-
-
-def _given(**members: Any) -> dict[str, Any]:
-    return {name: encode(value, name) for name, value in members.items() if value is not None}
-
-
-def _duration(seconds: float) -> str:
-    return f"{math.ceil(check_seconds('a duration', seconds) * 1000)}ms"
 
 
 def _intent_path(intent_id: str, rest: str = "") -> str:

@@ -11,27 +11,22 @@ import math
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any
 
 from . import _io
 from ._api import Api
-from ._earlier import Form, first_form, origin_digest, other_forms
+from ._calls.claims import Claim
+from ._calls.settling import settled
+from ._calls.submit import remember, submit
 from ._lease import RETRYABLE, Lease, Report, log
-from ._origin import MEMBER, seal
 from .call import Call
-from .errors import AlreadyDone, GateError, Held, InDoubt, KeyReused, NotDone, Refused, Unavailable
-from .models import OPEN_PHASES, Intent, Simulation
+from .errors import AlreadyDone, GateError, Held, InDoubt, NotDone, Refused, Unavailable
+from .models import Intent, Order, Simulation
 
 # Claims of one approval. One is refused and tried again only when policy changes at that moment.
 _CLAIMS_MAX = 8
-_RECENT_MAX = 10_000
-# How often the gate claims an intent for a destination that is safe to repeat.
-_GATE_ATTEMPTS_MAX = 5
-# The gate pauses for one second before its second attempt, and for five before its third.
-_FIRST_RETRY_SECONDS = 3.0
-_LATER_RETRY_SECONDS = 10.0
 
 
 @dataclass(frozen=True)
@@ -47,112 +42,6 @@ class Recorded:
 
 class _FailedElsewhere(Exception):
     """The write that this call waited for was a declared failure, so this call gets its turn."""
-
-
-async def submit(api: Api, call: Call) -> tuple[Intent, Form]:
-    """The call's intent, and the form in which the call was submitted.
-
-    That is the first intent under its key that has not ended in a declared failure.
-    """
-    secret, key = api.transport.settings.api_key, call.idempotency_key
-    if key is not None and call.scope:
-        key = f"{key}{seal(secret, call.scope)}"
-    intent, form = await _submit_any_form(api, call, key)
-    while key is not None and await _is_retryable(api, intent):
-        # Every process derives the same key, so the retries of one failure are one call.
-        intent, form = await _submit_any_form(api, call, f"{key}#{intent.id}")
-    if intent.phase in OPEN_PHASES:
-        _remember(api, intent, was_returned=False)
-    return intent, form
-
-
-def _remember(api: Api, intent: Intent, was_returned: bool) -> None:
-    api.was_returned[intent.id] = was_returned
-    if len(api.was_returned) > _RECENT_MAX:
-        del api.was_returned[next(iter(api.was_returned))]
-
-
-async def _submit_any_form(api: Api, call: Call, key: str | None) -> tuple[Intent, Form]:
-    form = await first_form(api, call)
-    try:
-        return await _submit_once(api, call, form, key), form
-    except KeyReused:
-        async for form in other_forms(api, call):
-            with suppress(KeyReused):
-                return await _submit_once(api, call, form, key), form
-        raise
-
-
-async def _is_retryable(api: Api, intent: Intent) -> bool:
-    order_id = intent.raw.get("execution_id")
-    if intent.phase != "failed" or intent.raw.get("effect") != "none" or not order_id:
-        return False
-    result = (await api.execution(order_id)).get("result")
-    return isinstance(result, dict) and result.get(RETRYABLE) is True
-
-
-async def _submit_once(api: Api, call: Call, form: Form, key: str | None) -> Intent:
-    secret, origin = api.transport.settings.api_key, call.origin
-    own_key = None if origin.is_tool_call else call.key
-    digests = {}
-    if digest := origin_digest(secret, call):
-        digests["origin"] = digest
-    if form.owner is not None:
-        digests["owner"] = form.owner
-    # Under a key of its own, a retry from another origin is refused by the gate.
-    if origin.presumed and own_key is None:
-        digests["twin"] = seal(secret, call.scope, origin.known, call.trigger, form.payload)
-        if call.join:
-            await _refuse_doubtful_retry(api, call, digests["twin"])
-    return await api.submit(
-        call.resource,
-        form.payload,
-        trigger=call.trigger,
-        action=call.action,
-        key=key,
-        join=call.join,
-        expires_in=call.expires_in,
-        policy=call.policy,
-        metadata={**(call.metadata or {}), MEMBER: digests} if digests else call.metadata,
-        record_count=call.record_count,
-        context=call.context,
-    )
-
-
-async def _refuse_doubtful_retry(api: Api, call: Call, mark: str) -> None:
-    """A retry may come with a new connection, or from a new process, and so would not join."""
-    for twin in await api.twins.find(call.resource, call.action, mark):
-        twin = await _settled(api, await api.intent(twin.id), call.timeout)
-        if twin.phase in ("claimed", "in_doubt"):
-            raise twin.explain(InDoubt, "an equal call, which this may repeat, has no outcome")
-
-
-async def _settled(api: Api, intent: Intent, timeout: float | None) -> Intent:
-    """The intent after its running write, and after the retries that the gate is about to make."""
-    deadline = time.monotonic() + (math.inf if timeout is None else timeout)
-    while (left := deadline - time.monotonic()) > 0:
-        if intent.phase == "claimed":
-            intent = await api.watcher.wait(intent, ("claimed",), None if timeout is None else left)
-        elif seconds := await _retry_seconds(api, intent):
-            attempts = intent.raw["attempts"]
-            await api.watcher.wait(intent, ("in_doubt",), min(left, seconds))
-            intent = await api.intent(intent.id)
-            if intent.phase == "in_doubt" and intent.raw.get("attempts") == attempts:
-                break
-        else:
-            break
-    return intent
-
-
-async def _retry_seconds(api: Api, intent: Intent) -> float:
-    """How long the gate may take to try an intent in doubt again, or 0 if it will not."""
-    attempts, order_id = intent.raw.get("attempts"), intent.raw.get("execution_id")
-    if intent.phase != "in_doubt" or not order_id or attempts not in range(1, _GATE_ATTEMPTS_MAX):
-        return 0
-    if (await api.execution(order_id)).get("run_by") != "gate":
-        return 0
-    # An agent cannot read whether a destination is safe to repeat. A second attempt shows it.
-    return _FIRST_RETRY_SECONDS if attempts == 1 else _LATER_RETRY_SECONDS
 
 
 class Attempt:
@@ -181,28 +70,59 @@ class Attempt:
                 context=call.context,
             )
         while True:
-            self.intent, form = await submit(api, call)
-            self.submitted = form.payload
+            self.intent = None
             try:
-                return await self._proceed(api, self.intent)
+                return await self._submit_and_proceed(api)
             except _FailedElsewhere:
                 continue
             except GateError as error:
-                if error.intent_id in (None, self.intent.id):
+                if self.intent is not None and error.intent_id in (None, self.intent.id):
                     error.intent_id, error.url = self.intent.id, self.intent.url
                 raise
 
     async def abandon(self, report: Report | None) -> None:
         """The caller is gone. Without a report its write has not started, and never will."""
         self._is_abandoned = True
-        if self._claiming is None:
+        if (claiming := self._claiming) is None:
             return
+        await asyncio.wait([claiming])
+        if not claiming.cancelled() and not claiming.exception() and (lease := claiming.result()):
+            await lease.finish(report or lease.unused("interrupted before it started"))
+
+    async def _submit_and_proceed(self, api: Api) -> Lease | Recorded:
+        claim = api.claims.new(self._call)
+        self._claiming = claiming = _io.spawn(self._submit(api, claim))
         try:
-            lease = await asyncio.shield(self._claiming)
-        except GateError:
-            return
-        if lease is not None:
-            await lease.finish(report or Report.of_error(NotDone("interrupted before it started")))
+            lease = await asyncio.shield(claiming)
+        except asyncio.CancelledError:
+            # A claim that is on its way must be followed to its end, or it would become a doubt.
+            claim.is_wanted = False
+            if not claim.is_in_flight and claim.order is None:
+                claiming.cancel()
+            raise
+        assert self.intent is not None, "the submit was answered"
+        return lease or await self._proceed(api, self.intent)
+
+    async def _submit(self, api: Api, claim: Claim) -> Lease | None:
+        """None unless the submit has claimed the intent."""
+        try:
+            self.intent, form = await submit(api, self._call, claim)
+        except Unavailable:
+            api.claims.keep_unanswered(self._call, claim)
+            raise
+        self.submitted = form.payload
+        if claim.order is None:
+            return None
+        lease = self._lease(api, claim.order, came_with_submit=True)
+        try:
+            await lease.confirm_if_old(-math.inf if claim.is_repeat else claim.made_at)
+        except NotDone as error:
+            if not claim.is_repeat:
+                raise
+            # The order of the unanswered attempt has ended unused, so this one starts afresh.
+            await lease.finish(lease.unused(error.detail))
+            raise _FailedElsewhere from error
+        return lease
 
     async def _proceed(self, api: Api, intent: Intent) -> Lease | Recorded:
         claims: Counter[str | None] = Counter()
@@ -218,7 +138,6 @@ class Attempt:
                 return await self._outcome(api, intent)
             if self._is_abandoned:
                 raise asyncio.CancelledError
-            # A claim that was sent must be followed to its end, or it would become a doubt.
             self._claiming = _io.spawn(self._claim(api, intent))
             try:
                 if lease := await asyncio.shield(self._claiming):
@@ -245,18 +164,18 @@ class Attempt:
         order = await api.execute(intent.id, lease=self._call.lease)
         if order.run_by == "gate":
             return None
+        lease = self._lease(api, order, came_with_submit=False)
+        await lease.confirm_if_old(asked_at)
+        return lease
+
+    def _lease(self, api: Api, order: Order, came_with_submit: bool) -> Lease:
         if order.resource != self._call.resource or order.token is None:
             raise Unavailable("its order is not for this call")
-        lease = Lease(api, order, self._call.lease)
-        # After retries the order may be a replay whose lease has ended since.
-        is_late = time.monotonic() - asked_at > self._call.lease / 3
-        if is_late or order.raw.get("status") != "scheduled":
-            await lease.confirm()
-        return lease
+        return Lease(api, order, self._call.lease, came_with_submit)
 
     async def _outcome(self, api: Api, intent: Intent) -> Recorded:
         with _as_doubt(intent):
-            intent = await _settled(api, intent, self._left())
+            intent = await settled(api, intent, self._left())
         if intent.phase in ("allowed", "claimed"):
             raise intent.explain(InDoubt, "it is still being carried out; a repeat waits for that")
         error = intent.error()
@@ -284,7 +203,7 @@ class Attempt:
         # A connector writes as soon as it may, so even the first call can find its result there.
         was_held = any(reason.outcome == "hold" for reason in intent.reasons)
         is_replay = api.was_returned.get(intent.id, not was_held)
-        _remember(api, intent, was_returned=True)
+        remember(api, intent, was_returned=True)
         return Recorded(result, is_returned=False, intent=intent, is_replay=is_replay)
 
     async def _wait_while(self, api: Api, intent: Intent, *phases: str) -> Intent:

@@ -10,8 +10,10 @@ from typing import Any, Literal
 
 from . import _io
 from ._api import Api
+from ._calls import background
 from ._failures import Failures
 from ._json import dump, encode
+from .call import Call
 from .errors import GateError, NotDone, Refused, Unavailable, one_line
 from .models import Order
 
@@ -68,12 +70,32 @@ class Report:
 class Lease:
     """Lives on the I/O thread."""
 
-    def __init__(self, api: Api, order: Order, seconds: float) -> None:
+    def __init__(
+        self, api: Api, order: Order, seconds: float, came_with_submit: bool = False
+    ) -> None:
         self.order = order
+        self._came_with_submit = came_with_submit
         self._api = api
         self._seconds = seconds
         self._heartbeats = _io.spawn(self._beat())
         self._reporting: asyncio.Task[None] | None = None
+
+    def unused(self, why: str) -> Report:
+        """The report if the write never starts.
+
+        A call that was cut off during its submit can be repeated under its key, whether or not the
+        submit had claimed it.
+        """
+        report = Report.of_error(NotDone(why))
+        if self._came_with_submit:
+            return replace(report, result={**report.result, RETRYABLE: True})
+        return report
+
+    async def confirm_if_old(self, asked_at: float) -> None:
+        """After retries the order may be a replay whose lease has ended since."""
+        is_late = time.monotonic() - asked_at > self._seconds / 3
+        if is_late or self.order.raw.get("status") != "scheduled":
+            await self.confirm()
 
     async def confirm(self) -> None:
         """Raises `NotDone`, and reports so, unless the order is still valid."""
@@ -81,9 +103,17 @@ class Lease:
             await self._api.heartbeat(self.order)
         except GateError as error:
             failure = NotDone(f"the order could not be confirmed before the write: {error.detail}")
-            self._start_report(Report.of_error(failure))
+            self._start_report(self.unused(failure.detail))
             failure.intent_id = self.order.intent_id
             raise failure from error
+
+    async def finish_call(self, call: Call, report: Report) -> None:
+        """Like `finish`, but a success is left to the background if the client asks for that."""
+        may_return = (
+            self._api.transport.settings.report_in_background and report.status == "succeeded"
+        )
+        if not (may_return and background.adopt(self._start_report(report), call)):
+            await self.finish(report)
 
     async def finish(self, report: Report) -> None:
         """Reports, once. If the gate is slow, that continues after this has returned."""

@@ -62,7 +62,7 @@ def run(api: Callable[[], Api], call: Call, write: Write) -> Any:
                 run.returned(write.perform(approved))
         except Exception as error:
             run.raised(error)
-        _io.block_on(begun.finish(run.final_report()))
+        _io.block_on(run.finish(begun))
         return run.result()
     except BaseException as error:
         if farewell := run.abandon(error):
@@ -83,7 +83,7 @@ async def arun(api: Callable[[], Api], call: Call, write: Write) -> Any:
                 run.returned(await value if inspect.isawaitable(value) else value)
         except Exception as error:
             run.raised(error)
-        await _io.wait_on(begun.finish(run.final_report()))
+        await _io.wait_on(run.finish(begun))
         return run.result()
     except BaseException as error:
         farewell = run.abandon(error)
@@ -180,6 +180,9 @@ class _Run:
     def _failures(self) -> Failures:
         declared = self._call.failures.within(self._write.failures)
         return declared if self._permit is None else self._permit.failures.within(declared)
+
+    async def finish(self, lease: Lease) -> None:
+        await lease.finish_call(self._call, self.final_report())
 
     def final_report(self) -> Report:
         assert self._report is not None, "the write returned or raised"

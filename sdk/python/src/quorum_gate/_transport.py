@@ -56,6 +56,9 @@ class Request:
     content_type: str = "application/json"
     may_look_up: bool = False
     """Policy judges the request, and the gate may read look-ups before it answers."""
+    headers: Mapping[str, str] = field(default_factory=dict, repr=False)
+    on_send: Callable[[], None] | None = None
+    """Called before each attempt leaves."""
 
 
 @dataclass(frozen=True)
@@ -263,7 +266,10 @@ class Transport:
         headers = {
             "Authorization": f"Bearer {request.token or self.settings.api_key}",
             "User-Agent": "quorum-gate-sdk",
+            **request.headers,
         }
+        if request.on_send is not None:
+            request.on_send()
         if request.body is not None:
             headers["Content-Type"] = request.content_type
         if request.key is not None:

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Awaitable, Callable
+import math
+import time
+from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 
 from ._origin import MEMBER
+from .errors import Refused
 from .models import Intent
 
 _REMEMBERED_MAX = 10_000
 _NEWEST_MAX = 1_000
+_OLD_GATE_SECONDS = 60.0
 
 
 class Twins:
@@ -23,22 +27,51 @@ class Twins:
         self._read = read
         # Lists have no metadata, and it never changes.
         self._digests: dict[str, dict[str, object]] = {}
+        self._gate_is_old_until = -math.inf
 
-    async def find(self, resource: str, action: str | None, mark: str) -> list[Intent]:
+    def are_known_to_gate(self) -> bool:
+        """Whether to ask the gate for twins. An older one is asked again after a while."""
+        return time.monotonic() >= self._gate_is_old_until
+
+    async def named_by(self, error: Refused) -> list[Intent] | None:
+        """The twins that a refused submit has, or None if they have to be listed.
+
+        Raises the error if it is about something else.
+        """
+        if error.code == "feature_level_too_low" or error.body.get("field") == "twins":
+            self._gate_is_old_until = time.monotonic() + _OLD_GATE_SECONDS
+            return None
+        if error.code != "twins_open":
+            raise error
+        if error.body.get("complete") is not True:
+            return None
+        return [await self._read(twin) for twin in reversed(error.body["twins"])]
+
+    async def find(
+        self, resource: str, action: str | None, mark: str, among: Sequence[Intent] | None
+    ) -> list[Intent]:
         """Those with this mark that are being written or in doubt."""
         # In the order of an intent's life, so that none slips through between the lists.
         return [
             row
             for phase in ("claimed", "in_doubt")
-            async for row in self.marked(resource, action, "twin", mark, phase)
+            async for row in self.marked(resource, action, ("twin", mark), phase, among)
         ]
 
     async def marked(
-        self, resource: str, action: str | None, name: str, mark: str | None, phase: str | None
+        self,
+        resource: str,
+        action: str | None,
+        digest: tuple[str, str | None],
+        phase: str | None,
+        among: Sequence[Intent] | None,
     ) -> AsyncGenerator[Intent, None]:
-        """Those in a phase whose digest of this name is `mark`. Without a phase, the newest."""
-        listed = 0
-        async for row in self._intents(phase=phase):
+        """Those in a phase that have a digest with this name and value.
+
+        Without a phase, the newest are searched. Without `among`, the agent's intents are listed.
+        """
+        (name, mark), listed = digest, 0
+        async for row in self._intents(phase=phase) if among is None else _in_phase(among, phase):
             if phase is None and (listed := listed + 1) > _NEWEST_MAX:
                 return
             is_alike = (row.raw.get("resource"), row.raw.get("action")) == (resource, action)
@@ -53,3 +86,9 @@ class Twins:
                 del self._digests[next(iter(self._digests))]
             self._digests[intent_id] = digests if isinstance(digests, dict) else {}
         return self._digests[intent_id]
+
+
+async def _in_phase(intents: Sequence[Intent], phase: str | None) -> AsyncGenerator[Intent, None]:
+    for intent in intents:
+        if intent.phase == phase:
+            yield intent

@@ -18,8 +18,9 @@ from collections.abc import (
 from dataclasses import replace
 from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, overload
 
-from . import _attempt, _io, _run
+from . import _io, _run
 from ._api import Api
+from ._calls.submit import submit as submit_call
 from ._context import ContextSource
 from ._failures import ErrorTypes, Failures, ResultTest
 from ._settings import Settings, check_key, check_seconds, read_api_key, read_endpoints, without_key
@@ -48,6 +49,8 @@ class BaseGate:
         max_outage: seconds for which calls keep waiting for a decision while no node answers.
         ssl_context: for https. Default: trusts the CAs in `QGATE_CA_FILE`, else the system's.
         trust_env: whether to use the proxy that `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY` name.
+        report_in_background: whether a call that succeeded returns before the gate has its report.
+            That saves a round trip, but a crash in that time leaves the intent in doubt.
         not_done, atomic, not_done_if: as in `Call`, for every write that this client runs.
     """
 
@@ -60,6 +63,7 @@ class BaseGate:
         max_outage: float = 300,
         ssl_context: ssl.SSLContext | None = None,
         trust_env: bool = False,
+        report_in_background: bool = False,
         not_done: ErrorTypes = (),
         atomic: bool | None = None,
         not_done_if: ResultTest | None = None,
@@ -73,6 +77,7 @@ class BaseGate:
             check_seconds("max_outage", max_outage),
             ssl_context,
             trust_env,
+            report_in_background,
         )
         self._apis: dict[tuple[int, Settings], Api] = {}
 
@@ -258,7 +263,7 @@ class BaseGate:
     async def _check(self, call: Call) -> Intent:
         if call.dry_run:
             raise Misconfigured("a dry run has no intent to check: use run or simulate")
-        return (await _attempt.submit(self._api(), call))[0]
+        return (await submit_call(self._api(), call))[0]
 
     def _resolved(self) -> Settings:
         if not self._settings.api_key:

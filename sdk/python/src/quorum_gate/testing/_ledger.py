@@ -99,6 +99,9 @@ class Ledger:
         request.role = self._roles.get(request.bearer, "")
         if not request.role and not path.startswith("/v1/executions/*/"):
             raise Problem(401, "unauthorized", "unknown API key")
+        # Like a gate below feature level 12, the fake leaves twins and claims to further requests.
+        if "twins" in request.query:
+            raise Problem(409, "feature_level_too_low", "the fake does not look for twins")
         request.body = json.loads(request.content or b"{}")
         # Without its context, the body is the call's identity.
         request.context = _checked_context(request.body.pop("context", None))

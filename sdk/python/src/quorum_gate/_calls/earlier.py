@@ -10,12 +10,12 @@ from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from ._api import Api
-from ._json import same
-from ._origin import MEMBER, seal
-from ._values.fields import with_values_of
-from .call import Call
-from .models import Intent
+from .._api import Api
+from .._json import same
+from .._origin import MEMBER, seal
+from .._values.fields import with_values_of
+from ..call import Call
+from ..models import Intent
 
 # None stands for the newest intents in any phase.
 _ALL_PHASES = ("held", "allowed", "claimed", "in_doubt", None)
@@ -37,16 +37,22 @@ def origin_digest(secret: str, call: Call) -> str | None:
     return seal(secret, *parts) if any(parts) else None
 
 
-async def first_form(api: Api, call: Call) -> Form:
-    """The form of the open call that a model is repeating, else the call's own."""
-    own, origin = _own_form(api, call), call.origin
+def repeated_phases(call: Call) -> list[str]:
+    """The phases in which a call may repeat an intent that has another form."""
+    origin = call.origin
     if not call.join or not (origin.generated or origin.owner):
-        return own
+        return []
     if call.hold == "tell" or origin.is_told:
-        phases = ["held", "allowed", "in_doubt"]
-    else:
-        phases = ["in_doubt"] if origin.is_tool_call else []
-    async for intent, form in _matches(api, call, phases):
+        return ["held", "allowed", "in_doubt"]
+    return ["in_doubt"] if origin.is_tool_call else []
+
+
+async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Form:
+    """The form of the open call that a model is repeating, else the call's own."""
+    own, phases = own_form(api, call), repeated_phases(call)
+    if not phases:
+        return own
+    async for intent, form in _matches(api, call, phases, twins):
         # What policy allowed at once is about to be written by its own caller.
         was_held = any(reason.outcome == "hold" for reason in intent.reasons)
         if intent.phase == "in_doubt" or (was_held and form.owner in (own.owner, None)):
@@ -56,7 +62,7 @@ async def first_form(api: Api, call: Call) -> Form:
 
 async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
     """What to try if the call's key is taken. The gate accepts only the form that the key has."""
-    own, origin = _own_form(api, call), call.origin
+    own, origin = own_form(api, call), call.origin
     if own.owner is not None:
         yield Form(own.payload, None)
     may_change_owner = origin.is_tool_call and origin.has_unique_key
@@ -66,17 +72,18 @@ async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
                 yield form
 
 
-def _own_form(api: Api, call: Call) -> Form:
+def own_form(api: Api, call: Call) -> Form:
     owner = call.origin.owner
     return Form(call.arguments, seal(api.transport.settings.api_key, owner) if owner else None)
 
 
 async def _matches(
-    api: Api, call: Call, phases: Sequence[str | None]
+    api: Api, call: Call, phases: Sequence[str | None], twins: Sequence[Intent] | None = None
 ) -> AsyncIterator[tuple[Intent, Form]]:
     digest = origin_digest(api.transport.settings.api_key, call)
     for phase in phases:
-        async for row in api.twins.marked(call.resource, call.action, "origin", digest, phase):
+        rows = api.twins.marked(call.resource, call.action, ("origin", digest), phase, twins)
+        async for row in rows:
             intent = await api.intent(row.id)
             submitted = await _submitted_payload(api, intent)
             payload = with_values_of(submitted, call.arguments, call.origin.generated)

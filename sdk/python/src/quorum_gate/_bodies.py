@@ -1,0 +1,44 @@
+"""The members of request bodies, as the gate spells them."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping
+from typing import Any
+
+from ._context import merge
+from ._json import encode
+from ._settings import check_seconds
+
+
+def intent_body(
+    resource: str,
+    payload: Any,
+    trigger: str,
+    policy: str | None,
+    metadata: Mapping[str, Any] | None,
+    record_count: int | None,
+    context: Mapping[str, Any] | None,
+) -> dict[str, Any]:
+    body = given(
+        resource=resource,
+        trigger=trigger,
+        policy=policy,
+        metadata=metadata,
+        recordCount=record_count,
+        context=merge(context),
+    )
+    return body | {"payload": encode(payload, "payload")}
+
+
+def submit_members(action: str | None, expires_in: str, join: bool) -> dict[str, Any]:
+    """What a submit has, and a simulation has not."""
+    return given(action=action, expiresIn=expires_in) | ({"join": True} if join else {})
+
+
+def given(**members: Any) -> dict[str, Any]:
+    return {name: encode(value, name) for name, value in members.items() if value is not None}
+
+
+def duration(seconds: float) -> str:
+    return f"{math.ceil(check_seconds('a duration', seconds) * 1000)}ms"

@@ -1,0 +1,1 @@
+"""The steps of a guarded call at the gate, which `_attempt` and `_run` put together."""

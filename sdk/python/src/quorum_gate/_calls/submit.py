@@ -1,0 +1,161 @@
+"""Finds the intent of a call: one that it repeats, or else a new one.
+
+Some repeats differ from their first call, so that the gate does not join them. Such a call is first
+submitted on the condition that it has no twins. Only if it has some does the SDK look at them.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any
+
+from .._api import Api, header_key
+from .._bodies import intent_body, submit_members
+from .._lease import RETRYABLE
+from .._origin import MEMBER, seal
+from .._transport import random_key
+from ..call import Call
+from ..errors import InDoubt, KeyReused, Refused
+from ..models import OPEN_PHASES, Intent
+from . import background
+from .claims import Claim
+from .earlier import Form, first_form, origin_digest, other_forms, own_form, repeated_phases
+from .settling import settled
+
+_RECENT_MAX = 10_000
+
+
+async def submit(api: Api, call: Call, claim: Claim | None = None) -> tuple[Intent, Form]:
+    """The call's intent, and the form in which the call was submitted.
+
+    That is the first intent under its key that has not ended in a declared failure. If the submit
+    has claimed it, `claim` has the order afterwards.
+    """
+    settings, key = api.transport.settings, call.idempotency_key
+    await background.wait_for_equal(call, settings.timeout)
+    if key is not None and call.scope:
+        key = f"{key}{seal(settings.api_key, call.scope)}"
+    first_key = random_key() if key is None else header_key(key)
+    intent, form = await _Submit(api, call, first_key, claim).in_any_form()
+    while key is not None and await _is_retryable(api, intent):
+        # Every process derives the same key, so the retries of one failure are one call.
+        next_key = header_key(f"{key}#{intent.id}")
+        intent, form = await _Submit(api, call, next_key, claim).in_any_form()
+    if intent.phase in OPEN_PHASES:
+        remember(api, intent, was_returned=False)
+    return intent, form
+
+
+def remember(api: Api, intent: Intent, was_returned: bool) -> None:
+    api.was_returned[intent.id] = was_returned
+    if len(api.was_returned) > _RECENT_MAX:
+        del api.was_returned[next(iter(api.was_returned))]
+
+
+async def _is_retryable(api: Api, intent: Intent) -> bool:
+    order_id = intent.raw.get("execution_id")
+    if intent.phase != "failed" or intent.raw.get("effect") != "none" or not order_id:
+        return False
+    result = (await api.execution(order_id)).get("result")
+    return isinstance(result, dict) and result.get(RETRYABLE) is True
+
+
+@dataclass(frozen=True)
+class _Submit:
+    """The requests under one `Idempotency-Key`, of which at most one creates an intent."""
+
+    api: Api
+    call: Call
+    key: str
+    claim: Claim | None
+
+    async def in_any_form(self) -> tuple[Intent, Form]:
+        api, call, twins = self.api, self.call, None
+        if self._leaves_search_to_gate():
+            try:
+                return await self._unless_twins(own_form(api, call))
+            except KeyReused:
+                pass
+            except Refused as error:
+                twins = await api.twins.named_by(error)
+        form = await first_form(api, call, twins)
+        try:
+            return await self._after_search(form, twins), form
+        except KeyReused:
+            async for form in other_forms(api, call):
+                with suppress(KeyReused):
+                    return await self._after_search(form, None), form
+            raise
+
+    def _leaves_search_to_gate(self) -> bool:
+        may_be_repeat = bool(repeated_phases(self.call))
+        # With generated defaults, a repeat has another payload and so is no twin.
+        if may_be_repeat and self.call.origin.generated:
+            return False
+        may_be_retry = self.call.join and self._has_twin_mark()
+        return (may_be_repeat or may_be_retry) and self.api.twins.are_known_to_gate()
+
+    def _has_twin_mark(self) -> bool:
+        # Under a key of its own, a retry from another origin is refused by the gate.
+        origin = self.call.origin
+        return bool(origin.presumed) and (origin.is_tool_call or self.call.key is None)
+
+    async def _unless_twins(self, form: Form) -> tuple[Intent, Form]:
+        intent, is_earlier = await self._send(form, refuse_twins=True)
+        # The gate replays an answer without looking for twins.
+        if is_earlier and intent.phase in ("held", "allowed"):
+            await self._refuse_doubtful_retry(form, None)
+        return intent, form
+
+    async def _after_search(self, form: Form, twins: Sequence[Intent] | None) -> Intent:
+        await self._refuse_doubtful_retry(form, twins)
+        return (await self._send(form, refuse_twins=False))[0]
+
+    async def _refuse_doubtful_retry(self, form: Form, twins: Sequence[Intent] | None) -> None:
+        """A retry may come with a new connection, or from a new process, and so would not join."""
+        api, call = self.api, self.call
+        if not call.join or not self._has_twin_mark():
+            return
+        digests = self._digests(form)
+        for row in await api.twins.find(call.resource, call.action, digests["twin"], twins):
+            twin = await api.intent(row.id)
+            # This may be the attempt that got no answer. The submit joins it, and gets its order.
+            if self.claim and self.claim.is_repeat and twin.raw["metadata"] == self._metadata(form):
+                continue
+            twin = await settled(api, twin, call.timeout)
+            if twin.phase in ("claimed", "in_doubt"):
+                raise twin.explain(InDoubt, "an equal call, which this may repeat, has no outcome")
+
+    async def _send(self, form: Form, refuse_twins: bool) -> tuple[Intent, bool]:
+        call = self.call
+        if self.claim is not None and not self.claim.is_wanted:
+            raise asyncio.CancelledError
+        body = intent_body(
+            call.resource,
+            form.payload,
+            call.trigger,
+            call.policy,
+            self._metadata(form),
+            call.record_count,
+            call.context,
+        )
+        body |= submit_members(call.action, call.expires_in, call.join)
+        return await self.api.send_submit(body, self.key, self.claim, refuse_twins)
+
+    def _metadata(self, form: Form) -> Mapping[str, Any] | None:
+        own, digests = self.call.metadata, self._digests(form)
+        return {**(own or {}), MEMBER: digests} if digests else own
+
+    def _digests(self, form: Form) -> dict[str, str]:
+        secret, call, digests = self.api.transport.settings.api_key, self.call, {}
+        if digest := origin_digest(secret, call):
+            digests["origin"] = digest
+        if form.owner is not None:
+            digests["owner"] = form.owner
+        if self._has_twin_mark():
+            known = call.origin.known
+            digests["twin"] = seal(secret, call.scope, known, call.trigger, form.payload)
+        return digests
