@@ -136,6 +136,21 @@ fn order_key(destination: &Destination, subject: &Subject<'_>) -> Option<Digest>
 }
 
 impl Engines {
+    /// The policies and destinations of a view that is open already, to extract facts with.
+    pub(crate) fn in_view(
+        &self,
+        state: &dyn Read,
+        namespace: NamespaceId,
+    ) -> Result<InForce, GateError> {
+        let kept = self.kept.lock().get(&namespace).map(|(_, kept)| kept.engine.clone());
+        let found = look_up(state, namespace, kept.as_ref())?;
+        if kept.is_none_or(|kept| kept.version() < found.engine.version()) {
+            // No change has this index, so only the compiled engine is used again.
+            self.kept.lock().insert(namespace, (LogIndex(u64::MAX), found.clone()));
+        }
+        Ok(found)
+    }
+
     /// The versions that are active on this node.
     pub(crate) fn in_force(
         &self,

@@ -28,11 +28,17 @@ impl Gate {
     /// [`GateError::Fault`].
     pub fn has_current_rules(
         &self,
+        state: &dyn Read,
         namespace: NamespaceId,
         content: &Content,
     ) -> Result<bool, GateError> {
-        let now = self.engines.in_force(self.log.as_ref(), namespace)?;
         let Content { proposal, decision, .. } = content;
+        let version = query::policy_head(state, namespace)?.map_or(0, |head| head.version);
+        if version == decision.policy_version {
+            let serving = query::serving(state, namespace, &proposal.destination)?;
+            return Ok(serving.map(|found| found.digest) == decision.destination);
+        }
+        let now = self.engines.in_view(state, namespace)?;
         Ok(judged_by(&now, namespace, proposal) == (decision.rules_digest, decision.destination))
     }
 

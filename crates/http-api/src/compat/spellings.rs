@@ -3,7 +3,6 @@
 //! Existing clients use `camelCase` and `snake_case`: both are accepted. Unknown fields are
 //! ignored, but one that resembles a known field is refused, or a misspelled count would be lost.
 
-use crate::intents::submit::Spelling;
 use crate::request::fields::{Fields, misspelled, nearest};
 use crate::response::problem::Problem;
 
@@ -59,8 +58,8 @@ const PLAIN: [&str; 9] = [
 ///
 /// # Errors
 /// 400 if a field and its alias conflict.
-pub(crate) fn respell(fields: &mut Fields, spelling: Spelling) -> Result<(), Problem> {
-    let aliases: &[_] = if spelling == Spelling::Intents { &ALIASES } else { &[] };
+pub(crate) fn respell(fields: &mut Fields, takes_aliases: bool) -> Result<(), Problem> {
+    let aliases: &[_] = if takes_aliases { &ALIASES } else { &[] };
     BOTH.iter().chain(aliases).try_for_each(|(known, other)| fields.respell(known, other))
 }
 

@@ -8,15 +8,13 @@ use axum::extract::{FromRequestParts, State};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use gate::{ReportRequest, TOKEN_PREFIX};
-use ledger::{
-    Content, Head, OrderRow, OrderStatus, Read, Refusal, Reply, Resolve, USUAL_MODE, query,
-};
+use ledger::{Head, OrderRow, Read, Refusal, Reply, Resolve, USUAL_MODE, query};
 use serde_json::{Value, json};
-use types::{Effect, ExecutionId, LogTime, NamespaceId, Phase, Role};
+use types::{Effect, ExecutionId, NamespaceId, Phase, Role};
 
 use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::compat::spellings::{OF_REPORTS, respell_by};
-use crate::executions::work::{Work, read_lease};
+use crate::executions::work::{Work, order_view, read_lease};
 use crate::intents::read::intent_id;
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call, bounded};
@@ -24,9 +22,8 @@ use crate::request::fields::{Fields, path};
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
-use crate::response::redaction::redaction_view;
 use crate::response::refusals::{refused, unexpected};
-use crate::response::times::{iso, read_ms};
+use crate::response::times::read_ms;
 use crate::server::state::App;
 
 const UNKNOWN_INTENT: &str = "Intent not found";
@@ -323,46 +320,4 @@ pub(crate) fn unauthorized() -> Problem {
 /// A missing or unknown credential with the message of this route; other problems unchanged.
 fn not_authorized(problem: Problem) -> Problem {
     if problem.is_unauthorized() { unauthorized() } else { problem }
-}
-
-pub(crate) fn order_view(
-    order: &OrderRow,
-    content: &Content,
-    token: Option<&str>,
-    evidence: Option<&Value>,
-) -> Value {
-    let proposal = &content.proposal;
-    let report = order.report.as_ref();
-    // Also known while the intent is in doubt.
-    let account = order.account.as_deref().filter(|_| order.status == OrderStatus::InDoubt);
-    let result = report.map_or(account, |report| report.result.as_deref());
-    let result: Option<Value> = result.and_then(|result| serde_json::from_str(result).ok());
-    let executed_at = report.map(|report| report.executed_at.map_or(report.at, LogTime));
-    let mut view = json!({
-        "executionId": order.id.to_string(),
-        "execution_id": order.id.to_string(),
-        "intent_id": order.intent.to_string(),
-        "mode": order.mode,
-        "run_by": if order.executor.is_some() { "gate" } else { "caller" },
-        "destination": proposal.destination,
-        "action": proposal.action,
-        "payload_ref": format!("/v1/intents/{}", order.intent),
-        "payload_hash": proposal.payload_digest.map(|digest| digest.to_string()),
-        "execution_token": token,
-        // An order is valid for one attempt: a second one needs a person to resolve the first.
-        "retry_policy": { "max_attempts": 1, "backoff_seconds": 0 },
-        "status": order.status.name(),
-        "issued_at": iso(order.issued_at),
-        "expires_at": iso(order.last()),
-        "lease_expires_at": order.lease.map(|_| iso(order.expires_at)),
-        "executed_at": executed_at.map(iso),
-        "result": result,
-        "approval_evidence": evidence,
-        "attempt": order.attempt,
-        "fence": order.fence.0,
-    });
-    if let Some(redaction) = &content.redacted {
-        view["redacted"] = redaction_view(redaction);
-    }
-    view
 }

@@ -13,8 +13,7 @@ use ledger::{Reply, SubmitClaim};
 use types::{Digest, NamespaceId};
 
 use crate::approvals::evidence::{EvidenceKey, evidence};
-use crate::executions::orders::order_view;
-use crate::executions::work::{LEASE_EXPECTED, Work};
+use crate::executions::work::{LEASE_EXPECTED, Work, order_view};
 use crate::request::call::only_one;
 use crate::request::spans::lease_ms;
 use crate::response::answer::Success;

@@ -3,16 +3,19 @@
 //! Invariant: the payload is that of the approved revision, which may not be what the agent sent.
 
 use axum::http::StatusCode;
-use ledger::Content;
+use ledger::{Content, OrderRow, OrderStatus};
 use serde::Serialize;
-use serde_json::Value;
 use serde_json::value::RawValue;
+use serde_json::{Value, json};
+use types::LogTime;
 
 use crate::intents::detail::{payload_value, raw};
 use crate::request::fields::Fields;
 use crate::request::spans::lease_ms;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
+use crate::response::redaction::redaction_view;
+use crate::response::times::iso;
 use crate::server::state::App;
 
 /// The error for a lease that is not understood.
@@ -71,4 +74,47 @@ impl Work {
 /// The lease that a request asks for, in milliseconds.
 pub(crate) fn read_lease(fields: &mut Fields) -> Result<Option<u64>, Problem> {
     fields.span("lease", lease_ms, LEASE_EXPECTED)
+}
+
+/// An order without the data to carry it out.
+pub(crate) fn order_view(
+    order: &OrderRow,
+    content: &Content,
+    token: Option<&str>,
+    evidence: Option<&Value>,
+) -> Value {
+    let proposal = &content.proposal;
+    let report = order.report.as_ref();
+    // Also known while the intent is in doubt.
+    let account = order.account.as_deref().filter(|_| order.status == OrderStatus::InDoubt);
+    let result = report.map_or(account, |report| report.result.as_deref());
+    let result: Option<Value> = result.and_then(|result| serde_json::from_str(result).ok());
+    let executed_at = report.map(|report| report.executed_at.map_or(report.at, LogTime));
+    let mut view = json!({
+        "executionId": order.id.to_string(),
+        "execution_id": order.id.to_string(),
+        "intent_id": order.intent.to_string(),
+        "mode": order.mode,
+        "run_by": if order.executor.is_some() { "gate" } else { "caller" },
+        "destination": proposal.destination,
+        "action": proposal.action,
+        "payload_ref": format!("/v1/intents/{}", order.intent),
+        "payload_hash": proposal.payload_digest.map(|digest| digest.to_string()),
+        "execution_token": token,
+        // An order is valid for one attempt: a second one needs a person to resolve the first.
+        "retry_policy": { "max_attempts": 1, "backoff_seconds": 0 },
+        "status": order.status.name(),
+        "issued_at": iso(order.issued_at),
+        "expires_at": iso(order.last()),
+        "lease_expires_at": order.lease.map(|_| iso(order.expires_at)),
+        "executed_at": executed_at.map(iso),
+        "result": result,
+        "approval_evidence": evidence,
+        "attempt": order.attempt,
+        "fence": order.fence.0,
+    });
+    if let Some(redaction) = &content.redacted {
+        view["redacted"] = redaction_view(redaction);
+    }
+    view
 }

@@ -15,8 +15,8 @@ use types::limits::{CLAIM_DESTINATIONS_MAX, DESTINATION_NAME_CHARS_MAX, LEASE_MS
 use types::{Role, glob};
 
 use crate::approvals::evidence::{EvidenceKey, evidence};
-use crate::executions::orders::{Reporter, execution_id, order_view, unauthorized};
-use crate::executions::work::{Work, read_lease};
+use crate::executions::orders::{Reporter, execution_id, unauthorized};
+use crate::executions::work::{Work, order_view, read_lease};
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::Fields;

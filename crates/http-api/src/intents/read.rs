@@ -160,7 +160,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
                     && query::feature_level(state)? >= ledger::REVIEW_LEVEL,
                 may_be_coverable: head.phase == Phase::Held
                     && ledger::KindOf::stored(head.agent, &content, None).needs_people().is_none()
-                    && call.app.gate.has_current_rules(namespace, &content)?,
+                    && call.app.gate.has_current_rules(state, namespace, &content)?,
                 decider,
                 rejected_before: rejected_before(
                     state,

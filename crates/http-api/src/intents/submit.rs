@@ -223,8 +223,8 @@ pub(crate) fn read_named(
 pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, Problem> {
     let body_bytes = body.bytes;
     let mut fields = Fields::of(body.value);
-    respell(&mut fields, spelling)?;
     let aliases = spelling == Spelling::Intents;
+    respell(&mut fields, aliases)?;
     let target = read_target(&mut fields, aliases)?;
     let policy = fields.name("policy")?;
     let claim = fields.whole("recordCount", RECORD_COUNT_CLAIM_MAX)?;

@@ -96,6 +96,7 @@ impl Kind<'_, '_> {
         let counts = Counts::of(members);
         let (gate, state, namespace) = source;
         let content = query::content(state, namespace, head.id, head.revision)?;
+        let has_current_rules = gate.has_current_rules(state, namespace, &content)?;
         // The first, one from the middle and the last show more of a kind than three neighbours.
         let sample = BTreeSet::from([0, members.len() / 2, members.len() - 1]);
         let sample = sample.into_iter().map(|at| members[at].view(source, amounts));
@@ -107,7 +108,7 @@ impl Kind<'_, '_> {
             "you_approved": counts.you_approved,
             "repeats": counts.repeats,
             "rejected_before": counts.rejected_before,
-            "is_coverable": summary.is_coverable && gate.has_current_rules(namespace, &content)?,
+            "is_coverable": summary.is_coverable && has_current_rules,
             "operations": summary.outline.operations,
             "agent_id": head.agent.to_string(),
             "agent_name": members[0].agent_name.as_deref(),

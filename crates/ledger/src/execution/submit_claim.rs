@@ -25,7 +25,10 @@ pub(crate) fn after_submit(
     events: &[Event],
 ) -> Result<Option<Transition>, Fault> {
     let Command::Submit(submit) = &envelope.command else { return Ok(None) };
-    let is_allowed = |event: &Event| matches!(event, Event::Submitted { head, .. } if head.phase == Phase::Allowed);
+    let is_allowed = |event: &Event| match event {
+        Event::Submitted { head, .. } => head.phase == Phase::Allowed,
+        _ => false,
+    };
     let Some(claim) = submit.claim.as_deref().filter(|_| events.iter().any(is_allowed)) else {
         return Ok(None);
     };
