@@ -71,6 +71,8 @@ fn read(entry: &Value) -> Result<(u64, Option<Step>), String> {
         "intent_submitted" if metadata["phase"] == "blocked" => Some(Step::Blocked),
         "intent_submitted" => (metadata["phase"] == "allowed").then_some(Step::Released),
         "approval_vote_recorded" => Some(Step::Vote(text(entry, "actor_id")?)),
+        "intent_revised" => Some(Step::Revised),
+        "intent_joined" => Some(Step::Joined),
         "approved" => Some(Step::Released),
         // Nothing is cancelled.
         "rejected" => Some(Step::Refused(text(entry, "actor_id")?)),

@@ -11,6 +11,7 @@ pub mod changes;
 pub mod effects;
 pub mod entries;
 pub mod freezes;
+pub mod guarded;
 pub mod history;
 pub mod life;
 pub mod questions;

@@ -15,6 +15,10 @@ pub enum Step {
     Vote(String),
     /// Somebody's rejection: it must not run.
     Refused(String),
+    /// Somebody replaced its payload: earlier votes are void.
+    Revised,
+    /// An equal submit joined it.
+    Joined,
     /// It expired before it ran.
     Expired,
     /// It is to be carried out under a fence.
@@ -108,6 +112,10 @@ impl End<'_> {
         self.is_rejected || self.is_expired
     }
 
+    fn has_ended(&self) -> bool {
+        self.is_refused() || self.has_succeeded() || self.has_failed()
+    }
+
     /// Its target was never called for it.
     fn is_untouched(&self) -> bool {
         self.claims.iter().all(|claim| claim.became.is_some_and(ExecutionEnd::is_as_if_never))
@@ -146,20 +154,18 @@ impl Lifecycle {
                 return wrong(format!("{step:?} at {at_ms} ms, after {last_ms} ms"));
             }
             last_ms = *at_ms;
-            let is_over = self.expires_ms.is_some_and(|expires_ms| *at_ms >= expires_ms);
-            match step {
-                Step::Vote(_) | Step::Released | Step::Claim { .. } if is_over => {
-                    return wrong(format!("{step:?} at {at_ms} ms, after its expiry"));
-                }
-                Step::Expired if !is_over => {
-                    return wrong(format!("expired at {at_ms} ms, before its expiry"));
-                }
-                _ => {}
+            if let Some(why) = self.untimely(step, *at_ms) {
+                return wrong(why);
             }
             match step {
-                Step::Vote(_) | Step::Released if end.is_released || end.is_refused() => {
+                Step::Vote(_) | Step::Released | Step::Revised
+                    if end.is_released || end.is_refused() =>
+                {
                     return wrong(format!("{step:?} when it was decided"));
                 }
+                Step::Revised => votes.clear(),
+                Step::Joined if end.has_ended() => return wrong("joined after its end".to_owned()),
+                Step::Joined => {}
                 Step::Vote(by) => {
                     if !votes.insert(by) {
                         return wrong(format!("{by} counts twice"));
@@ -219,6 +225,18 @@ impl Lifecycle {
             }
         }
         Ok(end)
+    }
+
+    /// Why a step cannot have happened at this time, given the intent's expiry.
+    fn untimely(&self, step: &Step, at_ms: u64) -> Option<String> {
+        let is_over = self.expires_ms.is_some_and(|expires_ms| at_ms >= expires_ms);
+        match step {
+            Step::Vote(_) | Step::Released | Step::Claim { .. } if is_over => {
+                Some(format!("{step:?} at {at_ms} ms, after its expiry"))
+            }
+            Step::Expired if !is_over => Some(format!("expired at {at_ms} ms, before its expiry")),
+            _ => None,
+        }
     }
 
     /// Whether it has a step.

@@ -13,6 +13,7 @@ use checker::budgets::BudgetCounts;
 use checker::changes::Held;
 use checker::effects::{ObservedVote, Reported};
 use checker::freezes::Freeze;
+use checker::guarded::GuardedCall;
 use checker::history::History;
 use faulty_target::Target;
 use gate::join_token;
@@ -28,7 +29,6 @@ use types::{LogTime, NodeId};
 
 use crate::clock::{Clock, Drift};
 use crate::moves::Moves;
-use crate::workload::now;
 
 /// The ids of the nodes.
 pub(crate) const NODES: RangeInclusive<u64> = 1..=3;
@@ -53,6 +53,8 @@ pub(crate) struct Cluster {
     pub(crate) saw: RefCell<Vec<Held>>,
     /// Reports of workers that were accepted.
     pub(crate) reported: RefCell<Vec<Reported>>,
+    /// Calls that two processes have made at once.
+    pub(crate) guarded: RefCell<Vec<GuardedCall>>,
     /// Freezes and their answers.
     pub(crate) freezes: RefCell<Vec<Freeze>>,
     /// An intent that a client has just received.
@@ -124,6 +126,10 @@ pub(crate) struct Counts {
     pub(crate) jobs: u64,
     pub(crate) drifts: u64,
     pub(crate) budgets: BudgetCounts,
+    /// Of guarded calls: submits that claimed, submits that joined, and revisions.
+    pub(crate) claimed: u64,
+    pub(crate) joined: u64,
+    pub(crate) revised: u64,
     /// Terms with at least one answer.
     pub(crate) terms: BTreeSet<u64>,
 }
@@ -145,13 +151,19 @@ impl fmt::Display for Counts {
         write!(f, "{freezes} freezes, {jobs} jobs, {drifts} drifts, ")?;
         let BudgetCounts { booked, over_budget, given_back } = self.budgets;
         write!(f, "{booked} booked, {over_budget} over-budget, {given_back} given-back, ")?;
+        let Self { claimed, joined, revised, .. } = self;
+        write!(f, "{claimed} claimed, {joined} joined, {revised} revised, ")?;
         write!(f, "{} terms", terms.len())
     }
 }
 
 impl Counts {
     /// A run with too few faults or requests proves nothing.
-    pub(crate) fn must_prove_something(&self, has_budgets: bool) -> Result<(), String> {
+    pub(crate) fn must_prove_something(
+        &self,
+        has_budgets: bool,
+        has_guarded_calls: bool,
+    ) -> Result<(), String> {
         if self.accepted < 100 || self.accepted == self.answers || self.reads < 100 {
             return Err(format!("it proves nothing, too little was answered: {self}"));
         }
@@ -161,6 +173,9 @@ impl Counts {
         }
         if has_budgets && (self.budgets.over_budget == 0 || self.budgets.given_back == 0) {
             return Err(format!("it proves nothing, budgets were hardly used: {self}"));
+        }
+        if has_guarded_calls && [self.claimed, self.joined, self.revised].contains(&0) {
+            return Err(format!("it proves nothing, too few guarded calls were made: {self}"));
         }
         let took_effect = self.kills
             + self.power_losses
@@ -173,6 +188,11 @@ impl Counts {
         }
         Ok(())
     }
+}
+
+/// The simulated time since the start.
+pub(crate) fn now() -> Duration {
+    turmoil::sim_elapsed().unwrap_or_default()
 }
 
 /// The data directory of a node.
@@ -205,6 +225,7 @@ impl Cluster {
             history: RefCell::default(),
             heard: RefCell::default(),
             saw: RefCell::default(),
+            guarded: RefCell::default(),
             reported: RefCell::default(),
             newest: RefCell::default(),
             target: Target::new(now),

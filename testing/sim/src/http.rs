@@ -42,10 +42,18 @@ pub(crate) struct Question<'a> {
 impl Question<'_> {
     /// Sends it to one node after the other until one gives a definite answer.
     pub(crate) async fn answer(&self, numbers: &mut StdRng) -> SimResponse {
-        let Self { method, path, key, idempotency_key, body } = *self;
+        self.answer_with(&[], numbers).await
+    }
+
+    /// The same with further headers.
+    pub(crate) async fn answer_with(
+        &self,
+        headers: &[(&str, &str)],
+        numbers: &mut StdRng,
+    ) -> SimResponse {
         loop {
             let node = numbers.random_range(NODES);
-            match send(node, method, path, key, idempotency_key, body).await {
+            match send_with(node, self, headers).await {
                 // 500 means that something broke.
                 Ok(answer) if answer.status != 429 && answer.status <= 500 => return answer,
                 _ => tokio::time::sleep(AGAIN).await,
@@ -63,6 +71,15 @@ pub(crate) async fn send(
     idempotency_key: Option<&str>,
     body: &Value,
 ) -> Result<SimResponse, String> {
+    send_with(node, &Question { method, path, key, idempotency_key, body }, &[]).await
+}
+
+async fn send_with(
+    node: u64,
+    question: &Question<'_>,
+    headers: &[(&str, &str)],
+) -> Result<SimResponse, String> {
+    let Question { method, path, key, idempotency_key, body } = *question;
     let exchange = async {
         let connecting = TcpStream::connect((format!("n{node}"), HTTP_PORT));
         let stream = tokio::time::timeout(CONNECT_WAIT, connecting).await??;
@@ -75,6 +92,9 @@ pub(crate) async fn send(
             .header("authorization", format!("Bearer {key}"));
         if let Some(key) = idempotency_key {
             request = request.header("idempotency-key", key);
+        }
+        for (name, value) in headers {
+            request = request.header(*name, *value);
         }
         // A string is a document.
         let (bytes, kind) = match body {

@@ -90,7 +90,12 @@ async fn is_frozen(numbers: &mut StdRng, key: &str) -> bool {
     question.answer(numbers).await.body["count"] != 0
 }
 
-async fn carry_out(cluster: &Cluster, numbers: &mut StdRng, order: &Value, fate: WorkerBehaviour) {
+pub(crate) async fn carry_out(
+    cluster: &Cluster,
+    numbers: &mut StdRng,
+    order: &Value,
+    fate: WorkerBehaviour,
+) {
     let text = |name: &str| order[name].as_str().unwrap_or_default().to_owned();
     let (intent, execution) = (text("intent_id"), text("execution_id"));
     let token = text("execution_token");

@@ -13,7 +13,7 @@ use checker::entries::{self, Kinds};
 use checker::history::Listed;
 use checker::life::Lifecycle;
 use checker::questions::{BUDGETS, destinations, gates, refund_gate};
-use checker::{budgets, changes, freezes};
+use checker::{budgets, changes, freezes, guarded};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Keys, TARGET};
@@ -65,17 +65,21 @@ pub(crate) async fn prepare(cluster: &Cluster) -> Keys {
 /// Compares the answers with the state after all faults are over.
 pub(crate) async fn judge(cluster: &Cluster) {
     let admin = cluster.admin_key.reveal();
-    let of = cluster.history.borrow().kinds(EXPIRE_AFTER_MS);
+    let (mut of, calls) = (cluster.history.borrow().kinds(EXPIRE_AFTER_MS), cluster.guarded.take());
+    of.extend(calls.iter().map(|call| (call.intent().to_owned(), call.kind())));
     let kinds = Kinds { of, ..Kinds::default() };
     _ = settled(cluster, admin, &kinds).await;
     tokio::time::sleep(AFTERWARDS).await;
     let Settled { shown, lives, done, listed, entries } = settled(cluster, admin, &kinds).await;
     let history = cluster.history.borrow();
-    let checked = listed.iter().try_for_each(|listed| history.check(listed));
+    let checked =
+        listed.iter().try_for_each(|listed| history.check(&guarded::check(&calls, listed)?));
     let checked = checked.and_then(|()| audit::check(&shown, &history.seen));
     let checked = checked.and(lives).and_then(|lives| {
         let heard = cluster.heard.borrow();
-        let seen = effects::check(&lives, &done, &heard, &history.contents())?;
+        let mut contents = history.contents();
+        contents.extend(calls.iter().map(|call| (call.intent().into(), call.content().into())));
+        let seen = effects::check(&lives, &done, &heard, &contents)?;
         let reported = cluster.reported.borrow();
         effects::check_reports(&lives, &reported)?;
         changes::check(&cluster.target.written_over(), &cluster.saw.borrow())?;

@@ -11,6 +11,7 @@ mod cluster;
 mod damage;
 mod faults;
 mod freezing;
+mod guarded;
 mod http;
 mod jobs;
 mod judge;
@@ -107,7 +108,8 @@ fn main() -> ExitCode {
         let cluster = cluster.clone();
         sim.host(format!("n{id}"), move || node::run(id, cluster.clone()));
     }
-    workload::start(&mut sim, &cluster);
+    let has_guarded_calls = guarded::are_in_run(args.seed);
+    workload::start(&mut sim, &cluster, has_guarded_calls);
     let lasts = Duration::from_secs(args.minutes * 60);
     let most = args.faults.unwrap_or(u64::MAX);
     let outcome = faults::drive(&mut sim, &cluster, &mut plan, lasts, most);
@@ -117,7 +119,7 @@ fn main() -> ExitCode {
     line(&format!("{} events, {counts}", trace.count()));
     // A run with fewer faults only looks for a violation.
     let proves = || match args.faults {
-        None => counts.must_prove_something(has_budgets),
+        None => counts.must_prove_something(has_budgets, has_guarded_calls),
         Some(_) => Ok(()),
     };
     match outcome.and_then(|()| proves()) {

@@ -12,9 +12,10 @@ use rand::RngExt as _;
 use rand::rngs::StdRng;
 use serde_json::{Value, json};
 
+pub(crate) use crate::cluster::now;
 use crate::cluster::{Cluster, NODES, TARGET, TARGET_PORT};
 use crate::http::{self, SimResponse};
-use crate::{changes, freezing, jobs, judge, notes, refunds};
+use crate::{changes, freezing, guarded, jobs, judge, notes, refunds};
 
 /// The host of all clients.
 pub(crate) const CLIENTS: &str = "clients";
@@ -35,7 +36,7 @@ pub(crate) const AGAIN: Duration = Duration::from_millis(50);
 
 /// Starts all clients, and the target. All clients are on one host: the network between them is not
 /// a part of the run.
-pub(crate) fn start(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>) {
+pub(crate) fn start(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, has_guarded_calls: bool) {
     let target = cluster.target.clone();
     sim.host(TARGET, move || {
         let target = target.clone();
@@ -45,11 +46,11 @@ pub(crate) fn start(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>) {
             Ok(())
         }
     });
-    sim.client(CLIENTS, run_clients(cluster.clone()));
+    sim.client(CLIENTS, run_clients(cluster.clone(), has_guarded_calls));
 }
 
 /// Prepares the cluster, runs all clients to their end, and checks the result.
-async fn run_clients(cluster: Rc<Cluster>) -> turmoil::Result {
+async fn run_clients(cluster: Rc<Cluster>, has_guarded_calls: bool) -> turmoil::Result {
     let keys = judge::prepare(&cluster).await;
     let mut asking = Vec::new();
     let mut numbers = cluster.numbers();
@@ -92,6 +93,10 @@ async fn run_clients(cluster: Rc<Cluster>) -> turmoil::Result {
         asking.push(tokio::task::spawn_local(async move {
             read(&cluster, &key, node, rest).await;
         }));
+    }
+    if has_guarded_calls {
+        let (cluster, keys) = (cluster.clone(), keys.clone());
+        asking.push(tokio::task::spawn_local(async move { guarded::run(&cluster, &keys).await }));
     }
     if cluster.has_budgets {
         let cluster = cluster.clone();
@@ -170,11 +175,6 @@ pub(crate) async fn submit(
     }
     cluster.history.borrow_mut().asked.push(asked);
     accepted
-}
-
-/// The simulated time since the start.
-pub(crate) fn now() -> Duration {
-    turmoil::sim_elapsed().unwrap_or_default()
 }
 
 fn told(sent: Result<SimResponse, String>) -> SubmitResult {
