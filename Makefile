@@ -83,6 +83,10 @@ bench-cluster: dist ## compare three nodes with three members of etcd; BENCH='--
 bench-memory: dist ## measure how far one request raises a node's peak memory; BENCH='--only csv' changes a run
 	@$(STAGE) bench-memory python3 benches/memory.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
 
+.PHONY: bench-guard
+bench-guard: dist ## compare an allowed call of a guarded function with one submit; BENCH='--calls 200' changes a run
+	@$(STAGE) bench-guard python3 benches/guard.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+
 .PHONY: bench-fleet
 bench-fleet: dist ## compare 1,000 quiet agents alone and next to loud ones; BENCH='--rounds 1' changes a run
 	@$(STAGE) bench-fleet cargo bench --workspace $(CARGO_FLAGS) --bench fleet -- \

@@ -130,6 +130,8 @@ async fn run(options: &Options) -> Result<()> {
     }
     report("rules against the baseline", ticks[1], ticks[0], RULES_PERCENT_MAX);
     report(&format!("{many_keys} keys against {FEW_KEYS}"), ticks[2], ticks[1], KEYS_PERCENT_MAX);
+    let [few, many] = [ticks[1], ticks[2]].map(|all| all.saturating_sub(ticks[0]).max(1));
+    report("the same for the time that the rules add", many, few, KEYS_PERCENT_MAX);
     Ok(())
 }
 
