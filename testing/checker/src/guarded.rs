@@ -37,16 +37,8 @@ pub struct GuardedAnswer {
 pub fn check(calls: &[GuardedCall], listed: &[Listed]) -> Result<Vec<Listed>, String> {
     let mut others = listed.to_vec();
     for call in calls {
-        let (intent, [first, second]) = (call.intent(), &call.answers);
-        if second.intent != intent {
-            return Err(format!("an equal call got {} while {intent} was open", second.intent));
-        }
-        if first.has_order && second.has_order {
-            return Err(format!("{intent}: two processes got its order"));
-        }
-        if call.revised.is_some() && (first.has_order || second.has_order) {
-            return Err(format!("{intent}: a submit claimed it before people had approved"));
-        }
+        call.check_answers()?;
+        let intent = call.intent();
         let hash = Digest::of(call.content().as_bytes()).to_string();
         let is_it = |row: &Listed| row.id == intent && row.payload_hash == hash;
         let Some(at) = others.iter().position(is_it) else {
@@ -58,6 +50,24 @@ pub fn check(calls: &[GuardedCall], listed: &[Listed]) -> Result<Vec<Listed>, St
 }
 
 impl GuardedCall {
+    /// Checks what the answers show by themselves.
+    ///
+    /// # Errors
+    /// The first broken promise.
+    pub fn check_answers(&self) -> Result<(), String> {
+        let (intent, [first, second]) = (self.intent(), &self.answers);
+        if second.intent != intent {
+            return Err(format!("an equal call got {} while {intent} was open", second.intent));
+        }
+        if first.has_order && second.has_order {
+            return Err(format!("{intent}: two processes got its order"));
+        }
+        if self.revised.is_some() && (first.has_order || second.has_order) {
+            return Err(format!("{intent}: a submit claimed it before people had approved"));
+        }
+        Ok(())
+    }
+
     /// The id of its intent.
     #[must_use]
     pub fn intent(&self) -> &str {

@@ -50,6 +50,8 @@ pub(crate) async fn run(cluster: &Cluster, keys: &Keys) {
                 has_order: answer["order"].is_object(),
             }),
         };
+        // A second intent might never be carried out, and the end of the run would wait for it.
+        call.check_answers().unwrap_or_else(|why| panic!("{why}"));
         if let Some(payload) = revised {
             revise_and_approve(cluster, keys, call.intent(), payload).await;
         }
