@@ -79,6 +79,23 @@ def test_two_clients_under_one_key_get_one_claim(real):
     assert writes == [{"n": 1}]
 
 
+@each_form
+def test_two_equal_calls_that_overlap_write_once(real, form):
+    both_answered, writes = threading.Barrier(2), []
+
+    def together(seen):
+        answer = seen.forward(real)
+        if seen in proxy.requests[:2]:
+            both_answered.wait(DEADLINE)
+        return answer
+
+    with Server(together) as proxy:
+        write = writer(qg.Gate(proxy.url, real.keys["agent"]), form, writes)
+        for call in [background(write, 1) for _ in range(2)]:
+            call.result(DEADLINE)
+    assert writes == [{"n": 1}]
+
+
 def test_a_doubt_of_the_released_sdk_stops_a_retry_on_another_object(real, released):
     class Broken(list):
         def append(self, _):

@@ -17,6 +17,7 @@ use crate::query::outward::keys;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::reply::{OpenIntent, Reply};
+use crate::rows::Head;
 use crate::table;
 use crate::transition::Transition;
 
@@ -37,6 +38,20 @@ pub(crate) fn join(
     agent: AgentId,
     proposal: &Proposal,
 ) -> Result<Option<Transition>, Fault> {
+    Ok(joinable(ledger, now, (namespace, agent), proposal)?.map(|head| Transition {
+        reply: Reply::Joined(OpenIntent::of(&head)),
+        events: alloc::vec![Event::Open(OpenEvent::Joined { intent: head.id, credential })],
+        effects: Vec::new(),
+    }))
+}
+
+/// The intent that [`join`] would join.
+pub(crate) fn joinable(
+    ledger: &impl Read,
+    now: LogTime,
+    (namespace, agent): (NamespaceId, AgentId),
+    proposal: &Proposal,
+) -> Result<Option<Head>, Fault> {
     let list = table::joinable(namespace, &join_key(agent, proposal), None);
     for key in keys(ledger, &list, &table::end_of(&list), CANDIDATES_MAX)? {
         let id = IntentId(table::last_u64(&key).unwrap_or_default());
@@ -48,11 +63,7 @@ pub(crate) fn join(
         if Bug::JoinMissesClaimed.is_planted() && head.phase == Phase::Claimed {
             continue;
         }
-        return Ok(Some(Transition {
-            reply: Reply::Joined(OpenIntent::of(&head)),
-            events: alloc::vec![Event::Open(OpenEvent::Joined { intent: id, credential })],
-            effects: Vec::new(),
-        }));
+        return Ok(Some(head));
     }
     Ok(None)
 }

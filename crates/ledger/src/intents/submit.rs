@@ -70,7 +70,7 @@ pub(crate) fn submit(
     if let Some(exhausted) = quota::exhausted(ledger, namespace, &quotas, stamp.time)? {
         return Err(Refusal::Quota(Box::new(exhausted)).into());
     }
-    twins::unless_refused(ledger, (namespace, agent.id), command, || {
+    twins::unless_refused(ledger, stamp.time, (namespace, agent.id), command, || {
         let mut done = admitted(ledger, stamp, (envelope, command), (agent, key), &policy)?;
         quota::set::charge(&mut done, quotas, command);
         Ok(done)

@@ -10,11 +10,12 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::codec::{decode, encode};
 use types::limits::{TWINS_INDEXED_MAX, TWINS_LISTED_MAX};
-use types::{AgentId, Digest, IntentId, NamespaceId, Proposal};
+use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Proposal};
 
 use crate::command::Submit;
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
+use crate::intents::join::joinable;
 use crate::query::outward::keys;
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -30,9 +31,11 @@ pub(crate) struct IndexRow {
     pub(crate) next: Option<Vec<u8>>,
 }
 
-/// Runs `submit` unless the command refuses its twins and may have some, and keeps the index.
+/// Runs `submit` unless the command refuses its twins and may have one that it does not join, and
+/// keeps the index.
 pub(crate) fn unless_refused(
     ledger: &impl Read,
+    now: LogTime,
     (namespace, agent): (NamespaceId, AgentId),
     command: &Submit,
     submit: impl FnOnce() -> Result<Transition, Stop>,
@@ -62,7 +65,14 @@ pub(crate) fn unless_refused(
             is_complete = next.is_none();
             events.push(Event::Open(OpenEvent::TwinIndexAdvanced { next }));
         }
-        if !twins.is_empty() || !is_complete {
+        // The intent that this submit joins is no reason to refuse it. That intent might end before
+        // the caller submits again, and two equal calls that overlap would then both write.
+        let joined = if command.joins == Some(true) && !twins.is_empty() {
+            joinable(ledger, now, (namespace, agent), &command.proposal)?.map(|head| head.id)
+        } else {
+            None
+        };
+        if twins.iter().any(|twin| Some(*twin) != joined) || !is_complete {
             return Ok(Transition { events, ..Transition::reply(refusal(twins, is_complete)) });
         }
     }

@@ -77,6 +77,19 @@ fn twins_from_before_the_level_are_found_and_nothing_passes_until_all_are_indexe
 }
 
 #[test]
+fn a_submit_joins_its_only_twin_and_is_refused_once_it_has_another() {
+    let (mut node, agent, _) = cluster(12);
+    let mut request = held(2, 1, true);
+    request["join"] = json!(true);
+    let first = accepted(&node.submit(agent, &request));
+    let again = node.submit(agent, &request);
+    assert!(matches!(&again, Reply::Joined(open) if open.id == first), "{again:?}");
+    let other = accepted(&node.submit(agent, &held(2, 2, false)));
+    let twins = vec![first.min(other), first.max(other)];
+    assert_eq!(node.submit(agent, &request), Reply::Twins { twins, is_complete: true });
+}
+
+#[test]
 fn a_refusal_says_when_it_cannot_name_all_twins() {
     let (mut node, agent, _) = cluster(12);
     for open in 1..=TWINS_LISTED_MAX + 1 {
