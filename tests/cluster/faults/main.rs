@@ -34,11 +34,10 @@ use tokio::net::TcpListener;
 
 use self::line::Line;
 use self::strike::Nemesis;
-use self::support::node::eventually;
 use self::support::{digits, ground, shown};
 use self::tally::Fault;
 use self::work::Crowd;
-use self::world::World;
+use self::world::{World, client_of};
 
 /// When this process began to count time: the target and those who ask count alike.
 static BEGAN: LazyLock<Instant> = LazyLock::new(Instant::now);
@@ -50,6 +49,8 @@ fn now() -> Duration {
 /// Hexadecimal digits of a payload that makes a snapshot large, and how many there are.
 const LARGE_CHARS: usize = 4 * 1024 * 1024;
 const LARGE_ONES: usize = 6;
+/// How long one of them may take, with the retries of the client.
+const LARGE_DEADLINE: Duration = Duration::from_secs(120);
 /// Rates of clocks that drift by five percent.
 const RATES: [u32; 2] = [95, 105];
 
@@ -152,7 +153,9 @@ async fn run(nodes: u64, faults: Vec<Fault>, rates: BTreeMap<u64, u32>) {
 /// Submits payloads, the first ones large, until every node has purged the beginning of the log, so
 /// that a node that joins is sent a snapshot; returns their ids.
 async fn fill(world: &World) -> BTreeSet<String> {
-    let client = world.client(1, &world.keys.agent);
+    // A large submit takes seconds on a busy machine. A client that gave up earlier and sent it
+    // again would only add to the work, and might never see an answer.
+    let client = client_of(&[world.machine(1).http()], &world.keys.agent, LARGE_DEADLINE);
     let is_purged = |id: &u64| world.machine(*id).metric("gate_purged_index") > 0.0;
     let mut ids = BTreeSet::new();
     while ids.len() < LARGE_ONES || !world.ids().iter().all(is_purged) {
@@ -162,10 +165,8 @@ async fn fill(world: &World) -> BTreeSet<String> {
         let payload = json!({ "number": ids.len(), "note": note });
         let intent = json!({ "resource": "files.large", "payload": payload });
         let key = format!("large-{}", ids.len());
-        let submitted = eventually("a large one is accepted", || async {
-            client.submit(&intent, Some(&key)).await.ok()
-        });
-        assert!(ids.insert(submitted.await.id), "each is one of its own");
+        let submitted = client.submit(&intent, Some(&key)).await;
+        assert!(ids.insert(submitted.expect("it is accepted").id), "each is one of its own");
     }
     ids
 }
