@@ -5,7 +5,7 @@ use types::limits::{EXPRESSIONS_MAX, RULE_MESSAGE_BYTES_MAX};
 
 use super::node::Node;
 use super::report::Report;
-use crate::conditions::{ITEM, VARIABLES};
+use crate::conditions::{AGENT_FIELDS, ITEM, VARIABLES, selected_fields};
 
 /// The key of a rule's message.
 pub(super) const MESSAGE: &str = "message";
@@ -95,6 +95,9 @@ pub(super) fn check(
     let source = &text[part.clone()];
     match Program::compile(source, &names) {
         Ok(program) => {
+            if program.variables().iter().any(|name| name == "agent") {
+                check_agent_fields(node, source, report);
+            }
             let has_lookups = program.variables().iter().any(|name| name.starts_with("lookup."));
             let reads_target = has_lookups || source.contains("before");
             Some(Checked { source: source.trim().to_owned(), reads_target })
@@ -109,6 +112,15 @@ pub(super) fn check(
             report.error(&place, &format!("{}{hint}", error.message));
             None
         }
+    }
+}
+
+/// Warns of a field that no agent has. Reading it holds every intent, and `has` never finds it.
+fn check_agent_fields(node: &Node, source: &str, report: &mut Report<'_>) {
+    let fields = selected_fields(source, "agent");
+    for field in fields.iter().filter(|field| !AGENT_FIELDS.contains(&field.as_str())) {
+        let known = AGENT_FIELDS.join("`, `");
+        report.warn(node, &format!("`agent` has no field `{field}`; its fields are `{known}`"));
     }
 }
 

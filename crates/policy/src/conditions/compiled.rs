@@ -15,6 +15,10 @@ pub(crate) const VARIABLES: [&str; 11] = [
     "sql", "shell",
 ];
 
+/// The fields of the variable `agent`.
+pub(crate) const AGENT_FIELDS: [&str; 6] =
+    ["id", "name", "owner", "framework", "risk_tier", "metadata"];
+
 /// The variable that the keys of a look-up with `for_each` have in addition.
 pub(crate) const ITEM: &str = "item";
 
@@ -150,7 +154,7 @@ impl Declarations {
         let mut expression = Expression {
             source: source.to_owned(),
             uses: program.iter().flat_map(Program::variables).cloned().collect(),
-            record_fields: selected_fields(source),
+            record_fields: selected_fields(source, "record"),
             is_per_record: false,
             program,
         };
@@ -164,10 +168,11 @@ impl Declarations {
     }
 }
 
-/// The names that follow `record.` in an expression.
-fn selected_fields(source: &str) -> BTreeSet<String> {
+/// The names that follow a variable and a dot in an expression.
+pub(crate) fn selected_fields(source: &str, variable: &str) -> BTreeSet<String> {
+    let prefix = format!("{variable}.");
     let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
-    let selections = source.match_indices("record.").filter_map(|(start, found)| {
+    let selections = source.match_indices(&prefix).filter_map(|(start, found)| {
         let is_variable = !source[..start].ends_with(|letter| is_in_name(letter) || letter == '.');
         let rest = source[start + found.len()..].trim_start_matches('?');
         let (name, after) = rest.split_at(rest.find(|c| !is_in_name(c)).unwrap_or(rest.len()));

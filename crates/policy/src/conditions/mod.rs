@@ -15,5 +15,7 @@ mod variables;
 
 pub use bounds::CompiledBounds;
 pub(crate) use charges::{CompiledBudget, CompiledOrder};
-pub(crate) use compiled::{Declarations, Expression, ITEM, VARIABLES};
+pub(crate) use compiled::{
+    AGENT_FIELDS, Declarations, Expression, ITEM, VARIABLES, selected_fields,
+};
 pub(crate) use evaluator::Evaluator;

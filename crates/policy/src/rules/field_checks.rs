@@ -268,7 +268,15 @@ mod parse {
     /// `report.path` knows only plain dot paths.
     fn parse_path(node: &Node, report: &mut Report<'_>) -> Option<String> {
         let path = report.text(node)?;
-        match selector::parse(&path).as_deref() {
+        let selectors = selector::parse(&path);
+        if let Some(sign) = selector::foreign_separator(&path).filter(|_| selectors.is_ok()) {
+            let message = format!(
+                "`{sign}` is read as part of a field's name; separate nested names with dots, or \
+                 write the name as `[\"name\"]` if it has this character"
+            );
+            report.warn(node, &message);
+        }
+        match selectors.as_deref() {
             Ok([Selector::Field(plain)]) if *plain == path => return report.path(node),
             Ok(_) => {}
             Err(why) => {

@@ -30,6 +30,13 @@ pub(crate) fn parse(path: &str) -> Result<Vec<Selector<'_>>, String> {
     if has_root_sign(path) {
         return Err("a path starts at the payload, without `$`, such as `customer.id`".into());
     }
+    if is_json_pointer(path) {
+        return Err(format!(
+            "a path has dots between its names, such as `items.0.sku`; write `[\"{}\"]` for a field \
+             with slashes in its name",
+            excerpt(path)
+        ));
+    }
     if is_form_field(path) {
         return Ok(vec![Selector::Field(path)]);
     }
@@ -45,6 +52,20 @@ pub(crate) fn parse(path: &str) -> Result<Vec<Selector<'_>>, String> {
         rest = after;
     }
     Ok(selectors)
+}
+
+/// A character outside quotes that separates names in another path syntax, and is part of a name
+/// here.
+pub(crate) fn foreign_separator(path: &str) -> Option<char> {
+    let mut unquoted = path.split('"').step_by(2).flat_map(str::chars);
+    unquoted.find(|letter| matches!(letter, '/' | '\\' | '>' | '|' | ',' | '{'))
+}
+
+/// `/to` and `items/0/sku` are JSON Pointers, but `Price/Unit` may be a name.
+fn is_json_pointer(path: &str) -> bool {
+    let is_item = |part: &str| part == "-" || index(part).is_some();
+    let has_item = !path.contains('"') && path.split('/').skip(1).any(is_item);
+    path.starts_with('/') || path.starts_with("#/") || has_item
 }
 
 /// `$.a` is JSONPath, but `$set.a` is a name.

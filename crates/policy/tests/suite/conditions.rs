@@ -3,7 +3,9 @@
 use policy::{Engine, Finding};
 use types::Outcome::{Allow, Block, Hold};
 
-use crate::common::{Ask, compiled, engine, gate, named, problems, refused, says, verdict};
+use crate::common::{
+    Ask, compiled, engine, gate, named, problems, refused, says, verdict, warnings,
+};
 
 const FAILED: &str = "The condition could not be evaluated: ";
 
@@ -267,4 +269,13 @@ fn the_digest_of_the_rules_follows_the_lists_that_they_name() {
     let first = digest("lists: {used: [1], other: [1]}");
     assert_eq!(first, digest("lists: {other: [2], used: [1]}"));
     assert_ne!(first, digest("lists: {used: [2], other: [1]}"));
+}
+
+#[test]
+fn a_field_that_no_agent_has_is_pointed_out() {
+    let warned = |expression: &str| warnings("p.yaml", &format!("block_when: {expression}"));
+    let fields = "`id`, `name`, `owner`, `framework`, `risk_tier`, `metadata`";
+    let expected = format!("p.yaml:1:13: `agent` has no field `nmae`; its fields are {fields}");
+    assert_eq!(warned("has(agent.nmae)"), [expected]);
+    assert_eq!(warned("agent.name == payload.agent.x || agent.metadata.x == 1"), [""; 0]);
 }

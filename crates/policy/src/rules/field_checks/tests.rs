@@ -125,6 +125,8 @@ fn a_path_selects_items_and_their_fields() {
         ("[*].n", r#"[{"n":1},{"n":2}]"#, Allow),
         ("*.n", r#"[{"n":1},{"n":9}]"#, Block),
         (r#"["Price [EUR]"]"#, r#"{"Price [EUR]":1}"#, Allow),
+        (r#"["/a/0"]"#, r#"{"/a/0":1}"#, Allow),
+        ("Price/Unit", r#"{"Price/Unit":1}"#, Allow),
         ("$set.n", r#"{"$set":{"n":1}}"#, Allow),
     ];
     for (path, payload, outcome) in cases {
@@ -149,13 +151,48 @@ fn a_list_has_a_length_and_so_have_its_items() {
 #[test]
 fn path_syntax_that_is_not_understood_is_refused() {
     let paths = [
-        "$..x", "$.x", "$", "$[0]", "to[?()]", "to[", "to]", "to[]", "**", "a*", "a.*b", "to[-1]",
-        "to[0:2]", "to[+1]", "to[0]x", "to.[0]", "to[*].", "a..b", ".a", "a[b c]", "a[\"\"]",
+        "$..x",
+        "$.x",
+        "$",
+        "$[0]",
+        "to[?()]",
+        "to[",
+        "to]",
+        "to[]",
+        "**",
+        "a*",
+        "a.*b",
+        "to[-1]",
+        "to[0:2]",
+        "to[+1]",
+        "to[0]x",
+        "to.[0]",
+        "to[*].",
+        "a..b",
+        ".a",
+        "a[b c]",
+        "a[\"\"]",
+        "/to",
+        "#/to",
+        "items/0/q",
+        "to/0",
+        "to/-",
+        "items/*/q",
     ];
     for path in paths {
         let found = problems("p.yaml", &format!("field_checks: [{{path: '{path}', max: 1}}]"));
         let is_placed = |line: &String| line.starts_with("p.yaml:1:23: ") && line.contains("path");
         assert!(found.len() == 1 && found.iter().all(is_placed), "{path}: {found:?}");
+    }
+}
+
+#[test]
+fn a_separator_of_another_syntax_is_pointed_out_unless_it_is_quoted() {
+    let cases =
+        [("a/b", 1), ("a->b", 1), ("to,cc", 1), ("{{to}}", 1), (r#"a["b/c"]"#, 0), ("a b.c-d", 0)];
+    for (path, expected) in cases {
+        let document = format!("field_checks: [{{path: '{path}', max: 1}}]");
+        assert_eq!(compiled(&[("p.yaml", &document)]).warnings.len(), expected, "{path}");
     }
 }
 
