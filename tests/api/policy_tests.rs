@@ -184,3 +184,24 @@ async fn a_real_intent_becomes_a_test() {
     let (is_done, printed) = from(&ids[3], &[]);
     assert!(!is_done && printed.contains("is redacted"), "{printed}");
 }
+
+#[test]
+fn a_duplicate_reaches_the_dedup_rule_that_found_it() {
+    let policy = "gates:
+  - name: calls
+    resource: call
+    policies:
+      - idempotency_key: { key: lead, window_seconds: 60 }
+      - idempotency_key: { key: phone, window_seconds: 60 }
+";
+    let test = "tests:
+  - name: the same phone
+    steps:
+      - { submit: { resource: call, payload: { lead: a, phone: '1' } }, expect: allow }
+      - { submit: { resource: call, payload: { lead: b, phone: '1' } }, expect: duplicate }
+";
+    let files = [("p.yaml", policy), ("p.test.yaml", test)];
+    let (code, printed) = run(TempDir::new().unwrap().path(), &files, &["test", "policies"]);
+    let unreached = "No test reached 1 rule(s):\n  policies/p.yaml:5: calls idempotency_key";
+    assert!(code == 0 && printed.contains(unreached), "{printed}");
+}

@@ -63,6 +63,12 @@ pub enum Normalize {
 impl IdempotencyKey {
     pub(super) const KEY: &'static str = "idempotency_key";
 
+    /// How its message about a duplicate begins.
+    #[must_use]
+    pub fn message_start(&self) -> String {
+        format!("Duplicate intent: {} ", self.keys.join(", "))
+    }
+
     pub(super) fn judge<W: LedgerView>(
         &self,
         evaluation: &mut Evaluation<'_, W>,
@@ -83,8 +89,8 @@ impl IdempotencyKey {
         }
         if let Some((key, open)) = taken.first() {
             let message = format!(
-                "Duplicate intent: {} {} was already used by {} inside {} seconds",
-                self.keys.join(", "),
+                "{}{} was already used by {} inside {} seconds",
+                self.message_start(),
                 key.shown,
                 open.first,
                 self.window_ms / 1_000

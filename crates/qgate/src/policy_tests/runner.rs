@@ -183,10 +183,13 @@ impl<'a> Runner<'a> {
 
     /// The reply names the rule that found the duplicate, but not its line.
     fn duplicate(&self, found: &Duplicate, facts: &Facts) -> Observed {
+        // A gate can have several dedup rules, which only the message tells apart.
+        let is_named = |kind: &RuleKind| match kind {
+            RuleKind::IdempotencyKey(rule) => found.message.contains(&rule.message_start()),
+            _ => false,
+        };
         let place = applying(self.engine.set(), facts)
-            .find(|(gate, _, kind)| {
-                found.gate.as_deref() == Some(*gate) && kind.key() == found.rule
-            })
+            .find(|(gate, _, kind)| found.gate.as_deref() == Some(*gate) && is_named(kind))
             .map(|(_, place, _)| place);
         let reason = Reason {
             source: found.gate.clone().map_or(RuleSource::System, RuleSource::Gate),
