@@ -109,7 +109,7 @@ bench-review: dist ## time the queue with 10,000 held intents, and a decision on
 	@$(STAGE) bench-review cargo bench --workspace $(CARGO_FLAGS) --bench review -- \
 		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
 
-bench-rules: dist ## measure what a condition and a budget add to a submit; BENCH='--rounds 3' changes a run
+bench-rules: dist ## measure what a condition and a budget add to a submit; BENCH='--periods 2' changes a run
 	@$(STAGE) bench-rules cargo bench --workspace $(CARGO_FLAGS) --bench rules -- \
 		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
 

@@ -1,7 +1,9 @@
 //! What a condition and a budget add to the processor time of a submit, and whether that depends on
 //! the number of live budget keys.
 //!
-//! Three gates of one node each store the same intents and get the same load, in turn.
+//! Three gates of one node each store the same intents and get the same load, in turn. Each is
+//! measured from one of its snapshots to a later one. A snapshot hashes all files that were written
+//! since the one before, so any other period would be charged for too much of that or too little.
 //! `cargo bench --workspace --bench rules -- --help` lists the options. Everything runs on
 //! loopback, below one directory that is removed at the end.
 #![allow(clippy::print_stdout, reason = "its output is what it is for")]
@@ -60,11 +62,11 @@ struct Options {
     /// Live budget keys of the larger gate, in thousands
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=99_999))]
     thousand_keys: u64,
-    /// Rounds, in each of which every gate gets its submits
-    #[arg(long, default_value_t = 12, value_parser = clap::value_parser!(u32).range(1..=999))]
-    rounds: u32,
-    /// Submits to one gate in one round
-    #[arg(long, default_value_t = 15_000, value_parser = clap::value_parser!(u64).range(1..))]
+    /// Periods between snapshots that every gate is measured for, at least
+    #[arg(long, default_value_t = 6, value_parser = clap::value_parser!(u16).range(1..))]
+    periods: u16,
+    /// Submits to one gate before it is the turn of the next
+    #[arg(long, default_value_t = 4_000, value_parser = clap::value_parser!(u64).range(1..))]
     submits: u64,
     /// Connections that submit at the same time
     #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u16).range(1..))]
@@ -80,6 +82,13 @@ struct Subject {
     keys: u64,
     has_rules: bool,
     cluster: Cluster,
+}
+
+/// What a gate has used and done when it has finished a snapshot.
+struct Reading {
+    clock: Ticks,
+    at: Instant,
+    submits: u64,
 }
 
 fn main() -> ExitCode {
@@ -101,38 +110,72 @@ async fn run(options: &Options) -> Result<()> {
             Subject::start(&options.place.gate, &home.path().join(folder), has_rules, keys)?;
         subject.fill(options.thousand_keys).await?;
         subject.prove().await?;
-        subject.load(options).await?;
-        println!("{}: filled and warmed up in {} s", subject.name, began.elapsed().as_secs());
+        println!("{}: filled in {} s", subject.name, began.elapsed().as_secs());
         subjects.push(subject);
     }
-    settle(&subjects).await?;
-
-    println!("\nprocessor time of a submit in us, in the order above");
-    let (began, first) = (Instant::now(), read_clocks(&subjects));
-    for round in 0..usize::try_from(options.rounds)? {
-        let before = read_clocks(&subjects);
-        for subject in subjects.iter().cycle().skip(round).take(subjects.len()) {
-            subject.load(options).await?;
-        }
-        let each = spent(&subjects, &before).map(|ticks| micros(ticks, options.submits));
-        println!("  round {:>2}: {}", round + 1, each.collect::<Vec<_>>().join("  "));
-    }
-    // Flushes and compactions that the submits have caused are part of their cost.
-    let quiet_ticks = settle(&subjects).await?;
     // What a gate uses without any load would bring every ratio closer to 1.
-    let idle = quiet_ticks * began.elapsed().as_secs() / u64::from(QUIET_SECONDS);
-    let ticks: Vec<_> = spent(&subjects, &first).map(|all| all.saturating_sub(idle)).collect();
-    let idle_ms = idle * TICK_NS / 1_000_000;
-    println!("\nall rounds and their background work, less the {idle_ms} ms of an idle gate");
-    for (subject, ticks) in subjects.iter().zip(&ticks) {
-        let submits = options.submits * u64::from(options.rounds);
-        println!("  {}: {} us", subject.name, micros(*ticks, submits));
+    let idle_ns_per_second = settle(&subjects).await? * TICK_NS / u64::from(QUIET_SECONDS);
+
+    println!("\nprocessor time of a submit, from snapshot to snapshot");
+    let readings = measure(&subjects, options, idle_ns_per_second).await?;
+    println!("\nall periods, less the {} us a second of an idle gate", idle_ns_per_second / 1_000);
+    let mut costs = Vec::new();
+    for (subject, readings) in subjects.iter().zip(&readings) {
+        let (first, last) = (&readings[0], &readings[readings.len() - 1]);
+        let (cost_ns, submits) =
+            (last.cost_ns(first, idle_ns_per_second), last.submits_since(first));
+        println!("  {}: {} us in {submits} submits", subject.name, quotient_up(cost_ns, 1_000));
+        costs.push(cost_ns);
     }
-    report("rules against the baseline", ticks[1], ticks[0], RULES_PERCENT_MAX);
-    report(&format!("{many_keys} keys against {FEW_KEYS}"), ticks[2], ticks[1], KEYS_PERCENT_MAX);
-    let [few, many] = [ticks[1], ticks[2]].map(|all| all.saturating_sub(ticks[0]).max(1));
+    report("rules against the baseline", costs[1], costs[0], RULES_PERCENT_MAX);
+    report(&format!("{many_keys} keys against {FEW_KEYS}"), costs[2], costs[1], KEYS_PERCENT_MAX);
+    let [few, many] = [costs[1], costs[2]].map(|all| all.saturating_sub(costs[0]).max(1));
     report("the same for the time that the rules add", many, few, KEYS_PERCENT_MAX);
     Ok(())
+}
+
+/// Loads the gates in turn until each has enough periods, and reads each one's clock after each of
+/// its snapshots. The time up to the first one is the warm-up.
+async fn measure(
+    subjects: &[Subject],
+    options: &Options,
+    idle_ns_per_second: u64,
+) -> Result<Vec<Vec<Reading>>> {
+    let mut snapshots: Vec<u64> = subjects.iter().map(Subject::snapshot_index).collect();
+    let mut readings: Vec<Vec<Reading>> = subjects.iter().map(|_| Vec::new()).collect();
+    let (mut first, mut submits) = (0, 0);
+    while readings.iter().any(|own| own.len() <= usize::from(options.periods)) {
+        (first, submits) = ((first + 1) % subjects.len(), submits + options.submits);
+        for (number, subject) in
+            subjects.iter().enumerate().cycle().skip(first).take(subjects.len())
+        {
+            subject.load(options).await?;
+            let snapshot = subject.snapshot_index();
+            if std::mem::replace(&mut snapshots[number], snapshot) == snapshot {
+                continue;
+            }
+            let reading = Reading { clock: subject.clock(), at: Instant::now(), submits };
+            if let Some(before) = readings[number].last() {
+                let cost_us = quotient_up(reading.cost_ns(before, idle_ns_per_second), 1_000);
+                println!("  {}, period {}: {cost_us} us", subject.name, readings[number].len());
+            }
+            readings[number].push(reading);
+        }
+    }
+    Ok(readings)
+}
+
+impl Reading {
+    fn submits_since(&self, earlier: &Self) -> u64 {
+        self.submits - earlier.submits
+    }
+
+    /// The processor time of one submit since an earlier reading.
+    fn cost_ns(&self, earlier: &Self, idle_ns_per_second: u64) -> u64 {
+        let idle_ns = idle_ns_per_second * (self.at - earlier.at).as_secs();
+        let spent_ns = self.clock.since(&earlier.clock).0 * TICK_NS;
+        spent_ns.saturating_sub(idle_ns) / self.submits_since(earlier)
+    }
 }
 
 impl Subject {
@@ -183,7 +226,7 @@ impl Subject {
         Ok(())
     }
 
-    /// Sends the submits of one round. Each has one record, whose key is drawn uniformly.
+    /// Sends the submits of one turn. Each has one record, whose key is drawn uniformly.
     async fn load(&self, options: &Options) -> Result<()> {
         let left = Cell::new(options.submits);
         let caller = async |_| {
@@ -203,6 +246,10 @@ impl Subject {
     async fn connect(&self) -> Result<HttpConnection> {
         let address = self.cluster.text("/nodes/0/http").trim_start_matches("http://").parse()?;
         HttpConnection::open(address, self.cluster.text("/agent_key"), "application/json").await
+    }
+
+    fn snapshot_index(&self) -> u64 {
+        self.cluster.metric(1, "gate_snapshot_index").to_string().parse().unwrap_or_default()
     }
 
     fn clock(&self) -> Ticks {
@@ -251,12 +298,8 @@ fn spent(subjects: &[Subject], before: &[Ticks]) -> impl Iterator<Item = u64> {
     subjects.iter().zip(before).map(|(subject, before)| subject.clock().since(before).0)
 }
 
-fn micros(ticks: u64, submits: u64) -> String {
-    quotient_up(ticks * TICK_NS, submits * 1_000)
-}
-
-fn report(what: &str, ticks: u64, compared: u64, percent_max: u64) {
-    let word = if ticks * 100 <= compared * percent_max { "within" } else { "NOT within" };
-    let (ratio, goal) = (quotient_up(ticks, compared), quotient_up(percent_max, 100));
+fn report(what: &str, cost: u64, compared: u64, percent_max: u64) {
+    let word = if cost * 100 <= compared * percent_max { "within" } else { "NOT within" };
+    let (ratio, goal) = (quotient_up(cost, compared), quotient_up(percent_max, 100));
     println!("{what}: {ratio} times as much; {word} the goal of {goal}");
 }
