@@ -26,7 +26,7 @@ pub use limits::*;
 pub use number::Number;
 pub use steps::Steps;
 pub use time::{time_zone, time_zone_names};
-pub use value::{SortedList, Value};
+pub use value::{SortedList, Value, member};
 
 use evaluate::Evaluator;
 

@@ -42,6 +42,9 @@ impl Number {
         if text.len() > SCALAR_TEXT_BYTES_MAX {
             return None;
         }
+        if let Ok(whole) = text.parse::<i64>() {
+            return Some(Number::from(whole));
+        }
         let unsigned = text.strip_prefix(['-', '+']).unwrap_or(text);
         let (mantissa, exponent) = match unsigned.split_once(['e', 'E']) {
             Some((mantissa, exponent)) => (mantissa, exponent.parse::<i32>().ok()?),

@@ -269,6 +269,17 @@ impl<'a> List<'a> {
     }
 }
 
+/// A member of a JSON object. Most records have few, and comparing their names is faster than
+/// hashing one.
+#[must_use]
+pub fn member<'j>(members: &'j serde_json::Map<String, Json>, name: &str) -> Option<&'j Json> {
+    const COMPARED_MAX: usize = 16;
+    if members.len() > COMPARED_MAX {
+        return members.get(name);
+    }
+    members.iter().find_map(|(known, value)| (known == name).then_some(value))
+}
+
 impl<'a> Map<'a> {
     pub(crate) fn len(&self) -> usize {
         match self {
@@ -281,7 +292,7 @@ impl<'a> Map<'a> {
         match self {
             Map::Json(fields) => {
                 steps.charge(key.steps())?;
-                let field = key.as_text().and_then(|name| fields.get(name));
+                let field = key.as_text().and_then(|name| member(fields, name));
                 field.map(|json| Value::read(json, steps)).transpose()
             }
             Map::Built(entries) => {

@@ -49,7 +49,7 @@ pub(super) fn visit(
             show(record, path);
         });
     }
-    if !is_list || fields.iter().any(|field| payload.get(field).is_some()) {
+    if !is_list || fields.iter().any(|field| field_of(payload, field).is_some()) {
         show(payload, &Path::Root);
     }
     if let Some(gap) = &view.gap {
@@ -70,7 +70,7 @@ pub(super) fn check_nothing_hidden(
     fields: &BTreeSet<String>,
 ) -> Result<(), String> {
     let Value::Object(members) = record else { return Ok(()) };
-    for field in fields.iter().filter(|field| !members.contains_key(*field)) {
+    for field in fields.iter().filter(|field| expression::member(members, field).is_none()) {
         // The expression looks into the members that it names, and `before` is not written.
         let mut others =
             members.iter().filter(|(name, _)| *name != "before" && !fields.contains(*name));
@@ -81,6 +81,10 @@ pub(super) fn check_nothing_hidden(
         }
     }
     Ok(())
+}
+
+fn field_of<'v>(value: &'v Value, field: &str) -> Option<&'v Value> {
+    expression::member(value.as_object()?, field)
 }
 
 fn has_field(value: &Value, field: &str) -> bool {
@@ -95,7 +99,7 @@ fn has_field(value: &Value, field: &str) -> bool {
 
 /// Refuses a record that has one value for a field and sets another.
 fn check_set(record: &Value, fields: &BTreeSet<String>) -> Result<(), String> {
-    let Some(set) = record.get("set") else { return Ok(()) };
+    let Some(set) = field_of(record, "set") else { return Ok(()) };
     let differs =
         |field: &&String| record.get(field).zip(set.get(field)).is_some_and(|(a, b)| a != b);
     match fields.iter().find(differs) {
@@ -127,7 +131,7 @@ fn as_sent<'v>(record: &'v Value, originals: &Originals<'_>) -> Cow<'v, Value> {
     } else {
         originals.restored(record)
     };
-    if let Some(set) = whole.get("set").and_then(Value::as_object).cloned()
+    if let Some(set) = field_of(&whole, "set").and_then(Value::as_object).cloned()
         && let Value::Object(members) = whole.to_mut()
     {
         // `record.set` and `before` keep their meaning, whatever fields are written.

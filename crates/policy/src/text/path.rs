@@ -130,7 +130,7 @@ impl KeptPath {
     /// The value in this place.
     pub(crate) fn find<'v>(&self, root: &'v Value) -> Option<&'v Value> {
         self.0.iter().try_fold(root, |value, step| match step {
-            KeptStep::Key(name) => value.get(name),
+            KeptStep::Key(name) => expression::member(value.as_object()?, name),
             KeptStep::Item(index) => value.get(index),
         })
     }

@@ -32,8 +32,8 @@ pub(crate) fn parse(path: &str) -> Result<Vec<Selector<'_>>, String> {
     }
     if is_json_pointer(path) {
         return Err(format!(
-            "a path has dots between its names, such as `items.0.sku`; write `[\"{}\"]` for a field \
-             with slashes in its name",
+            "a path has dots between its names, such as `items.0.sku`; write `[\"{}\"]` for a \
+             field with slashes in its name",
             excerpt(path)
         ));
     }
