@@ -17,15 +17,25 @@ const MASK: &str = "****";
 const PEM_BEGIN: &str = "-----BEGIN";
 const PEM_END: &str = "-----END";
 
-/// The password of a URL, or the value of an environment variable whose name says that it is
-/// secret. The one group that takes part in a match is the secret.
+/// The end of a name that says that its value is secret. Names of environment variables may go on
+/// after that, as `SECRET_KEY_BASE` does.
+const SECRET_NAME: &str = "(?:(?:PASSWORD|PASSWD|SECRET|TOKEN|_PASS|_KEY|APIKEY)(?:_[A-Z0-9]+)*\
+    |(?i:password|passwd|passphrase|secret|token|(?:api|access|private|secret)[_-]?key))";
+
+/// The password of a URL, or the value after a secret name in a shell, INI, YAML or JSON text. The
+/// one group that takes part in a match is the secret.
 static PASSWORD: LazyLock<Regex> = LazyLock::new(|| {
     let in_url = r"://[^\s:/@]*:([^\s/]+)@";
-    let name = r"(?:PASSWORD|PASSWD|SECRET|TOKEN|_PASS|_KEY|APIKEY)(?:_[A-Z0-9]+)*";
+    let separator = r#"(?:\\?["'])?[ \t]*[:=][ \t]*"#;
     let value = r#"(?:\\?"([^"\r\n]+)|'([^'\r\n]+)|([^\s"']+))"#;
-    let pattern = format!("{in_url}|{name}={value}");
-    RegexBuilder::new(&pattern).unicode(false).build().expect("the pattern is constant")
+    constant_pattern(&format!("{in_url}|{SECRET_NAME}{separator}{value}"))
 });
+
+static SECRET_KEY: LazyLock<Regex> = LazyLock::new(|| constant_pattern(&format!("{SECRET_NAME}$")));
+
+fn constant_pattern(pattern: &str) -> Regex {
+    RegexBuilder::new(pattern).unicode(false).build().expect("the pattern is constant")
+}
 
 /// Masks the secrets in the strings and keys of a value, and returns whether it had any.
 pub fn value(value: &mut Value) -> bool {
@@ -45,7 +55,14 @@ pub fn value(value: &mut Value) -> bool {
                 let masked = |(key, member): (String, Value)| (text(&key).into_owned(), member);
                 *members = std::mem::take(members).into_iter().map(masked).collect();
             }
-            members.values_mut().fold(is_in_keys, each)
+            let mut has_secret = is_in_keys;
+            for (key, member) in members.iter_mut() {
+                let is_text = member.as_str().is_some_and(|text| !text.is_empty());
+                if is_text && SECRET_KEY.is_match(key.as_bytes()) {
+                    (*member, has_secret) = (MASK.into(), true);
+                }
+            }
+            members.values_mut().fold(has_secret, each)
         }
         _ => false,
     }
@@ -134,6 +151,10 @@ mod tests {
             ("to NL91ABNA0417164300.".into(),           "to NL****4300.".into()),
             ("DB_PASSWORD=hünter\nPORT=80".into(),      "DB_PASSWORD=****\nPORT=80".into()),
             ("SECRET_KEY_BASE=\"a b\" x".into(),        "SECRET_KEY_BASE=\"****\" x".into()),
+            ("DB_PASSWORD: hunter\nport: 80".into(),    "DB_PASSWORD: ****\nport: 80".into()),
+            ("aws_secret_access_key = abc".into(),      "aws_secret_access_key = ****".into()),
+            (r#"{"apiKey": "a b", "n": 1}"#.into(),     r#"{"apiKey": "****", "n": 1}"#.into()),
+            ("key: color\nmax_tokens: 5".into(),        "key: color\nmax_tokens: 5".into()),
             ("postgres://ann:p@ss@db/shop".into(),      "postgres://ann:****@db/shop".into()),
             ("MAX_TOKENS=5 http://a:80/b@c".into(),     "MAX_TOKENS=5 http://a:80/b@c".into()),
         ];
@@ -148,6 +169,8 @@ mod tests {
         let result = json!({ "all": [1, { &key: key }], "n": 4_111_111_111_111_111_u64 });
         let expected = r#"{"all":[1,{"ghp_****":"ghp_****"}],"n":4111111111111111}"#;
         assert_eq!(stored(&result.to_string()), expected);
+        let named = r#"{"db":{"password":"hunter","user":"ann"},"token":null}"#;
+        assert_eq!(stored(named), named.replace("hunter", "****"));
         assert_eq!(stored(r#"{ "a": 1.50 }"#), r#"{ "a": 1.50 }"#);
     }
 
