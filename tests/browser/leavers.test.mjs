@@ -38,6 +38,8 @@ test("leavers", async (t) => {
         return { status, send, works: async () => (await send("GET", "/v1/queue")).ok() };
     }
 
+    const statusOf = async (id) => (await gate.ask("GET", `/v1/agents/${id}`)).status;
+
     await t.test("the provider ends sessions by back-channel logout, and no other token does", async (t) => {
         const ann = await signIn(t, "ann");
         const body = new URLSearchParams({ logout_token: provider.idToken });
@@ -79,8 +81,12 @@ test("leavers", async (t) => {
 
     await t.test("a sign-in without a role ends the person's access, and the name can be erased", async (t) => {
         const leo = await signIn(t, "leo");
+        const own = async (name, role) =>
+            (await gate.ask("POST", "/v1/agents/register", { name, role, owner: people.leo.email })).agentId;
+        const principals = [await own("leo-laptop", "reviewer"), await own("leo-bot", "agent")];
         people.leo.realm_access = { roles: [] };
         assert.deepEqual([(await signIn(t, "leo")).status, await leo.works()], [403, false]);
+        assert.deepEqual(await Promise.all(principals.map(statusOf)), ["suspended", "active"]);
         const refusals = async () => (await gate.ask("GET", "/v1/audit/entries?kind=sign_in_refused")).entries;
         const [{ actor, sequence, metadata }] = await refusals();
         assert.deepEqual([actor, metadata.cause], ["Leo", "no_role"]);
@@ -98,6 +104,9 @@ test("leavers", async (t) => {
         await press(admin, "Suspend Ann");
         await checkScreen(admin, "people-suspend");
         await press(admin, "Suspend");
+        await sees(admin, "Ann, ann-laptop are suspended.");
+        await press(admin, "Resume leo-laptop");
+        await press(admin, "Resume");
         await press(admin, "Resume Ann");
         await press(admin, "Resume");
         await sees(admin, "Ann is active again.");

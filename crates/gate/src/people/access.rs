@@ -3,8 +3,8 @@
 //! Invariant: what would not change the ledger is not proposed, however often it is sent.
 
 use ledger::{
-    AgentRow, ChangeAccess, Command, Identity, Logout, REVIEW_LEVEL, Read, RefusalCause,
-    RefusedSignIn, RequestKey, SaltedReason, query,
+    AgentRow, ChangeAccess, Command, Identity, LEAVER_KEYS_LEVEL, Logout, REVIEW_LEVEL, Read,
+    RefusalCause, RefusedSignIn, RequestKey, SaltedReason, query,
 };
 use types::{Digest, LogTime, NamespaceId};
 
@@ -12,6 +12,7 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::ids::{salt, unix_ms};
 use crate::people::caller::{Caller, CommandReply};
+use crate::people::directory::Directory;
 
 /// What a verified logout token says.
 #[derive(Debug, Clone)]
@@ -30,7 +31,8 @@ pub struct ProviderLogout {
 
 impl Gate {
     /// Records a refused sign-in in each namespace that knows the subject, or else in `default`. A
-    /// person without a role is suspended there. Below feature level 11 nothing happens.
+    /// person without a role is suspended there, with their API keys. Below feature level 11
+    /// nothing happens.
     ///
     /// # Errors
     /// [`GateError`].
@@ -40,18 +42,25 @@ impl Gate {
         name: String,
         cause: RefusalCause,
     ) -> Result<(), GateError> {
-        let refusal = RefusedSignIn { identity, name, cause, salt: salt() };
+        let refusal = RefusedSignIn { identity, name, cause, salt: salt(), key_holders: None };
         let changes = self.before_deciding(|state| {
-            if query::feature_level(state)? < REVIEW_LEVEL {
+            let level = query::feature_level(state)?;
+            if level < REVIEW_LEVEL {
                 return Ok(Vec::new());
             }
             let known = principals(state, &refusal.identity)?;
-            let default = known.is_empty().then_some(NamespaceId::DEFAULT);
+            let default = known.is_empty().then_some((NamespaceId::DEFAULT, None));
+            let known = known.into_iter().map(|(namespace, row)| (namespace, Some(row)));
             let mut changes = Vec::new();
-            for namespace in known.into_iter().map(|(namespace, _)| namespace).chain(default) {
-                if query::refusal_has_effect(state, namespace, &refusal, LogTime(unix_ms()))? {
-                    changes.push((namespace, ChangeAccess::Refused(refusal.clone())));
+            for (namespace, person) in known.chain(default) {
+                if !query::refusal_has_effect(state, namespace, &refusal, LogTime(unix_ms()))? {
+                    continue;
                 }
+                let mut refusal = refusal.clone();
+                if let Some(person) = person.filter(|_| level >= LEAVER_KEYS_LEVEL) {
+                    refusal.key_holders = Some(Directory::read(state, namespace)?.keys_of(&person));
+                }
+                changes.push((namespace, ChangeAccess::Refused(refusal)));
             }
             Ok(changes)
         });

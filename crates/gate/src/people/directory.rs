@@ -87,6 +87,19 @@ impl Directory {
         rows.filter(|row| row.id != one && row.status != AgentStatus::Revoked).collect()
     }
 
+    /// The principals with API keys that leave with a person who signs in at the provider.
+    ///
+    /// Only a verified address counts, since all whom a rule admits may share any other owner. The
+    /// last admin key is left out: a mistake in the provider's roles must not lock everybody out.
+    pub(super) fn keys_of(&self, person: &AgentRow) -> Vec<AgentId> {
+        let mut own = if has_address(person) { self.same_as(person.id) } else { Vec::new() };
+        own.retain(|row| row.identity.is_none());
+        let is_own = |row: &AgentRow| own.iter().any(|one| one.id == row.id);
+        let is_admin_key = |row: &AgentRow| row.identity.is_none() && row.is_active_admin();
+        let has_other_admin = self.people().any(|row| is_admin_key(row) && !is_own(row));
+        own.iter().filter(|row| has_other_admin || !is_admin_key(row)).map(|row| row.id).collect()
+    }
+
     /// Why an approver's approval may not mean what it seems to, if there is a reason.
     #[must_use]
     pub fn warning(&self, person: &AgentRow) -> Option<String> {
@@ -94,11 +107,16 @@ impl Directory {
             return None;
         }
         let (name, same) = (&person.name, self.same_as(person.id));
-        if let Some(left) = same.iter().find(|row| row.suspended_by == Some(SuspendedBy::Provider))
-        {
+        let has_left =
+            |row: &&&AgentRow| row.identity.is_some() && row.status == AgentStatus::Suspended;
+        if let Some(left) = same.iter().find(has_left) {
+            let why = match left.suspended_by {
+                Some(SuspendedBy::Provider) => "has lost their role at the identity provider",
+                _ => "is suspended",
+            };
             return Some(format!(
-                "{name} can still approve, although {} has lost their role at the identity \
-                 provider. Suspend {name} too if they have left.",
+                "{name} can still approve, although {} {why}. Suspend {name} too if they have \
+                 left.",
                 left.name
             ));
         }

@@ -15,7 +15,7 @@ export function drawPeople({ people, next }, me, act) {
     const cells = (person) => ({ cells: [
         nameOf(person), capitalized(person.role), groupsOf(person),
         person.signs_in_with === "oidc" ? "Single sign-on" : "API key",
-        el("span", null, statusOf(person), " ", actionFor(person, me, act)),
+        el("span", null, statusOf(person), " ", actionFor(person, rows, me, act)),
     ] });
     return [
         warnings.length > 0 && notice("warn", el("details", { open: warnings.length === 1 },
@@ -48,26 +48,36 @@ function statusOf({ status, suspended_by: by }) {
 }
 
 /** Admins do not suspend themselves here, so the last admin is never offered. */
-function actionFor(person, me, act) {
+function actionFor(person, people, me, act) {
     if (me.role !== "admin" || person.id === me.id) return null;
-    const resumes = person.status === "suspended" && person.suspended_by !== "provider";
+    // The provider's suspension ends with the next sign-in, which an API key never has.
+    const endsByItself = person.suspended_by === "provider" && person.signs_in_with === "oidc";
+    const resumes = person.status === "suspended" && !endsByItself;
+    const others = people.filter(({ id, status }) =>
+        status === "active" && id !== me.id && person.same_person_as.some((one) => one.agent_id === id));
     const verb = resumes ? "Resume" : "Suspend";
-    return button(`${verb} …`, () => act(() => (resumes ? resume : suspend)(person)),
+    return button(`${verb} …`, () => act(() => (resumes ? resume(person) : suspend(person, others))),
         { id: person.id, class: "link", "aria-label": `${verb} ${person.name}`, "data-decides": true });
 }
 
-async function suspend({ id, name, same_person_as: same }) {
-    const answer = await askPerson({
-        title: `Suspend ${name}?`, action: "Suspend", tone: "bad",
-        about: [
-            el("p", null, "They lose access until an admin resumes them. Their approvals of pending requests, ",
-                "their standing approvals and their delegations stop counting for good."),
-            same.length > 0 && el("p", null, "This does not suspend ",
-                el("strong", null, same.map((one) => one.name).join(", ")), ", which is the same person."),
-        ],
-        send: (_, once) => ask("POST", ["v1", "agents", id, "suspend"], { body: {}, once }),
+/** `others` are the active principals that count as the same person. */
+async function suspend(person, others) {
+    const choice = ({ id, name }) => el("label", { class: "choose" },
+        el("input", { type: "checkbox", name: id, checked: true }), el("span", { "data-sent": true }, name));
+    const names = await askPerson({
+        title: `Suspend ${person.name}?`, action: "Suspend", tone: "bad",
+        about: el("p", null, "They lose access until an admin resumes them. Their approvals of pending requests, ",
+            "their standing approvals and their delegations stop counting for good."),
+        fields: others.length > 0 && el("fieldset", null,
+            el("legend", null, "Also suspend these, which count as the same person"), others.map(choice)),
+        send: async (values) => {
+            const chosen = [person, ...others.filter(({ id }) => values[id])];
+            // Suspending twice changes nothing, so a retry needs no idempotency key.
+            for (const { id } of chosen) await ask("POST", ["v1", "agents", id, "suspend"], { body: {} });
+            return chosen.map(({ name }) => name);
+        },
     });
-    return answer && `${name} is suspended.`;
+    return names && `${names.join(", ")} ${names.length === 1 ? "is" : "are"} suspended.`;
 }
 
 async function resume({ id, name }) {

@@ -40,6 +40,10 @@ pub struct RefusedSignIn {
     /// The salt of the commitment to the name and the subject.
     #[n(3)]
     pub salt: Salt,
+    /// The same person's principals with API keys, which are suspended if the person is; from
+    /// feature level 12 on.
+    #[n(4)]
+    pub key_holders: Option<Vec<AgentId>>,
 }
 
 /// Why a sign-in was refused.

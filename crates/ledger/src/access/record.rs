@@ -68,7 +68,7 @@ impl<R: Read> Recorder<R> {
 }
 
 fn refused(refusal: &RefusedSignIn, recent: &RecentRefusals) -> (LeafAccess, LeafDetail) {
-    let RefusedSignIn { identity, name, cause, salt } = refusal;
+    let RefusedSignIn { identity, name, cause, salt, .. } = refusal;
     let text = format!("{name} has the subject {} at {}", identity.subject, identity.issuer);
     let is_full = recent.seen.len() >= REFUSED_SIGN_INS_MAX;
     let leaf = LeafAccess::Refused {

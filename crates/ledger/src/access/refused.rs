@@ -5,6 +5,7 @@
 //! suspended.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -16,6 +17,7 @@ use crate::access::forms::{AccessEvent, LeafAccess, RecentRefusals, RefusalCause
 use crate::access::suspension::end_sessions;
 use crate::admin::agents::admin;
 use crate::command::Envelope;
+use crate::event::Event;
 use crate::people::commands::SaltedReason;
 use crate::people::queries::principal_of;
 use crate::people::refusals::PeopleRefusal;
@@ -67,14 +69,44 @@ pub(super) fn record(
         identity.issued_at = identity.issued_at.max(refusal.identity.issued_at);
     }
     if leaves_now {
-        (row.status, row.suspended_by) = (AgentStatus::Suspended, Some(SuspendedBy::Provider));
-        row.changes = row.changes.saturating_add(1);
-        done.events.push(AccessEvent::FollowedProvider(row.id, row.status).into());
+        for mut holder in key_holders(ledger, namespace, refusal, &row)? {
+            done.events.push(suspend(&mut holder));
+            done.events.push(AccessEvent::Updated(Box::new(holder), Vec::new()).into());
+        }
+        done.events.push(suspend(&mut row));
     }
     let ended = end_sessions(ledger, &row, now)?;
     done.events.push(AccessEvent::Updated(Box::new(row), ended).into());
     done.effects.push(Effect::PrincipalsChanged);
     Ok(done)
+}
+
+fn suspend(row: &mut AgentRow) -> Event {
+    (row.status, row.suspended_by) = (AgentStatus::Suspended, Some(SuspendedBy::Provider));
+    row.changes = row.changes.saturating_add(1);
+    AccessEvent::FollowedProvider(row.id, row.status).into()
+}
+
+/// The principals with API keys that leave with a person. An admin stays if no other one would.
+fn key_holders(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    refusal: &RefusedSignIn,
+    leaver: &AgentRow,
+) -> Result<Vec<AgentRow>, Fault> {
+    let Some(ids) = &refusal.key_holders else { return Ok(Vec::new()) };
+    let mut admins =
+        state::active_admins(ledger, namespace)?.saturating_sub(leaver.is_active_admin().into());
+    let mut rows = Vec::new();
+    for id in ids.iter().collect::<BTreeSet<_>>() {
+        let Some(row) = state::agent(ledger, namespace, *id)? else { continue };
+        let is_needed = row.is_active_admin() && admins <= 1;
+        if row.status == AgentStatus::Active && row.identity.is_none() && !is_needed {
+            admins -= u64::from(row.is_active_admin());
+            rows.push(row);
+        }
+    }
+    Ok(rows)
 }
 
 /// Whether the provider's newest word on a person is that they have no role. A program may have

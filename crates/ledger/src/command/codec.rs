@@ -30,11 +30,14 @@ use crate::read::Fault;
 /// | 9 | `records` of a gate; the variables `sql` and `shell`; `operations`, `statements` |
 /// | 10 | encrypted OAuth tokens; reports of destinations that wait for a secret |
 /// | 11 | bounded standing approvals, remembered rejections, origins of votes, leavers; titles |
-/// | 12 | a submit that claims its intent, or that refuses twins |
+/// | 12 | a submit that claims its intent, or that refuses twins; API keys of leavers |
 pub const FEATURE_LEVEL: u32 = 12;
 
 /// The level from which a submit can claim its intent and refuse twins.
 pub const CLAIM_LEVEL: u32 = 12;
+
+/// The level from which a person who leaves is suspended together with their API keys.
+pub const LEAVER_KEYS_LEVEL: u32 = 12;
 
 /// The level from which the newer rules of review apply; see [`FEATURE_LEVEL`].
 pub const REVIEW_LEVEL: u32 = 11;

@@ -120,7 +120,8 @@ impl AgentRow {
     }
 
     /// Whether it is an active admin of its namespace.
-    pub(crate) fn is_active_admin(&self) -> bool {
+    #[must_use]
+    pub fn is_active_admin(&self) -> bool {
         self.role.may_administer() && self.status == AgentStatus::Active
     }
 }

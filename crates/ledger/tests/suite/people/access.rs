@@ -23,7 +23,7 @@ fn change(scene: &mut Scene, by: Option<KeyId>, change: ChangeAccess) -> String 
 
 fn refuse(scene: &mut Scene, subject: &str, cause: RefusalCause) {
     let SignIn { identity, name, .. } = scene.session(subject, Role::Reviewer, &[]);
-    let refusal = RefusedSignIn { identity, name, cause, salt: Salt([5; 32]) };
+    let refusal = RefusedSignIn { identity, name, cause, salt: Salt([5; 32]), key_holders: None };
     change(scene, None, ChangeAccess::Refused(refusal));
 }
 
@@ -179,4 +179,22 @@ pub(crate) fn golden_log() -> Node {
     let entries = vec![refusals(&scene)[0].leaf.sequence];
     change(&mut scene, Some(ADMIN), redaction(entries));
     scene.node
+}
+
+#[test]
+fn api_keys_leave_with_their_person_except_that_of_the_last_admin() {
+    for (cause, expected) in
+        [(RefusalCause::UnusableClaims, Active), (RefusalCause::NoRole, Suspended)]
+    {
+        let (mut scene, _) = with_sam();
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(LEAVER_KEYS_LEVEL));
+        let laptop = AgentId(scene.node.register("laptop", Role::Reviewer, None).0);
+        let admin = query::key(&scene.node.state, ADMIN).unwrap().unwrap().agent;
+        let SignIn { identity, name, .. } = scene.session("sam", Role::Reviewer, &[]);
+        let (salt, key_holders) = (Salt([5; 32]), Some(vec![laptop, admin]));
+        let refusal = RefusedSignIn { identity, name, cause, salt, key_holders };
+        change(&mut scene, None, ChangeAccess::Refused(refusal));
+        let status = |id| query::agent(&scene.node.state, NS, id).unwrap().unwrap().status;
+        assert_eq!([laptop, admin].map(status), [expected, Active]);
+    }
 }
