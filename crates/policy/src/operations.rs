@@ -11,21 +11,34 @@ use serde_json::{Map, Value};
 use types::Digest;
 
 use crate::json;
-use crate::reading::names::Name;
+use crate::reading::names::{Name, split_last_word};
 use crate::reading::sent::Originals;
 use crate::reading::statements::statement::is_statement;
 use crate::reading::statements::{graphql, sql};
 use crate::reading::{Reading, begins_command_line};
 use crate::shell::{self, Command};
 
-/// The fields whose values say what is done, or to which table.
+/// The fields whose values say what is done.
 #[rustfmt::skip]
-const NAMING: [&str; 22] = [
-    "action", "collection", "collectionname", "database", "db", "executable", "httpmethod",
-    "httpverb", "method", "mutation", "op", "operation", "operationname", "program",
-    "requestmethod", "schema", "subcommand", "table", "tablename", "tables", "verb",
-    "xhttpmethodoverride",
+const VERBS: [&str; 19] = [
+    "action", "actionname", "actiontype", "executable", "function", "httpmethod", "httpverb",
+    "method", "mutation", "op", "operation", "operationname", "operationtype", "program",
+    "requestmethod", "subcommand", "tool", "verb", "xhttpmethodoverride",
 ];
+
+/// Words for a table, or for what else decides where a call goes. A field names one if it ends in
+/// such a word, also with `id`, `name` or `type` after it: `target_table`, `tableId`.
+#[rustfmt::skip]
+const CONTAINERS: [&str; 16] = [
+    "bucket", "collection", "collectionname", "database", "dataset", "db", "doctype", "schema",
+    "sheet", "sobject", "spreadsheet", "table", "tablename", "tables", "tool", "worksheet",
+];
+
+/// Words that name one alone, or with `name` or `type` after them: `objectType`, but not
+/// `object_id`, which names a record.
+#[rustfmt::skip]
+const CLASSES: [&str; 8] =
+    ["entity", "function", "method", "model", "module", "object", "procedure", "resource"];
 
 /// The fields whose strings are statements, whatever they look like.
 const STATEMENTS: [&str; 8] =
@@ -103,7 +116,9 @@ impl Operations {
         field: &str,
         originals: &Originals<'_>,
     ) {
-        let (mut parts, is_named) = (BTreeSet::new(), Name::of(field).is_in(&NAMING));
+        // A tool call is often written as `{"name": "delete_user", "arguments": {…}}`.
+        let is_named = names_operation(field) || members.contains_key("arguments");
+        let mut parts = BTreeSet::new();
         for (key, member) in members {
             let name = Name::of(key);
             // A column may be called `method` or `action`, and its values are only stored.
@@ -116,7 +131,7 @@ impl Operations {
             } else {
                 self.search(member, key, originals)
             };
-            let is_naming = name.is_in(&NAMING) || is_named && name.is_in(&["name", "type"]);
+            let is_naming = names_operation(key) || is_named && name.is_in(&["name", "type"]);
             if own.is_empty() && is_naming && !has_objects(member) {
                 parts.insert(format!("{key}: {}", named_value(member)));
             }
@@ -125,6 +140,26 @@ impl Operations {
         if !parts.is_empty() {
             self.0.insert(parts.into_iter().collect::<Vec<_>>().join(", "));
         }
+    }
+}
+
+/// Whether the value of a field says what is done.
+pub(crate) fn is_verb(field: &str) -> bool {
+    Name::of(field).is_in(&VERBS)
+}
+
+/// Whether the value of a field says what is done, or to which table.
+fn names_operation(field: &str) -> bool {
+    let is_in = |word: &str, list: &[&str]| list.iter().any(|one| one.eq_ignore_ascii_case(word));
+    let (before, last) = split_last_word(field);
+    if is_verb(field) || Name::of(field).is_in(&CONTAINERS) || is_in(last, &CONTAINERS) {
+        return true;
+    }
+    let (_, word) = split_last_word(before);
+    match last {
+        _ if before.is_empty() => is_in(last, &CLASSES),
+        _ if is_in(last, &["name", "type"]) => is_in(word, &CONTAINERS) || is_in(word, &CLASSES),
+        _ => is_in(last, &["id"]) && is_in(word, &CONTAINERS),
     }
 }
 
@@ -285,6 +320,17 @@ mod tests {
             ("httpMethod", "GET", "DELETE", false),
             ("request", "GET /users/1", "DELETE /users/1", false),
             ("table_name", "tmp", "invoices", false),
+            ("table_id", "tbl1", "tbl2", false),
+            ("TARGET_TABLE", "tmp", "invoices", false),
+            ("sObject", "Task", "Account", false),
+            ("objectType", "notes", "deals", false),
+            ("tool", "read_file", "delete_file", false),
+            ("call", r#"{"name": "read", "arguments": {"a": 1}}"#,
+                r#"{"name": "drop", "arguments": {"a": 1}}"#, false),
+            ("object_id", "1", "2", true),
+            ("operation_id", "1", "2", true),
+            ("payment_method", "card", "cash", true),
+            ("timetable", "summer", "winter", true),
         ];
         for (field, one, other, is_same) in cases {
             let [first, second] = [one, other].map(|text| outline(json!({ field: text })).shape);

@@ -10,6 +10,8 @@ const PATH = /(^|_)(path|file|filename|filepath|dir|directory|folder|source|dest
 const ADDRESS = /(^|_)(url|uri|endpoint)$/;
 const COMMAND = /^(command|cmd|script)$/;
 const DECIMAL = /^\d+(\.\d+)?$/;
+/** An amount with a sign or a code around it. Three digits after a point might be thousands. */
+const MARKED = /^(?<before>[\p{Sc}\p{L} ]*)(?<digits>\d+(\.\d\d?)?)(?<after>[\p{Sc}\p{L} ]*)$/u;
 /** What could lead out of a directory: `..`, a backslash, an encoded dot, slash or `%`, or a control character. */
 const ESCAPE = String.raw`\.\.|\\|%(2[eEfF5]|5[cC])|[\x00-\x1f]`;
 const PROPOSALS_MAX = 8;
@@ -52,24 +54,42 @@ function propose({ steps, values }) {
     const name = steps.filter((step) => step !== null).join(".");
     const words = steps.findLast((step) => step !== null)?.replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase() ?? "";
     const texts = values.every((value) => typeof value === "string") ? values : null;
-    if (texts && /(^|_)currency($|_code$)/.test(words)) {
-        const codes = [...new Set(texts)];
-        const test = (field) => `${field} in [${codes.map(literal).join(", ")}]`;
-        return { label: `${name} is ${codes.join(" or ")}`, condition: forEvery(steps, test) };
-    }
+    if (texts && /(^|_)currency($|_code$)/.test(words)) return proposeOneOf(name, steps, texts);
     if (texts && (PATH.test(words) || ADDRESS.test(words))) return proposePlace(name, steps, texts);
     if (texts && COMMAND.test(words)) return proposeSame(name, steps, texts);
-    return AMOUNT.test(words) ? proposeAmount(name, steps, values, texts !== null) : null;
+    if (!AMOUNT.test(words)) return null;
+    if (!texts) return proposeAmount(name, steps, values.map(exact), (field) => field);
+    return proposeAmount(name, steps, texts, (field) => `decimal(${field})`) ?? proposeMarked(name, steps, texts);
 }
 
-function proposeAmount(name, steps, values, isText) {
-    const digits = isText ? values : values.map(exact);
+function proposeOneOf(name, steps, texts) {
+    const all = [...new Set(texts)];
+    const test = (field) => `${field} in [${all.map(literal).join(", ")}]`;
+    return { label: `${name} is ${all.join(" or ")}`, condition: forEvery(steps, test) };
+}
+
+/** Amounts such as `$600` keep their sign and may be smaller. Any other spelling allows only the sample's values. */
+function proposeMarked(name, steps, texts) {
+    const found = texts.map((text) => MARKED.exec(text)?.groups), { before, after } = found[0] ?? {};
+    if (!found.every((one) => one && one.before === before && one.after === after)) {
+        return texts.some((text) => /\d/.test(text)) ? proposeOneOf(name, steps, texts) : null;
+    }
+    const [start, end] = [before, after].map((text) => Array.from(text).length);
+    const number = (field) => `decimal(${field}.substring(${start}, size(${field}) - ${end}))`;
+    const pattern = `^${before}[0-9]+([.][0-9][0-9]?)?${after}$`.replace(/\$(?!$)/g, "[$]");
+    const { condition, ...proposal } =
+        proposeAmount(name, steps, found.map(({ digits }) => digits), number, (text) => before + text + after);
+    const isSpelledAlike = forEvery(steps, (field) => `${field}.matches(${literal(pattern)})`);
+    return { ...proposal, condition: `${isSpelledAlike} && ${condition}` };
+}
+
+/** `number` makes the expression of a field's amount, and `spelled` writes an amount for people. */
+function proposeAmount(name, steps, digits, number, spelled = (text) => text) {
     if (!digits.every((text) => DECIMAL.test(text))) return null;
     const largest = digits.reduce((one, other) => (Number(other) > Number(one) ? other : one));
-    const number = (field) => (isText ? `decimal(${field})` : field);
     return {
         name,
-        label: `${name} is between 0 and ${decimal(largest)}`,
+        label: `${name} is between ${spelled("0")} and ${spelled(decimal(largest))}`,
         condition: forEvery(steps, (field) => `${number(field)} >= 0 && ${number(field)} <= ${largest}`),
         sum: overLists(steps, number, (list, item, inner) => `${list}.map(${item}, ${inner}).sum()`),
     };

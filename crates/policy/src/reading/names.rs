@@ -151,6 +151,16 @@ pub(crate) fn is_of_records(name: &str) -> bool {
     name.is_records() && !name.is_in(&PROSE)
 }
 
+/// The last word of a name and what comes before it: `("table_", "id")`, `("object", "Type")`.
+pub(crate) fn split_last_word(name: &str) -> (&str, &str) {
+    let name = name.trim_end_matches(|sign: char| !sign.is_alphanumeric());
+    let begins_word = |pair: &[u8]| {
+        pair[0].is_ascii() && !pair[0].is_ascii_alphanumeric()
+            || pair[0].is_ascii_lowercase() && pair[1].is_ascii_uppercase()
+    };
+    name.split_at(name.as_bytes().windows(2).rposition(begins_word).map_or(0, |at| at + 1))
+}
+
 /// Whether two names are one.
 pub(crate) fn is_same(one: &str, other: &str) -> bool {
     one == other || one.len().abs_diff(other.len()) <= 8 && letters(one).eq(letters(other))
