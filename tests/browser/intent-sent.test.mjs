@@ -99,6 +99,36 @@ test("what the agent sent", async (t) => {
         }
     });
 
+    await t.test("what a destination can send alongside the payload is shown wherever Approve is", async () => {
+        const labels = { action: "close", trigger: "nightly", on_behalf_of: "zoe", recordCount: 9 };
+        const id = await submit({ id: 1 }, labels);
+        const words = "Action close Trigger nightly On behalf of zoe Records reported 9";
+        await visit(page, id);
+        await reads(card, words);
+        await checkScreen(page, "sent-labels");
+        await openLink(page, gate, id);
+        await reads(card, words);
+        await press(page, "Approve …");
+        await reads(page.getByRole("dialog"), words);
+        await page.keyboard.press("Escape");
+    });
+
+    await t.test("Approve is not the primary button for deletes: on the page, in a link or in a group", async () => {
+        const purge = (id) => submit({ records: [{ id, op: "delete" }] }, { resource: "contacts" });
+        const [id] = [await purge(1), await purge(2)];
+        for (const open of [() => visit(page, id), () => openLink(page, gate, id)]) {
+            await open();
+            assert.equal(await isPrimary(page.locator("#do-approve")), false);
+        }
+        const { groups: [{ kind }] } = await gate.ask("GET", "/v1/queue?resource=contacts");
+        await page.evaluate((hash) => { location.hash = hash; }, `#/held?kind=${kind}`);
+        const button = page.getByRole("button", { name: "Approve 2 …" });
+        assert.equal(await isPrimary(button), false);
+        await button.click();
+        assert.equal(await isPrimary(page.getByRole("button", { name: "Approve 2 intents" })), false);
+        await page.keyboard.press("Escape");
+    });
+
     await t.test("Approve is not the primary button for broken mails or emptied fields", async () => {
         const mail = (body) => ({ to: "ann@x.example", subject: "Hello", body });
         for (const [payload, notice] of [

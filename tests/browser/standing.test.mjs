@@ -10,6 +10,7 @@ import { BILLING_NEEDS_TWO, phases } from "./support/queue.mjs";
 const file = (path) => ({ path, content: "milk" });
 const call = (url) => ({ method: "GET", url });
 const refund = (amount, currency = "EUR") => ({ customer: "c1", amount, currency });
+const unit = (amount) => refund(amount);
 const lines = (...amounts) => ({ "line items": amounts.map((unitPrice, id) => ({ id, unitPrice })) });
 
 /** The sample, what its proposals cover, and what they do not. */
@@ -23,6 +24,10 @@ const CASES = {
         [call("https://api.example/d/1")]],
     host: [call("https://api.example"), [call("https://api.example")], [call("https://api.example.org")]],
     shell: [{ command: "rm /build/a.o" }, [{ command: "rm /build/a.o" }], [{ command: "rm /etc/passwd" }]],
+    sign: [refund("$600"), [refund("$600"), refund("$5.50")], ["$601", "$6e3", "€5", "$5k", "$1.000", 5].map(unit)],
+    code: [refund("70.50 EUR"), [refund("7 EUR")], ["70.51 EUR", "7 BTC", "-7 EUR"].map(unit)],
+    grouped: [refund("$1,200"), [refund("$1,200")], [refund("$1,200,000")]],
+    table: [{ sobject: "Task", id: "1" }, [{ sobject: "Task", id: "2" }], [{ sobject: "Account", id: "1" }]],
     list: [lines("9.50", "70"), [lines("70", "1")], [lines("1", "70.01")]],
 };
 
@@ -48,6 +53,20 @@ test("the dialog for a standing approval", async (t) => {
             await page.locator("main pre.code", { hasText: sql }).waitFor();
             await page.locator("#do-approve").waitFor();
             assert.equal(await page.getByRole("link", { name: "Give a standing approval" }).count(), links, sql);
+        }
+    });
+
+    await t.test("is not offered to someone outside the group that must approve", async (t) => {
+        const cfo = await gate.register("cfo", "reviewer");
+        await gate.ask("PUT", "/v1/groups/finance", { members: [cfo.id] });
+        await gate.ask("PUT", "/v1/policies/vault",
+            "gates: [{name: vault, resource: vault, policies: [{require_approvals: {group: finance, count: 1}}]}]");
+        await submit("vault", refund(1));
+        const { groups: [{ kind }] } = await gate.ask("GET", "/v1/queue?resource=vault");
+        for (const [key, buttons] of [[cfo.key, 1], [gate.keys.reviewer, 0]]) {
+            const own = await openPage(t, gate, { key, hash: `#/held?kind=${kind}` });
+            await own.locator("#do-reject").waitFor();
+            assert.equal(await own.locator("#do-standing").count(), buttons);
         }
     });
 

@@ -3,7 +3,7 @@
 //! Invariant: every line with text of an agent begins with a bar, so that none passes for a line of
 //! the gate. A value is shown in full, or the message says that it is not.
 
-use gate::{Dispatch, NotifiedValues, Target};
+use gate::{Dispatch, KeyField, NotifiedValues, Target};
 use types::name::visible;
 use types::{ChannelKind, Reason};
 
@@ -32,6 +32,8 @@ pub(crate) struct Values {
     pub(crate) lines: Vec<String>,
     /// Whether the lines have every value that matters, in full.
     pub(crate) is_complete: bool,
+    /// Whether the lines warn of something.
+    pub(crate) has_warning: bool,
 }
 
 impl Values {
@@ -40,7 +42,11 @@ impl Values {
         let title = format!("{BAR}{}", style.words(&description.title, TITLE_CHARS_MAX));
         let mut room = CHARS_MAX.saturating_sub(length(&title));
         let (mut lines, mut too_long) = (vec![title], 0);
-        for field in &description.key_fields {
+        let labels = [("(action)", &values.action), ("(on behalf of)", &values.on_behalf_of)];
+        let labels = labels.into_iter().filter_map(|(name, value)| {
+            Some(KeyField { name: name.into(), value: value.clone()?, omitted_chars: 0 })
+        });
+        for field in labels.chain(description.key_fields.iter().cloned()) {
             let escaped = |text: &str| style.words(&visible(text), usize::MAX);
             let value: Vec<String> = field.value.split('\n').map(escaped).collect();
             let value =
@@ -69,7 +75,16 @@ impl Values {
             lines.push("The agent's reason, which the gate has not verified:".into());
             lines.push(format!("{BAR}{}", style.words(&visible(reason), REASON_CHARS_MAX / 2)));
         }
-        Self { lines, is_complete: description.is_complete && too_long == 0 }
+        let warnings = [
+            (description.is_destructive, "Warning: this deletes or overwrites something"),
+            (values.has_placeholders, "Warning: unfilled placeholders would be sent as they are"),
+            (values.was_rejected, "Warning: the same request was rejected before"),
+        ];
+        let has_warning = warnings.iter().any(|(applies, _)| *applies);
+        lines.extend(
+            warnings.iter().filter(|(applies, _)| *applies).map(|(_, text)| (*text).into()),
+        );
+        Self { lines, is_complete: description.is_complete && too_long == 0, has_warning }
     }
 }
 

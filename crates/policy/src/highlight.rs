@@ -6,6 +6,10 @@ use core::ops::Range;
 
 use types::limits::MARKS_MAX;
 
+/// Verbs by which the name of a call says that it deletes or ends something.
+pub(crate) const DESTRUCTIVE_VERBS: [&str; 8] =
+    ["cancel", "delete", "destroy", "drop", "purge", "remove", "revoke", "truncate"];
+
 /// A stretch of a text that is highlighted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Mark {

@@ -5,7 +5,7 @@
 
 use ledger::{
     Command, DeliveryRow, DiffCounts, Head, Read, Receiver, RegisterWebhook, ReportDelivery,
-    RequestKey, query,
+    RequestDigests, RequestKey, query,
 };
 use policy::describe::{Audience, Description};
 use types::{
@@ -16,6 +16,7 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::describe::describe;
 use crate::people::caller::{Caller, CommandReply};
+use crate::people::summary::outline;
 
 /// A webhook to register.
 #[derive(Debug, Clone)]
@@ -70,6 +71,14 @@ pub struct NotifiedValues {
     pub value_usd_micros: Option<u64>,
     /// The `reason` in the agent's context.
     pub reason: Option<String>,
+    /// The intent's action, unless that is just its resource.
+    pub action: Option<String>,
+    /// For whom the agent asks.
+    pub on_behalf_of: Option<String>,
+    /// Whether the payload has unfilled placeholders.
+    pub has_placeholders: bool,
+    /// Whether a person has rejected an equal request.
+    pub was_rejected: bool,
 }
 
 /// What people need to know of an intent to decide it.
@@ -239,7 +248,7 @@ impl Gate {
         if !has_opted_in || !row.notice.asks_for_approval() || row.updates.is_some() {
             return Ok(None);
         }
-        let (values, _) = self.look(|state, _| {
+        let (values, _) = self.look(|state, progress| {
             let is_same =
                 |head: &Head| head.phase == Phase::Held && head.approval.digest == intent.digest;
             let head = query::head(state, *namespace, row.intent)?;
@@ -249,7 +258,15 @@ impl Gate {
             let set = query::policy_set(state, *namespace)?;
             let context = content.context.as_deref();
             let context = context.and_then(|text| policy::json::parse_str(text).ok());
+            let (proposal, request) =
+                (&content.proposal, RequestDigests::new(head.agent, &content));
+            let rejected = query::rejected_before(state, *namespace, &request, progress.time)?;
+            let outline = outline(proposal, payload.as_deref().unwrap_or_default());
             Ok(Some(NotifiedValues {
+                action: (proposal.action != proposal.destination).then(|| proposal.action.clone()),
+                on_behalf_of: proposal.on_behalf_of.clone(),
+                has_placeholders: outline.placeholders > 0,
+                was_rejected: rejected.is_some(),
                 description: describe((&content, payload.as_deref()), &set, Audience::Message),
                 value_usd_micros: content
                     .proposal

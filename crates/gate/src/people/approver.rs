@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use ledger::{
     Approve, Ballot, DelegationRow, Exclusion, Exclusions, Head, Identities, KeyRow, Read, Refusal,
-    Roster, Tally, Vote, query,
+    Roster, StandingRow, Tally, Vote, query,
 };
 use types::limits::READ_WAIT_MS_MAX;
-use types::{AgentId, IntentId, KeyId, LogTime, NamespaceId};
+use types::{AgentId, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -96,6 +96,29 @@ impl<'l> Approver<'l> {
                 now,
             )?);
         Ok(Part { tally, has_approved, may_approve })
+    }
+
+    /// Whether the person's approval of a standing approval that is still pending would count.
+    ///
+    /// # Errors
+    /// See [`Approver::new`].
+    pub fn may_approve_standing(
+        &mut self,
+        row: &StandingRow,
+        now: LogTime,
+    ) -> Result<bool, GateError> {
+        let sample = query::head(self.state, self.namespace, row.like)?;
+        let is_intact =
+            |head: &Head| head.revision == row.revision && head.phase != Phase::Rejected;
+        let Some(sample) = sample.filter(is_intact) else { return Ok(false) };
+        let content = query::content(self.state, self.namespace, sample.id, sample.revision)?;
+        let ballot = Ballot { rule: &row.rule, since: None, votes: &row.votes };
+        let mut tally = self.roster.tally(ballot, now)?;
+        Ok(content.redacted.is_none()
+            && self.persons.decides(self.id)
+            && !self.has_voted(&tally.counted, self.id)
+            && !self.asked(&sample, content.proposal.on_behalf_of.as_deref(), None)?
+            && tally.seats.take(self.roster.counts_for(ballot, self.id, now)?))
     }
 
     /// The delegators in whose place the person may approve a held intent for a resource, by id and

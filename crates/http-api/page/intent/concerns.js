@@ -14,9 +14,9 @@ export function concerns(shown) {
         .map((words) => el("div", { class: "notice bad" }, el("p", null, words)));
 }
 
-/** Whether Approve is the primary button. It is not if there is a concern, or if a destructive word is marked. */
+/** Whether Approve is the primary button. It is not if there is a concern, or if the call is destructive. */
 export function isApprovalInviting(shown) {
-    return concerns(shown).length === 0 && !shown.intent.view?.marks?.some(({ kind }) => kind === "destructive");
+    return concerns(shown).length === 0 && !shown.intent.is_destructive;
 }
 
 /** The box that confirms an approval of what somebody has rejected; null if nobody has. */

@@ -144,10 +144,7 @@ export function facing(shown, me) {
             ["Expires", ["held", "allowed"].includes(intent.phase) && localTime(intent.expires_at)],
         ]),
         el("details", { id: "technical" }, el("summary", null, "Technical details"), facts([
-            ["Trigger", intent.trigger],
-            ["Action", intent.action],
             ["Agent ID", code(agent)],
-            ["Named policy", intent.policy_id],
             ["Policy version", String(intent.policy_version)],
             ["Revision", String(intent.revision)],
             ["Digest", code(intent.approval_digest)],

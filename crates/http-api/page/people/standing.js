@@ -129,8 +129,7 @@ function card(row, me, act) {
         row.outdated && el("p", { class: "notice warn" }, OUTDATED),
         row.reason && el("p", null, row.reason), terms(row),
         me.decides && el("p", { class: "actions" },
-            row.state === "pending" && !row.you_approved && !row.outdated
-                && action("approve", "Approve …", approve, "act"),
+            row.may_approve && !row.outdated && action("approve", "Approve …", approve, "act"),
             action("revoke", "Revoke …", revoke, "bad")));
 }
 

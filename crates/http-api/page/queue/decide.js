@@ -169,7 +169,7 @@ class Question {
         this.barred.hidden = open.length === members.length;
         fill(go, `${isApproval ? "Approve" : "Reject"} ${counted(chosen.length, "intent")}`);
         go.disabled = chosen.length === 0;
-        const isRisky = (one) => isHarmful(one.impact) || isOutlier(one) || one.rejected_before;
+        const isRisky = (one) => isHarmful(one) || isOutlier(one) || one.rejected_before;
         if (isApproval) go.classList.toggle("act", !chosen.some(isRisky));
     }
 
@@ -177,7 +177,8 @@ class Question {
         const { chosen, listing, fields } = this;
         const isMixed = chosen.some(({ resource }) => resource !== chosen[0].resource);
         fill(listing, sorted(chosen, order).map((one) => el("li", { "data-id": one.id },
-            el("p", null, titleOf(one), isMixed && el("span", { class: "fine" }, ` ${one.resource}`)),
+            el("p", null, titleOf(one), " ",
+                el("span", { class: "fine", "data-sent": true }, labelsOf(one, isMixed))),
             el("p", null, warningsOf(one), impactOf(one.impact)),
             el("p", { class: "quiet" }, fieldsOf(one, fields)))));
         listing.hidden = chosen.length === 0;
@@ -204,6 +205,11 @@ class Question {
             left > 0 && `${counted(left, "was", "were")} left out.`,
         ].filter(Boolean).join(" ");
     }
+}
+
+/** The action and the trigger, which a destination may send too, and the resource if the list has several. */
+function labelsOf({ resource, action, trigger }, isMixed) {
+    return [isMixed && resource, action !== resource && action, trigger].filter(Boolean).join(" · ");
 }
 
 /** Names the first outliers, so that none depends on scrolling. */

@@ -91,7 +91,7 @@ class Held {
             total === 0 && el("p", { class: "none" }, this.query.search ? "No held intent matches."
                 : `Nothing ${this.kind ? "in this group " : ""}is awaiting approval.`),
         ]);
-        const offered = group && [isOthers(group), isHarmful(group.impact)];
+        const offered = group && [isOthers(group), isHarmful(group), offersStanding(group)];
         part("bar", [total, Array.from(selected.keys()), offered], () => this.buttons());
         this.bar.hidden = total === 0 && selected.size === 0;
     }
@@ -150,7 +150,7 @@ class Held {
             { id: `do-${decision}`, class: tone, "data-key": decision[0], "data-decides": true });
         const chosen = Array.from(this.selected.values());
         const mayApprove = size > 0 ? chosen.some(isApprovable) : !isOthers(group);
-        const isRisky = (size > 0 ? chosen : [group]).some(({ impact }) => isHarmful(impact));
+        const isRisky = (size > 0 ? chosen : [group]).some(isHarmful);
         const whole = !mayApprove ? "You cannot approve these now."
             : total > many ? `Applies to the first ${count(many)}, unless you select some`
             : "Applies to all, unless you select some";
@@ -158,7 +158,7 @@ class Held {
             mayApprove && decide("approve", "Approve", !isRisky && "act"), decide("reject", "Reject", "bad"),
             el("p", { class: "quiet" }, size > 0 ? `${count(size)} selected${mayApprove ? "" : `. ${whole}`}` : whole),
             size > 0 && button("Clear selection", () => this.unselect(), { id: "unselect", class: "link" }),
-            size === 0 && group?.is_coverable && button("Standing approval …",
+            size === 0 && offersStanding(group) && button("Standing approval …",
                 () => askStanding(standingFor(this.group)), { id: "do-standing", class: "link", "data-decides": true }),
         ];
     }
@@ -203,8 +203,14 @@ function isApprovable(member) {
     return (member.may_approve || member.on_behalf_of.length > 0) && !isUnread(member);
 }
 
-function standingFor({ resource, agent_name: agent, sample: [first] }) {
-    return { like: first.id, digest: first.approval_digest, resource, agent };
+/** A standing approval is given in one's own name, so the person's own approval of its sample must count. */
+const isSample = (member) => (member.may_approve || member.you_approved) && !member.rejected_before;
+
+const offersStanding = ({ is_coverable: isCoverable, sample }) => isCoverable && sample.some(isSample);
+
+function standingFor({ resource, agent_name: agent, sample }) {
+    const { id: like, approval_digest: digest } = sample.find(isSample);
+    return { like, digest, resource, agent };
 }
 
 function aboutKind(group) {

@@ -51,23 +51,25 @@ export function votesOfKind({ count: all, you_approved: mine, sample: [first] })
 export function warningsOf(member) {
     return [
         member.rejected_before && marked("bad", "Rejected before"), outlierMark(member),
-        member.repeats && marked("warn", "Repeat"),
+        member.repeats && marked("warn", "Repeat"), member.is_destructive && marked("bad", "Destructive"),
     ];
 }
 
 /** The same for a kind. */
-export function warningsOfKind({ count: all, rejected_before: rejected, outliers, repeats, sample: [first] }) {
-    if (all === 1) return warningsOf(first);
+export function warningsOfKind({ count: all, rejected_before: rejected, outliers, repeats, sample }) {
+    if (all === 1) return warningsOf(sample[0]);
     return [
         rejected > 0 && marked("bad", `${count(rejected)} rejected before`),
         outliers > 0 && marked("bad", counted(outliers, "outlier")),
         repeats > 0 && marked("warn", counted(repeats, "repeat")),
+        sample.some((one) => one.is_destructive) && marked("bad", "Destructive"),
     ];
 }
 
-/** Whether an approval would lose values or send something broken. */
-export function isHarmful({ cleared_fields: cleared, missing_records: missing, template_errors: broken }) {
-    return cleared + missing + broken > 0;
+/** Whether approving an intent, or a kind, would delete something, lose values or send something broken. */
+export function isHarmful({ impact, is_destructive: isDestructive, sample = [] }) {
+    const { cleared_fields: cleared, missing_records: missing, template_errors: broken } = impact;
+    return cleared + missing + broken > 0 || Boolean(isDestructive) || sample.some(isHarmful);
 }
 
 export function expiry(time, words = "expires ") {

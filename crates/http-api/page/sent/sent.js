@@ -9,7 +9,7 @@ import { letterOf } from "../intent/mails.js";
 import { mailsOf, singleMail, unfilledOf } from "../intent/payload.js";
 import { Parts, entries, fields } from "./fields.js";
 import { code } from "./lines.js";
-import { isObject, paged } from "./text.js";
+import { isObject, paged, value } from "./text.js";
 import { VIEWS } from "./views.js";
 
 /** How much is shown before somebody asks for more. */
@@ -29,8 +29,21 @@ export function sent({ intent, diff }, room, batch) {
     return el("div", { class: "sent" },
         el("p", { class: "top" }, el("strong", null, label), " ",
             el("span", null, "Resource ", el("code", { "data-sent": true }, resource))),
-        body, fields(rest, room, unfilled),
+        labels(intent, room), body, fields(rest, room, unfilled),
         (metadata ?? null) !== null && fields(entries(metadata, ["metadata"]), room));
+}
+
+/** What the agent says alongside the payload. A destination's template may send each of these. */
+function labels(intent, room) {
+    const { resource, action, trigger, on_behalf_of: principal } = intent;
+    const { estimated_records: claimed, record_count: own } = intent;
+    const all = [
+        ["Action", action !== resource && action], ["Trigger", trigger], ["On behalf of", principal],
+        ["Named policy", intent.policy_id ?? intent.policy],
+        ["Records reported", intent.payload !== null && claimed > own && claimed],
+    ].filter(([, said]) => said);
+    return all.length > 0 && el("p", { class: "bar labels" }, all.map(([name, said]) =>
+        [el("span", null, `${name} `, el("code", null, value(said, room.chars))), " "]));
 }
 
 function layout({ intent, diff }, parts, { room, batch }) {

@@ -180,6 +180,7 @@ fn view(
         let used = row.used_total.unwrap_or_default();
         json!({ "sum": sum, "max": max.to_string(), "used": used.to_string() })
     });
+    let may_approve = state == "pending" && approver.may_approve_standing(row, now)?;
     Ok(json!({
         "id": row.id.to_string(),
         "state": state,
@@ -200,6 +201,7 @@ fn view(
         "reason": row.reason,
         "required_approvals": row.rule.count.max(1),
         "approved_by": by.collect::<Value>(),
+        "may_approve": may_approve,
         "you_approved": approver.has_voted(votes, reader),
     }))
 }

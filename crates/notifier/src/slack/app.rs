@@ -76,7 +76,10 @@ pub(crate) async fn send(
 /// A message that asks for a decision on one intent.
 fn with_buttons(mut message: Message, channel: &str, dispatch: &Dispatch) -> Value {
     message.lines.push(format!("Expires {}", iso(dispatch.intent.expires_at)));
-    let approval = if message.values.as_ref().is_some_and(|values| values.is_complete) {
+    let approval = if dispatch.values.as_ref().is_some_and(|values| values.was_rejected) {
+        message.lines.push("To approve it all the same, open it and confirm that.".into());
+        None
+    } else if message.values.as_ref().is_some_and(|values| values.is_complete) {
         Some(WITH_VALUES)
     } else if dispatch.approval_needs_values {
         message.lines.push("To approve it, open it and check its values.".into());
@@ -84,13 +87,14 @@ fn with_buttons(mut message: Message, channel: &str, dispatch: &Dispatch) -> Val
     } else {
         Some("")
     };
-    payload(&message, Some(buttons(channel, dispatch, approval)))
+    let has_warning = message.values.as_ref().is_some_and(|values| values.has_warning);
+    payload(&message, Some(buttons(channel, dispatch, approval, has_warning)))
 }
 
 /// Reject, and Approve if `approval` has the end of its value. Each asks a question first, whose
 /// text has at most 300 characters
 /// (<https://docs.slack.dev/reference/block-kit/composition-objects/confirmation-dialog-object>).
-fn buttons(channel: &str, dispatch: &Dispatch, approval: Option<&str>) -> Value {
+fn buttons(channel: &str, dispatch: &Dispatch, approval: Option<&str>, has_warning: bool) -> Value {
     let (id, intent) = (dispatch.row.intent, &dispatch.intent);
     let what = Style::Slack.words(&dispatch.destination, SHORT_NAME_CHARS_MAX);
     let value = format!("{channel} {id} {}", intent.digest);
@@ -114,8 +118,9 @@ fn buttons(channel: &str, dispatch: &Dispatch, approval: Option<&str>) -> Value 
     let approve = approval.map(|end| {
         let mut approve = button(APPROVE, "Approve", "primary", &effect);
         approve["value"] = format!("{value}{end}").into();
-        // A button that loses data does not invite a click.
-        if let Some(members) = approve.as_object_mut().filter(|_| warning(intent).is_some()) {
+        // A button that loses data or sends something broken does not invite a click.
+        let is_risky = has_warning || warning(intent).is_some();
+        if let Some(members) = approve.as_object_mut().filter(|_| is_risky) {
             members.remove("style");
         }
         approve
@@ -182,7 +187,7 @@ mod tests {
 
     #[test]
     fn the_question_before_an_approval_says_what_would_be_lost() {
-        let buttons = buttons("ops", &losing(705, 0), Some(WITH_VALUES));
+        let buttons = buttons("ops", &losing(705, 0), Some(WITH_VALUES), false);
         let question = buttons["elements"][0]["confirm"]["text"]["text"].as_str().unwrap();
         assert!(question.ends_with("705 fields would be cleared"), "{question}");
     }
@@ -206,7 +211,7 @@ mod tests {
         for notice in Notice::ALL {
             let dispatch = longest(notice, "&");
             for button in
-                buttons("ops", &dispatch, Some(WITH_VALUES))["elements"].as_array().unwrap()
+                buttons("ops", &dispatch, Some(WITH_VALUES), false)["elements"].as_array().unwrap()
             {
                 assert!(length(&button["confirm"]["text"]) <= 300, "{button}");
             }

@@ -85,9 +85,13 @@ impl Picker {
             room -= open.len() - before;
             self.is_whole &= open.len() - before == count;
         }
-        // The fields of records stay together, in the order of the records.
-        let is_in_list = |path: &str| path.split('.').any(|step| step.parse::<usize>().is_ok());
-        found.sort_by_key(|(rank, path, _)| if is_in_list(path) { u8::MAX } else { *rank });
+        // The fields of a record stay together, so that its id comes with the values that it gets.
+        // Its earlier values are not written, and come last.
+        found.sort_by_cached_key(|(rank, path, _)| {
+            let record = path.split('.').find_map(|step| step.parse::<usize>().ok());
+            let is_earlier = record.is_some() && path.split('.').any(|step| step == "before");
+            (is_earlier, record, if record.is_some() { 0 } else { *rank })
+        });
         for (_, path, value) in found {
             self.push(&path, value);
         }

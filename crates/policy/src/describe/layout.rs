@@ -6,7 +6,7 @@
 use serde_json::{Map, Value};
 use types::Proposal;
 
-use super::{Audience, PayloadView};
+use super::PayloadView;
 use crate::highlight;
 use crate::reading::names::Name;
 use crate::reading::statements::{graphql, sql, statement};
@@ -94,9 +94,9 @@ impl<'v> Layout<'v> {
         self.parts.iter().find(|part| part.role == role)
     }
 
-    pub(super) fn view(&self, audience: Audience) -> PayloadView {
+    pub(super) fn view(&self) -> PayloadView {
         let text = self.parts.first().and_then(|part| part.value.as_str());
-        let marks = match (self.kind, text.filter(|_| audience == Audience::Detail)) {
+        let marks = match (self.kind, text) {
             (Kind::Sql, Some(text)) => highlight::marked(text, sql::marks::paint),
             (Kind::Shell, Some(text)) => highlight::marked(text, crate::shell::marks::paint),
             (Kind::Graphql, Some(text)) => highlight::marked(text, graphql::paint),

@@ -5,6 +5,7 @@
 //! Invariant: a title says only what the payload and the resource say, and every value of the
 //! payload is either among the key fields or counted in `more_fields`.
 
+mod destructive;
 mod fields;
 mod layout;
 pub(crate) mod template;
@@ -19,6 +20,7 @@ use types::limits::{
 };
 use types::{PayloadKind, Proposal, Reason, RuleSource, glob};
 
+use self::destructive::is_named_destructive;
 pub use self::fields::KeyField;
 use self::fields::{Picker, count_values};
 use self::layout::Layout;
@@ -66,6 +68,8 @@ pub struct Description {
     /// Whether the key fields have every value that matters, in full. Those are the gate's
     /// `key_fields` if the payload has them all, and otherwise all values.
     pub is_complete: bool,
+    /// Whether it has a destructive word, in a statement or in the name of its verb.
+    pub is_destructive: bool,
     /// How to lay the payload out.
     pub view: PayloadView,
 }
@@ -90,7 +94,9 @@ impl Description {
             Ok(parsed) => parsed,
             Err(more_fields) => {
                 let (title, view) = (titles::unread(intent), PayloadView::fields());
-                return Self { title, key_fields: vec![], more_fields, is_complete: false, view };
+                let is_destructive = is_named_destructive(proposal, None);
+                let (key_fields, is_complete) = (Vec::new(), false);
+                return Self { title, key_fields, more_fields, is_complete, is_destructive, view };
             }
         };
         // JSON that was sent as a string has fields too, but no pointer reaches into a string.
@@ -111,11 +117,25 @@ impl Description {
         let is_complete = picker.is_whole() && (has_named || more_fields == 0);
         let key_fields = picker.into_fields();
         let title = title.unwrap_or_else(|| titles::default(proposal, payload, &layout));
-        let view = if inner.is_some() { PayloadView::fields() } else { layout.view(audience) };
-        Self { title, key_fields, more_fields: Some(more_fields), is_complete, view }
+        let mut view = layout.view();
+        let is_destructive = view.marks.iter().any(|mark| mark.kind == MarkKind::Destructive)
+            || is_named_destructive(proposal, payload);
+        if inner.is_some() {
+            view = PayloadView::fields();
+        } else if audience != Audience::Detail {
+            view.marks = Vec::new();
+        }
+        Self {
+            title,
+            key_fields,
+            more_fields: Some(more_fields),
+            is_complete,
+            is_destructive,
+            view,
+        }
     }
 
-    /// The members `title`, `key_fields` and `more_fields`, as the API shows them.
+    /// The members `title`, `key_fields`, `more_fields` and `is_destructive` of the API.
     #[must_use]
     pub fn members(&self) -> Map<String, Value> {
         let key_fields = self.key_fields.iter().map(KeyField::to_json).collect();
@@ -123,6 +143,7 @@ impl Description {
             ("title", self.title.as_str().into()),
             ("key_fields", key_fields),
             ("more_fields", self.more_fields.into()),
+            ("is_destructive", self.is_destructive.into()),
         ];
         members.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }
@@ -147,7 +168,7 @@ impl Description {
 
 impl PayloadView {
     fn fields() -> Self {
-        Layout::default().view(Audience::List)
+        Layout::default().view()
     }
 }
 

@@ -233,6 +233,30 @@ async fn approve_is_offered_and_accepted_only_with_the_values_that_matter() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn approve_invites_no_click_after_a_warning_and_is_missing_after_a_rejection() {
+    let _turn = turns::together();
+    let home = TempDir::new().unwrap();
+    let (mut node, slack) = one_node(&home).await;
+    let (plain, broken) = (json!({ "body": "Hi Ann" }), json!({ "body": "Hi {{name}}" }));
+    let cases = [
+        (plain.clone(), "Hi Ann", json!("primary")),
+        (broken, "Warning: unfilled placeholders", Value::Null),
+        (json!({ "id": 1, "op": "delete" }), "Warning: this deletes", Value::Null),
+    ];
+    let mut ids = Vec::new();
+    for (at, (payload, text, style)) in cases.into_iter().enumerate() {
+        ids.push(node.submit("crm.mail", payload).await);
+        assert_eq!(buttons(&slack.message(at, text).await)[0]["style"], style, "{text}");
+    }
+    node.reviewer.reject(&ids[0], &Decision::default()).await.unwrap();
+    node.submit("crm.mail", plain).await;
+    let again = slack.message(3, "Warning: the same request was rejected before").await;
+    assert_eq!(buttons(&again).len(), 1, "{again}");
+    assert_eq!(buttons(&again)[0]["action_id"], "reject");
+    node.stop();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn errors_are_no_deliveries_and_a_flood_is_a_few_messages() {
     let _turn = turns::together();
     let home = TempDir::new().unwrap();

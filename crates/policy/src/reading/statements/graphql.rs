@@ -9,7 +9,7 @@ use apollo_parser::{Lexer, Parser, TokenKind, cst};
 use serde_json::{Map, Value, json};
 use types::limits::GRAPHQL_TOKENS_MAX;
 
-use crate::highlight::{Canvas, MarkKind};
+use crate::highlight::{Canvas, DESTRUCTIVE_VERBS, MarkKind};
 use crate::reading::names::{Name, QUERIES};
 
 const DEPTH_MAX: usize = 64;
@@ -77,8 +77,6 @@ pub(crate) fn operations(text: &str) -> Option<Operations> {
 pub(crate) fn paint(text: &str, canvas: &mut Canvas) {
     const KEYWORDS: [&str; 8] =
         ["false", "fragment", "mutation", "null", "on", "query", "subscription", "true"];
-    const DESTRUCTIVE: [&str; 7] =
-        ["cancel", "delete", "destroy", "drop", "purge", "remove", "revoke"];
     let mutations: std::collections::BTreeSet<String> =
         operations(text).unwrap_or_default().mutations.into_iter().collect();
     for token in Lexer::new(text).flatten() {
@@ -89,7 +87,7 @@ pub(crate) fn paint(text: &str, canvas: &mut Canvas) {
             TokenKind::Int | TokenKind::Float => MarkKind::Number,
             TokenKind::Name if mutations.contains(word) => {
                 let name = word.to_ascii_lowercase();
-                let destroys = DESTRUCTIVE.iter().any(|verb| name.contains(verb));
+                let destroys = DESTRUCTIVE_VERBS.iter().any(|verb| name.contains(verb));
                 if destroys { MarkKind::Destructive } else { MarkKind::Name }
             }
             TokenKind::Name if KEYWORDS.contains(&word) => MarkKind::Keyword,

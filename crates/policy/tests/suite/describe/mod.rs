@@ -282,3 +282,35 @@ proptest! {
         prop_assert!(found.view.marks.is_sorted_by(|one, next| one.end <= next.start));
     }
 }
+
+#[test]
+fn the_key_fields_of_many_records_have_what_is_written() {
+    let record = |id| json!({ "id": id, "before": { "stage": "won" }, "set": { "stage": "lost" } });
+    let sent = json!({ "records": (1..=8).map(record).collect::<Value>() });
+    let fields = described("crm", &sent).key_fields;
+    let names: Vec<&str> = fields.iter().map(|field| field.name.as_str()).take(3).collect();
+    assert_eq!(names, ["records.0.id", "records.0.set.stage", "records.1.id"]);
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_call_that_says_it_deletes_is_destructive_for_every_audience() {
+    let cases = [
+        ("crm", json!({ "records": [{ "id": 1 }, { "id": 2, "op": "delete" }] }), true),
+        ("crm", json!({ "method": "DELETE", "url": "https://a.example/1" }), true),
+        ("crm", json!({ "tool": "purgeCache" }), true),
+        ("crm", json!({ "delete": [1, 2] }), true),
+        ("crm", json!({ "sql": "DROP TABLE t" }), true),
+        ("crm", json!({ "command": "rm -rf /srv" }), true),
+        ("mcp.files.delete_file", json!({ "path": "/a" }), true),
+        ("dropbox.upload", json!({ "delete": false, "remove": [], "note": "delete it" }), false),
+        ("crm", json!({ "records": [{ "id": 1, "set": { "action": "delete" } }] }), false),
+        ("crm", json!({ "command": "ls" }), false),
+    ];
+    for (resource, sent, expected) in cases {
+        for audience in [Audience::List, Audience::Detail, Audience::Message] {
+            let description = described_in(&PolicySet::empty(), resource, &sent, audience);
+            assert_eq!(description.is_destructive, expected, "{resource} {sent}");
+        }
+    }
+}

@@ -23,7 +23,9 @@ const ONE: &[Column] = &[
     ("rejected before", &["/shown/rejected"]),
     ("effect", &["effect"]),
     ("resource", &["destination"]),
+    ("named action", &["/shown/action"]),
     ("trigger", &["trigger"]),
+    ("on behalf of", &["on_behalf_of"]),
     ("policy", &["policy_id"]),
     ("agent", &["/shown/agent", "sender_agent_id"]),
     ("records", &["estimated_records", "record_count"]),
@@ -64,6 +66,7 @@ pub(crate) async fn print_whole(
     }
     let mut shown = body.clone();
     shown["shown"] = json!({
+        "action": body.get("action").filter(|action| **action != body["destination"]),
         "agent": agent(body, &events),
         "why": why(body, &events),
         "equal": equal(body),
