@@ -1,6 +1,7 @@
 """Errors and results that a program declares to have written nothing, and doubts that end."""
 
 import asyncio
+import builtins
 import json
 import threading
 import uuid
@@ -187,3 +188,21 @@ def test_a_doubt_is_reported_only_if_the_gate_does_not_settle_it(real, idempoten
     else:
         assert result["http_status"] == 200
         assert "not run again" in real.agent.run(call, pytest.fail)
+
+
+def group(*errors):
+    if not hasattr(builtins, "ExceptionGroup"):
+        pytest.skip("exception groups need Python 3.11")
+    return builtins.ExceptionGroup("unhandled errors in a TaskGroup", errors)
+
+
+def test_the_model_reads_the_errors_in_a_group(fake):
+    error = group(ValueError("12A is taken"), group(OSError("no route to db://ann:hunter2@eu")))
+    with pytest.raises(qg.InDoubt) as doubt:
+        failing(fake.agent, error)()
+    assert "ValueError: 12A is taken; OSError: no route to db://ann:***@eu" in doubt.value.for_model
+
+
+def test_a_nested_doubt_in_a_group_is_not_covered(fake):
+    with pytest.raises(qg.InDoubt, match="half written"):
+        failing(fake.agent, group(qg.InDoubt("half written")), atomic=True)()

@@ -8,7 +8,7 @@ from __future__ import annotations
 import logging
 import re
 import traceback
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass, replace
 from types import CodeType
 from typing import Any
@@ -22,6 +22,7 @@ ResultTest = Callable[[Any], object]
 
 # LangGraph and Pydantic AI pause or redirect a run with these. They say nothing about the write.
 _CONTROL_FLOW = {"GraphBubbleUp", "CallDeferred", "ApprovalRequired"}
+_MEMBERS_SHOWN_MAX = 20
 _URL_PASSWORD = re.compile(r"(://[^/\s:@]*:)[^/\s]*@")
 
 
@@ -82,7 +83,8 @@ class Failures:
 
     def covers_error(self, error: BaseException) -> bool:
         # An interrupt can arrive after the commit, and a nested doubt may have written.
-        if not isinstance(error, Exception) or isinstance(error, InDoubt):
+        members = list(_members(error))
+        if not isinstance(error, Exception) or any(isinstance(one, InDoubt) for one in members):
             return False
         if isinstance(error, ErrorResult):
             is_named = isinstance(error.__cause__, self.errors)
@@ -94,7 +96,7 @@ class Failures:
         if isinstance(error, GateError):
             # Some are also a ValueError or a TypeError, which is not what the program means.
             named = tuple(kind for kind in named if issubclass(kind, GateError))
-        is_failure = all(kind.__name__ not in _CONTROL_FLOW for kind in type(error).__mro__)
+        is_failure = _CONTROL_FLOW.isdisjoint(name for one in members for name in _kinds(one))
         return (bool(self.atomic) and is_failure) or isinstance(error, named)
 
     def covers_result(self, value: object) -> bool:
@@ -107,12 +109,38 @@ class Failures:
 
 def describe_error(error: BaseException) -> str:
     """A write's error in its own words, for the caller and the model. It is never sent."""
-    try:
-        message = _URL_PASSWORD.sub(r"\1***@", str(error))
-    except Exception:
-        message = ""
     if isinstance(error, InDoubt):
         return error.summary if error.intent_id else error.detail
     if isinstance(error, ErrorResult):
-        return f"the tool reported an error: {message}"
-    return f"the write raised {type(error).__name__}" + (f": {message}" if message else "")
+        return f"the tool reported an error: {_message(error)}"
+    # The text of an exception group only counts its members.
+    texts = list(dict.fromkeys(map(_with_class, _members(error))))
+    if len(texts) > _MEMBERS_SHOWN_MAX:
+        texts[_MEMBERS_SHOWN_MAX:] = [f"and {len(texts) - _MEMBERS_SHOWN_MAX} more"]
+    return f"the write raised {'; '.join(texts)}"
+
+
+def _members(error: BaseException) -> Iterator[BaseException]:
+    """The errors in an exception group, however deeply they are nested, or else the error."""
+    # By name, because before Python 3.11 the class comes from a backport.
+    if "BaseExceptionGroup" not in _kinds(error):
+        yield error
+        return
+    for member in getattr(error, "exceptions", ()):
+        yield from _members(member)
+
+
+def _kinds(error: BaseException) -> list[str]:
+    return [kind.__name__ for kind in type(error).__mro__]
+
+
+def _with_class(error: BaseException) -> str:
+    message = _message(error)
+    return f"{type(error).__name__}: {message}" if message else type(error).__name__
+
+
+def _message(error: BaseException) -> str:
+    try:
+        return _URL_PASSWORD.sub(r"\1***@", str(error))
+    except Exception:
+        return ""
