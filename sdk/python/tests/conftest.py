@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-RELEASED = "ec0b5463"
+RELEASED = ["ec0b5463", "4f64338c"]
 
 
 @pytest.fixture(scope="session")
@@ -35,16 +35,18 @@ def fake(fake_qgate):
     return fake_qgate
 
 
-@pytest.fixture(scope="session")
-def released(tmp_path_factory):
-    """The last released SDK, imported under another name."""
+@pytest.fixture(scope="session", params=RELEASED)
+def released(request, tmp_path_factory):
+    """A released SDK, imported under another name."""
     folder = tmp_path_factory.mktemp("released")
     # The checks run in a copy of the sources that has no history.
     root = os.environ.get("QGATE_REPOSITORY") or Path(__file__).parents[3]
-    command = ["git", "archive", f"{RELEASED}:sdk/python/src/quorum_gate"]
+    command = ["git", "archive", f"{request.param}:sdk/python/src/quorum_gate"]
     archive = subprocess.run(command, cwd=root, check=True, stdout=subprocess.PIPE).stdout
     subprocess.run(["tar", "-x"], cwd=folder, input=archive, check=True)
-    spec = importlib.util.spec_from_file_location("released_sdk", folder / "__init__.py")
+    spec = importlib.util.spec_from_file_location(
+        f"released_{request.param}", folder / "__init__.py"
+    )
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module

@@ -38,6 +38,10 @@ class Login(pydantic.BaseModel):
     password: pydantic.SecretStr
 
 
+class Account(pydantic.BaseModel):
+    region: str = pydantic.Field(exclude=True)
+
+
 class RunContext:
     __module__ = "pydantic_ai._run_context"
 
@@ -55,6 +59,25 @@ def delete(ids):
 
 def send(to, ids):
     return "sent"
+
+
+def connect(ids, crm):
+    return crm.region
+
+
+def in_region(region, function):
+    @functools.wraps(function)
+    def wrapper(ids):
+        return region, function(ids)
+
+    return wrapper
+
+
+def enclosing(place):
+    def update(ids):
+        return str(place)
+
+    return update
 
 
 def closure(crm):
@@ -81,6 +104,10 @@ KINDS = {
     "closure": lambda g, r: g()(closure(EU if r == "eu" else US))([1]),
     "excluded": lambda g, r: g(**HIDDEN)(send)(r, [1]),
     "excluded secret": lambda g, r: g(**HIDDEN)(send)(Login(password=r), [1]),
+    "secret": lambda g, r: g()(send)([Login(password=r)], [1]),
+    "excluded field": lambda g, r: g()(send)(Account(region=r), [1]),
+    "preset object": lambda g, r: g()(functools.partial(connect, crm=Crm(r)))([1]),
+    "decorator": lambda g, r: g()(in_region(r, archive))([1]),
     "mapped": lambda g, r: g(payload=lambda to, ids: {"ids": ids})(send)(r, [1]),
     "context": lambda g, r: g()(send)(RunContext(r), [1]),
     "key": lambda g, r: g(key=r)(archive)([1]),
@@ -143,6 +170,68 @@ def test_a_key_does_not_cover_what_it_cannot_compare(gate):
     write("eu", 7)
     with pytest.raises(qg.KeyReused, match="scope="):
         write("us", 7)
+
+
+PLACES = {
+    "object": Crm,
+    "dict": lambda region: {"cloud": {"project": len(region) + (region == "eu")}},
+    "list": lambda region: [region],
+    "method": lambda region: Crm(region).update,
+    "secret": lambda region: Login(password=region),
+}
+
+
+@pytest.mark.parametrize("kind", PLACES)
+def test_a_key_does_not_serve_a_closure_for_another_place(gate, kind):
+    def call(region):
+        guard = gate.agent.guard("hold.r", key="k", hold="raise")
+        return guard(enclosing(PLACES[kind](region)))([1])
+
+    gate.reviewer.approve(held(call, "eu"))
+    for _ in range(2):
+        with pytest.raises(qg.KeyReused, match="scope="):
+            call("us")
+        assert call("eu")
+    assert [intent.phase for intent in gate.agent.intents()] == ["succeeded"]
+
+
+def test_a_key_survives_what_the_write_keeps_in_its_closure(fake):
+    def call(crm, log):
+        @fake.agent.guard("allow.r", key="k")
+        def update():
+            crm.attempts += 1
+            log["last"] = "update"
+
+        update()
+
+    crm, log = Crm("eu"), {}
+    for objects in [(crm, log), (crm, log), (Crm("eu"), {})]:
+        call(*objects)
+    assert crm.attempts == len(list(fake.agent.intents())) == 1
+
+
+def test_a_keyed_call_that_the_released_sdk_began_is_continued(fake, released):
+    def call(client):
+        write = client.guard("hold.r", key="k", hold="raise")(enclosing(Crm("eu")))
+        return write(Login(password="hunter2"))
+
+    with pytest.raises(released.Held) as first:
+        call(released.Gate())
+    fake.reviewer.approve(first.value.intent_id)
+    assert call(fake.agent) == call(fake.agent)
+
+
+def test_calls_that_differ_in_a_secret_share_a_doubt_but_no_key(gate):
+    def call(password, perform=len, **options):
+        arguments = {"login": Login(password=password)}
+        return gate.agent.run(qg.Call("allow.r", arguments, **options), perform)
+
+    assert call("a", key="k") == call("a", pytest.fail, key="k")
+    with pytest.raises(qg.KeyReused):
+        call("b", key="k")
+    for password, perform in [("a", int), ("b", pytest.fail)]:
+        with pytest.raises(qg.InDoubt):
+            call(password, perform)
 
 
 def test_a_retry_with_new_objects_is_no_second_write(gate):

@@ -41,6 +41,10 @@ class Origin:
     """An adapter made the key, and a model's repeat has another."""
     owner: tuple[Any, ...] = ()
     """For whom and where a tool writes, as far as an adapter can infer it."""
+    place: tuple[Any, ...] = ()
+    """The same, as far as the objects around the function show it."""
+    secrets: tuple[Any, ...] = ()
+    """What the arguments contain, but their JSON masks or leaves out."""
     has_unique_key: bool = True
     """False if the adapter's key may also be that of another owner's call."""
     is_told: bool = False

@@ -17,6 +17,7 @@ from ._context import with_surrounding
 from ._failures import Failures, describe_error
 from ._json import encode, same
 from ._lease import Lease, Report, log
+from ._values.objects import masked_in
 from .call import Call, Options, Permit, current_scope, scope
 from .errors import GateError, InDoubt, NotDone
 from .models import Simulation
@@ -40,9 +41,11 @@ class Write:
 
 def snapshot(call: Call) -> Call:
     """The call as it is sent, detached from the caller's objects."""
+    arguments, secrets = encode(call.arguments, "arguments"), masked_in(call.arguments)
     return replace(
         call,
-        arguments=encode(call.arguments, "arguments"),
+        arguments=arguments,
+        origin=replace(call.origin, secrets=secrets) if secrets else call.origin,
         metadata=encode(call.metadata, "metadata"),
         context=with_surrounding(call.context),
         # Joining the write that it is part of, a call would wait for itself.

@@ -16,6 +16,7 @@ from ._failures import Failures
 from ._json import encode, same
 from ._origin import Origin, name_of
 from ._values.hidden import Hidden
+from ._values.objects import masked_in
 from ._values.parameters import Parameters, Snapshot
 from ._values.restore import Mismatch
 from .call import Call, Options, Permit, current_scope, scope
@@ -157,18 +158,20 @@ class Guard:
         # A key of its own holds across conversations.
         origin = options.origin if options.origin and call.key is None else Origin()
         if snapshot is not None:
-            origin = replace(origin, generated=tuple(options.find_generated(snapshot.values)))
+            generated = tuple(options.find_generated(snapshot.values))
+            origin = replace(origin, generated=generated, secrets=masked_in(snapshot.values))
         named = self._parameters.by_name(args, kwargs)
         call = options.apply(replace(call, context=self._own_context(named, args, kwargs)))
         if self._scope is not None:
             text = _filled("scope", self._scope, named, args, kwargs)
-            return replace(call, scope=text, origin=replace(origin, owner=()))
+            return replace(call, scope=text, origin=replace(origin, owner=(), place=()))
         hidden = named if self._payload else self._parameters.hidden(named)
         hidden = {name: value for name, value in hidden.items() if name not in self.context_names}
         if origin.is_tool_call:
             found = self._hidden.of_tool_call(hidden)
         else:
             found = self._hidden.of_call(hidden, has_key=call.key is not None)
+            origin = replace(origin, place=self._hidden.place(has_key=call.key is not None))
         return replace(call, origin=replace(origin, presumed=origin.presumed + found))
 
     def _own_context(

@@ -6,6 +6,7 @@ import signal
 import sys
 import threading
 from concurrent.futures import Future
+from types import SimpleNamespace
 
 import parity
 import pytest
@@ -323,27 +324,33 @@ class SharedCodeScenarios:
         assert agent.call(contacts(3) | {"description": "Correct it"}) == "written"
         assert crm.writes == [{"description": "Correct it"}]
 
-    def told_agent(self, crm, project, gate=None):
+    def told_agent(self, crm, project, gate=None, kind=str):
+        place = project if kind is str else kind(project=project)
+
         def update_contacts(records: list[dict]) -> str:
             """Updates contacts."""
-            return crm.write(project=project)
+            return crm.write(place=str(place))
 
         function = as_async(update_contacts) if self.driver.is_async else update_contacts
         agent = self.driver(gate or crm.dev.agent, function, crm.resource, crm.folder, hold="tell")
         agent.conversation = "one"
         return agent
 
-    def test_an_approval_for_one_project_is_not_used_in_another(self, crm):
-        self.told_agent(crm, "staging").call(contacts(3))
+    @pytest.mark.parametrize("kind", [str, dict, SimpleNamespace])
+    def test_an_approval_for_one_project_is_not_used_in_another(self, crm, kind):
+        def call(project):
+            return self.told_agent(crm, project, kind=kind).call(contacts(3))
+
+        call("staging")
         crm.dev.reviewer.approve(crm.intents()[0].id)
-        assert "Nothing was written" in self.told_agent(crm, "production").call(contacts(3))
-        assert self.told_agent(crm, "staging").call(contacts(3)) == "written"
-        assert crm.writes == [{"project": "staging"}]
+        assert "Nothing was written" in call("production")
+        assert call("staging") == "written"
+        assert ["staging" in write["place"] for write in crm.writes] == [True]
 
     def test_a_call_that_the_released_sdk_began_is_continued(self, crm, released, monkeypatch):
         tests = sys.modules[self.driver.__module__]
         adapter = importlib.import_module(
-            f"released_sdk.adapters.{tests.__name__.removeprefix('test_')}"
+            f"{released.__name__}.adapters.{tests.__name__.removeprefix('test_')}"
         )
         with monkeypatch.context() as patch:
             for name in set(adapter.__all__) & set(vars(tests)):

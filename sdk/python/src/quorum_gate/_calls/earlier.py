@@ -1,12 +1,12 @@
 """The forms in which a call may have been submitted before, though it looks different now.
 
-Invariant: a form differs from its call only in generated values and in its owner. An approval for
-another owner is used only under a key that names exactly one call.
+Invariant: a form differs from its call only in generated values and in its marks. An approval for
+another owner or place is used only under a key that names exactly one call.
 """
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -15,10 +15,15 @@ from .._json import same
 from .._origin import MEMBER, seal
 from .._values.fields import with_values_of
 from ..call import Call
+from ..errors import InDoubt
 from ..models import Intent
+from .settling import settled
 
 # None stands for the newest intents in any phase.
 _ALL_PHASES = ("held", "allowed", "claimed", "in_doubt", None)
+_OPEN_PHASES = ("held", "allowed", "claimed", "in_doubt")
+# The members of `Origin` that have digests of their own, in the order in which the SDK gained them.
+_MARKS = ("owner", "place", "secrets")
 
 
 @dataclass(frozen=True)
@@ -26,8 +31,12 @@ class Form:
     """The parts of a request that can differ between two submits of one call."""
 
     payload: Any
-    owner: str | None
-    """The digest of `Origin.owner`. Earlier versions of the SDK sent none."""
+    marks: Mapping[str, str]
+    """Digests of the call's origin, by name. Earlier versions of the SDK sent fewer."""
+
+    def agrees_with(self, own: Form, names: Sequence[str] = _MARKS) -> bool:
+        """Whether no digest says that this is another call than `own`."""
+        return all(self.marks.get(name) in (None, own.marks.get(name)) for name in names)
 
 
 def origin_digest(secret: str, call: Call) -> str | None:
@@ -47,15 +56,33 @@ def repeated_phases(call: Call) -> list[str]:
     return ["in_doubt"] if origin.is_tool_call else []
 
 
+def may_miss_join(call: Call) -> bool:
+    """Whether its marks may keep the gate from joining it to an open call that it repeats."""
+    origin = call.origin
+    is_found_by_key = call.key is not None and not origin.is_tool_call
+    return call.join and not is_found_by_key and bool(origin.place or origin.secrets)
+
+
 async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Form:
-    """The form of the open call that a model is repeating, else the call's own."""
-    own, phases = own_form(api, call), repeated_phases(call)
+    """The form of the open call that this one repeats, else the call's own."""
+    own, repeated = own_form(api, call), repeated_phases(call)
+    phases = _OPEN_PHASES if may_miss_join(call) else repeated
     if not phases:
         return own
     async for intent, form in _matches(api, call, phases, twins):
-        # What policy allowed at once is about to be written by its own caller.
-        was_held = any(reason.outcome == "hold" for reason in intent.reasons)
-        if intent.phase == "in_doubt" or (was_held and form.owner in (own.owner, None)):
+        is_equal, agrees = same(form.payload, own.payload), form.agrees_with(own)
+        if intent.phase == "claimed" and is_equal and not agrees:
+            # Its process may have died, and this may be the retry, with new objects around it.
+            intent = await settled(api, intent, call.timeout)
+            if intent.phase == "claimed":
+                raise intent.explain(InDoubt, "an equal call, which this may repeat, is running")
+        if intent.phase == "in_doubt":
+            is_repeat = is_equal or "in_doubt" in repeated
+        else:
+            # What policy allowed at once is about to be written by its own caller.
+            was_held = any(reason.outcome == "hold" for reason in intent.reasons)
+            is_repeat = agrees and (is_equal or (was_held and intent.phase in repeated))
+        if is_repeat:
             return form
     return own
 
@@ -63,18 +90,21 @@ async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Fo
 async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
     """What to try if the call's key is taken. The gate accepts only the form that the key has."""
     own, origin = own_form(api, call), call.origin
-    if own.owner is not None:
-        yield Form(own.payload, None)
+    if "owner" in own.marks and len(own.marks) > 1:
+        yield Form(own.payload, {"owner": own.marks["owner"]})
+    if own.marks:
+        yield Form(own.payload, {})
     may_change_owner = origin.is_tool_call and origin.has_unique_key
     if origin.generated or may_change_owner:
         async for _, form in _matches(api, call, _ALL_PHASES):
-            if may_change_owner or form.owner in (own.owner, None):
+            if form.agrees_with(own, ["secrets"] if may_change_owner else _MARKS):
                 yield form
 
 
 def own_form(api: Api, call: Call) -> Form:
-    owner = call.origin.owner
-    return Form(call.arguments, seal(api.transport.settings.api_key, owner) if owner else None)
+    secret, origin = api.transport.settings.api_key, call.origin
+    parts = zip(_MARKS, (origin.owner, origin.place, origin.secrets), strict=True)
+    return Form(call.arguments, {name: seal(secret, part) for name, part in parts if part})
 
 
 async def _matches(
@@ -89,7 +119,7 @@ async def _matches(
             payload = with_values_of(submitted, call.arguments, call.origin.generated)
             if intent.raw.get("trigger") == call.trigger and same(payload, submitted):
                 digests = (intent.raw.get("metadata") or {}).get(MEMBER) or {}
-                yield intent, Form(payload, digests.get("owner"))
+                yield intent, Form(payload, {n: digests[n] for n in _MARKS if n in digests})
 
 
 async def _submitted_payload(api: Api, intent: Intent) -> Any:

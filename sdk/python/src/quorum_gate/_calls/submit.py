@@ -22,7 +22,15 @@ from ..errors import InDoubt, KeyReused, Refused
 from ..models import OPEN_PHASES, Intent
 from . import background
 from .claims import Claim
-from .earlier import Form, first_form, origin_digest, other_forms, own_form, repeated_phases
+from .earlier import (
+    Form,
+    first_form,
+    may_miss_join,
+    origin_digest,
+    other_forms,
+    own_form,
+    repeated_phases,
+)
 from .settling import settled
 
 _RECENT_MAX = 10_000
@@ -95,7 +103,7 @@ class _Submit:
         # With generated defaults, a repeat has another payload and so is no twin.
         if may_be_repeat and self.call.origin.generated:
             return False
-        may_be_retry = self.call.join and self._has_twin_mark()
+        may_be_retry = (self.call.join and self._has_twin_mark()) or may_miss_join(self.call)
         return (may_be_repeat or may_be_retry) and self.api.twins.are_known_to_gate()
 
     def _has_twin_mark(self) -> bool:
@@ -153,8 +161,7 @@ class _Submit:
         secret, call, digests = self.api.transport.settings.api_key, self.call, {}
         if digest := origin_digest(secret, call):
             digests["origin"] = digest
-        if form.owner is not None:
-            digests["owner"] = form.owner
+        digests |= form.marks
         if self._has_twin_mark():
             known = call.origin.known
             digests["twin"] = seal(secret, call.scope, known, call.trigger, form.payload)

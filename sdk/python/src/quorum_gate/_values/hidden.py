@@ -11,6 +11,7 @@ from typing import Any
 
 from .._origin import constant_of, data_of, token_of
 from ..errors import Misconfigured
+from .objects import settings_of
 from .parameters import Parameters
 
 # New for each call, and without a say in where it writes.
@@ -26,6 +27,7 @@ _CONVERSATIONS: tuple[Callable[[Any], Any], ...] = (
 )
 
 _places: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
+_objects: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
 
 
 class Hidden:
@@ -36,6 +38,12 @@ class Hidden:
         self._bound, cells = _surroundings(function)
         # As they are now: a function may count its own calls in a variable around it.
         self._enclosed = [_fixed(value) for value in cells]
+        self._presets = tuple(map(settings_of, _presets(function)))
+        self._place = objects_around(function)
+
+    def place(self, has_key: bool) -> tuple[Any, ...]:
+        """What `of_call` leaves out: under a key, that includes the objects in the closure."""
+        return self._place if has_key else self._presets
 
     def of_call(self, named: Mapping[str, Any], has_key: bool) -> tuple[Any, ...]:
         """For the arguments that are not in the payload."""
@@ -89,6 +97,39 @@ def place_of(function: Any) -> tuple[Any, ...]:
     return place
 
 
+def objects_around(function: Any) -> tuple[Any, ...]:
+    """The settings in all that a function was built with, as they were when it was first seen."""
+    if not callable(function):
+        return ()
+    with suppress(KeyError, TypeError):
+        return _objects[function]
+    bound, cells = _surroundings(function)
+    found = tuple(map(settings_of, [*bound.values(), *cells, *_presets(function)]))
+    with suppress(TypeError):
+        _objects[function] = found
+    return found
+
+
+def _presets(function: Any) -> list[object]:
+    """The objects among its defaults, and the constants of the decorators around it."""
+    found: list[object] = []
+    defaults: list[object] = []
+    while function is not None:
+        if isinstance(function, functools.partial):
+            defaults += function.keywords.values()
+            function = function.func
+            continue
+        function = getattr(function, "__func__", function)
+        defaults += getattr(function, "__defaults__", None) or ()
+        defaults += (getattr(function, "__kwdefaults__", None) or {}).values()
+        inner = getattr(function, "__wrapped__", None)
+        if inner is not None:
+            found += [value for value in _cells(function) if constant_of(value)]
+        function = inner
+    # A default that is data is in the payload.
+    return [*found, *(value for value in defaults if not data_of(value) and settings_of(value))]
+
+
 def _surroundings(function: Callable[..., Any]) -> tuple[dict[str, object], list[object]]:
     """What is bound to the function, by name, and the values in its closure."""
     bound: dict[str, object] = {}
@@ -104,11 +145,15 @@ def _surroundings(function: Callable[..., Any]) -> tuple[dict[str, object], list
             break
     if not inspect.isroutine(function):
         bound["self"] = function
+    return bound, _cells(function)
+
+
+def _cells(function: object) -> list[object]:
     cells = []
     for cell in getattr(function, "__closure__", None) or ():
         with suppress(ValueError):
             cells.append(cell.cell_contents)
-    return bound, cells
+    return cells
 
 
 def _fixed(value: object) -> list[Any] | str:

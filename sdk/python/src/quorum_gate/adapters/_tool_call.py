@@ -15,6 +15,7 @@ from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode, same
 from .._origin import Origin
 from .._values.fields import Path
+from .._values.objects import masked_in
 from ..call import Call, Options, current_scope, scope
 from ..client import BaseGate
 from ..errors import AlreadyDone, GateError, Held, InDoubt, Misconfigured, Refused, Unavailable
@@ -147,6 +148,7 @@ class ToolCall:
                 is_tool_call=True,
                 is_told=hold == "tell",
                 generated=tuple(self._find_generated(payload)),
+                secrets=() if route.guard else masked_in(asked),
             ),
         )
         self._results: list[Any] = []

@@ -29,7 +29,8 @@ from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode
 from .._origin import Origin, constant_of
 from .._values.fields import without
-from .._values.hidden import place_of
+from .._values.hidden import objects_around, place_of
+from .._values.objects import settings_of
 from ..client import BaseGate
 from ..errors import GateError, Misconfigured
 from ..outcomes import with_note
@@ -73,7 +74,7 @@ def guard_tool(
         hold: a held call blocks until people decide, or returns text for the model.
         run_id: names the job, such as a ticket, in place of kickoff and task. Equal calls are then
             one call also after a restart. `tell` needs it.
-        scope: where the tool writes. Default: the constants in its fields and its closure.
+        scope: where the tool writes. Default: the settings in its fields and its closure.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
@@ -92,7 +93,7 @@ def guard_tool(
     fields["cache_function"] = _never
     fields["args_schema"] = noting_generated(tool.args_schema)
     guarded = GuardedTool(**fields)
-    guarded._scope, guarded._place = scope, _place(tool)
+    guarded._scope, guarded._owner, guarded._place = scope, _owner(tool), _place(tool)
     guarded._tool, guarded._route, guarded._hold, guarded._run_id = tool, route, hold, run_id
     return guarded
 
@@ -113,6 +114,7 @@ class GuardedTool(BaseTool):
     _hold: Literal["wait", "tell"] = PrivateAttr()
     _run_id: str | Callable[[], str] | None = PrivateAttr()
     _scope: str | Callable[[], str] | None = PrivateAttr()
+    _owner: tuple[Any, ...] = PrivateAttr()
     _place: tuple[Any, ...] = PrivateAttr()
 
     def _run(self, /, *args: Any, **kwargs: Any) -> Any:
@@ -169,7 +171,7 @@ class GuardedTool(BaseTool):
         # The keys of a guarded function's calls have always included its labels.
         identity: list[object] = ["crewai", run, self.name, payload if route.guard else essential]
         if self._scope is None:
-            origin = replace(origin, owner=self._place, has_unique_key=False)
+            origin = replace(origin, owner=self._owner, place=self._place, has_unique_key=False)
         else:
             scope = str(self._scope() if callable(self._scope) else self._scope)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
@@ -218,10 +220,22 @@ def _finish(coroutine: Any) -> Any:
         return thread.submit(contextvars.copy_context().run, asyncio.run, coroutine).result()
 
 
-def _place(tool: BaseTool) -> tuple[Any, ...]:
-    own = sorted(type(tool).model_fields.keys() - BaseTool.model_fields.keys())
-    constants = filter(None, (constant_of(getattr(tool, name)) for name in own))
+def _owner(tool: BaseTool) -> tuple[Any, ...]:
+    constants = filter(None, map(constant_of, _own_fields(tool)))
     return (*constants, *place_of(getattr(tool, "func", None)))
+
+
+def _place(tool: BaseTool) -> tuple[Any, ...]:
+    if hasattr(tool, "func"):
+        return objects_around(tool.func)
+    private = (tool.__pydantic_private__ or {}).items()
+    values = [value for name, value in private if name not in BaseTool.__private_attributes__]
+    return (*map(settings_of, [*_own_fields(tool), *values]), *objects_around(type(tool)._run))
+
+
+def _own_fields(tool: BaseTool) -> list[object]:
+    names = sorted(type(tool).model_fields.keys() - BaseTool.model_fields.keys())
+    return [getattr(tool, name) for name in names]
 
 
 def _failure(error: GateError) -> ToolFailure:

@@ -31,7 +31,7 @@ from pydantic import BaseModel, ValidationError
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
 from .._origin import Origin, data_of
-from .._values.hidden import place_of
+from .._values.hidden import objects_around, place_of
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured, NotDone
 from ..guard import guard_of
@@ -246,15 +246,17 @@ class _Run:
         request = self._request
         scope = None if self._scope is None else str(self._scope(request.runtime))
         presumed = _context(request) if scope is None else ()
+        place = _place(request.tool) if scope is None else ()
         if self._thread_id is not None:
             owner = (
                 place_of(_function(request.tool) or _method(request.tool)) if scope is None else ()
             )
-            return Origin((str(self._thread_id), self._nodes, scope), presumed, owner=owner)
+            known = (str(self._thread_id), self._nodes, scope)
+            return Origin(known, presumed, owner=owner, place=place)
         # Without a thread, only the history shows that a call is a repeat.
         asked = (m for m in turns if any(_are_equal(c, request.tool_call) for c in m.tool_calls))
         first = next((message.id for message in asked), None)
-        return Origin((self._nodes, scope), (*presumed, first or self.task_id))
+        return Origin((self._nodes, scope), (*presumed, first or self.task_id), place=place)
 
     def request_for(self, revised: dict[str, Any] | None) -> ToolCallRequest:
         if not self._is_guarded:
@@ -405,6 +407,11 @@ def _function(tool: BaseTool | None) -> object:
 def _method(tool: BaseTool | None) -> object:
     """For a tool that is a class of its own."""
     return None if tool is None or hasattr(tool, "func") else tool._run
+
+
+def _place(tool: BaseTool | None) -> tuple[Any, ...]:
+    bodies = (getattr(tool, "func", None), getattr(tool, "coroutine", None), _method(tool))
+    return tuple(setting for body in bodies for setting in objects_around(body))
 
 
 def _guarded_names(request: ToolCallRequest) -> set[str]:

@@ -42,7 +42,8 @@ from pydantic import ValidationError
 from .._failures import ErrorTypes, Failures, ResultTest, describe_error
 from .._json import encode
 from .._origin import Origin, data_of, token_of
-from .._values.hidden import place_of
+from .._values.hidden import objects_around, place_of
+from .._values.objects import contents_of
 from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
@@ -94,7 +95,7 @@ def guard_tool(
             The SDK has no such id. Without it a model's repeat of a held call is another intent,
             so `tell` needs it. So does a provider that reuses call ids, as `call_0`: else an equal
             call of a run with another context or prompt stops that run.
-        scope: where the tool writes, given like `run_id`. Default: the constants in its closure.
+        scope: where the tool writes, given like `run_id`. Default: the settings in its closure.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
@@ -163,8 +164,10 @@ class _Gated:
         self._hold = hold
         self._run_id = run_id
         self._scope = scope
-        self._place = place_of(getattr(tool, "__wrapped__", None)) if scope is None else ()
-        self._owners: dict[tuple[str, str], tuple[Any, ...]] = {}
+        function = getattr(tool, "__wrapped__", None)
+        self._constants = place_of(function) if scope is None else ()
+        self._place = objects_around(function or tool.on_invoke_tool) if scope is None else ()
+        self._owners: dict[tuple[str, str], dict[str, Any]] = {}
         self._schema = Schema(tool.params_json_schema)
         self._function = _signature(tool)
         # By default the SDK turns exceptions and timeouts into results, which would be successes.
@@ -247,13 +250,16 @@ class _Gated:
     def _is_random(self, call_id: str) -> bool:
         return _RANDOM_ID.search(call_id.replace(self.name, "")) is not None
 
-    def _owner(self, context: RunContextWrapper[Any], call_id: str) -> tuple[Any, ...]:
+    def _owner(self, context: RunContextWrapper[Any], call_id: str) -> dict[str, Any]:
         """As it was when the call was made: other tools of its turn may change the context."""
         key = (token_of(context.usage), call_id)
         if key not in self._owners:
             if len(self._owners) >= _OWNERS_MAX:
                 self._owners.pop(next(iter(self._owners)), None)
-            self._owners[key] = (_data_in(context.context), _prompt(context), *self._place)
+            self._owners[key] = {
+                "owner": (_data_in(context.context), _prompt(context), *self._constants),
+                "place": (contents_of(context.context), *self._place),
+            }
         return self._owners[key]
 
     async def _formatted(self, context: ToolContext[Any], error: Exception) -> str | None:
@@ -282,9 +288,9 @@ class _Gated:
         is_resumed = is_paused or bool(context.is_tool_approved(self.name, call_id))
         origin = replace(origin, has_unique_key=is_resumed or self._is_random(call_id))
         if self._may_be_reused(call_id):
-            origin = replace(origin, owner=self._owner(context, call_id))
+            origin = replace(origin, **self._owner(context, call_id))
         elif run is not None:
-            origin = replace(origin, owner=self._place)
+            origin = replace(origin, owner=self._constants, place=self._place)
         if self._scope is not None:
             scope = str(self._scope(context) if callable(self._scope) else self._scope)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]

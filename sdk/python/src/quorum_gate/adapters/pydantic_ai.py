@@ -26,7 +26,7 @@ from .._failures import ErrorTypes, Failures, ResultTest
 from .._json import dump
 from .._origin import Origin, constant_of
 from .._values.fields import keep_unset
-from .._values.hidden import place_of
+from .._values.hidden import objects_around, place_of
 from ..call import current_scope
 from ..client import BaseGate
 from ..errors import GateError, Held
@@ -171,9 +171,14 @@ def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any
         return Origin(known=(ctx.conversation_id, str(options.scope(ctx))))
     deps = None if ctx.deps is None else constant_of(ctx.deps)
     owner = (*place_of(_function(tool)), *filter(None, [ctx.user_id]))
-    # Another owner's call with this key is refused before it can be deferred.
-    is_resumed = ctx.tool_call_approved
-    return Origin((ctx.conversation_id,), tuple(deps or ()), owner=owner, has_unique_key=is_resumed)
+    return Origin(
+        (ctx.conversation_id,),
+        tuple(deps or ()),
+        owner=owner,
+        place=objects_around(_function(tool)),
+        # Another owner's call with this key is refused before it can be deferred.
+        has_unique_key=ctx.tool_call_approved,
+    )
 
 
 def _validate(revised: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]) -> Any:

@@ -1,0 +1,184 @@
+"""What objects say about where a write goes, and for whom.
+
+Invariant: attributes are read from an object's storage, so that no property or lazy proxy runs.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import functools
+import itertools
+import sys
+import threading
+import types
+import uuid
+import weakref
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from pathlib import PurePath
+from typing import Any
+
+from .._json import is_model
+from .._origin import data_of, token_of
+
+_DEPTH_MAX = 4
+_VALUES_MAX = 10_000
+_PINNED_MAX = 256
+_SDK = __name__.partition(".")[0]
+_RECORDS = ("SimpleNamespace", "Namespace", "UserDict")
+
+_lock = threading.Lock()
+_first_seen: dict[int, Any] = {}
+# Without weak references, an object has to stay alive for its id to keep its meaning.
+_pinned: dict[int, tuple[object, Any]] = {}
+
+
+def settings_of(value: object) -> Any:
+    """The texts and whole numbers in an object, as they were when this process first saw it.
+
+    Later changes are left out, because a write may keep its own state in the object.
+    """
+    if type(value) is types.MethodType:
+        return [settings_of(value.__self__), settings_of(value.__func__)]
+    address = id(value)
+    if address in _first_seen:
+        return _first_seen[address]
+    if (pinned := _pinned.get(address)) is not None:
+        found = pinned[1]
+    else:
+        found = _settings(value, 0, False, itertools.count())
+    try:
+        weakref.finalize(value, _first_seen.pop, address, None).atexit = False
+    except TypeError:
+        if issubclass(type(value), dict | list) or _attributes(value):
+            _pin(value, found)
+        return found
+    return _first_seen.setdefault(address, found)
+
+
+def contents_of(value: object) -> Any:
+    """All that an object has now. Parts that are no data count by their identity."""
+    return _contents(value, 0, itertools.count())
+
+
+def masked_in(payload: Mapping[str, Any]) -> tuple[Any, ...]:
+    """The secrets and excluded fields of Pydantic models, which their JSON does not show."""
+    if "pydantic" not in sys.modules:
+        return ()
+    return tuple(sorted(_masked(payload, ""), key=str))
+
+
+def _pin(value: object, found: Any) -> None:
+    with _lock:
+        _pinned.pop(id(value), None)
+        _pinned[id(value)] = (value, found)
+        if len(_pinned) > _PINNED_MAX:
+            del _pinned[next(iter(_pinned))]
+
+
+def _settings(value: Any, depth: int, is_in_library: bool, seen: Iterator[int]) -> Any:
+    kind = type(value)
+    if issubclass(kind, enum.Enum | int):
+        # A library's numbers are process ids, descriptors and states, which a restart changes.
+        return None if is_in_library else data_of(value)
+    if issubclass(kind, str | PurePath | uuid.UUID) or hasattr(kind, "get_secret_value"):
+        return data_of(value)
+    if issubclass(kind, type):
+        return value.__qualname__
+    if depth >= _DEPTH_MAX:
+        return None
+    is_in_library = is_in_library or _maker(kind) == "library"
+    members = _parts(value) if depth == 0 or not issubclass(kind, list) else {}
+    found = {}
+    for name, member in members.items():
+        if next(seen) >= _VALUES_MAX:
+            break
+        if (setting := _settings(member, depth + 1, is_in_library, seen)) is not None:
+            found[name] = setting
+    return found or None
+
+
+def _contents(value: Any, depth: int, seen: Iterator[int]) -> Any:
+    kind = type(value)
+    is_open = issubclass(kind, dict | list | tuple) or _maker(kind) == "program"
+    if not is_open or issubclass(kind, enum.Enum | str | int | float | type):
+        return data_of(value) or token_of(value)
+    members = _parts(value)
+    is_container = issubclass(kind, dict | list | tuple)
+    if depth >= 2 * _DEPTH_MAX or next(seen) >= _VALUES_MAX or not (members or is_container):
+        return data_of(value) or token_of(value)
+    return {name: _contents(member, depth + 1, seen) for name, member in members.items()}
+
+
+def _parts(value: Any) -> dict[str, Any]:
+    kind = type(value)
+    if issubclass(kind, dict | types.MappingProxyType):
+        items = list(itertools.islice(value.items(), _VALUES_MAX))
+        return {str(data_of(key)): item for key, item in items}
+    if issubclass(kind, list | tuple):
+        return {str(index): item for index, item in enumerate(value[:_VALUES_MAX])}
+    if kind is types.MethodType:
+        return {"self": value.__self__, "function": value.__func__}
+    if issubclass(kind, functools.partial):
+        return {"function": value.func, "arguments": value.args, "keywords": value.keywords}
+    if kind is types.FunctionType:
+        found = {"function": value.__qualname__}
+        for name, cell in zip(value.__code__.co_freevars, value.__closure__ or (), strict=True):
+            with suppress(ValueError):
+                found[name] = cell.cell_contents
+        return found
+    return _attributes(value)
+
+
+def _attributes(value: object) -> dict[str, Any]:
+    if _maker(type(value)) == "runtime":
+        return {}
+    found: dict[str, Any] = {}
+    with suppress(AttributeError, TypeError, RuntimeError):
+        found |= object.__getattribute__(value, "__dict__")
+    for kind in type(value).__mro__:
+        slots = list(vars(kind).items()) if "__slots__" in vars(kind) else ()
+        for name, slot in slots:
+            if isinstance(slot, types.MemberDescriptorType):
+                with suppress(AttributeError):
+                    found[name] = slot.__get__(value)
+    return found
+
+
+def _maker(kind: type) -> str:
+    """Whose class it is: the `program`'s, an installed `library`'s, or Python's or this SDK's."""
+    module = str(kind.__module__)
+    package = module.partition(".")[0]
+    if package == _SDK or (package in sys.stdlib_module_names and kind.__name__ not in _RECORDS):
+        return "runtime"
+    file = str(getattr(sys.modules.get(module), "__file__", ""))
+    return "library" if "site-packages" in file or "dist-packages" in file else "program"
+
+
+def _masked(value: Any, path: str) -> Iterator[tuple[str, Any]]:
+    kind = type(value)
+    members: Mapping[Any, Any]
+    if hasattr(kind, "get_secret_value"):
+        yield path, data_of(value)
+        return
+    if is_model(kind):
+        members = vars(value) | (value.__pydantic_extra__ or {})
+        for name, field in kind.model_fields.items():
+            if field.default_factory and name not in value.model_fields_set:
+                members.pop(name, None)
+            elif field.exclude:
+                yield f"{path}/{name}", data_of(members.pop(name, None))
+    elif dataclasses.is_dataclass(kind):
+        members = {field.name: getattr(value, field.name) for field in dataclasses.fields(kind)}
+    elif isinstance(value, Mapping):
+        members = value
+    elif isinstance(value, list | tuple):
+        members = dict(enumerate(value))
+    else:
+        for item in value if isinstance(value, set | frozenset) else ():
+            yield from _masked(item, path)
+        return
+    for name, member in members.items():
+        if member is not None and type(member) not in (str, int, float, bool):
+            yield from _masked(member, f"{path}/{name}")
