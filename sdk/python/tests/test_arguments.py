@@ -273,6 +273,29 @@ def test_a_repeat_continues_with_the_generated_values_that_were_approved(gate, o
     assert [intent.phase for intent in gate.agent.intents()] == ["succeeded"]
 
 
+class Order(Ticket):
+    token: pydantic.SecretStr
+    _account: str = "none"
+
+
+class FrozenOrder(Order, frozen=True):
+    pass
+
+
+@pytest.mark.parametrize("kind", [Order, FrozenOrder])
+def test_generated_values_go_into_the_callers_own_object(fake, kind):
+    write = fake.agent.guard("hold.r", key="k", hold="raise")(identity(list[kind]))
+    first, second = (kind(title="a", token="hunter2") for _ in range(2))
+    second._account = "eu"
+    with pytest.raises(qg.Held) as held:
+        write([first])
+    fake.reviewer.approve(held.value.intent_id)
+    (got,) = write([second])
+    assert (got is second) is (kind is Order)
+    assert (got.id, got._account, got.token) == (first.id, "eu", first.token)
+    assert got.model_fields_set == {"title", "token"}
+
+
 def test_only_generated_values_may_differ_under_a_key(gate):
     write = gate.agent.guard("allow.r", key="k")(identity(Ticket))
     first = write(Ticket(title="a"))

@@ -137,7 +137,9 @@ class Guard:
                         raise Mismatch("payload= maps the arguments to something else")
                 elif not snapshot.is_unchanged(approved):
                     is_revised = current_scope().is_revised
-                    positional, named = self._parameters.arguments(snapshot, approved, is_revised)
+                    positional, named = self._parameters.arguments(
+                        snapshot, approved, is_revised, call.origin.generated
+                    )
             except Exception as error:
                 raise NotDone(f"what was approved does not fit the function: {error}") from error
             return self._function(*positional, **named)
@@ -148,7 +150,8 @@ class Guard:
         if options.permit is not None and self._is_claimed(options.permit, call, snapshot):
             options.permit.failures = call.failures
             return None, write
-        return self._placed(call, snapshot, args, kwargs), write
+        call = self._placed(call, snapshot, args, kwargs)
+        return call, write
 
     def _placed(
         self, call: Call, snapshot: Snapshot | None, args: tuple[Any, ...], kwargs: dict[str, Any]

@@ -8,7 +8,7 @@ from typing import Annotated
 import pytest
 from adapter_scenarios import ProcessScenarios, SharedCodeScenarios, SuspendScenarios, revise_to
 from adapter_support import Driver, Paused, contacts
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, Field, SecretStr
 from pydantic_ai import (
     Agent,
     DeferredToolRequests,
@@ -204,6 +204,26 @@ def test_generated_defaults_keep_their_approved_values_on_a_resume(crm, is_guard
     assert wake(agent, result).output == "written"
     ids = [shown["ticket"]["id"], shown["stamp"]["id"], shown["ref"]]
     assert crm.writes == [{"ids": ids, "set": []}]
+
+
+class Login(Ticket):
+    password: SecretStr
+
+
+@pytest.mark.parametrize("is_revised", [False, True])
+def test_a_tool_gets_its_secret_and_not_the_mask(crm, is_revised):
+    def log_in(records: list[dict], login: Login) -> str:
+        return crm.write(password=login.password.get_secret_value())
+
+    agent = gated(crm, log_in)
+    result = agent.run_sync(ask(contacts(3) | {"login": {"password": "hunter2"}}))
+    (held,) = intent_ids(result)
+    if is_revised:
+        revise_to(crm, crm.dev.reviewer.intent(held).payload | contacts(4))(held)
+    else:
+        crm.dev.reviewer.approve(held)
+    wake(agent, result)
+    assert crm.writes == [{"password": "hunter2"}]
 
 
 def test_an_approval_for_one_user_is_not_used_for_another(crm):

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import copy
 import dataclasses
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from .._json import encode, is_model, same
 
 Path = tuple[str | int, ...]
 """A place in a payload."""
+Convert = Callable[[Any, Any], Any]
+"""Makes an object from its JSON and an example of its type."""
 
 
 def keep_unset(made: Any, original: Any, is_revised: bool) -> None:
@@ -70,6 +72,33 @@ def with_values_of(earlier: Any, payload: Any, paths: Collection[Path]) -> Any:
     return merged
 
 
+def with_fields_of(approved: Any, value: Any, paths: Collection[Path], convert: Convert) -> Any:
+    """The object itself, with the approved values in these places. Frozen parts are copied."""
+    if () in paths:
+        return convert(approved, value)
+    members = _members(value)
+    changed = {}
+    for name in {path[0] for path in paths}:
+        rest = [path[1:] for path in paths if path[0] == name]
+        member = with_fields_of(approved[name], members[name], rest, convert)
+        if member is not members[name]:
+            changed[name] = member
+    if not changed:
+        return value
+    if isinstance(value, tuple):
+        items = [changed.get(index, item) for index, item in enumerate(value)]
+        return getattr(type(value), "_make", type(value))(items)
+    if _is_frozen(value):
+        value = copy.copy(value)
+    for name, member in changed.items():
+        if is_model(type(value)) or _is_dataclass(value):
+            # Pydantic's own assignment would mark the field as set.
+            object.__setattr__(value, str(name), member)
+        else:
+            value[name] = member
+    return value
+
+
 def without(payload: Any, paths: Collection[Path], path: Path = ()) -> Any:
     """A copy of the payload that has null in these places."""
     if path in paths:
@@ -103,6 +132,12 @@ def _members(value: Any) -> Mapping[Any, Any]:
     if _is_dataclass(value):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     return {}
+
+
+def _is_frozen(value: Any) -> bool:
+    if is_model(type(value)):
+        return bool(value.model_config.get("frozen"))
+    return _is_dataclass(value) and value.__dataclass_params__.frozen
 
 
 def _is_dataclass(value: object) -> bool:

@@ -15,8 +15,8 @@ from typing import Any
 
 from .._json import encode, same
 from ..errors import Misconfigured, Unencodable
-from .fields import keep_unset
-from .restore import MISSING, Mismatch, restore
+from .fields import Path, keep_unset
+from .restore import MISSING, Mismatch, restore, with_first_values
 
 # What frameworks hand to tools besides the model's arguments, by top-level package and class.
 _CONTEXTS = {
@@ -98,13 +98,16 @@ class Parameters:
         return Snapshot(context, values, {n: _copy(v) for n, v in values.items()}, payload)
 
     def arguments(
-        self, snapshot: Snapshot, approved: Any, is_revised: bool
+        self, snapshot: Snapshot, approved: Any, is_revised: bool, generated: Collection[Path]
     ) -> tuple[tuple[Any, ...], dict[str, Any]]:
         """What to call the function with, so that it writes what was approved."""
         if not isinstance(approved, dict):
             raise Mismatch("the payload is no object")
-        named = dict(snapshot.context)
+        own = with_first_values(snapshot.values, approved, generated)
+        named = snapshot.context | own
         for name, value in approved.items():
+            if name in own:
+                continue
             declared = name if self._is_declared(name) else self._keywords
             if declared is None or name in snapshot.context or self._is_context(name, None):
                 raise Mismatch(f"there is no parameter {name!r}")

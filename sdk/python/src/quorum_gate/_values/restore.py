@@ -17,12 +17,15 @@ import typing
 import uuid
 from collections import abc, deque
 from collections.abc import Callable
+from contextlib import suppress
 from decimal import Decimal
 from pathlib import PurePath
 from typing import Any
 
 from .._json import canonical, encode, encode_key, is_model, same
+from ..errors import Unencodable
 from . import arrays
+from .fields import Path, with_fields_of, with_values_of
 
 MISSING: Any = object()
 
@@ -51,6 +54,30 @@ def restore(value: Any, hint: Any, original: Any, place: str) -> Any:
     except Exception as error:
         # Constructors and validators raise what they like, and may quote secrets in it.
         raise Mismatch(f"{place} is no valid {_name(hint)} ({type(error).__name__})") from error
+
+
+def with_first_values(
+    values: dict[str, Any], approved: dict[str, Any], generated: abc.Collection[Path]
+) -> dict[str, Any]:
+    """The arguments that differ from the approved ones only in generated values.
+
+    They are the caller's own objects, which now have the approved values.
+    """
+
+    def convert(plain: Any, own: Any) -> Any:
+        return restore(plain, Any, own, "a generated default")
+
+    found: dict[str, Any] = {}
+    for name in values.keys() & approved.keys():
+        paths = [path for path in generated if path[0] == name]
+        own, wanted = {name: values[name]}, {name: approved[name]}
+        # What cannot be converted here is made again from its annotation.
+        with suppress(Mismatch, Unencodable, LookupError, TypeError):
+            if paths and same(with_values_of(wanted, encode(own), paths), wanted):
+                own = with_fields_of(wanted, own, paths, convert)
+                if same(encode(own), wanted):
+                    found |= own
+    return found
 
 
 def _bare(hint: Any) -> Any:

@@ -23,13 +23,15 @@ from pydantic_ai.messages import ModelResponse, ToolCallPart, ToolReturn
 from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
 
 from .._failures import ErrorTypes, Failures, ResultTest
-from .._json import dump
+from .._json import dump, encode, same
 from .._origin import Origin, constant_of
 from .._values.fields import keep_unset
 from .._values.hidden import objects_around, place_of
+from .._values.objects import masked_in
+from .._values.restore import with_first_values
 from ..call import current_scope
 from ..client import BaseGate
-from ..errors import GateError, Held
+from ..errors import GateError, Held, NotDone
 from ..guard import guard_of
 from ..outcomes import with_note
 from ._schema import Schema, invalid
@@ -130,8 +132,10 @@ class _GateToolset(WrapperToolset[Any]):
         options = self.options
 
         async def invoke(revised: dict[str, Any] | None) -> Any:
-            arguments = tool_args if revised is None else _validate(revised, ctx, tool)
-            keep_unset(arguments, tool_args, current_scope().is_revised)
+            arguments = tool_args
+            if revised is not None:
+                own = with_first_values(payload, revised, tuple(generated(payload)))
+                arguments = _revised(revised, tool_args | own, ctx, tool)
             return await self.wrapped.call_tool(name, arguments, ctx, tool)
 
         schema = Schema(tool.tool_def.parameters_json_schema)
@@ -181,11 +185,20 @@ def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any
     )
 
 
-def _validate(revised: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]) -> Any:
+def _revised(
+    revised: dict[str, Any], asked: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]
+) -> Any:
     try:
-        return tool.args_validator.validate_json(dump(revised), context=ctx.validation_context)
+        made = tool.args_validator.validate_json(dump(revised), context=ctx.validation_context)
     except ValidationError as error:
         raise invalid(error.errors()) from None
+    for name in asked.keys() & revised.keys():
+        if same(encode(asked[name]), revised[name]):
+            made[name] = asked[name]
+        elif masked_in({name: asked[name]}):
+            raise NotDone(f"{name} has values that its JSON does not show, such as secrets")
+    keep_unset(made, asked, current_scope().is_revised)
+    return made
 
 
 def _function_schema(tool: ToolsetTool[Any]) -> Any:
