@@ -20,9 +20,10 @@ from ._api import Api
 from ._calls.claims import Claim
 from ._calls.settling import settled
 from ._calls.submit import remember, submit
+from ._calls.withdrawal import ABANDONED, was_abandoned, withdraw
 from ._lease import RETRYABLE, Lease, Report, log
-from .call import Call
-from .errors import AlreadyDone, GateError, Held, InDoubt, NotDone, Refused, Unavailable
+from .call import Call, Cancellation
+from .errors import AlreadyDone, Cancelled, GateError, Held, InDoubt, NotDone, Refused, Unavailable
 from .models import Intent, Order, Simulation
 
 # Claims of one approval. One is refused and tried again only when policy changes at that moment.
@@ -41,13 +42,16 @@ class Recorded:
 
 
 class _FailedElsewhere(Exception):
-    """The write that this call waited for was a declared failure, so this call gets its turn."""
+    """The write that this call waited for was a declared failure or was abandoned."""
 
 
 class Attempt:
     """Its coroutines run on the I/O thread."""
 
-    def __init__(self, api: Callable[[], Api], call: Call) -> None:
+    def __init__(
+        self, api: Callable[[], Api], call: Call, cancellation: Cancellation | None
+    ) -> None:
+        self._cancellation = cancellation
         self._connect = api
         self._call = call
         self._claiming: asyncio.Task[Lease | None] | None = None
@@ -69,7 +73,11 @@ class Attempt:
                 record_count=call.record_count,
                 context=call.context,
             )
+        if self._cancellation is not None:
+            self._cancellation.withdrawals.append(self._withdraw)
         while True:
+            if self._cancellation is not None and self._cancellation.has_happened:
+                raise Cancelled(ABANDONED)
             self.intent = None
             try:
                 return await self._submit_and_proceed(api)
@@ -88,6 +96,13 @@ class Attempt:
         await asyncio.wait([claiming])
         if not claiming.cancelled() and not claiming.exception() and (lease := claiming.result()):
             await lease.finish(report or lease.unused("interrupted before it started"))
+
+    async def _withdraw(self) -> None:
+        self._is_abandoned = True
+        if self._claiming is not None:
+            await asyncio.wait([self._claiming])
+        if self.intent is not None and self.intent.phase in ("held", "allowed"):
+            await withdraw(self._connect, self.intent.id, ABANDONED)
 
     async def _submit_and_proceed(self, api: Api) -> Lease | Recorded:
         claim = api.claims.new(self._call)
@@ -178,6 +193,8 @@ class Attempt:
             intent = await settled(api, intent, self._left())
         if intent.phase in ("allowed", "claimed"):
             raise intent.explain(InDoubt, "it is still being carried out; a repeat waits for that")
+        if was_abandoned(intent):
+            raise _FailedElsewhere
         error = intent.error()
         if error is not None and intent.phase not in ("failed", "in_doubt"):
             raise error

@@ -119,7 +119,7 @@ class _Run:
     def __init__(self, api: Callable[[], Api], call: Call, write: Write) -> None:
         self._call = snapshot(call)
         self._write = write
-        self.attempt = Attempt(api, self._call)
+        self.attempt = Attempt(api, self._call, current_scope().cancellation)
         self._is_started = False
         self._has_returned = False
         self._permit: Permit | None = None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import json
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import KW_ONLY, dataclass, field, replace
@@ -121,6 +121,20 @@ def call_options(*, key: str | None = None, hold: Hold | None = None) -> Iterato
         yield
 
 
+@dataclass
+class Cancellation:
+    """Lets an adapter withdraw the call of its tool, which may be waiting in another thread."""
+
+    withdrawals: list[Callable[[], Awaitable[None]]] = field(default_factory=list)
+    has_happened: bool = False
+
+    async def carry_out(self) -> None:
+        """On the I/O thread."""
+        self.has_happened = True
+        for withdraw in self.withdrawals:
+            await withdraw()
+
+
 @dataclass(frozen=True)
 class Options:
     """What `call_options` set."""
@@ -138,6 +152,8 @@ class Options:
     """Set by an adapter."""
     find_generated: Callable[[Mapping[str, Any]], Iterable[Path]] = generated_paths
     """Replaced by an adapter, which knows what the model sent."""
+    cancellation: Cancellation | None = None
+    """Set by an adapter."""
     is_revised: bool = False
     """Whether a reviewer revised the write that this code is part of."""
     _calls: Iterator[int] = field(default_factory=lambda: itertools.count(1))

@@ -1,5 +1,6 @@
 """What the tests of all adapters share: a target that counts writes, and gates that are broken."""
 
+import asyncio
 import functools
 import importlib
 import json
@@ -73,6 +74,21 @@ def as_async(function):
     return wrapper
 
 
+async def cancel_when_held(crm, run):
+    """Cancels a run as soon as its call is held."""
+    earlier = len(list(crm.dev.reviewer.intents(phase="held")))
+    task = asyncio.ensure_future(run)
+    await asyncio.to_thread(crm.dev.held, earlier + 1)
+    task.cancel()
+    await asyncio.wait([task])
+    (intent,) = crm.intents()
+    ended = await asyncio.to_thread(crm.dev.agent.wait, intent.id, timeout=5)
+    if ended.phase == "held":
+        # A thread that waits for it would keep the test from ending.
+        crm.dev.reviewer.reject(intent.id)
+    return ended.phase
+
+
 class Crm:
     """A resource of its own for one test. Writes go to a file, so that processes share them."""
 
@@ -109,6 +125,13 @@ class Crm:
     def intents(self):
         found = self.dev.reviewer.intents()
         return [intent for intent in found if intent.raw["resource"] == self.resource]
+
+    def phases(self):
+        return [intent.phase for intent in self.intents()]
+
+    def guarded_if(self, is_guarded):
+        function = self.function()
+        return self.dev.agent.guard(self.resource)(function) if is_guarded else function
 
     def fail_after_write(self, error):
         def fail():

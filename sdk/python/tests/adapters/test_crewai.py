@@ -4,7 +4,7 @@ import uuid
 
 import pytest
 from adapter_scenarios import AdapterScenarios, ProcessScenarios, SharedCodeScenarios
-from adapter_support import Driver, contacts, is_replay
+from adapter_support import Driver, cancel_when_held, contacts, is_replay
 from crewai import Agent, BaseLLM, Crew, Task
 from crewai.tools import BaseTool, tool
 from crewai.tools.tool_failure import ToolFailure
@@ -168,6 +168,10 @@ def test_arun_writes_once(crm, is_async):
     guarded = guard_tool(crm.dev.agent, tool(crm.function(is_async)), crm.resource)
     assert asyncio.run(guarded.arun(**contacts(1))) == "written"
     assert crm.writes == [contacts(1)]
+
+
+def test_a_cancelled_call_is_withdrawn(crm):
+    assert asyncio.run(cancel_when_held(crm, gated(crm).arun(**contacts(3)))) == "cancelled"
 
 
 def test_a_failure_that_a_tool_class_returns_is_a_doubt(crm):

@@ -1,13 +1,19 @@
-"""Tools without a gate next to gated ones, and subagents."""
+"""Tools without a gate next to gated ones, subagents, and calls that a run gives up."""
 
 import asyncio
 import json
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 
 import pytest
-from adapter_support import contacts
+from adapter_support import cancel_when_held, contacts
 from langchain.agents import create_agent
+from langchain_core.messages import AIMessage
 from langchain_core.tools import StructuredTool, tool
 from langgraph.checkpoint.memory import InMemorySaver
+from langgraph.graph import START, MessagesState, StateGraph
+from langgraph.prebuilt import ToolNode
+from langgraph.types import Command
 from test_langchain import NAME, Model, agent_of, graph_of, intent_ids, thread, told
 
 from quorum_gate import Misconfigured
@@ -95,3 +101,105 @@ def test_a_resume_continues_although_the_tool_was_built_with_other_constants(crm
     saver, config = InMemorySaver(), thread()
     crm.dev.reviewer.approve(*intent_ids(agent("a").invoke(ask((NAME, contacts(3))), config)))
     assert told(agent("b").invoke(None, config)) == ["written"]
+
+
+@pytest.mark.parametrize("is_shared", [True, False], ids=["inherited", "only its name"])
+def test_a_subagent_in_a_thread_cannot_run_an_inherited_tool(crm, is_shared):
+    function = crm.function()
+    subagent = create_agent(Model(), [function if is_shared else crm.function()])
+
+    def delegate() -> str:
+        """Has a subagent do it."""
+        with ThreadPoolExecutor(1) as pool:
+            return told(pool.submit(subagent.invoke, ask((NAME, contacts(3)))).result())[0]
+
+    agent = agent_of(
+        [function, delegate], GateMiddleware(crm.dev.agent, {NAME: crm.resource}), None
+    )
+    with pytest.raises(Misconfigured, match="subagent") if is_shared else nullcontext():
+        agent.invoke(ask(("delegate", {})))
+    assert len(crm.writes) == (0 if is_shared else 1)
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_later_node_cannot_run_the_tool_without_the_gate(crm, is_async):
+    function = crm.function()
+    first = agent_of([function], GateMiddleware(crm.dev.agent, {NAME: crm.resource}), None)
+    second = create_agent(Model(), [function])
+    graph = StateGraph(MessagesState).add_sequence(
+        [("first", first), ("ask", lambda _: ask((NAME, contacts(3)))), ("second", second)]
+    )
+    with pytest.raises(Misconfigured, match="subagent"):
+        invoke(graph.add_edge(START, "first").compile(), ask(), None, is_async)
+    assert crm.writes == []
+    assert told(second.invoke(ask((NAME, contacts(1))))) == ["written"]
+
+
+@pytest.mark.parametrize("build", [agent_of, graph_of])
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_subagents_held_call_does_not_run_a_sibling_again(crm, build, is_async):
+    def with_subagent(tools, gated, saver):
+        def delegate() -> str:
+            """Has a subagent do it."""
+            return told(agent_of(tools, gated, None).invoke(ask((NAME, contacts(3)))))[0]
+
+        return build([*tools, delegate], gated, saver)
+
+    (graph, notes), config = with_notes(crm, with_subagent), thread()
+    result = invoke(graph, ask(NOTE, ("delegate", {})), config, is_async)
+    assert intent_ids(result) or build is graph_of
+    for held in intent_ids(result):
+        crm.dev.reviewer.approve(held)
+        invoke(graph, None, config, is_async)
+    assert notes == ["asked"]
+
+
+def test_a_node_with_two_tool_nodes_does_not_run_the_first_again(crm):
+    def one_by_one(tools, gated, saver):
+        def run_tools(state):
+            node = ToolNode(tools, wrap_tool_call=gated.wrap_tool_call)
+            calls = Model().invoke(state["messages"]).tool_calls
+            turns = [AIMessage("", id=call["id"], tool_calls=[call]) for call in calls]
+            return [node.invoke({"messages": [turn]}) for turn in turns][-1]
+
+        graph = StateGraph(MessagesState).add_node(run_tools).add_edge(START, "run_tools")
+        return graph.compile(saver)
+
+    graph, notes = with_notes(crm, one_by_one)
+    result = graph.invoke(ask(NOTE, (NAME, contacts(3))), thread())
+    assert (notes, intent_ids(result)) == (["asked"], [])
+    assert "Held" in told(result)[0]
+
+
+@pytest.mark.parametrize(
+    ("build", "denial", "is_async"),
+    [(agent_of, {"decisions": [{"type": "reject"}]}, True), (graph_of, False, False)],
+)
+def test_a_denied_call_is_withdrawn(crm, build, denial, is_async):
+    (graph, notes), config = with_notes(crm, build), thread()
+    invoke(graph, ask((NAME, contacts(3)), NOTE), config, is_async)
+    assert "Cancelled" in told(invoke(graph, Command(resume=denial), config, is_async))[0]
+    assert (crm.phases(), notes) == (["cancelled"], ["asked"])
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_call_is_withdrawn_when_its_thread_goes_on_without_it(crm, is_async):
+    (graph, _), config = with_notes(crm, agent_of), thread()
+    invoke(graph, ask((NAME, contacts(3))), config, is_async)
+    invoke(graph, ask(NOTE), config, is_async)
+    assert crm.phases() == ["cancelled"]
+
+
+@pytest.mark.parametrize("is_guarded", [False, True])
+def test_a_cancelled_call_is_withdrawn_and_its_resume_asks_again(crm, is_guarded):
+    def agent(hold):
+        return agent_of(
+            tools, GateMiddleware(crm.dev.agent, {NAME: crm.resource}, hold=hold), saver
+        )
+
+    tools, saver, config = [crm.guarded_if(is_guarded)], InMemorySaver(), thread()
+    run = agent("wait").ainvoke(ask((NAME, contacts(3))), config)
+    assert asyncio.run(cancel_when_held(crm, run)) == "cancelled"
+    crm.dev.reviewer.approve(*intent_ids(agent("suspend").invoke(None, config)))
+    assert told(agent("suspend").invoke(None, config)) == ["written"]
+    assert crm.phases() == ["succeeded", "cancelled"]

@@ -1,11 +1,23 @@
 import asyncio
+import io
 import json
 import uuid
+from contextlib import closing
 
 import pytest
 from adapter_scenarios import ProcessScenarios, SharedCodeScenarios, SuspendScenarios
-from adapter_support import Driver, Paused, contacts, is_replay
-from agents import Agent, FunctionTool, RunContextWrapper, Runner, RunState, function_tool
+from adapter_support import Driver, Paused, cancel_when_held, contacts, is_replay
+from agents import (
+    Agent,
+    FunctionTool,
+    RunContextWrapper,
+    Runner,
+    RunState,
+    SQLiteSession,
+    ToolGuardrailFunctionOutput,
+    ToolInputGuardrail,
+    function_tool,
+)
 from agents.testing import ModelStep, ScriptedModel, assistant_message, function_call
 from pydantic import BaseModel
 
@@ -219,3 +231,88 @@ def test_a_tool_needs_a_resource_and_no_approval_of_its_own(crm):
         guard_tool(crm.dev.agent, function_tool(crm.function(), strict_mode=False))
     with pytest.raises(Misconfigured, match="needs_approval"):
         gated(crm, function_tool(crm.function(), strict_mode=False, needs_approval=True))
+
+
+@pytest.mark.parametrize("is_guarded", [False, True])
+@pytest.mark.parametrize("run_id", [None, "job"])
+def test_a_rejected_call_is_withdrawn_and_stays_rejected(crm, run_id, is_guarded):
+    async def run():
+        tool = function_tool(crm.guarded_if(is_guarded), strict_mode=False)
+        agent = gated(crm, tool, run_id=run_id)
+        saved = (await start(agent, contacts(3), contacts(4))).to_state().to_string()
+        state = await RunState.from_string(agent, saved)
+        state.reject(state.get_interruptions()[0], rejection_message="No.")
+        found = {intent.raw["record_count"]: intent for intent in crm.intents()}
+        assert (found[3].phase, found[4].phase) == ("cancelled", "held")
+        crm.dev.reviewer.approve(found[4].id)
+        return (await Runner.run(agent, await wake(state))).to_input_list()
+
+    assert [item["output"] for item in asyncio.run(run()) if "output" in item] == ["No.", "written"]
+
+
+def test_a_call_that_a_guardrail_rejects_is_withdrawn(crm):
+    guardrail = ToolInputGuardrail(lambda _: ToolGuardrailFunctionOutput.reject_content("No."))
+    tool = function_tool(crm.function(), strict_mode=False, tool_input_guardrails=[guardrail])
+    assert asyncio.run(start(gated(crm, tool), contacts(1))).final_output == "No."
+    assert crm.phases() == ["cancelled"]
+
+
+@pytest.mark.parametrize("is_guarded", [False, True])
+def test_a_cancelled_call_is_withdrawn(crm, is_guarded):
+    agent = gated(crm, function_tool(crm.guarded_if(is_guarded), strict_mode=False), hold="wait")
+    assert asyncio.run(cancel_when_held(crm, start(agent, contacts(3)))) == "cancelled"
+
+
+class Customer:
+    def __init__(self, name):
+        self.name = name
+
+
+@pytest.mark.parametrize(
+    "context",
+    [lambda name: {"user": Customer(name)}, lambda name: Customer([Customer(name)]), io.StringIO],
+    ids=["in a dict", "in an object", "no data"],
+)
+def test_a_customer_inside_the_context_is_told_from_another(crm, context):
+    agent, ann = gated(crm, function_tool(crm.function(), strict_mode=False)), context("ann")
+    for _ in range(2):
+        told = Runner.run_sync(agent, json.dumps([contacts(1)]), context=ann).final_output
+    assert is_replay(told)
+    agent = gated(crm, function_tool(crm.function(), strict_mode=False))
+    with pytest.raises(Exception, match="run_id"):
+        Runner.run_sync(agent, json.dumps([contacts(1)]), context=context("bob"))
+
+
+@pytest.mark.parametrize("run_id", [None, "chat"])
+@pytest.mark.parametrize("count", [1, 3], ids=["allowed", "held"])
+def test_on_off_on_under_one_call_id_is_three_writes(crm, run_id, count):
+    async def run(arguments):
+        agent = gated(crm, function_tool(crm.function(), strict_mode=False), run_id=run_id)
+        result = await Runner.run(agent, json.dumps([arguments]), session=session)
+        if result.interruptions:
+            state = await RunState.from_string(agent, result.to_state().to_string())
+            crm.dev.reviewer.approve((await held_intents(state))[0].id)
+            await Runner.run(agent, await wake(state), session=session)
+
+    calls = [contacts(count), contacts(2), contacts(count)]
+    with closing(SQLiteSession("chat")) as session:
+        for arguments in calls:
+            asyncio.run(run(arguments))
+    assert (crm.writes, crm.phases()) == (calls, ["succeeded"] * 3)
+
+
+@pytest.mark.parametrize("run_id", [None, "chat"])
+def test_on_off_on_without_a_history_stops_the_run(crm, run_id, monkeypatch):
+    def run(*calls):
+        agent = gated(crm, function_tool(crm.function(), strict_mode=False), run_id=run_id)
+        return Runner.run_sync(agent, json.dumps(calls)).final_output
+
+    run(contacts(1), contacts(2))
+    assert is_replay(run(contacts(1), contacts(2)))
+    run(contacts(0))
+    if run_id is None:
+        # As in another process.
+        monkeypatch.setattr("quorum_gate.adapters.openai_agents.is_followed", lambda _: False)
+    with pytest.raises(Exception, match="another run has written since"):
+        run(contacts(1), contacts(2))
+    assert len(crm.writes) == 3

@@ -7,7 +7,7 @@ from typing import Annotated
 
 import pytest
 from adapter_scenarios import ProcessScenarios, SharedCodeScenarios, SuspendScenarios, revise_to
-from adapter_support import Driver, Paused, contacts
+from adapter_support import Driver, Paused, cancel_when_held, contacts
 from pydantic import BaseModel, Field, SecretStr
 from pydantic_ai import (
     Agent,
@@ -18,12 +18,14 @@ from pydantic_ai import (
     Tool,
     ToolApproved,
 )
+from pydantic_ai.capabilities import HandleDeferredToolCalls
 from pydantic_ai.messages import (
     ModelMessagesTypeAdapter,
     ModelResponse,
     TextPart,
     ToolCallPart,
     UserPromptPart,
+    repair_messages,
 )
 from pydantic_ai.models.function import FunctionModel
 
@@ -235,13 +237,55 @@ def test_an_approval_for_one_user_is_not_used_for_another(crm):
     assert wake(agent, first).output == "written"
 
 
-@pytest.mark.parametrize("is_async", [False, True])
-def test_a_delegate_cannot_run_a_shared_tool_without_the_gate(crm, is_async):
-    shared = Tool(crm.function(is_async))
-    helper = Agent(FunctionModel(respond), tools=[shared])
+@pytest.mark.parametrize("is_guarded", [False, True])
+def test_a_denied_call_is_withdrawn(crm, is_guarded):
+    result = gated(crm, crm.guarded_if(is_guarded)).run_sync(ask(contacts(3), contacts(4)))
+    result = wake(gated(crm, crm.guarded_if(is_guarded)), result, call_0=False)
+    phases = {intent.raw["record_count"]: intent.phase for intent in crm.intents()}
+    assert phases == {3: "cancelled", 4: "held"}
+
+
+@pytest.mark.parametrize("way", ["handler", "new prompt"])
+def test_a_call_that_the_run_leaves_behind_is_withdrawn(crm, way):
+    def deny(ctx, requests):
+        return requests.build_results(approvals={"call_0": False})
+
+    handlers = [HandleDeferredToolCalls(deny)] if way == "handler" else []
+    result = gated(crm).run_sync(ask(contacts(3)), capabilities=handlers)
+    if way == "new prompt":
+        gated(crm).run_sync(
+            ask(contacts(1)), message_history=repair_messages(result.all_messages())
+        )
+    assert crm.phases()[-1] == "cancelled"
+
+
+def test_a_call_that_is_denied_before_the_gate_makes_no_intent(crm):
+    capability = GateCapability(crm.dev.agent, {"update_contacts": crm.resource})
+    agent = agent_of(Tool(crm.function(), requires_approval=True), capability)
+    wake(agent, agent.run_sync(ask(contacts(1))), call_0=False)
+    assert crm.intents() == []
+
+
+@pytest.mark.parametrize("is_guarded", [False, True])
+def test_a_cancelled_call_is_withdrawn(crm, is_guarded):
+    capability = GateCapability(crm.dev.agent, {"update_contacts": crm.resource}, hold="wait")
+    agent = agent_of(crm.guarded_if(is_guarded), capability)
+    assert asyncio.run(cancel_when_held(crm, agent.run(ask(contacts(3))))) == "cancelled"
+    assert crm.phases() == ["cancelled"]
+
+
+@pytest.mark.parametrize("way", ["shared", "from the function", "in a thread"])
+def test_a_delegate_cannot_run_a_shared_tool_without_the_gate(crm, way):
+    shared = Tool(crm.function(way == "shared"))
+    helper = Agent(
+        FunctionModel(respond), tools=[shared.function if way == "from the function" else shared]
+    )
 
     async def delegate() -> str:
-        return (await helper.run(ask(contacts(3)))).output
+        run = helper.run(ask(contacts(3)))
+        if way == "in a thread":
+            run = asyncio.get_running_loop().run_in_executor(None, asyncio.run, run)
+        return (await run).output
 
     capability = GateCapability(crm.dev.agent, {shared.name: crm.resource})
     agent = Agent(FunctionModel(respond), tools=[delegate, shared], capabilities=[capability])
@@ -249,6 +293,8 @@ def test_a_delegate_cannot_run_a_shared_tool_without_the_gate(crm, is_async):
         agent.run_sync(ask({}))
     assert crm.writes == []
     assert agent_of(shared, capability).run_sync(ask(contacts(1))).output == "written"
+    # Outside of a gated agent's tool calls, the function is the program's to use.
+    assert helper.run_sync(ask(contacts(1))).output == "written"
 
 
 def test_a_misspelled_name_stops_the_run(crm):

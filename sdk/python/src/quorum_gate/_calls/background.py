@@ -20,6 +20,7 @@ REPORTS_MAX = 64
 _EXIT_SECONDS = 5.0
 
 _reports: dict[asyncio.Task[None], Call] = {}
+_others: set[asyncio.Task[None]] = set()
 
 
 def adopt(report: asyncio.Task[None], call: Call) -> bool:
@@ -29,6 +30,12 @@ def adopt(report: asyncio.Task[None], call: Call) -> bool:
     _reports[report] = call
     report.add_done_callback(_reports.pop)
     return True
+
+
+def await_at_exit(task: asyncio.Task[None]) -> None:
+    """For other requests that outlive their call."""
+    _others.add(task)
+    task.add_done_callback(_others.discard)
 
 
 async def wait_for_equal(call: Call, seconds: float) -> None:
@@ -42,15 +49,16 @@ async def wait_for_equal(call: Call, seconds: float) -> None:
 
 
 async def _wait_for_all() -> None:
-    if _reports:
-        await asyncio.wait(list(_reports), timeout=_EXIT_SECONDS)
+    if _reports or _others:
+        await asyncio.wait([*_reports, *_others], timeout=_EXIT_SECONDS)
 
 
 @atexit.register
 def _before_exit() -> None:
-    if _reports:
+    if _reports or _others:
         _io.block_on(_wait_for_all())
 
 
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_reports.clear)
+    os.register_at_fork(after_in_child=_others.clear)

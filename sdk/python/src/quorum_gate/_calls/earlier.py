@@ -101,6 +101,27 @@ async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
                 yield form
 
 
+async def unstarted(api: Api, call: Call) -> list[Intent]:
+    """The intents of a call that are held or allowed, found without submitting it."""
+    own = own_form(api, call)
+    found = [match async for match in _matches(api, call, ("held", "allowed"))]
+    # The owner and the place of a paused run may have changed since it made the call.
+    for names in [_MARKS, ["secrets"]] if call.origin.has_unique_key else [_MARKS]:
+        if intents := [intent for intent, form in found if form.agrees_with(own, names)]:
+            return intents
+    return []
+
+
+async def is_overtaken(api: Api, intent_id: str) -> bool:
+    """Whether a later write with the same origin has succeeded."""
+    raw = (await api.intent(intent_id)).raw
+    digest = ("origin", ((raw.get("metadata") or {}).get(MEMBER) or {}).get("origin"))
+    async for row in api.twins.marked(raw["resource"], raw.get("action"), digest, None, None):
+        if row.id == intent_id or row.phase == "succeeded":
+            return row.id != intent_id
+    return False
+
+
 def own_form(api: Api, call: Call) -> Form:
     secret, origin = api.transport.settings.api_key, call.origin
     parts = zip(_MARKS, (origin.owner, origin.place, origin.secrets), strict=True)

@@ -32,6 +32,7 @@ from .earlier import (
     repeated_phases,
 )
 from .settling import settled
+from .withdrawal import was_abandoned
 
 _RECENT_MAX = 10_000
 
@@ -39,8 +40,8 @@ _RECENT_MAX = 10_000
 async def submit(api: Api, call: Call, claim: Claim | None = None) -> tuple[Intent, Form]:
     """The call's intent, and the form in which the call was submitted.
 
-    That is the first intent under its key that has not ended in a declared failure. If the submit
-    has claimed it, `claim` has the order afterwards.
+    That is the first intent under its key that has not ended in a declared failure or been
+    abandoned. If the submit has claimed it, `claim` has the order afterwards.
     """
     settings, key = api.transport.settings, call.idempotency_key
     await background.wait_for_equal(call, settings.timeout)
@@ -64,6 +65,8 @@ def remember(api: Api, intent: Intent, was_returned: bool) -> None:
 
 
 async def _is_retryable(api: Api, intent: Intent) -> bool:
+    if was_abandoned(intent):
+        return True
     order_id = intent.raw.get("execution_id")
     if intent.phase != "failed" or intent.raw.get("effect") != "none" or not order_id:
         return False

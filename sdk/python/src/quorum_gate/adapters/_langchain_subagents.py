@@ -1,40 +1,77 @@
-"""Tells `_subagents` of every tool that starts inside a LangChain tool call.
+"""Tells `_subagents` of every tool that a model starts in LangChain.
 
 A subagent makes tools of its own from the same functions, so only a callback sees them all.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
-from contextlib import contextmanager
+import inspect
+import threading
+from collections.abc import Collection, Iterable
 from contextvars import ContextVar
 from typing import Any
 
 from langchain_core.callbacks import BaseCallbackHandler
+from langchain_core.runnables.config import var_child_runnable_config
+from langchain_core.tools import BaseTool
 from langchain_core.tracers.context import register_configure_hook
 
-from ._subagents import check_start, inside_tool_call
+from ._subagents import Gated, check_start
+
+_GRAPH_RUNS_MAX = 256
+
+_lock = threading.Lock()
+_graph_runs: dict[object, dict[int, Gated]] = {}
+
+
+def watch(owner: object, names: Collection[str], tools: Iterable[object]) -> Gated:
+    """The named tools, which the other nodes of the graph may not start for the rest of its run."""
+    named = [tool for tool in tools if isinstance(tool, BaseTool) and tool.name in names]
+    gated = Gated(names, [function for tool in named for function in functions_of(tool)])
+    if gated.functions and (run := _graph_run()) is not None:
+        with _lock:
+            _graph_runs[run] = _graph_runs.pop(run, {}) | {id(owner): gated}
+            if len(_graph_runs) > _GRAPH_RUNS_MAX:
+                del _graph_runs[next(iter(_graph_runs))]
+    return gated
+
+
+def functions_of(tool: BaseTool | None) -> list[object]:
+    """What copies of a tool share with it. A tool that is a class of its own stands for itself."""
+    found = [getattr(tool, "func", None), getattr(tool, "coroutine", None)]
+    return [function for function in found if function is not None] or [tool]
 
 
 class _ToolStarts(BaseCallbackHandler):
     raise_error = True
     run_inline = True
+    ignore_llm = ignore_chat_model = ignore_chain = ignore_retriever = ignore_custom_event = True
 
     def on_tool_start(self, serialized: dict[str, Any], input_str: str, **details: Any) -> None:
         # Without an id, it is not a model's call but a step of the tool around it.
         if details.get("tool_call_id") is not None:
-            check_start(serialized["name"])
+            nearby = _graph_runs.get(_graph_run(), {}).values()
+            check_start(serialized["name"], functions_of(_starting_tool()), nearby)
 
 
-_handler: ContextVar[_ToolStarts | None] = ContextVar("quorum_gate_tool_starts", default=None)
-register_configure_hook(_handler, inheritable=False)
+# As a default, the handler also reaches threads that have no context variables.
+_HANDLER = _ToolStarts()
+register_configure_hook(ContextVar("quorum_gate_tool_starts", default=_HANDLER), inheritable=False)
 
 
-@contextmanager
-def watching_subagents(gated: Collection[str], passing: str | None) -> Iterator[None]:
-    token = _handler.set(_ToolStarts())
-    try:
-        with inside_tool_call(gated, passing):
-            yield
-    finally:
-        _handler.reset(token)
+def _starting_tool() -> BaseTool | None:
+    # A callback is told only the name, which unrelated agents may use for tools of their own.
+    frame = inspect.currentframe()
+    while frame is not None:
+        if frame.f_code.co_name in ("run", "arun"):
+            tool = frame.f_locals.get("self")
+            if isinstance(tool, BaseTool):
+                return tool
+        frame = frame.f_back
+    return None
+
+
+def _graph_run() -> object:
+    """An object that a run of a graph shares with its subgraphs, and with no other run."""
+    configurable = (var_child_runnable_config.get() or {}).get("configurable") or {}
+    return getattr(configurable.get("__pregel_runtime"), "control", None)

@@ -2,6 +2,7 @@
 
 Invariant: a turn that has started a tool without a gate never interrupts, and a turn that has
 interrupted starts no such tool. Those tools therefore wait until the gated calls are decided.
+The same is true of the turns around it, if it belongs to a subagent.
 """
 
 from __future__ import annotations
@@ -12,11 +13,14 @@ import copy
 import threading
 import weakref
 from collections import deque
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from concurrent.futures import Future
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from contextvars import ContextVar
+from typing import Any
 
 from langchain_core.runnables import RunnableConfig
+from langgraph.types import interrupt
 
 # A gated call may never arrive: the node may have no free thread, or a wrapper may answer it.
 _ARRIVAL_SECONDS = 2.0
@@ -25,7 +29,17 @@ _RECENT_MAX = 1024
 
 _lock = threading.Lock()
 _turns: weakref.WeakValueDictionary[object, Turn] = weakref.WeakValueDictionary()
+_tasks: weakref.WeakValueDictionary[object, _Started] = weakref.WeakValueDictionary()
 _recent: deque[Turn] = deque(maxlen=_RECENT_MAX)
+_enclosing: ContextVar[tuple[tuple[Turn, str | None], ...]] = ContextVar(
+    "quorum_gate_enclosing_turns", default=()
+)
+# The calls of one ToolNode share their resume values, and `interrupt` is not safe from threads.
+_interrupting = threading.Lock()
+
+
+class _Started(set[tuple[object, str | None]]):
+    """The calls without a gate that one run of a task has started, in any of its turns."""
 
 
 def turn_of(
@@ -33,18 +47,26 @@ def turn_of(
 ) -> Turn:
     """The turn that is running. `gated` gives the ids of the gated calls in the model's message."""
     # A resumed task keeps its id, but is a new run for callbacks.
-    key = (id(owner), task_id, getattr(config.get("callbacks"), "parent_run_id", None))
+    run = getattr(config.get("callbacks"), "parent_run_id", None)
+    key = (id(owner), task_id, run)
+    # A node may run several ToolNodes. They share a counter, which is new when the task resumes.
+    scratchpad = (config.get("configurable") or {}).get("__pregel_scratchpad")
+    task = (task_id, getattr(scratchpad, "interrupt_counter", run))
     # A task that `Send` started has only its own call, as those of `create_agent` do.
     is_sent = "__pregel_push" in (config.get("metadata") or {}).get("langgraph_path", ())
     with _lock:
         if (turn := _turns.get(key)) is None:
-            turn = _turns[key] = Turn(() if is_sent else gated())
+            turn = _turns[key] = Turn(() if is_sent else gated(), run)
+            turn._started = _tasks.setdefault(task, turn._started)
             _recent.append(turn)
         return turn
 
 
 class Turn:
-    def __init__(self, gated: Collection[str | None]) -> None:
+    def __init__(self, gated: Collection[str | None], run: object = None) -> None:
+        self._run = run
+        self._started = _Started()
+        self._is_denied = False
         self._lock = threading.RLock()
         self._arrived: dict[str | None, Future[None]] = {name: Future() for name in gated}
         self._decided: dict[str | None, Future[None]] = {name: Future() for name in gated}
@@ -53,52 +75,86 @@ class Turn:
 
     @contextmanager
     def gated_call(self, call_id: str | None) -> Iterator[None]:
+        # Another middleware further out may have counted it as a call without a gate.
+        self._started.discard((self._run, call_id))
         self._finish(self._arrived.get(call_id))
         try:
             yield
         finally:
             self.decided(call_id)
 
+    @contextmanager
+    def ungated_call(self, call_id: str | None) -> Iterator[None]:
+        token = _enclosing.set((*_enclosing.get(), (self, call_id)))
+        try:
+            yield
+        finally:
+            _enclosing.reset(token)
+
+    def interrupt(self, call_id: str | None, value: dict[str, Any]) -> bool:
+        """Interrupts the graph if it may. Otherwise returns whether a resume denied the call."""
+        calls = [*_enclosing.get(), (self, call_id)]
+        with ExitStack() as stack:
+            for turn, _ in calls:
+                stack.enter_context(turn.stopping())
+            if any(turn._started - {(turn._run, own)} for turn, own in calls):
+                return self._is_denied
+            # `interrupt` returns once for each earlier resume, and the gate has been asked since.
+            with _interrupting:
+                while not self._is_denied:
+                    self._is_denied = _is_denial(interrupt(value))
+        return True
+
     def decided(self, call_id: str | None) -> None:
         """This call will not interrupt any more."""
         self._finish(self._decided.get(call_id))
 
     @contextmanager
-    def stopping(self) -> Iterator[bool]:
-        """Yields whether the turn may interrupt. The waiting calls raise what the block raises."""
+    def stopping(self) -> Iterator[None]:
+        """The waiting calls raise what the block raises."""
         with self._lock:
             try:
-                yield not self._has_ungated
+                yield
             except Exception as error:
                 # A copy, because the traceback would keep the graph's state in memory.
                 self._stop = self._stop or copy.copy(error)
                 raise
 
-    def admit_ungated(self) -> None:
+    def admit_ungated(self, call_id: str | None) -> None:
         """Returns when a tool without a gate may run, and raises if the turn has stopped."""
         if not self._has_ungated:
             concurrent.futures.wait(self._arrived.values(), _ARRIVAL_SECONDS)
             concurrent.futures.wait(self._undecided())
-        self._admit()
+        self._admit(call_id)
 
-    async def aadmit_ungated(self) -> None:
+    async def aadmit_ungated(self, call_id: str | None) -> None:
         if self._arrived and not self._has_ungated:
             arrivals = [asyncio.wrap_future(future) for future in self._arrived.values()]
             await asyncio.wait(arrivals, timeout=_ARRIVAL_SECONDS)
             if undecided := self._undecided():
                 await asyncio.wait([asyncio.wrap_future(future) for future in undecided])
-        self._admit()
+        self._admit(call_id)
 
     def _undecided(self) -> list[Future[None]]:
         return [self._decided[name] for name, future in self._arrived.items() if future.done()]
 
-    def _admit(self) -> None:
+    def _admit(self, call_id: str | None) -> None:
         with self._lock:
             if self._stop is not None:
                 raise copy.copy(self._stop)
             self._has_ungated = True
+            self._started.add((self._run, call_id))
 
     def _finish(self, future: Future[None] | None) -> None:
         with self._lock:
             if future is not None and not future.done():
                 future.set_result(None)
+
+
+def _is_denial(resume: object) -> bool:
+    """`False`, or a rejection in the form that LangChain's own review of tool calls takes."""
+    if not isinstance(resume, Mapping):
+        return resume is False
+    decisions = resume.get("decisions")
+    is_listed = isinstance(decisions, list) and any(map(_is_denial, decisions))
+    return is_listed or resume.get("type") == "reject"

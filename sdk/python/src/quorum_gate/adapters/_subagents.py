@@ -1,32 +1,70 @@
-"""Keeps an agent that runs inside a tool call from using a gated tool without the gate.
+"""Keeps another agent from using a gated tool without the gate.
 
 A subagent may inherit its parent's tools, but not the middleware or capability that guards them.
+It may also run in a thread that has none of its parent's context variables. So while an agent's
+tool runs, no model in this process may start one of that agent's gated functions without the gate.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+import inspect
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from dataclasses import dataclass
 
 from ..errors import Misconfigured
 
-_gated: ContextVar[frozenset[str]] = ContextVar("quorum_gate_gated_tools", default=frozenset())
+
+@dataclass(frozen=True, eq=False)
+class Gated:
+    """The tools that only an adapter guards: their names, and the functions behind them."""
+
+    names: Collection[str]
+    functions: Collection[object]
+
+
+_running: set[Gated] = set()
+_enclosing: ContextVar[tuple[Gated, ...]] = ContextVar("quorum_gate_gated_tools", default=())
+_passing: ContextVar[Collection[object]] = ContextVar("quorum_gate_passing_tool", default=())
 
 
 @contextmanager
-def inside_tool_call(gated: Collection[str], passing: str | None) -> Iterator[None]:
-    """In the block, the `gated` tools may not start, except the one that is `passing` the gate."""
-    token = _gated.set(_gated.get().union(gated) - {passing})
+def inside_tool_call(gated: Gated) -> Iterator[None]:
+    """In the block these tools may not start, except through `passing_gate`."""
+    own = Gated(gated.names, gated.functions)
+    token = _enclosing.set((*_enclosing.get(), own))
+    _running.add(own)
     try:
         yield
     finally:
-        _gated.reset(token)
+        _running.discard(own)
+        _enclosing.reset(token)
 
 
-def check_start(name: str) -> None:
-    if name in _gated.get():
+@contextmanager
+def passing_gate(functions: Collection[object]) -> Iterator[None]:
+    token = _passing.set(functions)
+    try:
+        yield
+    finally:
+        _passing.reset(token)
+
+
+def check_start(name: str, functions: Collection[object], nearby: Iterable[Gated] = ()) -> None:
+    """Refuses a model's call that has not passed the gate. `nearby` are other agents of its run."""
+    if _overlap(functions, _passing.get()):
+        return
+    enclosing = _enclosing.get()
+    gated = [f for agent in (*enclosing, *_running.copy(), *nearby) for f in agent.functions]
+    if _overlap(functions, gated) or any(name in agent.names for agent in enclosing):
         raise Misconfigured(
             f"a subagent called {name} without the gate, so the call was not run. Guard the tool "
             "itself by putting @gate.guard on its function, or give the subagent the adapter too"
         )
+
+
+def _overlap(ours: Collection[object], theirs: Collection[object]) -> bool:
+    return any(
+        one is other or (inspect.ismethod(one) and one == other) for one in ours for other in theirs
+    )

@@ -2,21 +2,33 @@
 
 from __future__ import annotations
 
+import asyncio
 import hashlib
 import logging
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import (
+    Awaitable,
+    Callable,
+    Collection,
+    Coroutine,
+    Iterable,
+    Iterator,
+    Mapping,
+    Sequence,
+)
 from contextlib import contextmanager
 from dataclasses import KW_ONLY, dataclass, field, replace
 from functools import partial
 from typing import Any, Literal
 
+from .. import _run
+from .._calls import withdrawal
 from .._context import Context, ContextSource, check_source, merge, names_in, read_context
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode, same
 from .._origin import Origin
 from .._values.fields import Path
 from .._values.objects import masked_in
-from ..call import Call, Options, current_scope, scope
+from ..call import Call, Cancellation, Options, current_scope, scope
 from ..client import BaseGate
 from ..errors import AlreadyDone, GateError, Held, InDoubt, Misconfigured, Refused, Unavailable
 from ..guard import Guard, guard_of
@@ -153,6 +165,11 @@ class ToolCall:
         )
         self._results: list[Any] = []
         self._outcomes: list[Outcome] = []
+        self._cancellation = Cancellation()
+
+    @property
+    def outcome(self) -> Outcome | None:
+        return self._outcomes[-1] if self._outcomes else None
 
     @property
     def has_succeeded(self) -> bool:
@@ -187,6 +204,9 @@ class ToolCall:
             return failure.result
         except AlreadyDone as done:
             return Recorded(done.for_model)
+        except KeyboardInterrupt:
+            withdrawal.block_on(self._cancellation.carry_out())
+            raise
 
     async def arun(
         self,
@@ -208,19 +228,31 @@ class ToolCall:
             return failure.result
         except AlreadyDone as done:
             return Recorded(done.for_model)
+        except asyncio.CancelledError:
+            await withdrawal.wait_on(self._cancellation.carry_out())
+            raise
 
     async def check(self, *args: Any, **kwargs: Any) -> Intent:
         """Submits without claiming. The arguments are those that a guarded function would get."""
+        return await self._route.gate.acheck(self._as_submitted(args, kwargs))
+
+    def withdrawal(
+        self, reason: str, args: Sequence[Any], kwargs: Mapping[str, Any]
+    ) -> Coroutine[Any, Any, None]:
+        """Work for the I/O thread that withdraws the call. The arguments are those of `check`."""
+        call = _run.snapshot(self._as_submitted(args, kwargs))
+        return withdrawal.withdraw_call(self._route.gate._api, call, reason)
+
+    def _as_submitted(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
         if self._route.guard is None:
-            return await self._route.gate.acheck(self._with_context())
+            return self._with_context()
         with self._options():
-            call = self._route.guard.call(*args, **kwargs)
-        return await self._route.gate.acheck(call)
+            return self._route.guard.call(*args, **kwargs)
 
     @contextmanager
     def _options(self) -> Iterator[None]:
         call, route, running = self._call, self._route, current_scope().running
-        options = Options(running=running, failures=route.failures)
+        options = Options(running=running, failures=route.failures, cancellation=self._cancellation)
         if route.guard is not None:
             options = replace(
                 options,

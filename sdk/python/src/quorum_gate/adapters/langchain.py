@@ -6,39 +6,41 @@
                     awrap_tool_call=gated.awrap_tool_call)
 
 Each interrupt's value has `intent_id`, `url`, `reason`, `tool` and `tool_call_id`. Resume with
-`agent.invoke(None, config)` or any `Command(resume=...)`: its value is ignored, and a call that is
-still held interrupts again.
+`agent.invoke(None, config)` or any `Command(resume=...)`: a call that is still held interrupts
+again. The value is ignored, except that `False` and LangChain's decision `reject` withdraw it.
 """
 
 from __future__ import annotations
 
 import asyncio
 import json
-import threading
 import uuid
-from collections.abc import Awaitable, Callable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager, suppress
-from typing import Any, NoReturn
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from typing import Any, TypeVar
 
-from langchain.agents.middleware import AgentMiddleware
+from langchain.agents.middleware import AgentMiddleware, ModelRequest
 from langchain_core.messages import AIMessage, ToolMessage
-from langchain_core.tools import BaseTool, Tool, ToolException
-from langchain_core.tools.base import _handle_tool_error
+from langchain_core.tools import BaseTool, Tool
 from langgraph.prebuilt.tool_node import ToolCallRequest, ToolRuntime
-from langgraph.types import Command, interrupt
+from langgraph.types import Command
 from pydantic import BaseModel, ValidationError
 
+from .._calls import withdrawal
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
 from .._origin import Origin, data_of
 from .._values.hidden import objects_around, place_of
 from ..client import BaseGate
-from ..errors import GateError, Held, KeyReused, Misconfigured, NotDone
+from ..errors import GateError, Held, KeyReused, Misconfigured
 from ..guard import guard_of
+from ._langchain_once import Once
+from ._langchain_paused import Paused, left_behind, note_paused, note_resumed, withdraw_all
 from ._langchain_results import append_note, are_blocks, content_of, messages_in
-from ._langchain_subagents import watching_subagents
+from ._langchain_subagents import functions_of, watch
 from ._langchain_turn import Turn, turn_of
 from ._schema import Schema, invalid
+from ._subagents import Gated, inside_tool_call, passing_gate
 from ._tool_call import (
     Recorded,
     Route,
@@ -55,11 +57,10 @@ from ._tool_call import (
 
 __all__ = ["GateMiddleware"]
 
+T = TypeVar("T")
+_Request = ModelRequest[Any]
 _Result = ToolMessage | Command[Any]
 _Scope = Callable[[ToolRuntime[Any, Any]], str]
-
-# The calls of one ToolNode share their resume values, and `interrupt` is not safe from threads.
-_interrupting = threading.Lock()
 
 
 class ToolReportedError(ErrorResult):
@@ -109,51 +110,78 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         self._running: dict[str, set[asyncio.Future[None]]] = {}
         check_options(self._targets, hold, context=context)
 
+    def wrap_model_call(self, request: _Request, handler: Callable[[_Request], T]) -> T:
+        if left := self._before_model(request):
+            withdrawal.block_on(withdraw_all(left))
+        return handler(request)
+
+    async def awrap_model_call(
+        self, request: _Request, handler: Callable[[_Request], Awaitable[T]]
+    ) -> T:
+        if left := self._before_model(request):
+            await withdrawal.wait_on(withdraw_all(left))
+        return await handler(request)
+
     def wrap_tool_call(
         self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], _Result]
     ) -> _Result:
-        route, turn = self._route(request), self._turn(request)
+        route, turn, call_id = self._route(request), self._turn(request), request.tool_call["id"]
+        gated = self._watch(request.runtime.tools)
         if route is None:
-            turn.admit_ungated()
-            with self._watching(request, None):
+            turn.admit_ungated(call_id)
+            with turn.ungated_call(call_id), inside_tool_call(gated):
                 return handler(request)
-        run = _Run(request, self._hold, self._scope, turn)
+        run = _Run(request, route, self._hold, self._scope, turn)
 
         def invoke(revised: dict[str, Any] | None) -> _Result:
-            return run.checked(handler(run.request_for(revised)))
+            with inside_tool_call(gated), passing_gate(functions_of(request.tool)):
+                return run.checked(handler(run.request_for(revised)))
 
-        with turn.gated_call(request.tool_call["id"]), self._watching(request, route):
-            try:
-                return run.message(run.call(route).run(invoke, content_of))
-            except GateError as error:
-                return run.refused(error)
-            except Exception as error:
-                return run.handled(error)
+        with turn.gated_call(call_id):
+            while True:
+                try:
+                    return run.message(run.call().run(invoke, content_of))
+                except GateError as error:
+                    if (answer := run.refused(error)) is not None:
+                        return answer
+                    withdrawal.block_on(run.withdrawal(error))
+                except Exception as error:
+                    return run.handled(error)
 
     async def awrap_tool_call(
         self, request: ToolCallRequest, handler: Callable[[ToolCallRequest], Awaitable[_Result]]
     ) -> _Result:
-        route, turn = self._route(request), self._turn(request)
+        route, turn, call_id = self._route(request), self._turn(request), request.tool_call["id"]
+        gated = self._watch(request.runtime.tools)
         if route is None:
-            await turn.aadmit_ungated()
-            with self._watching(request, None):
+            await turn.aadmit_ungated(call_id)
+            with turn.ungated_call(call_id), inside_tool_call(gated):
                 return await handler(request)
-        run = _Run(request, self._hold, self._scope, turn)
+        run = _Run(request, route, self._hold, self._scope, turn)
 
         async def invoke(revised: dict[str, Any] | None) -> _Result:
-            return run.checked(await handler(run.request_for(revised)))
+            with inside_tool_call(gated), passing_gate(functions_of(request.tool)):
+                return run.checked(await handler(run.request_for(revised)))
 
-        with turn.gated_call(request.tool_call["id"]), self._watching(request, route):
-            try:
-                with self._among_siblings(run.task_id):
-                    return run.message(await run.call(route).arun(invoke, content_of))
-            except GateError as error:
-                # A ToolNode ends at its first exception, and would abandon other calls' writes.
-                if siblings := self._running.get(run.task_id):
-                    await asyncio.wait(siblings)
-                return run.refused(error)
-            except Exception as error:
-                return run.handled(error)
+        with turn.gated_call(call_id):
+            while True:
+                try:
+                    with self._among_siblings(run.task_id):
+                        return run.message(await run.call().arun(invoke, content_of))
+                except GateError as error:
+                    # A ToolNode ends at its first exception, and would abandon other calls' writes.
+                    if siblings := self._running.get(run.task_id):
+                        await asyncio.wait(siblings)
+                    if (answer := run.refused(error)) is not None:
+                        return answer
+                    await withdrawal.wait_on(run.withdrawal(error))
+                except Exception as error:
+                    return run.handled(error)
+
+    def _before_model(self, request: _Request) -> list[Paused]:
+        self._watch(request.tools)
+        info = getattr(request.runtime, "execution_info", None)
+        return left_behind(str(info.thread_id), request.state["messages"]) if info else []
 
     def _route(self, request: ToolCallRequest) -> Route | None:
         name = request.tool_call["name"]
@@ -162,11 +190,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         target, function = self._targets.get(name), _function(request.tool)
         return Route.find(self._gate, target, function, self._context, self._failures)
 
-    def _watching(
-        self, request: ToolCallRequest, route: Route | None
-    ) -> AbstractContextManager[None]:
-        passing = None if route is None else request.tool_call["name"]
-        return watching_subagents(self._targets.keys() - _guarded_names(request), passing)
+    def _watch(self, tools: Sequence[object]) -> Gated:
+        return watch(self, self._targets.keys() - _guarded_names(tools), tools)
 
     def _turn(self, request: ToolCallRequest) -> Turn:
         info = request.runtime.execution_info
@@ -174,7 +199,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             return Turn(())
 
         def gated() -> list[str | None]:
-            names = self._targets.keys() | _guarded_names(request)
+            names = self._targets.keys() | _guarded_names(request.runtime.tools)
             calls = [call for message in _turns(request)[-1:] for call in message.tool_calls]
             return [call["id"] for call in calls if call["name"] in names]
 
@@ -198,8 +223,14 @@ class _Run:
     """What the sync and the async hook share for one call."""
 
     def __init__(
-        self, request: ToolCallRequest, hold: ToolHold, scope: _Scope | None, turn: Turn
+        self,
+        request: ToolCallRequest,
+        route: Route,
+        hold: ToolHold,
+        scope: _Scope | None,
+        turn: Turn,
     ) -> None:
+        self._route = route
         self._turn = turn
         info = request.runtime.execution_info
         self.task_id = info.task_id if info else uuid.uuid4().hex
@@ -213,16 +244,15 @@ class _Run:
         self._schema = Schema(_json_schema(request.tool))
         self._payload = self._schema.of_sent(request.tool_call["args"])
         self._call: ToolCall | None = None
-        self._once: _Once | None = None
+        self._once: Once | None = None
         self._answer: _Result | None = None
-        self._names_errors = False
-        self._is_guarded = False
-        self._has_own_key = False
-
-    def call(self, route: Route) -> ToolCall:
+        self._is_denied = False
         self._is_guarded = route.guard is not None
         self._names_errors = route.guard is None and route.names_errors
         self._has_own_key = route.guard is not None and route.guard.has_key
+        self._position: tuple[str, str | None, str | None] = ("", None, None)
+
+    def call(self) -> ToolCall:
         self._validate(self._payload)
         # Some providers number their calls from 0 in every turn; the message tells turns apart.
         # Unlike the task's id, it also survives `update_state` and a replay of the checkpoint.
@@ -234,11 +264,13 @@ class _Run:
                 "twice. Keep the AIMessage that makes it last in one list of the tool node's "
                 "state, with an id: use the reducer add_messages, or set id="
             )
+        self._position = (str(self._thread_id), turn, self._id)
+        note_resumed(*self._position)
         sent = self._request.tool_call["args"]
         identity = ["langchain", str(self._thread_id), turn, self._id, self._name, sent]
         origin = self._origin(turns)
         self._call = ToolCall(
-            route, self._schema, self._payload, identity, self._hold, self._name, origin
+            self._route, self._schema, self._payload, identity, self._hold, self._name, origin
         )
         return self._call
 
@@ -267,7 +299,7 @@ class _Run:
         request = self._request.override(tool_call={**self._request.tool_call, "args": arguments})
         if request.tool is None:
             return request
-        self._once = _Once(request.tool, self._schema, encode(arguments))
+        self._once = Once(request.tool, self._schema, encode(arguments))
         if self._names_errors:
             self._once.keep_handled_error()
         return request.override(tool=self._once.tool)
@@ -303,18 +335,26 @@ class _Run:
                     append_note(message, self._call.note)
         return result
 
-    def refused(self, error: GateError) -> _Result:
+    def refused(self, error: GateError) -> _Result | None:
+        """None if the resume denies the call, which then has to be withdrawn and read again."""
         # Under the adapter's key only the context can differ, and a resume can put that right.
-        stops = stops_the_run(error) or (isinstance(error, KeyReused) and not self._has_own_key)
-        with self._turn.stopping() as may_interrupt:
-            if stops:
+        if stops_the_run(error) or (isinstance(error, KeyReused) and not self._has_own_key):
+            with self._turn.stopping():
                 raise error
-            if isinstance(error, Held) and self._hold == "suspend" and may_interrupt:
-                _suspend({**describe(error), "tool": self._name, "tool_call_id": self._id})
+        if isinstance(error, Held) and self._hold == "suspend" and not self._is_denied:
+            note_paused(*self._position, (self._route.gate, str(error.intent_id)))
+            value = {**describe(error), "tool": self._name, "tool_call_id": self._id}
+            self._is_denied = self._turn.interrupt(self._id, value)
+            note_resumed(*self._position)
+            if self._is_denied:
+                return None
         text = for_model(error)
         return self._noted(
             ToolMessage(text, name=self._name, tool_call_id=self._id, status="error")
         )
+
+    def withdrawal(self, held: GateError) -> Coroutine[Any, Any, None]:
+        return withdrawal.withdraw(self._route.gate._api, str(held.intent_id), withdrawal.DENIED)
 
     def _validate(self, arguments: dict[str, Any]) -> None:
         """Before the tool starts, so that a mistake neither bothers a reviewer nor is a doubt."""
@@ -334,70 +374,6 @@ class _Run:
                     raise invalid(found) from None
 
 
-class _Once:
-    """A copy of a tool that runs at most once, and only with the approved arguments."""
-
-    def __init__(self, tool: BaseTool, schema: Schema, approved: dict[str, Any]) -> None:
-        self.error: Exception | None = None
-        self.handled_error: ToolException | None = None
-        self.tool = tool.model_copy()
-        vars(self.tool).update(invoke=self._invoke, ainvoke=self._ainvoke)
-        self._original = tool
-        self._schema = schema
-        self._approved = approved
-        self._first = threading.Lock()
-        self._results: list[Any] = []
-
-    def keep_handled_error(self) -> None:
-        """A tool with `handle_tool_error` returns only the text of its exception."""
-        if not (flag := self._original.handle_tool_error):
-            return
-
-        def handle(error: ToolException) -> Any:
-            self.handled_error = error
-            return _handle_tool_error(error, flag=flag)
-
-        self._original = self._original.model_copy(update={"handle_tool_error": handle})
-
-    def _invoke(self, call: Any, *args: Any, **kwargs: Any) -> Any:
-        if self._first.acquire(blocking=False):
-            with self._keeping_error():
-                self._results.append(self._original.invoke(self._checked(call), *args, **kwargs))
-        return self._outcome()
-
-    async def _ainvoke(self, call: Any, *args: Any, **kwargs: Any) -> Any:
-        if self._first.acquire(blocking=False):
-            with self._keeping_error():
-                result = await self._original.ainvoke(self._checked(call), *args, **kwargs)
-                self._results.append(result)
-        return self._outcome()
-
-    def _checked(self, call: Any) -> Any:
-        if not self._schema.agrees(call["args"], self._approved):
-            raise NotDone("a middleware changed the approved arguments; put GateMiddleware last")
-        return call
-
-    @contextmanager
-    def _keeping_error(self) -> Iterator[None]:
-        try:
-            yield
-        except Exception as error:
-            self.error = error
-
-    def _outcome(self) -> Any:
-        if self._results:
-            return self._results[0]
-        self.error = self.error or RuntimeError("the tool was started, and must not run again")
-        raise self.error
-
-
-def _suspend(value: dict[str, Any]) -> NoReturn:
-    # `interrupt` returns once for each earlier resume, and the gate has been asked since.
-    with _interrupting:
-        while True:
-            interrupt(value)
-
-
 def _function(tool: BaseTool | None) -> object:
     function = getattr(tool, "func", None) or getattr(tool, "coroutine", None)
     # With two functions, a guard on one says nothing of the other.
@@ -414,8 +390,8 @@ def _place(tool: BaseTool | None) -> tuple[Any, ...]:
     return tuple(setting for body in bodies for setting in objects_around(body))
 
 
-def _guarded_names(request: ToolCallRequest) -> set[str]:
-    return {tool.name for tool in request.runtime.tools if guard_of(_function(tool))}
+def _guarded_names(tools: Sequence[object]) -> set[str]:
+    return {tool.name for tool in tools if isinstance(tool, BaseTool) and guard_of(_function(tool))}
 
 
 def _json_schema(tool: BaseTool | None) -> Mapping[str, Any]:

@@ -6,23 +6,28 @@
     result = await Runner.run(agent, await wake(state))
 
 Prefer `wake` to `state.approve`: after that the SDK cannot pause the call again, so if it is still
-held, the model is told so.
+held, the model is told so. `state.reject` withdraws the call at the gate.
 """
 
 from __future__ import annotations
 
 import copy
+import functools
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from dataclasses import replace
 from typing import Any
 
 from agents import (
     FunctionTool,
+    ItemHelpers,
     RunContextWrapper,
     RunState,
     ToolApprovalItem,
+    ToolGuardrailFunctionOutput,
+    ToolInputGuardrail,
+    ToolInputGuardrailData,
     ToolOutputFileContent,
     ToolOutputImage,
     ToolOutputText,
@@ -39,8 +44,11 @@ from agents.tool import (
 from agents.tool_context import ToolContext
 from pydantic import ValidationError
 
+from .. import _io
+from .._calls import withdrawal
+from .._calls.earlier import is_overtaken
 from .._failures import ErrorTypes, Failures, ResultTest, describe_error
-from .._json import encode
+from .._json import canonical, encode
 from .._origin import Origin, data_of, token_of
 from .._values.hidden import objects_around, place_of
 from .._values.objects import contents_of
@@ -48,6 +56,7 @@ from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
 from ..outcomes import with_note
+from ._openai_history import Turn, has_used, is_followed, note_write, prompts_in
 from ._schema import Schema, invalid
 from ._tool_call import (
     Recorded,
@@ -86,8 +95,8 @@ def guard_tool(
 ) -> FunctionTool:
     """A copy of the tool that runs only as the gate allows.
 
-    With `suspend` the gate is asked before the tool's input guardrails run, so those cannot stop a
-    connector's write.
+    With `suspend` the gate is asked before the tool's input guardrails run. A call that they
+    reject is withdrawn, but a connector may already have written it.
 
     Args:
         target: the resource; not needed for a guarded function.
@@ -114,6 +123,8 @@ def guard_tool(
     # With its own invokers the SDK skips `needs_approval`, and pauses, if defaults fill arguments.
     guarded.on_invoke_tool = gated.invoke
     guarded.needs_approval = gated.is_held if hold == "suspend" else False
+    if hold == "suspend" and tool.tool_input_guardrails:
+        guarded.tool_input_guardrails = list(map(gated.withdrawing, tool.tool_input_guardrails))
     # The timeout is for the write, not for people.
     guarded.timeout_seconds = None
     return guarded
@@ -128,7 +139,7 @@ async def wake(state: RunState[Any, Any]) -> RunState[Any, Any]:
     """Approves in the SDK each guarded call that is no longer held, and returns the state.
 
     That permits nothing: a rejected call then tells the model so. Calls that are still held, and
-    interruptions of other tools, interrupt again.
+    interruptions of other tools, interrupt again. Calls that you have rejected stay rejected.
     """
     for item, intent in await _paused(state):
         if intent is None or not intent.awaits_approval:
@@ -137,16 +148,49 @@ async def wake(state: RunState[Any, Any]) -> RunState[Any, Any]:
 
 
 async def _paused(state: RunState[Any, Any]) -> list[tuple[ToolApprovalItem, Intent | None]]:
-    # The SDK has no public way from a restored state to its context.
-    context = state._context or RunContextWrapper(None)
     found = []
     for item in state.get_interruptions():
-        for tool in item.agent.tools:
-            gated = getattr(getattr(tool, "on_invoke_tool", None), "__self__", None)
-            if isinstance(gated, _Gated) and gated.name == item.qualified_name and item.call_id:
-                sent = item.arguments or ""
-                found.append((item, await gated.check(context, sent, item.call_id, is_paused=True)))
+        if call := _paused_call(state, item):
+            gated, context, sent, call_id = call
+            if context.is_tool_approved(gated.name, call_id) is not False:
+                found.append((item, await gated.check(context, sent, call_id, is_paused=True)))
     return found
+
+
+def _paused_call(
+    state: RunState[Any, Any], item: ToolApprovalItem
+) -> tuple[_Gated, RunContextWrapper[Any], str, str] | None:
+    """The tool, context, arguments and id of an interruption, if its tool is guarded."""
+    for tool in item.agent.tools:
+        gated = getattr(getattr(tool, "on_invoke_tool", None), "__self__", None)
+        if isinstance(gated, _Gated) and gated.name == item.qualified_name and item.call_id:
+            # The SDK has no public way from a restored state to the context of its call.
+            while nested := state._find_nested_approval_state(item):
+                state, item = nested
+            context = copy.copy(state._context or RunContextWrapper(None))
+            context.turn_input = ItemHelpers.input_to_new_input_list(state._original_input)
+            return gated, context, item.arguments or "", str(item.call_id)
+    return None
+
+
+def _watch_rejections() -> None:
+    """The SDK tells a tool nothing of `state.reject`, and the run may never be resumed."""
+    reject = RunState.reject
+
+    @functools.wraps(reject)
+    def rejecting(
+        self: RunState[Any, Any], approval_item: ToolApprovalItem, *args: Any, **kwargs: Any
+    ) -> None:
+        reject(self, approval_item, *args, **kwargs)
+        if call := _paused_call(self, approval_item):
+            gated, context, sent, call_id = call
+            if work := gated.withdrawal(context, sent, call_id, is_paused=True):
+                withdrawal.block_on(work)
+
+    RunState.reject = rejecting  # type: ignore[method-assign]
+
+
+_watch_rejections()
 
 
 class _Gated:
@@ -161,6 +205,7 @@ class _Gated:
         self.name = tool.qualified_name
         self._original = tool
         self._route = route
+        self._has_own_key = route.guard is not None and route.guard.has_key
         self._hold = hold
         self._run_id = run_id
         self._scope = scope
@@ -194,6 +239,29 @@ class _Gated:
             self._raise_if_fatal(error, call_id)
             return None
 
+    def withdrawal(
+        self, context: RunContextWrapper[Any], sent: str, call_id: str, is_paused: bool = False
+    ) -> Coroutine[Any, Any, None] | None:
+        """None for a call with invalid arguments, which has never reached the gate."""
+        try:
+            call, payload = self._call(context, sent, call_id, is_paused)
+            return call.withdrawal(withdrawal.DENIED, *self._bind(context, payload))
+        except GateError:
+            return None
+
+    def withdrawing(self, guardrail: ToolInputGuardrail[Any]) -> ToolInputGuardrail[Any]:
+        """The guardrail, which also withdraws the calls that it does not allow."""
+
+        async def judge(data: ToolInputGuardrailData) -> ToolGuardrailFunctionOutput:
+            output, context = await guardrail.run(data), data.context
+            if output.behavior["type"] == "allow":
+                return output
+            if work := self.withdrawal(context, context.tool_arguments, context.tool_call_id):
+                await withdrawal.wait_on(work)
+            return output
+
+        return ToolInputGuardrail(judge, guardrail.get_name())
+
     async def invoke(self, context: ToolContext[Any], sent: str) -> Any:
         raised: list[Exception] = []
 
@@ -217,6 +285,7 @@ class _Gated:
             call, payload = self._call(context, sent, context.tool_call_id)
             self._bind(context, payload)
             result = await call.arun(write)
+            await self._refuse_stale_replay(context, call)
         except GateError as error:
             self._raise_if_fatal(error, context.tool_call_id)
             cause = error.__cause__ if isinstance(error, InDoubt) else None
@@ -233,9 +302,38 @@ class _Gated:
         value = result.value if isinstance(result, Recorded) else result
         return _noted(value, call.note if call else "")
 
+    async def _refuse_stale_replay(self, context: ToolContext[Any], call: ToolCall) -> None:
+        """After on and off under one call id, another "on" may be a retry or a new call."""
+        call_id, outcome = context.tool_call_id, call.outcome
+        if outcome is None or not outcome.succeeded or self._is_random(call_id):
+            return
+        if not outcome.is_replay:
+            conversation = self._run(context) or self._owner(context, call_id)["owner"][0]
+            turn = Turn(call_id.replace(self.name, ""), hash(canonical(_prompt(context))))
+            note_write(canonical(conversation), turn, outcome.intent_id)
+            return
+        if self._has_own_key or context.is_tool_approved(self.name, call_id):
+            return
+
+        async def ask_gate() -> bool:
+            return await is_overtaken(self._route.gate._api(), outcome.intent_id)
+
+        # Without a run id, the origin is the call id, so the gate knows of other processes too.
+        if is_followed(outcome.intent_id) or (
+            self._run_id is None and await _io.wait_on(ask_gate())
+        ):
+            raise Misconfigured(
+                f"an earlier run has called {self.name} with the same arguments and the same call "
+                f"id, {call_id!r}, and another run has written since. This call may be a retry or "
+                "a new write, so it was not run. Pass the conversation's history to the run, or "
+                "give each run a run_id= of its own"
+            )
+
+    def _run(self, context: RunContextWrapper[Any]) -> Any:
+        return encode(self._run_id(context) if callable(self._run_id) else self._run_id, "run_id")
+
     def _raise_if_fatal(self, error: GateError, call_id: str) -> None:
-        has_own_key = self._route.guard is not None and self._route.guard.has_key
-        if isinstance(error, KeyReused) and self._may_be_reused(call_id) and not has_own_key:
+        if isinstance(error, KeyReused) and self._may_be_reused(call_id) and not self._has_own_key:
             raise Misconfigured(
                 f"another run has called {self.name} with the same arguments and the same call id, "
                 f"{call_id!r}, so this call was not run. The model reuses its call ids: pass "
@@ -281,9 +379,11 @@ class _Gated:
             raise NotDone("the arguments are not a JSON object")
         payload = self._schema.of_sent(arguments)
         # Within one run the SDK itself refuses a reused call id.
-        run = encode(self._run_id(context) if callable(self._run_id) else self._run_id, "run_id")
+        run = self._run(context)
         origin = Origin(presumed=(call_id,)) if run is None else Origin(known=(run,))
         identity = ["openai-agents", run, call_id, self.name, arguments]
+        if has_used(context.turn_input, call_id):
+            identity.append(prompts_in(context.turn_input))
         # Another owner's call with this key is refused before it can pause.
         is_resumed = is_paused or bool(context.is_tool_approved(self.name, call_id))
         origin = replace(origin, has_unique_key=is_resumed or self._is_random(call_id))
@@ -318,9 +418,8 @@ def _data_in(context: object) -> object:
 
 
 def _prompt(context: RunContextWrapper[Any]) -> object:
-    items: list[Any] = context.turn_input
-    prompts = [item for item in items if isinstance(item, dict) and item.get("role") == "user"]
-    return data_of(prompts[-1].get("content")) if prompts else None
+    prompts = prompts_in(context.turn_input)
+    return prompts[-1] if prompts else None
 
 
 def _noted(result: Any, note: str) -> Any:

@@ -5,27 +5,31 @@
 
 `requests.metadata[tool_call_id]` has `intent_id`, `url` and `reason`. Resume with the history and
 `deferred_tool_results=requests.build_results(approve_all=True)`: a call that is still held is
-deferred again. `override_args` are refused; reviewers revise at the gate.
+deferred again, and one that you deny is withdrawn. `override_args` are refused; reviewers
+revise at the gate.
 """
 
 from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, field, replace
 from typing import Any
 
 from pydantic import ValidationError
-from pydantic_ai import RunContext
+from pydantic_ai import CallToolsNode, RunContext, ToolDenied
+from pydantic_ai._function_schema import FunctionSchema
 from pydantic_ai.capabilities import AbstractCapability
 from pydantic_ai.exceptions import ApprovalRequired, ToolFailed
-from pydantic_ai.messages import ModelResponse, ToolCallPart, ToolReturn
+from pydantic_ai.messages import ModelResponse, ToolCallPart, ToolReturn, ToolReturnPart
 from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
 
+from .._calls import withdrawal
 from .._failures import ErrorTypes, Failures, ResultTest
 from .._json import dump, encode, same
 from .._origin import Origin, constant_of
-from .._values.fields import keep_unset
+from .._values.fields import Path, keep_unset
 from .._values.hidden import objects_around, place_of
 from .._values.objects import masked_in
 from .._values.restore import with_first_values
@@ -35,7 +39,7 @@ from ..errors import GateError, Held, NotDone
 from ..guard import guard_of
 from ..outcomes import with_note
 from ._schema import Schema, invalid
-from ._subagents import check_start, inside_tool_call
+from ._subagents import Gated, check_start, inside_tool_call, passing_gate
 from ._tool_call import (
     Recorded,
     Route,
@@ -52,7 +56,12 @@ from ._tool_call import (
 
 __all__ = ["GateCapability"]
 
-_WATCHED = "__quorum_gate_watched__"
+# The outcomes of a call that Pydantic AI has answered without running its tool.
+_NOT_RUN = {
+    "denied": withdrawal.DENIED,
+    "interrupted": withdrawal.ABANDONED,
+    "skipped": withdrawal.ABANDONED,
+}
 
 
 @dataclass
@@ -87,6 +96,7 @@ class GateCapability(AbstractCapability[Any]):
     def __post_init__(self) -> None:
         check_options(self.tools, self.hold, context=self.context)
         self._failures = Failures.from_options(self.not_done, self.atomic, self.not_done_if)
+        self._denied: dict[str | None, list[tuple[ToolCallPart, str]]] = {}
 
     @classmethod
     def get_serialization_name(cls) -> None:
@@ -97,6 +107,15 @@ class GateCapability(AbstractCapability[Any]):
         # Below all hooks, so that none changes arguments after the approval, or hides an error.
         return _GateToolset(toolset, self)
 
+    async def before_node_run(self, ctx: RunContext[Any], *, node: Any) -> Any:
+        # If another call is deferred again, the denial never shows in this run's messages. The
+        # tools are not known yet, so the toolset withdraws the call when the node asks for them.
+        if isinstance(node, CallToolsNode) and (results := node.tool_call_results):
+            calls = node.model_response.tool_calls
+            if denied := [c for c in calls if isinstance(results.get(c.tool_call_id), ToolDenied)]:
+                self._denied[ctx.run_id] = [(call, withdrawal.DENIED) for call in denied]
+        return node
+
 
 @dataclass
 class _GateToolset(WrapperToolset[Any]):
@@ -106,20 +125,64 @@ class _GateToolset(WrapperToolset[Any]):
         tools = await super().get_tools(ctx)
         if not self.options.allow_missing:
             check_names(self.options.tools, tools)
-        for name in self.options.tools.keys() & tools.keys():
-            _watch_subagents(name, tools[name])
+        for call, reason in self.options._denied.pop(ctx.run_id, None) or _not_run(ctx):
+            if call.tool_name in tools:
+                await self._withdraw(call, reason, ctx, tools[call.tool_name])
         return tools
 
     async def call_tool(
         self, name: str, tool_args: dict[str, Any], ctx: RunContext[Any], tool: ToolsetTool[Any]
     ) -> Any:
+        if (route := self._route(name, tool)) is not None:
+            return await self._call_gated(route, name, tool_args, ctx, tool)
+        with inside_tool_call(self._gated(ctx)):
+            return await self.wrapped.call_tool(name, tool_args, ctx, tool)
+
+    def _route(self, name: str, tool: ToolsetTool[Any]) -> Route | None:
         options = self.options
         target, function = options.tools.get(name), _function(tool)
-        route = Route.find(options.gate, target, function, options.context, options._failures)
-        with inside_tool_call(options.tools, None if route is None else name):
-            if route is None:
-                return await self.wrapped.call_tool(name, tool_args, ctx, tool)
-            return await self._call_gated(route, name, tool_args, ctx, tool)
+        return Route.find(options.gate, target, function, options.context, options._failures)
+
+    def _gated(self, ctx: RunContext[Any]) -> Gated:
+        tools = (ctx.tool_manager and ctx.tool_manager.tools) or {}
+        functions = [_function(tools[name]) for name in self.options.tools if name in tools]
+        return Gated((), [one for one in functions if one is not None and not guard_of(one)])
+
+    async def _withdraw(
+        self, part: ToolCallPart, reason: str, ctx: RunContext[Any], tool: ToolsetTool[Any]
+    ) -> None:
+        if (route := self._route(part.tool_name, tool)) is None:
+            return
+        ctx = replace(
+            ctx, tool_name=part.tool_name, tool_call_id=part.tool_call_id, tool_call_approved=True
+        )
+        # A call with invalid arguments has never reached the gate.
+        with suppress(GateError, ValidationError):
+            sent, context = part.args_as_json_str(), ctx.validation_context
+            values = tool.args_validator.validate_json(sent, context=context)
+            call, _, _ = self._call(route, part.tool_name, values, ctx, tool)
+            bound: Any = _function_schema(tool)._call_args(values, ctx) if route.guard else ((), {})
+            await withdrawal.wait_on(call.withdrawal(reason, *bound))
+
+    def _call(
+        self,
+        route: Route,
+        name: str,
+        tool_args: dict[str, Any],
+        ctx: RunContext[Any],
+        tool: ToolsetTool[Any],
+    ) -> tuple[ToolCall, dict[str, Any], tuple[Path, ...]]:
+        """The call, its payload, and the places in it that have generated values."""
+        schema, hold = Schema(tool.tool_def.parameters_json_schema), self.options.hold
+        payload = schema.of_validated(tool_args)
+        uses, origin = _uses(ctx), _origin(ctx, self.options, tool)
+        # With what the model sent, `override_args` cannot make a second call of it.
+        sent = uses[-1].args_as_dict() if uses else payload
+        # A resumed run has a new `run_id`, but the conversation's id and the history stay.
+        identity = ["pydantic-ai", ctx.conversation_id, len(uses), ctx.tool_call_id, name, sent]
+        generated = functools.partial(schema.generated, sent=sent)
+        call = ToolCall(route, schema, payload, identity, hold, name, origin, generated)
+        return call, payload, tuple(generated(payload))
 
     async def _call_gated(
         self,
@@ -134,21 +197,14 @@ class _GateToolset(WrapperToolset[Any]):
         async def invoke(revised: dict[str, Any] | None) -> Any:
             arguments = tool_args
             if revised is not None:
-                own = with_first_values(payload, revised, tuple(generated(payload)))
+                own = with_first_values(payload, revised, generated)
                 arguments = _revised(revised, tool_args | own, ctx, tool)
-            return await self.wrapped.call_tool(name, arguments, ctx, tool)
+            with inside_tool_call(self._gated(ctx)), passing_gate([_function(tool)]):
+                return await self.wrapped.call_tool(name, arguments, ctx, tool)
 
-        schema = Schema(tool.tool_def.parameters_json_schema)
-        payload = schema.of_validated(tool_args)
         call = None
         try:
-            uses, origin = _uses(ctx), _origin(ctx, options, tool)
-            # With what the model sent, `override_args` cannot make a second call of it.
-            sent = uses[-1].args_as_dict() if uses else payload
-            # A resumed run has a new `run_id`, but the conversation's id and the history stay.
-            identity = ["pydantic-ai", ctx.conversation_id, len(uses), ctx.tool_call_id, name, sent]
-            generated = functools.partial(schema.generated, sent=sent)
-            call = ToolCall(route, schema, payload, identity, options.hold, name, origin, generated)
+            call, payload, generated = self._call(route, name, tool_args, ctx, tool)
             result = await call.arun(invoke, _return_value)
         except GateError as error:
             if stops_the_run(error):
@@ -168,6 +224,18 @@ def _uses(ctx: RunContext[Any]) -> list[ToolCallPart]:
         for call in message.tool_calls
         if call.tool_call_id == ctx.tool_call_id
     ]
+
+
+def _not_run(ctx: RunContext[Any]) -> list[tuple[ToolCallPart, str]]:
+    """The calls of the model's last response that will not run, with the reasons."""
+    outcomes: dict[str, str] = {}
+    for message in reversed(ctx.messages):
+        if isinstance(message, ModelResponse):
+            ended = [(call, outcomes.get(call.tool_call_id)) for call in message.tool_calls]
+            return [(call, _NOT_RUN[outcome]) for call, outcome in ended if outcome in _NOT_RUN]
+        returns = (part for part in message.parts if isinstance(part, ToolReturnPart))
+        outcomes |= {part.tool_call_id: part.outcome for part in returns}
+    return []
 
 
 def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any]) -> Origin:
@@ -209,27 +277,22 @@ def _function_schema(tool: ToolsetTool[Any]) -> Any:
 
 def _function(tool: ToolsetTool[Any]) -> Any:
     """The function behind a tool, if there is one."""
-    function = getattr(_function_schema(tool), "function", None)
-    is_watched = function is not None and getattr(function, _WATCHED, None) is function
-    return getattr(function, "__wrapped__", None) if is_watched else function
+    return getattr(_function_schema(tool), "function", None)
 
 
-def _watch_subagents(name: str, tool: ToolsetTool[Any]) -> None:
-    """Pydantic AI has no hook for the runs of other agents, so the tool itself has to check."""
-    function, schema = _function(tool), _function_schema(tool)
-    if function is None or function is not schema.function or guard_of(function):
-        return
+def _watch_subagents() -> None:
+    """Pydantic AI has no hook for the runs of other agents, so all function tools have to check."""
+    call = FunctionSchema.call
 
-    def watched(*args: Any, **kwargs: Any) -> Any:
-        check_start(name)
-        return function(*args, **kwargs)
+    @functools.wraps(call)
+    async def checked(self: FunctionSchema, /, *args: Any, **kwargs: Any) -> Any:
+        check_start(self.name, [self.function])
+        return await call(self, *args, **kwargs)
 
-    async def watched_async(*args: Any, **kwargs: Any) -> Any:
-        return await watched(*args, **kwargs)
+    FunctionSchema.call = checked  # type: ignore[assignment]
 
-    wrapper = functools.wraps(function)(watched_async if schema.is_async else watched)
-    setattr(wrapper, _WATCHED, wrapper)
-    schema.function = wrapper
+
+_watch_subagents()
 
 
 def _noted(result: Any, note: str) -> Any:
