@@ -1,6 +1,8 @@
 """An allowed call takes two requests: a submit that claims, and a report."""
 
 import asyncio
+import cProfile
+import pstats
 import re
 import threading
 
@@ -193,3 +195,11 @@ qg.Gate(sys.argv[1], report_in_background=True).run(qg.Call("allow.notes", {}), 
     with Server(refuse_at_first) as proxy, python(real, "-c", script, proxy.url) as process:
         assert process.communicate(timeout=DEADLINE) == ("{}\n", "")
     assert [intent.phase for intent in real.agent.intents()] == ["succeeded"]
+
+
+@each_form
+def test_an_allowed_call_makes_few_python_calls_in_the_callers_thread(real, form):
+    write, profile = writer(real.agent, form, []), cProfile.Profile()
+    write(1)
+    profile.runcall(write, 2)
+    assert pstats.Stats(profile).total_calls < 450

@@ -46,8 +46,9 @@ def merge(*layers: Context | None) -> dict[str, Any] | None:
     """A JSON copy in which later layers win, or None if it would be empty."""
     merged: dict[str, Any] = {}
     for layer in layers:
-        check_context(layer)
-        merged |= encode(layer or {}, "context")
+        if layer is not None:
+            check_context(layer)
+            merged |= encode(layer, "context")
     return merged or None
 
 

@@ -54,6 +54,8 @@ class Failures:
     def from_options(
         not_done: ErrorTypes, atomic: bool | None, not_done_if: ResultTest | None
     ) -> Failures:
+        if not_done == () and atomic is None and not_done_if is None:
+            return NONE_DECLARED
         errors = tuple(not_done) if isinstance(not_done, Collection) else (not_done,)
         if not all(isinstance(kind, type) and issubclass(kind, Exception) for kind in errors):
             raise Misconfigured(
@@ -70,6 +72,8 @@ class Failures:
 
     def within(self, outer: Failures) -> Failures:
         """Lists of errors add up. For the other options the inner setting wins."""
+        if self is NONE_DECLARED or outer is NONE_DECLARED:
+            return outer if self is NONE_DECLARED else self
         return Failures(
             self.errors + outer.errors,
             outer.atomic if self.atomic is None else self.atomic,
@@ -105,6 +109,9 @@ class Failures:
         except Exception:
             log.exception("not_done_if raised, so the write counts as carried out")
             return False
+
+
+NONE_DECLARED = Failures()
 
 
 def describe_error(error: BaseException) -> str:

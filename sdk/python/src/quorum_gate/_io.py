@@ -16,6 +16,7 @@ import selectors
 import sys
 import threading
 from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import suppress
 from typing import Any, TypeVar
 
 T = TypeVar("T")
@@ -73,6 +74,27 @@ def block_on(work: Coroutine[Any, Any, T]) -> T:
 async def wait_on(work: Coroutine[Any, Any, T]) -> T:
     """The coroutine's result, in any event loop. Cancelling the caller cancels it."""
     return await asyncio.wrap_future(start(work))
+
+
+def block_for(future: concurrent.futures.Future[Any], seconds: float) -> bool:
+    """Whether the work has ended in time. It continues whatever happens to the caller."""
+    with suppress(concurrent.futures.TimeoutError):
+        future.exception(seconds)
+    return future.done()
+
+
+async def wait_for(future: concurrent.futures.Future[Any], seconds: float) -> bool:
+    """`block_for` in any event loop, which may be closed before the work ends."""
+    loop = asyncio.get_running_loop()
+    ended = loop.create_future()
+
+    def wake(_: object) -> None:
+        with suppress(RuntimeError):
+            loop.call_soon_threadsafe(ended.set_result, None)
+
+    future.add_done_callback(wake)
+    await asyncio.wait([ended], timeout=seconds)
+    return future.done()
 
 
 def spawn(work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:

@@ -22,9 +22,17 @@ from .errors import Unencodable
 _DEPTH_MAX = 63
 _VALUES_MAX = 1_000_000
 
+SCALARS = frozenset({type(None), str, int, bool})
+"""The types whose values are their own JSON, and cannot change."""
+
+_dump = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
+_canonical = json.JSONEncoder(sort_keys=True).encode
+
 
 def encode(value: object, place: str = "the value", *, with_arrays: bool = True) -> Any:
     """A copy made of dicts, lists, texts, finite numbers, booleans and None, which NaN becomes."""
+    if type(value) in SCALARS:
+        return value
     try:
         return _Encoder(with_arrays).encode(value, 0)
     except _Invalid as invalid:
@@ -35,7 +43,7 @@ def encode(value: object, place: str = "the value", *, with_arrays: bool = True)
 def dump(plain: Any) -> bytes:
     """The bytes of what `encode` returned."""
     try:
-        return json.dumps(plain, ensure_ascii=False, separators=(",", ":")).encode()
+        return _dump(plain).encode()
     except UnicodeEncodeError:
         raise Unencodable("a text contains a lone surrogate") from None
     except ValueError:
@@ -43,13 +51,15 @@ def dump(plain: Any) -> bytes:
 
 
 def canonical(plain: Any) -> str:
-    return json.dumps(plain, sort_keys=True)
+    return _canonical(plain)
 
 
 def same(one: Any, other: Any) -> bool:
     """Equality of JSON: 5 is 5.0, but unlike in Python 1 is not true."""
+    if type(one) is type(other) and type(one) in SCALARS:
+        return bool(one == other)
     if isinstance(one, dict) and isinstance(other, dict):
-        return one.keys() == other.keys() and all(same(one[name], other[name]) for name in one)
+        return one.keys() == other.keys() and all(map(same, one.values(), map(other.get, one)))
     if isinstance(one, list) and isinstance(other, list):
         return len(one) == len(other) and all(map(same, one, other))
     return isinstance(one, bool) == isinstance(other, bool) and bool(one == other)
@@ -82,32 +92,40 @@ class _Encoder:
         self._values += 1
         if self._values > _VALUES_MAX:
             raise _Invalid(f"is past the limit of {_VALUES_MAX:,} values")
-        if value is None or type(value) in (str, int, bool):
+        kind = type(value)
+        if kind in SCALARS:
             return value
         if depth >= _DEPTH_MAX:
             raise _Invalid(f"contains itself, or is nested deeper than {_DEPTH_MAX} levels")
+        if kind is dict:
+            return self._members(value, depth)
+        if kind is float:
+            return _scalar(value)
         if isinstance(value, enum.Enum):
             return self.encode(value.value, depth + 1)
-        if type(value) not in (dict, list, float) and arrays.is_array_type(type(value)):
+        if kind is not list and arrays.is_array_type(kind):
             return self.encode(self._from_array(value), depth + 1)
-        if is_model(type(value)):
+        if is_model(kind):
             return self.encode(_dump_model(value, self._with_arrays), depth)
         if dataclasses.is_dataclass(value) and not isinstance(value, type):
             value = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
         elif isinstance(value, tuple) and hasattr(value, "_asdict"):
             value = value._asdict()
         if isinstance(value, Mapping):
-            members = {
-                key if type(key) is str else encode_key(key): self._item(key, item, depth)
-                for key, item in value.items()
-            }
-            if len(members) < len(value):
-                raise _Invalid("has keys that are equal as text")
-            return members
+            return self._members(value, depth)
         if isinstance(value, list | tuple | deque | Set):
             items = [self._item(index, item, depth) for index, item in enumerate(value)]
             return sorted(items, key=canonical) if isinstance(value, Set) else items
         return _scalar(value)
+
+    def _members(self, value: Mapping[Any, Any], depth: int) -> dict[str, Any]:
+        members = {
+            key if type(key) is str else encode_key(key): self._item(key, item, depth)
+            for key, item in value.items()
+        }
+        if len(members) < len(value):
+            raise _Invalid("has keys that are equal as text")
+        return members
 
     def _from_array(self, value: Any) -> Any:
         if arrays.is_container(value) and (value.size > _VALUES_MAX or not self._with_arrays):

@@ -77,7 +77,12 @@ class Lease:
         self._came_with_submit = came_with_submit
         self._api = api
         self._seconds = seconds
-        self._heartbeats = _io.spawn(self._beat())
+        self.patience = api.transport.settings.timeout
+        """How long a caller waits for its report."""
+        # Most writes end before their first heartbeat, and a timer costs less than a task.
+        self._heartbeats: asyncio.TimerHandle | asyncio.Task[None] = (
+            asyncio.get_running_loop().call_later(seconds / 3, self._start_beating)
+        )
         self._reporting: asyncio.Task[None] | None = None
 
     def unused(self, why: str) -> Report:
@@ -108,18 +113,26 @@ class Lease:
             raise failure from error
 
     async def finish_call(self, call: Call, report: Report) -> None:
-        """Like `finish`, but a success is left to the background if the client asks for that."""
-        may_return = (
-            self._api.transport.settings.report_in_background and report.status == "succeeded"
-        )
-        if not (may_return and background.adopt(self._start_report(report), call)):
-            await self.finish(report)
+        """Reports, once. A success is left to the background if the client asks for that.
+
+        The caller stays for `patience` seconds, and must not cancel this when it leaves.
+        """
+        settings = self._api.transport.settings
+        may_return = settings.report_in_background and report.status == "succeeded"
+        if self._reporting is None and not may_return:
+            self._reporting = asyncio.current_task()
+            await self._report(report)
+        elif not (may_return and background.adopt(self._start_report(report), call)):
+            await asyncio.wait([self._start_report(report)])
 
     async def finish(self, report: Report) -> None:
         """Reports, once. If the gate is slow, that continues after this has returned."""
         reporting = self._start_report(report)
-        await asyncio.wait([reporting], timeout=self._api.transport.settings.timeout)
-        if not reporting.done():
+        await asyncio.wait([reporting], timeout=self.patience)
+        self.warn_unless(reporting.done(), report)
+
+    def warn_unless(self, is_confirmed: bool, report: Report) -> None:
+        if not is_confirmed:
             log.warning(
                 "%s %s, but the gate has not confirmed the report. It is retried while this "
                 "process runs; without it the intent is in doubt.",
@@ -132,9 +145,12 @@ class Lease:
             self._reporting = _io.spawn(self._report(report))
         return self._reporting
 
+    def _start_beating(self) -> None:
+        self._heartbeats = _io.spawn(self._beat())
+
     async def _beat(self) -> None:
-        deadline = time.monotonic() + _ORDER_SECONDS
-        pause = self._seconds / 3
+        deadline = time.monotonic() + _ORDER_SECONDS - self._seconds / 3
+        pause = 0.0
         while time.monotonic() < deadline:
             await asyncio.sleep(pause)
             try:

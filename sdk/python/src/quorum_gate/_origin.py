@@ -15,10 +15,12 @@ from collections import deque
 from collections.abc import Callable, Mapping, Set
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from ._json import canonical, encode, is_model
 from .errors import Misconfigured, Unencodable
+
+T = TypeVar("T")
 
 MEMBER = "quorum_gate"
 """The member of an intent's metadata that has the digests."""
@@ -51,6 +53,13 @@ class Origin:
     """The adapter tells the model that the call is held, and the model repeats it."""
     generated: tuple[tuple[str | int, ...], ...] = ()
     """The places in the payload that get a new default whenever the call is made."""
+
+
+def changed(frozen: T, /, **members: Any) -> T:
+    """`dataclasses.replace` without its checks, which every call would pay for several times."""
+    copy = object.__new__(type(frozen))
+    copy.__dict__.update(frozen.__dict__, **members)
+    return copy
 
 
 def seal(api_key: str, *parts: object) -> str:
@@ -100,7 +109,10 @@ def constant_of(value: object) -> list[Any] | None:
 
 def token_of(value: object) -> str:
     """Names this very object, in this process."""
-    address, token = id(value), uuid.uuid4().hex
+    address = id(value)
+    if (known := _tokens.get(address)) is not None:
+        return known
+    token = uuid.uuid4().hex
     if (known := _tokens.setdefault(address, token)) is not token:
         return known
     try:

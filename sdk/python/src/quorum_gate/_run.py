@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-import asyncio
 import concurrent.futures
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from contextlib import AbstractContextManager
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass
 from typing import Any
 
 from . import _io
 from ._api import Api
 from ._attempt import Attempt, Recorded
 from ._context import with_surrounding
-from ._failures import Failures, describe_error
+from ._failures import NONE_DECLARED, Failures, describe_error
 from ._json import encode, same
 from ._lease import Lease, Report, log
+from ._origin import changed
 from ._values.objects import masked_in
 from .call import Call, Options, Permit, current_scope, scope
 from .errors import GateError, InDoubt, NotDone
@@ -35,17 +35,17 @@ class Write:
     """Makes a recorded result look like a fresh one."""
     permit_for: object = None
     """The gate whose guard of the same call may use this claim."""
-    failures: Failures = field(default_factory=Failures)
+    failures: Failures = NONE_DECLARED
     """What the adapter and the gate declare, in addition to the call."""
 
 
 def snapshot(call: Call) -> Call:
     """The call as it is sent, detached from the caller's objects."""
     arguments, secrets = encode(call.arguments, "arguments"), masked_in(call.arguments)
-    return replace(
+    return changed(
         call,
         arguments=arguments,
-        origin=replace(call.origin, secrets=secrets) if secrets else call.origin,
+        origin=changed(call.origin, secrets=secrets) if secrets else call.origin,
         metadata=encode(call.metadata, "metadata"),
         context=with_surrounding(call.context),
         # Joining the write that it is part of, a call would wait for itself.
@@ -65,7 +65,8 @@ def run(api: Callable[[], Api], call: Call, write: Write) -> Any:
                 run.returned(write.perform(approved))
         except Exception as error:
             run.raised(error)
-        _io.block_on(run.finish(begun))
+        reporting = _io.start(run.finish(begun))
+        begun.warn_unless(_io.block_for(reporting, begun.patience), run.final_report())
         return run.result()
     except BaseException as error:
         if farewell := run.abandon(error):
@@ -86,12 +87,13 @@ async def arun(api: Callable[[], Api], call: Call, write: Write) -> Any:
                 run.returned(await value if inspect.isawaitable(value) else value)
         except Exception as error:
             run.raised(error)
-        await _io.wait_on(run.finish(begun))
+        reporting = _io.start(run.finish(begun))
+        begun.warn_unless(await _io.wait_for(reporting, begun.patience), run.final_report())
         return run.result()
     except BaseException as error:
         farewell = run.abandon(error)
         if farewell and not isinstance(error, GeneratorExit):
-            await asyncio.wait([asyncio.wrap_future(farewell)], timeout=_FAREWELL_SECONDS)
+            await _io.wait_for(farewell, _FAREWELL_SECONDS)
         raise
 
 
@@ -184,8 +186,8 @@ class _Run:
         declared = self._call.failures.within(self._write.failures)
         return declared if self._permit is None else self._permit.failures.within(declared)
 
-    async def finish(self, lease: Lease) -> None:
-        await lease.finish_call(self._call, self.final_report())
+    def finish(self, lease: Lease) -> Coroutine[Any, Any, None]:
+        return lease.finish_call(self._call, self.final_report())
 
     def final_report(self) -> Report:
         assert self._report is not None, "the write returned or raised"

@@ -12,13 +12,14 @@ from typing import Any, Literal
 
 from ._api import header_key
 from ._context import Context, check_context, merge
-from ._failures import ErrorTypes, Failures, ResultTest
-from ._origin import Origin
+from ._failures import NONE_DECLARED, ErrorTypes, Failures, ResultTest
+from ._origin import Origin, changed
 from ._settings import check_seconds
 from ._values.fields import Path, generated_paths
 from .errors import Misconfigured
 
 Hold = Literal["wait", "raise", "tell"]
+_HOLDS = ("wait", "raise", "tell")
 
 
 @dataclass(frozen=True)
@@ -83,7 +84,7 @@ class Call:
             raise Misconfigured('name a resource, as in @gate.guard(resource="crm.contacts")')
         if not isinstance(self.arguments, Mapping):
             raise Misconfigured("a payload must be a mapping of names to values")
-        if self.hold not in ("wait", "raise", "tell"):
+        if self.hold not in _HOLDS:
             raise Misconfigured('hold must be "wait", "raise" or "tell"')
         if not isinstance(self.scope, str):
             raise Misconfigured("a scope must be a text")
@@ -148,7 +149,7 @@ class Options:
     """Set by an adapter."""
     context: Context | None = None
     """Set by an adapter."""
-    failures: Failures = field(default_factory=Failures)
+    failures: Failures = NONE_DECLARED
     """Set by an adapter."""
     find_generated: Callable[[Mapping[str, Any]], Iterable[Path]] = generated_paths
     """Replaced by an adapter, which knows what the model sent."""
@@ -158,13 +159,16 @@ class Options:
     """Whether a reviewer revised the write that this code is part of."""
     _calls: Iterator[int] = field(default_factory=lambda: itertools.count(1))
 
-    def apply(self, call: Call) -> Call:
+    def apply(self, call: Call, context: Context | None) -> Call:
         key = call.key
         if key is None and self.key is not None:
             number = next(self._calls)
             key = self.key if number == 1 else f"{self.key}#{number}"
-        context = merge(self.context, call.context)
-        return replace(call, key=key, hold=self.hold or call.hold, context=context)
+        context, hold = merge(self.context, context), self.hold or call.hold
+        if hold not in _HOLDS or (key is not None and not (isinstance(key, str) and key)):
+            # That raises the error which names the option.
+            return replace(call, key=key, hold=hold)
+        return changed(call, key=key, hold=hold, context=context)
 
 
 class Permit:
@@ -174,7 +178,7 @@ class Permit:
         self.gate = gate
         self.call = call
         self.approved = approved
-        self.failures = Failures()
+        self.failures = NONE_DECLARED
         """What the guard that took it declares."""
         self._unused = [True]
 
@@ -186,11 +190,12 @@ class Permit:
             return False
 
 
-_scope: ContextVar[Options | None] = ContextVar("quorum_gate_scope", default=None)
+_NO_OPTIONS = Options()
+_scope: ContextVar[Options] = ContextVar("quorum_gate_scope", default=_NO_OPTIONS)
 
 
 def current_scope() -> Options:
-    return _scope.get() or Options()
+    return _scope.get()
 
 
 @contextmanager

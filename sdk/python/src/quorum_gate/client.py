@@ -283,9 +283,9 @@ class BaseGate:
     def _api(self) -> Api:
         """On the I/O thread. A forked child gets connections of its own."""
         owner = (os.getpid(), self._resolved())
-        if owner not in self._apis:
-            self._apis[owner] = Api(owner[1])
-        return self._apis[owner]
+        if (api := self._apis.get(owner)) is None:
+            api = self._apis[owner] = Api(owner[1])
+        return api
 
     def _is_same_agent(self, other: object) -> bool:
         if not isinstance(other, BaseGate):

@@ -14,7 +14,7 @@ from ._api import Api
 from ._context import Context, ContextSource, read_context
 from ._failures import Failures
 from ._json import encode, same
-from ._origin import Origin, name_of
+from ._origin import changed, name_of
 from ._values.hidden import Hidden
 from ._values.objects import masked_in
 from ._values.parameters import Parameters, Snapshot
@@ -127,7 +127,7 @@ class Guard:
         self, args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> tuple[Call | None, _run.Write]:
         """No call if an adapter above already holds the claim for it."""
-        call, snapshot = self._prepare(args, kwargs)
+        call, snapshot, by_name = self._prepare(args, kwargs)
 
         def perform(approved: dict[str, Any]) -> Any:
             try:
@@ -150,48 +150,59 @@ class Guard:
         if options.permit is not None and self._is_claimed(options.permit, call, snapshot):
             options.permit.failures = call.failures
             return None, write
-        call = self._placed(call, snapshot, args, kwargs)
+        call = self._placed(call, snapshot, by_name, args, kwargs)
         return call, write
 
     def _placed(
-        self, call: Call, snapshot: Snapshot | None, args: tuple[Any, ...], kwargs: dict[str, Any]
+        self,
+        call: Call,
+        snapshot: Snapshot | None,
+        named: Mapping[str, Any],
+        args: tuple[Any, ...],
+        kwargs: dict[str, Any],
     ) -> Call:
         """With the options around it, and what tells it from calls with an equal payload."""
         options = current_scope()
         # A key of its own holds across conversations.
-        origin = options.origin if options.origin and call.key is None else Origin()
-        if snapshot is not None:
+        origin = options.origin if options.origin and call.key is None else self.template.origin
+        if snapshot is not None and (options.origin or not snapshot.is_flat):
             generated = tuple(options.find_generated(snapshot.values))
-            origin = replace(origin, generated=generated, secrets=masked_in(snapshot.values))
-        named = self._parameters.by_name(args, kwargs)
-        call = options.apply(replace(call, context=self._own_context(named, args, kwargs)))
+            origin = changed(origin, generated=generated, secrets=masked_in(snapshot.values))
+        call = options.apply(call, self._own_context(named, args, kwargs))
         if self._scope is not None:
             text = _filled("scope", self._scope, named, args, kwargs)
-            return replace(call, scope=text, origin=replace(origin, owner=(), place=()))
-        hidden = named if self._payload else self._parameters.hidden(named)
-        hidden = {name: value for name, value in hidden.items() if name not in self.context_names}
+            return replace(call, scope=text, origin=changed(origin, owner=(), place=()))
+        hidden = named if snapshot is None else self._parameters.hidden(snapshot)
+        if self.context_names:
+            hidden = {n: value for n, value in hidden.items() if n not in self.context_names}
         if origin.is_tool_call:
-            found = self._hidden.of_tool_call(hidden)
+            found, place = self._hidden.of_tool_call(hidden), origin.place
         else:
-            found = self._hidden.of_call(hidden, has_key=call.key is not None)
-            origin = replace(origin, place=self._hidden.place(has_key=call.key is not None))
-        return replace(call, origin=replace(origin, presumed=origin.presumed + found))
+            has_key = call.key is not None
+            found, place = self._hidden.of_call(hidden, has_key), self._hidden.place(has_key)
+        return changed(call, origin=changed(origin, presumed=origin.presumed + found, place=place))
 
     def _own_context(
         self, named: Mapping[str, Any], args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> Context | None:
         if self._context is not None:
             return read_context(self._context, *args, **kwargs)
+        if not self.context_names:
+            return None
         return {name: named[name] for name in self.context_names if named[name] is not None}
 
     def _prepare(
         self, args: tuple[Any, ...], kwargs: dict[str, Any]
-    ) -> tuple[Call, Snapshot | None]:
-        named = self._parameters.by_name(args, kwargs)
-        snapshot = None if self._payload else self._parameters.snapshot(args, kwargs)
+    ) -> tuple[Call, Snapshot | None, dict[str, Any]]:
+        """The call, its arguments as they are now, and all arguments by name."""
+        named, passed = self._parameters.bind(args, kwargs)
+        snapshot = None if self._payload else self._parameters.snapshot(named, passed)
         payload = snapshot.payload if snapshot else self._mapped(args, kwargs)
+        if self._key is None and snapshot is not None:
+            return changed(self.template, arguments=payload), snapshot, named
+        # What the program's own functions return has to be checked.
         key = None if self._key is None else _filled("key", self._key, named, args, kwargs)
-        return replace(self.template, arguments=payload, key=key), snapshot
+        return replace(self.template, arguments=payload, key=key), snapshot, named
 
     def _mapped(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
         assert self._payload is not None, "only guards with payload= map their arguments"

@@ -39,6 +39,8 @@ def await_at_exit(task: asyncio.Task[None]) -> None:
 
 
 async def wait_for_equal(call: Call, seconds: float) -> None:
+    if not _reports:
+        return
     equal = [
         report
         for report, other in _reports.items()

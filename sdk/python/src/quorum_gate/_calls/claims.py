@@ -7,12 +7,13 @@ from __future__ import annotations
 
 import hashlib
 import time
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from .._bodies import duration
 from .._http import Malformed
 from .._json import canonical
+from .._origin import changed
 from .._transport import Request, random_key
 from ..models import Intent, Order, read_order
 
@@ -38,7 +39,7 @@ class Claim:
     def add_to(self, request: Request) -> Request:
         """An older gate ignores these headers, and answers without an order."""
         headers = {"Gate-Claim": self.nonce, "Gate-Lease": duration(self.lease)}
-        return replace(request, headers=headers, on_send=self._note_sent)
+        return changed(request, headers=headers, on_send=self._note_sent)
 
     def answered(self, intent: Intent, order: object) -> bool:
         """Takes the `order` of an answer, and returns whether there was one."""

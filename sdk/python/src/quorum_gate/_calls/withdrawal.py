@@ -6,7 +6,6 @@ Invariant: a withdrawal only ever cancels an intent. It never submits one.
 from __future__ import annotations
 
 import asyncio
-import concurrent.futures
 import time
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
@@ -33,11 +32,11 @@ def was_abandoned(intent: Intent) -> bool:
 
 
 def block_on(work: Coroutine[Any, Any, None]) -> None:
-    concurrent.futures.wait([_io.start(_finished(work))], _WAIT_SECONDS)
+    _io.block_for(_io.start(_finished(work)), _WAIT_SECONDS)
 
 
 async def wait_on(work: Coroutine[Any, Any, None]) -> None:
-    await asyncio.wait([asyncio.wrap_future(_io.start(_finished(work)))], timeout=_WAIT_SECONDS)
+    await _io.wait_for(_io.start(_finished(work)), _WAIT_SECONDS)
 
 
 async def withdraw(connect: Callable[[], Api], intent_id: str, reason: str) -> None:

@@ -49,7 +49,7 @@ class Hidden:
         """For the arguments that are not in the payload."""
         found: list[tuple[str, object]] = [(n, _fixed(v)) for n, v in self._bound.items()]
         for name, value in named.items():
-            if any(kind.__name__ in _PLUMBING for kind in type(value).__mro__):
+            if _is_plumbing(type(value)):
                 continue
             if self._parameters.is_injected(name, value):
                 found.append((name, _conversation(value)))
@@ -154,6 +154,10 @@ def _cells(function: object) -> list[object]:
         with suppress(ValueError):
             cells.append(cell.cell_contents)
     return cells
+
+
+def _is_plumbing(kind: type) -> bool:
+    return not _PLUMBING.isdisjoint([base.__name__ for base in kind.__mro__])
 
 
 def _fixed(value: object) -> list[Any] | str:

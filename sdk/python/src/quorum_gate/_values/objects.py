@@ -19,7 +19,7 @@ from contextlib import suppress
 from pathlib import PurePath
 from typing import Any
 
-from .._json import is_model
+from .._json import SCALARS, is_model
 from .._origin import data_of, token_of
 
 _DEPTH_MAX = 4
@@ -64,7 +64,7 @@ def contents_of(value: object) -> Any:
 
 def masked_in(payload: Mapping[str, Any]) -> tuple[Any, ...]:
     """The secrets and excluded fields of Pydantic models, which their JSON does not show."""
-    if "pydantic" not in sys.modules:
+    if "pydantic" not in sys.modules or SCALARS.issuperset(map(type, payload.values())):
         return ()
     return tuple(sorted(_masked(payload, ""), key=str))
 

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from inspect import Parameter
 from typing import Any
 
-from .._json import encode, same
+from .._json import SCALARS, encode, same
 from ..errors import Misconfigured, Unencodable
 from .fields import Path, keep_unset
 from .restore import MISSING, Mismatch, restore, with_first_values
@@ -48,6 +48,8 @@ class Snapshot:
     copies: dict[str, Any]
     """They stand in for objects that the caller changes while the call is held."""
     payload: dict[str, Any]
+    is_flat: bool = False
+    """Whether all values are scalars, which neither change nor contain anything."""
 
     def original(self, name: str) -> Any:
         """The caller's own object if it still encodes to what was submitted, else its copy."""
@@ -60,6 +62,8 @@ class Snapshot:
 
     def is_unchanged(self, approved: Any) -> bool:
         """Whether the caller's own objects are exactly what was approved."""
+        if self.is_flat:
+            return same(self.payload, approved)
         own = (self.original(name) is value for name, value in self.values.items())
         return same(self.payload, approved) and all(own)
 
@@ -71,30 +75,42 @@ class Parameters:
         self._parameters = self._signature.parameters
         variadic = (p.name for p in self._parameters.values() if p.kind is Parameter.VAR_KEYWORD)
         self._keywords = next(variadic, None)
+        kinds = {parameter.kind for parameter in self._parameters.values()}
+        is_positional = kinds <= {Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD}
+        self._positional = tuple(self._parameters) if is_positional else None
         self._excluded = {exclude} if isinstance(exclude, str) else set(exclude)
         if self._keywords is None and (unknown := self._excluded - self._parameters.keys()):
             raise Misconfigured(f"exclude names {min(unknown)!r}, which is no parameter")
         self._excluded |= {"self", "cls"}.intersection(list(self._parameters)[:1])
 
-    def by_name(self, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> dict[str, Any]:
-        """All arguments with their defaults; those of `**kwargs` under their own names."""
+    def bind(
+        self, args: tuple[Any, ...], kwargs: Mapping[str, Any]
+    ) -> tuple[dict[str, Any], Collection[str]]:
+        """All arguments with their defaults, and the names of those that were passed.
+
+        Those of `**kwargs` are under their own names.
+        """
+        if not kwargs and self._positional is not None and len(args) == len(self._positional):
+            return dict(zip(self._positional, args, strict=True)), self._positional
         bound = self._signature.bind(*args, **kwargs)
+        passed = set(bound.arguments)
         bound.apply_defaults()
         named = dict(bound.arguments)
         extra = named.pop(self._keywords) if self._keywords else {}
         if twice := named.keys() & extra.keys():
             raise Unencodable(f"two arguments are named {min(twice)!r}")
-        return named | extra
+        return named | extra, passed
 
-    def snapshot(self, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> Snapshot:
-        passed = self._signature.bind(*args, **kwargs).arguments
+    def snapshot(self, named: Mapping[str, Any], passed: Collection[str]) -> Snapshot:
         context, values, payload = {}, {}, {}
-        for name, value in self.by_name(args, kwargs).items():
+        for name, value in named.items():
             if self._is_context(name, value):
                 context[name] = value
             elif name in passed or not self._is_declared(name) or self._shows_default(name):
                 payload[name] = encode(value, name)
                 values[name] = value
+        if SCALARS.issuperset(map(type, values.values())):
+            return Snapshot(context, values, values, payload, is_flat=True)
         return Snapshot(context, values, {n: _copy(v) for n, v in values.items()}, payload)
 
     def arguments(
@@ -154,17 +170,13 @@ class Parameters:
         except Mismatch:
             return recorded
 
-    def hidden(self, named: Mapping[str, Any]) -> dict[str, Any]:
-        """Those of the arguments by name that are given, but not in the payload."""
-        return {
-            name: value
-            for name, value in named.items()
-            if self._is_context(name, value) and not self._is_default(name, value)
-        }
+    def hidden(self, snapshot: Snapshot) -> dict[str, Any]:
+        """The arguments that are given, but not in the payload."""
+        return {n: value for n, value in snapshot.context.items() if not self._is_default(n, value)}
 
     def is_injected(self, name: str, value: object) -> bool:
         """Whether a framework supplies the argument."""
-        return _is_injected(self._hints.get(name, Any)) or _is_framework_class(type(value))
+        return name in self._annotated or _is_framework_class(type(value))
 
     def _is_default(self, name: str, value: object) -> bool:
         """Whether it is a default that is no data, and so the same for every call."""
@@ -187,7 +199,11 @@ class Parameters:
 
     @functools.cached_property
     def _injected(self) -> set[str]:
-        return self._excluded | {n for n in self._parameters if _is_injected(self._hints[n])}
+        return self._excluded | self._annotated
+
+    @functools.cached_property
+    def _annotated(self) -> set[str]:
+        return {name for name in self._parameters if _is_injected(self._hints[name])}
 
     @functools.cached_property
     def _hints(self) -> dict[str, Any]:
@@ -218,7 +234,7 @@ def _is_injected(hint: Any) -> bool:
 
 
 def _is_framework_class(kind: type) -> bool:
-    return any(
+    return kind not in SCALARS and any(
         base.__name__ in _CONTEXTS.get(str(base.__module__).partition(".")[0], ())
         for base in kind.__mro__
     )
