@@ -175,6 +175,7 @@ def test_a_key_does_not_cover_what_it_cannot_compare(gate):
 PLACES = {
     "object": Crm,
     "dict": lambda region: {"cloud": {"project": len(region) + (region == "eu")}},
+    "class": lambda region: type(region, (), {})(),
     "list": lambda region: [region],
     "method": lambda region: Crm(region).update,
     "secret": lambda region: Login(password=region),

@@ -188,6 +188,7 @@ class BaseGate:
             scope: where the write goes, given like `key`: `"{self.region}"`. Without it, calls are
                 apart if anything outside the payload differs: data by value, and `self`, other
                 objects and the variables of a closure by identity, so only within one process.
+                With a `key`, the objects in a closure compare by the settings in them.
             action: the name that reviewers see, and that keys belong to. Default: the function's,
                 with its module. Set it to keep open calls and keys across a renaming.
             context: your claim about the call for rules and reviewers, which may differ in a retry:

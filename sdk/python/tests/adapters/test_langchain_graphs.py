@@ -8,6 +8,7 @@ from contextlib import nullcontext
 import pytest
 from adapter_support import cancel_when_held, contacts
 from langchain.agents import create_agent
+from langchain.agents.middleware import wrap_tool_call
 from langchain_core.messages import AIMessage
 from langchain_core.tools import StructuredTool, tool
 from langgraph.checkpoint.memory import InMemorySaver
@@ -203,3 +204,13 @@ def test_a_cancelled_call_is_withdrawn_and_its_resume_asks_again(crm, is_guarded
     crm.dev.reviewer.approve(*intent_ids(agent("suspend").invoke(None, config)))
     assert told(agent("suspend").invoke(None, config)) == ["written"]
     assert crm.phases() == ["succeeded", "cancelled"]
+
+
+def test_a_later_middleware_may_supply_the_gated_tool(crm):
+    @wrap_tool_call
+    def supply(request, handler):
+        return handler(request.override(tool=tool(crm.function())))
+
+    gated = GateMiddleware(crm.dev.agent, {NAME: crm.resource})
+    agent = agent_of([], gated, None, after=[supply])
+    assert told(agent.invoke(ask((NAME, contacts(1))))) == ["written"]

@@ -88,9 +88,11 @@ def _settings(value: Any, depth: int, is_in_library: bool, seen: Iterator[int]) 
         return value.__qualname__
     if depth >= _DEPTH_MAX:
         return None
-    is_in_library = is_in_library or _maker(kind) == "library"
+    maker = _maker(kind)
+    is_in_library = is_in_library or maker == "library"
     members = _parts(value) if depth == 0 or not issubclass(kind, list) else {}
-    found = {}
+    # Each place may have a class of its own.
+    found: dict[str, Any] = {"__class__": kind.__name__} if maker == "program" else {}
     for name, member in members.items():
         if next(seen) >= _VALUES_MAX:
             break

@@ -7,11 +7,11 @@ tool runs, no model in this process may start one of that agent's gated function
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
+from types import MethodType
 
 from ..errors import Misconfigured
 
@@ -43,8 +43,9 @@ def inside_tool_call(gated: Gated) -> Iterator[None]:
 
 
 @contextmanager
-def passing_gate(functions: Collection[object]) -> Iterator[None]:
-    token = _passing.set(functions)
+def passing_gate(tool: Collection[object]) -> Iterator[None]:
+    """In the block this tool may start. It is given by its name or by its functions."""
+    token = _passing.set(tool)
     try:
         yield
     finally:
@@ -53,7 +54,7 @@ def passing_gate(functions: Collection[object]) -> Iterator[None]:
 
 def check_start(name: str, functions: Collection[object], nearby: Iterable[Gated] = ()) -> None:
     """Refuses a model's call that has not passed the gate. `nearby` are other agents of its run."""
-    if _overlap(functions, _passing.get()):
+    if _overlap([name, *functions], _passing.get()):
         return
     enclosing = _enclosing.get()
     gated = [f for agent in (*enclosing, *_running.copy(), *nearby) for f in agent.functions]
@@ -66,5 +67,7 @@ def check_start(name: str, functions: Collection[object], nearby: Iterable[Gated
 
 def _overlap(ours: Collection[object], theirs: Collection[object]) -> bool:
     return any(
-        one is other or (inspect.ismethod(one) and one == other) for one in ours for other in theirs
+        one is other or (isinstance(one, str | MethodType) and one == other)
+        for one in ours
+        for other in theirs
     )

@@ -37,7 +37,7 @@ from ..guard import guard_of
 from ._langchain_once import Once
 from ._langchain_paused import Paused, left_behind, note_paused, note_resumed, withdraw_all
 from ._langchain_results import append_note, are_blocks, content_of, messages_in
-from ._langchain_subagents import functions_of, watch
+from ._langchain_subagents import watch
 from ._langchain_turn import Turn, turn_of
 from ._schema import Schema, invalid
 from ._subagents import Gated, inside_tool_call, passing_gate
@@ -80,8 +80,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         hold: `suspend` needs a checkpointer; in a run without a `thread_id` it waits.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
         scope: reads from the runtime what decides where a write goes, besides thread and node.
-            Default: the data in `context`, for tools that take the runtime. A resume with another
-            scope raises `KeyReused`.
+            Default: the data in `context`, for tools that take the runtime, and the settings that
+            the tool was built with. A resume with another scope raises `KeyReused`.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
@@ -134,7 +134,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         run = _Run(request, route, self._hold, self._scope, turn)
 
         def invoke(revised: dict[str, Any] | None) -> _Result:
-            with inside_tool_call(gated), passing_gate(functions_of(request.tool)):
+            with inside_tool_call(gated), passing_gate([request.tool_call["name"]]):
                 return run.checked(handler(run.request_for(revised)))
 
         with turn.gated_call(call_id):
@@ -160,7 +160,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         run = _Run(request, route, self._hold, self._scope, turn)
 
         async def invoke(revised: dict[str, Any] | None) -> _Result:
-            with inside_tool_call(gated), passing_gate(functions_of(request.tool)):
+            with inside_tool_call(gated), passing_gate([request.tool_call["name"]]):
                 return run.checked(await handler(run.request_for(revised)))
 
         with turn.gated_call(call_id):
