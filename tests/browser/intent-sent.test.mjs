@@ -143,6 +143,12 @@ test("what the agent sent", async (t) => {
         }
     });
 
+    await t.test("a link shows a broken mail first", async () => {
+        const mail = (_, at) => ({ to: `m${at}@x.example`, subject: "Hello", body: at === 9 ? "Hi {{name}}" : "Hi" });
+        await openLink(page, gate, await submit({ messages: Array.from({ length: 12 }, mail) }));
+        await reads(card, /m9@x.example.*m0@x.example/);
+    });
+
     await t.test("a request for changes needs a message, which the agent gets", async (t) => {
         const id = await submit({ amount: 5_000, currency: "USD", customer: "ada" });
         const phone = await openPage(t, gate, { key: null, viewport: PHONE });

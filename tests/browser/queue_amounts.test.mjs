@@ -62,11 +62,24 @@ test("similar requests", async (t) => {
         for (const box of await page.getByLabel(/^Select/).all()) await box.check();
         await press(page, "Approve 4 …");
         await reads(dialog(page), /2 of 4 intents.*DELETE FROM customers WHERE id = 1042/);
-        await sees(page, "Include 1 with values that are too long to show in full");
+        await sees(page, "Include 1 with values that are not shown here in full");
         await page.getByLabel("Include 1 that was rejected before").check();
         await checkScreen(page, "approve-many-sql");
         await press(page, "Approve 3 intents");
         await sees(page, "You approved 3 intents");
+    });
+
+    await t.test("the dialog leaves out intents with more values than it shows, unless they are included", async () => {
+        const mails = (last) => ({ messages: ["a", "b", "c", "d", last].map((to) => ({ to, body: "Prices" })) });
+        await gate.submitAll(requests("shop.mail", [mails("e"), mails("rival")]));
+        await visit("held?resource=shop.mail");
+        await sees(page, "2 intents");
+        for (const box of await page.getByLabel(/^Select/).all()) await box.check();
+        await press(page, "Approve 2 …");
+        assert.equal(await page.getByRole("button", { name: "Approve 0 intents" }).isDisabled(), true);
+        await page.getByLabel("Include 2 with values that are not shown here in full").check();
+        await press(page, "Approve 2 intents");
+        await sees(page, "You approved 2 intents");
     });
 
     await t.test("Approve is not offered for a selection that the person cannot approve", async () => {

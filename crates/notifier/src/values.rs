@@ -78,6 +78,7 @@ impl Values {
         let warnings = [
             (description.is_destructive, "Warning: this deletes or overwrites something"),
             (values.has_placeholders, "Warning: unfilled placeholders would be sent as they are"),
+            (values.empties_fields, "Warning: this sets a field to an empty value"),
             (values.was_rejected, "Warning: the same request was rejected before"),
         ];
         let has_warning = warnings.iter().any(|(applies, _)| *applies);

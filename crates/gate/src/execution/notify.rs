@@ -8,8 +8,10 @@ use ledger::{
     RequestDigests, RequestKey, query,
 };
 use policy::describe::{Audience, Description};
+use policy::{Payload, listing};
 use types::{
-    Channel, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Reason, WebhookId,
+    Channel, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Proposal, Reason,
+    WebhookId,
 };
 
 use crate::errors::GateError;
@@ -77,6 +79,8 @@ pub struct NotifiedValues {
     pub on_behalf_of: Option<String>,
     /// Whether the payload has unfilled placeholders.
     pub has_placeholders: bool,
+    /// Whether it sets a field to an empty value, at a target that was not read.
+    pub empties_fields: bool,
     /// Whether a person has rejected an equal request.
     pub was_rejected: bool,
 }
@@ -262,12 +266,18 @@ impl Gate {
                 (&content.proposal, RequestDigests::new(head.agent, &content));
             let rejected = query::rejected_before(state, *namespace, &request, progress.time)?;
             let outline = outline(proposal, payload.as_deref().unwrap_or_default());
+            let description = describe((&content, payload.as_deref()), &set, Audience::Message);
+            // Only a complete description comes with Approve, and its payload is not large.
+            let empties_fields = intent.changes == TargetChanges::NotRead
+                && description.is_complete
+                && empties_fields(proposal, payload.as_deref().unwrap_or_default());
             Ok(Some(NotifiedValues {
+                description,
+                empties_fields,
                 action: (proposal.action != proposal.destination).then(|| proposal.action.clone()),
                 on_behalf_of: proposal.on_behalf_of.clone(),
                 has_placeholders: outline.placeholders > 0,
                 was_rejected: rejected.is_some(),
-                description: describe((&content, payload.as_deref()), &set, Audience::Message),
                 value_usd_micros: content
                     .proposal
                     .value_usd_micros
@@ -309,6 +319,14 @@ impl Gate {
         };
         Ok(Some(Target::Webhook { url: row.url, secret }))
     }
+}
+
+fn empties_fields(proposal: &Proposal, payload: &[u8]) -> bool {
+    let (payload, mut empties) = (Payload::of_stored(proposal.payload_kind, payload), false);
+    listing::visit(&payload, 0..usize::MAX, &mut |_, record| {
+        empties |= record.fields.iter().any(|field| field.clears);
+    });
+    empties
 }
 
 fn notified_intent(

@@ -46,7 +46,8 @@ export async function intent({ root, rest, query, me, signal, say, tell, decided
 function tooFew(few) {
     return few && notice("warn", el("p", null,
         `It needs ${counted(few.needed, "approval")}, but only ${few.possible} can be given now, `,
-        "because the requester’s own approval never counts. An admin can register another reviewer."));
+        "because the approval of someone who asked for it or changed it may not count. ",
+        "An admin can register another reviewer."));
 }
 
 /** Agents retry what was held, and each approval would execute it again. */

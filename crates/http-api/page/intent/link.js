@@ -45,7 +45,7 @@ export async function link({ root, rest: [given], me, signal }) {
                 payload: found.payload ?? null,
                 carried_out_by: found.destination_kind && { kind: found.destination_kind },
             },
-            diff: { ...found.preview, summary: found.summary },
+            diff: { ...found.preview, summary: found.summary, rest_unfilled: found.unfilled },
         };
         fill(root, view(shown, me, trouble, (work) => act(work, shown)));
     };

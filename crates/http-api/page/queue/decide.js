@@ -42,9 +42,9 @@ const RISKS = {
         hint: "They would be sent as they are, with the placeholders in them.",
     },
     shortened: {
-        has: isShortened,
-        words: (many) => `${count(many)} with values that are too long to show in full`,
-        hint: "You would approve text that you cannot see here. The intent’s page shows all of it.",
+        has: (one) => isShortened(one) && !isUnread(one),
+        words: (many) => `${count(many)} with values that are not shown here in full`,
+        hint: "You would approve values that you cannot see here. Each intent’s page shows all of them.",
     },
 };
 
@@ -169,7 +169,7 @@ class Question {
         this.barred.hidden = open.length === members.length;
         fill(go, `${isApproval ? "Approve" : "Reject"} ${counted(chosen.length, "intent")}`);
         go.disabled = chosen.length === 0;
-        const isRisky = (one) => isHarmful(one) || isOutlier(one) || one.rejected_before;
+        const isRisky = (one) => isHarmful(one) || isOutlier(one) || one.rejected_before || isShortened(one);
         if (isApproval) go.classList.toggle("act", !chosen.some(isRisky));
     }
 

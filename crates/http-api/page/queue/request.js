@@ -36,9 +36,9 @@ export function isUnread({ values }) {
     return Object.hasOwn(values, UNREAD);
 }
 
-/** Whether the lists show only the beginning of a key field. */
-export function isShortened({ key_fields: keys }) {
-    return keys.some(({ omitted_characters: omitted }) => omitted > 0);
+/** Whether the lists leave out or cut a value that matters: one of the gate's `key_fields`, or else any. */
+export function isShortened({ has_all_key_values: isComplete }) {
+    return !isComplete;
 }
 
 /** What all intents of a kind do, such as `DELETE invoices`. */

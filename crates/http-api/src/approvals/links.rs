@@ -14,6 +14,7 @@ use gate::log::ReadPoint;
 use gate::{Audience, Freshness, OpenedLink, describe};
 use ledger::{Fault, LinkRow, Read, Refusal, Reply, query};
 use policy::PolicySet;
+use policy::listing::Placeholders;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
@@ -172,6 +173,8 @@ struct LinkBody<'a> {
     #[serde(flatten)]
     description: Map<String, Value>,
     payload: Box<RawValue>,
+    /// The placeholders in the payload that were not filled in.
+    unfilled: Vec<String>,
     revised: Option<&'a PayloadChanges>,
     #[serde(skip_serializing_if = "Option::is_none")]
     rejected_before: Option<&'a Value>,
@@ -230,7 +233,9 @@ impl LinkView {
     fn print(&self) -> Result<Vec<u8>, Fault> {
         let (content, payload) = (&self.source.content, self.source.payload.as_deref());
         let description = describe((content, payload), &self.policies, Audience::Detail);
+        let placeholders = Placeholders::of(&self.policies, &content.decision.reasons);
         let body = LinkBody {
+            unfilled: placeholders.find(&stored_value(content.proposal.payload_kind, payload)),
             overview: self.overview()?,
             description: description.members_with_view(),
             payload: payload_value(content.proposal.payload_kind, payload),

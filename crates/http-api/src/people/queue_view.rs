@@ -187,12 +187,14 @@ impl<'q> Entry<'q> {
         let Held { head, summary, repeats, rejected_before, .. } = self.held;
         let values = summary.outline.values.iter();
         let values = values.map(|one| (one.path.clone(), in_short(one).into()));
-        let mut described = self.held.description(state, namespace)?.members();
+        let description = self.held.description(state, namespace)?;
+        let mut described = description.members();
         Ok(json!({
             "id": head.id.to_string(),
             "title": described.remove("title"),
             "key_fields": described.remove("key_fields"),
             "more_fields": described.remove("more_fields"),
+            "has_all_key_values": description.is_complete,
             "is_destructive": described.remove("is_destructive"),
             "kind": summary.kind.to_string(),
             "approval_digest": head.approval.digest.to_string(),

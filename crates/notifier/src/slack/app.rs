@@ -13,7 +13,7 @@ use gate::Dispatch;
 use ledger::PostedMessage;
 use outbound::{OutboundAnswer, OutboundRequest};
 use serde_json::{Value, json};
-use types::{Channel, Notice, SlackApp};
+use types::{Channel, LogTime, Notice, SlackApp};
 
 use super::clicks::{APPROVE, REJECT, WITH_VALUES};
 use super::{payload, plain};
@@ -75,7 +75,6 @@ pub(crate) async fn send(
 
 /// A message that asks for a decision on one intent.
 fn with_buttons(mut message: Message, channel: &str, dispatch: &Dispatch) -> Value {
-    message.lines.push(format!("Expires {}", iso(dispatch.intent.expires_at)));
     let approval = if dispatch.values.as_ref().is_some_and(|values| values.was_rejected) {
         message.lines.push("To approve it all the same, open it and confirm that.".into());
         None
@@ -88,7 +87,20 @@ fn with_buttons(mut message: Message, channel: &str, dispatch: &Dispatch) -> Val
         Some("")
     };
     let has_warning = message.values.as_ref().is_some_and(|values| values.has_warning);
-    payload(&message, Some(buttons(channel, dispatch, approval, has_warning)))
+    let mut body = payload(&message, Some(buttons(channel, dispatch, approval, has_warning)));
+    let context = body["blocks"].as_array_mut().and_then(|blocks| blocks.last_mut());
+    if let Some(elements) = context.and_then(|block| block["elements"].as_array_mut()) {
+        elements.push(expiry(dispatch.intent.expires_at));
+    }
+    body
+}
+
+/// Slack shows such a date in each reader's time zone
+/// (<https://docs.slack.dev/messaging/formatting-message-text#date-formatting>).
+fn expiry(at: LogTime) -> Value {
+    let (seconds, fallback) = (at.0 / 1_000, iso(at));
+    let text = format!("Expires <!date^{seconds}^{{date_short_pretty}} at {{time}}|{fallback}>");
+    json!({ "type": "mrkdwn", "text": text, "verbatim": true })
 }
 
 /// Reject, and Approve if `approval` has the end of its value. Each asks a question first, whose
@@ -201,6 +213,14 @@ mod tests {
             assert_eq!(first["action_id"], expected);
             assert!(!first["value"].as_str().unwrap().ends_with(WITH_VALUES));
         }
+    }
+
+    #[test]
+    fn the_expiry_is_a_date_that_slack_shows_in_local_time() {
+        let held = losing(0, 0);
+        let body = with_buttons(Message::of(&held, &[], None, Style::Slack), "ops", &held);
+        let text = body["blocks"][2]["elements"][1]["text"].as_str().unwrap();
+        assert!(text.starts_with("Expires <!date^1790003600^{date_short_pretty}"), "{text}");
     }
 
     #[test]

@@ -242,6 +242,7 @@ async fn approve_invites_no_click_after_a_warning_and_is_missing_after_a_rejecti
         (plain.clone(), "Hi Ann", json!("primary")),
         (broken, "Warning: unfilled placeholders", Value::Null),
         (json!({ "id": 1, "op": "delete" }), "Warning: this deletes", Value::Null),
+        (json!({ "records": [{ "id": 1, "set": { "phone": "" } }] }), "empty value", Value::Null),
     ];
     let mut ids = Vec::new();
     for (at, (payload, text, style)) in cases.into_iter().enumerate() {
@@ -250,7 +251,7 @@ async fn approve_invites_no_click_after_a_warning_and_is_missing_after_a_rejecti
     }
     node.reviewer.reject(&ids[0], &Decision::default()).await.unwrap();
     node.submit("crm.mail", plain).await;
-    let again = slack.message(3, "Warning: the same request was rejected before").await;
+    let again = slack.message(4, "Warning: the same request was rejected before").await;
     assert_eq!(buttons(&again).len(), 1, "{again}");
     assert_eq!(buttons(&again)[0]["action_id"], "reject");
     node.stop();
