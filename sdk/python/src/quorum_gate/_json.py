@@ -6,11 +6,12 @@ import base64
 import dataclasses
 import datetime
 import enum
+import io
 import json
 import math
 import uuid
 from collections import deque
-from collections.abc import Mapping, Set
+from collections.abc import Iterator, Mapping, Set
 from decimal import Decimal
 from pathlib import PurePath
 from typing import Any
@@ -144,6 +145,7 @@ class _Encoder:
 
 
 def _dump_model(model: Any, with_arrays: bool) -> Any:
+    _refuse_iterators(model)
     options = {}
     # Pydantic asks it about the types that it does not know, from 2.11 on.
     if "fallback" in getattr(model.model_dump, "__annotations__", ()):
@@ -152,6 +154,48 @@ def _dump_model(model: Any, with_arrays: bool) -> Any:
         return _in_order(model.model_dump(mode="json", **options), model.model_dump())
     except (TypeError, ValueError) as error:
         raise _Invalid(f"is a {type(model).__name__} without a JSON form: {error}") from None
+
+
+def _refuse_iterators(model: Any) -> None:
+    """Pydantic would read them to their end, and leave nothing for the function."""
+    pending, seen = [model], {}
+    while pending:
+        value = pending.pop()
+        kind = type(value)
+        if kind in SCALARS or kind is float or id(value) in seen:
+            continue
+        seen[id(value)] = value
+        if is_model(kind):
+            pending += _dumped_fields(value)
+        elif isinstance(value, Mapping):
+            pending += value.values()
+        elif isinstance(value, list | tuple | deque | Set):
+            pending += value
+        elif dataclasses.is_dataclass(kind):
+            pending += (getattr(value, field.name, None) for field in dataclasses.fields(kind))
+        elif isinstance(value, Iterator):
+            raise _Invalid("contains an iterator, which can be read only once: use a list")
+
+
+def _dumped_fields(model: Any) -> Iterator[Any]:
+    kind, members = type(model), vars(model)
+    for name, field in kind.model_fields.items():
+        value = members.get(name)
+        if type(value) in SCALARS or field.exclude:
+            continue
+        # A file is an iterator too, but a serializer of its own can describe it without reading it.
+        if not (isinstance(value, io.IOBase) and _has_serializer(kind, name)):
+            yield value
+    yield from (model.__pydantic_extra__ or {}).values()
+
+
+def _has_serializer(kind: Any, name: str) -> bool:
+    decorators = kind.__pydantic_decorators__
+    return (
+        bool(decorators.model_serializers)
+        or any({name, "*"} & set(d.info.fields) for d in decorators.field_serializers.values())
+        or any(type(m).__name__ == "PlainSerializer" for m in kind.model_fields[name].metadata)
+    )
 
 
 def _in_order(plain: Any, rich: Any) -> Any:
