@@ -12,6 +12,7 @@ from typing import Any
 from . import _io
 from ._api import Api
 from ._attempt import Attempt, Recorded
+from ._calls import altered
 from ._context import with_surrounding
 from ._failures import NONE_DECLARED, Failures, describe_error
 from ._json import encode, same
@@ -37,6 +38,8 @@ class Write:
     """The gate whose guard of the same call may use this claim."""
     failures: Failures = NONE_DECLARED
     """What the adapter and the gate declare, in addition to the call."""
+    read_again: Callable[[Call], Call | None] | None = None
+    """Gives the call with its arguments as `perform` left them, if it can have changed them."""
 
 
 def snapshot(call: Call) -> Call:
@@ -120,6 +123,7 @@ class _Run:
 
     def __init__(self, api: Callable[[], Api], call: Call, write: Write) -> None:
         self._call = snapshot(call)
+        self._api = api
         self._write = write
         self.attempt = Attempt(api, self._call, current_scope().cancellation)
         self._is_started = False
@@ -187,7 +191,21 @@ class _Run:
         return declared if self._permit is None else self._permit.failures.within(declared)
 
     def finish(self, lease: Lease) -> Coroutine[Any, Any, None]:
+        self._remember_arguments(self.final_report())
         return lease.finish_call(self._call, self.final_report())
+
+    def _remember_arguments(self, report: Report) -> None:
+        read_again, intent = self._write.read_again, self.attempt.intent
+        is_doubt = report.status != "succeeded" and report.effect != "none"
+        if read_again is None or intent is None or not (is_doubt or self._call.key is not None):
+            return
+        try:
+            if (left := read_again(self._call)) is not None:
+                doubt = intent.id if is_doubt else None
+                altered.remember(self._api(), self._call, left, self.attempt.submitted, doubt)
+        except Exception:
+            # The outcome must still be reported. A retry fails on the same arguments.
+            log.debug("the arguments of %s cannot be read after its write", intent.id)
 
     def final_report(self) -> Report:
         assert self._report is not None, "the write returned or raised"
@@ -211,4 +229,6 @@ class _Run:
         if isinstance(error, GateError) or error is self._error:
             return None
         report = self._report or (Report.of_error(error) if self._is_started else None)
+        if report is not None and self._report is None:
+            self._remember_arguments(report)
         return _io.start(self.attempt.abandon(report))

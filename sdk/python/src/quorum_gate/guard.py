@@ -128,6 +128,7 @@ class Guard:
     ) -> tuple[Call | None, _run.Write]:
         """No call if an adapter above already holds the claim for it."""
         call, snapshot, by_name = self._prepare(args, kwargs)
+        changed_by_caller: list[str] = []
 
         def perform(approved: dict[str, Any]) -> Any:
             try:
@@ -136,6 +137,7 @@ class Guard:
                     if not same(self._mapped(args, kwargs), approved):
                         raise Mismatch("payload= maps the arguments to something else")
                 elif not snapshot.is_unchanged(approved):
+                    changed_by_caller.extend(snapshot.changed_names())
                     is_revised = current_scope().is_revised
                     positional, named = self._parameters.arguments(
                         snapshot, approved, is_revised, call.origin.generated
@@ -144,9 +146,20 @@ class Guard:
                 raise NotDone(f"what was approved does not fit the function: {error}") from error
             return self._function(*positional, **named)
 
+        def read_again(sent: Call) -> Call | None:
+            if snapshot is None:
+                return changed(sent, arguments=self._mapped(args, kwargs))
+            if snapshot.is_flat:
+                return None
+            # What the caller changed while the call was held makes another call.
+            values = snapshot.values | {name: snapshot.copies[name] for name in changed_by_caller}
+            origin = changed(sent.origin, secrets=masked_in(values))
+            return changed(sent, arguments=encode(values), origin=origin)
+
         options = current_scope()
         failures = options.failures.within(self.gate._failures)
-        write = _run.Write(perform, self._parameters.result, failures=failures)
+        convert = self._parameters.result
+        write = _run.Write(perform, convert, failures=failures, read_again=read_again)
         if options.permit is not None and self._is_claimed(options.permit, call, snapshot):
             options.permit.failures = call.failures
             return None, write

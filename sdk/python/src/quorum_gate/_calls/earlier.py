@@ -1,7 +1,8 @@
 """The forms in which a call may have been submitted before, though it looks different now.
 
-Invariant: a form differs from its call only in generated values and in its marks. An approval for
-another owner or place is used only under a key that names exactly one call.
+Invariant: a form differs from its call only in generated values, in what its own write changed,
+and in its marks. An approval for another owner or place is used only under a key that names exactly
+one call.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from .._values.fields import with_values_of
 from ..call import Call
 from ..errors import InDoubt
 from ..models import Intent
+from . import altered
 from .settling import settled
 
 # None stands for the newest intents in any phase.
@@ -90,6 +92,8 @@ async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Fo
 async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
     """What to try if the call's key is taken. The gate accepts only the form that the key has."""
     own, origin = own_form(api, call), call.origin
+    for original in altered.originals(api, call):
+        yield own_form(api, original)
     if "owner" in own.marks and len(own.marks) > 1:
         yield Form(own.payload, {"owner": own.marks["owner"]})
     if own.marks:

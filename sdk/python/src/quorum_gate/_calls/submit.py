@@ -20,7 +20,7 @@ from .._transport import random_key
 from ..call import Call
 from ..errors import InDoubt, KeyReused, Refused
 from ..models import OPEN_PHASES, Intent
-from . import background
+from . import altered, background
 from .claims import Claim
 from .earlier import (
     Form,
@@ -45,6 +45,7 @@ async def submit(api: Api, call: Call, claim: Claim | None = None) -> tuple[Inte
     """
     settings, key = api.transport.settings, call.idempotency_key
     await background.wait_for_equal(call, settings.timeout)
+    await altered.refuse_retry_of_doubt(api, call)
     if key is not None and call.scope:
         key = f"{key}{seal(settings.api_key, call.scope)}"
     first_key = random_key() if key is None else header_key(key)

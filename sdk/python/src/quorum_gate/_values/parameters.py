@@ -60,12 +60,15 @@ class Snapshot:
                 return self.values[name]
         return self.copies[name]
 
+    def changed_names(self) -> list[str]:
+        """The arguments that no longer encode to what was submitted."""
+        return [name for name, value in self.values.items() if self.original(name) is not value]
+
     def is_unchanged(self, approved: Any) -> bool:
         """Whether the caller's own objects are exactly what was approved."""
         if self.is_flat:
             return same(self.payload, approved)
-        own = (self.original(name) is value for name, value in self.values.items())
-        return same(self.payload, approved) and all(own)
+        return same(self.payload, approved) and not self.changed_names()
 
 
 class Parameters:
