@@ -152,7 +152,7 @@ const OBJECTS: &[(&str, Members)] = &[
         ("destination_kind", "string?"), ("undoes", "string?"), ("title", "string"),
         ("key_fields", "KeyField[]"), ("more_fields", "integer?"), ("view", "PayloadView"),
         ("is_destructive", "boolean"), ("trigger", "string?"), ("on_behalf_of", "string?"),
-        ("record_count", "integer?"), ("unfilled", "string[]"),
+        ("record_count", "integer?"), ("unfilled", "strings"),
         ("payload", "any"), ("revised", "object?"), ("metadata", "object?"),
         ("context", "object?"), ("judged_at", "string?"), ("lookups", "Lookups"),
         ("lookups_before_run", "Lookups"), ("budgets", "Budget[]"),
