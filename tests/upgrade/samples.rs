@@ -246,13 +246,17 @@ async fn get(client: &Client, path: &str) -> Value {
     client.get(&path.split('/').skip(1).collect::<Vec<_>>()).await.expect(path).body
 }
 
-/// Fields may have been added since; none is missing or differs.
+/// Fields may have been added since; none is missing or differs. Key fields are not stored: each
+/// build picks them from the payload, which is compared itself.
 fn assert_has(now: &Value, then: &Value, place: &str) {
     match (now, then) {
         (Value::Object(now), Value::Object(then)) => {
             for (name, then) in then {
                 let place = format!("{place}.{name}");
-                assert_has(now.get(name).expect(&place), then, &place);
+                let now = now.get(name).expect(&place);
+                if name != "key_fields" {
+                    assert_has(now, then, &place);
+                }
             }
         }
         (Value::Array(now), Value::Array(then)) if now.len() == then.len() => {
