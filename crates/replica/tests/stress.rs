@@ -361,7 +361,8 @@ async fn a_leader_whose_disk_is_full_to_its_end_hands_over_and_stops() {
     assert_eq!(refused.err(), Some(ProposeError::Stopping));
     let over = nodes.node(1).status().given_away;
     let over = over.expect("it has handed over");
-    assert!(over.why == "disk_end" && over.to.is_some(), "{over:?}");
+    // The disk is below its reserve too, and the check for that may hand over first.
+    assert!(["disk_end", "full_disk"].contains(&over.why) && over.to.is_some(), "{over:?}");
     // Node 1 learns that another leads before node 2 does.
     nodes.until(2, another_leads).await;
     nodes.node(1).shutdown().await;
