@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-RELEASED = ["ec0b5463", "4f64338c"]
+RELEASED = ["ec0b5463", "4f64338c", "f1ee54a4"]
 
 
 @pytest.fixture(scope="session")
@@ -49,6 +49,9 @@ def released(request, tmp_path_factory):
     )
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
+    # Under its own name, it would not read settings out of the SDK's objects.
+    if objects := sys.modules.get(f"{spec.name}._values.objects"):
+        objects._SDK = "quorum_gate"
     return module
 
 

@@ -383,3 +383,13 @@ def test_an_async_function_below_a_plain_decorator_is_refused_before_any_claim(f
     with pytest.raises(qg.Misconfigured, match="directly above its async def"):
         fake.agent.guard("allow.r")(logged(logged(write)))
     assert asyncio.run(logged(fake.agent.guard("allow.r")(write))("a")) == "a"
+
+
+def test_a_generated_default_stays_unset_when_a_revised_call_is_repeated(gate):
+    write = gate.agent.guard("hold.r", key="k", hold="raise")(identity(Ticket))
+    with pytest.raises(qg.Held) as held:
+        write(Ticket(title="asked"))
+    intent = gate.reviewer.intent(held.value.intent_id)
+    intent = gate.reviewer.revise(intent.id, {"value": intent.payload["value"] | {"title": "new"}})
+    gate.reviewer.approve(intent.id, digest=intent.approval_digest)
+    assert write(Ticket(title="asked")).model_dump(exclude_unset=True) == {"title": "new"}

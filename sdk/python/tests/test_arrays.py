@@ -12,6 +12,8 @@ import quorum_gate as qg
 
 FRAME = pd.DataFrame({"id": [1, 2], "score": [0.5, None]})
 ROWS = [{"id": 1, "score": 0.5}, {"id": 2, "score": None}]
+TOTALS = FRAME.groupby("id").agg({"score": ["sum", "count"]})
+TOTAL = {"id": 1, "score.sum": 0.5, "score.count": 1}
 DAY = "2026-01-02T00:00:00"
 
 
@@ -31,6 +33,7 @@ class Sample(pydantic.BaseModel):
         (np.ma.array([1, 2], mask=[False, True]), [1, None]),
         (np.array([(1, "a")], dtype=[("id", int), ("name", "U1")]), [{"id": 1, "name": "a"}]),
         (FRAME, ROWS),
+        (TOTALS[:1], [TOTAL]),
         (FRAME.to_dict("records"), ROWS),
         (FRAME.set_index("id"), ROWS),
         (FRAME[1:], [{"index": 1} | ROWS[1]]),
@@ -65,6 +68,7 @@ def test_the_rows_of_a_frame_count_as_records(real):
         (np.int32(1), 2, np.int32(2)),
         (np.array([1, 2], dtype=np.int8), [3], np.array([3], dtype=np.int8)),
         (FRAME, ROWS[:1], FRAME[:1]),
+        (TOTALS, [TOTAL], TOTALS[:1]),
         (FRAME.set_index("id"), ROWS[1:], FRAME.set_index("id")[1:]),
         (FRAME["id"], [7], pd.Series([7], name="id")),
         (

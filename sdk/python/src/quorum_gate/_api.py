@@ -16,6 +16,7 @@ from ._bodies import duration, given, intent_body, submit_members
 from ._calls.claims import Claim, Claims
 from ._http import Malformed
 from ._json import dump, encode
+from ._recent import Recent
 from ._settings import Settings, check_seconds
 from ._transport import (
     Request,
@@ -61,7 +62,7 @@ class Api:
         self.watcher = Watcher(self.transport, self.intent)
         self.twins = Twins(self.intents, self.intent)
         self.claims = Claims()
-        self.was_returned: dict[str, bool] = {}
+        self.was_returned: Recent[str, bool] = Recent()
         """For recent intents: whether a call has returned their result."""
         self._own_id: str | None = None
 
@@ -106,8 +107,8 @@ class Api:
                 return intent, False
             return intent, response.is_replay or bool(answer.get("joined"))
 
-        query = {"twins": "refuse"} if refuse_twins else {}
-        request = Request("POST", "/v1/intents", dump(body), query, key, may_look_up=True)
+        path = "/v1/intents?twins=refuse" if refuse_twins else "/v1/intents"
+        request = Request("POST", path, dump(body), key=key, may_look_up=True)
         try:
             intent, is_earlier = await self.transport.send(
                 request if claim is None else claim.add_to(request), read

@@ -19,7 +19,7 @@ from . import _io
 from ._api import Api
 from ._calls.claims import Claim
 from ._calls.settling import settled
-from ._calls.submit import remember, submit
+from ._calls.submit import submit
 from ._calls.withdrawal import ABANDONED, was_abandoned, withdraw
 from ._lease import RETRYABLE, Lease, Report, log
 from .call import Call, Cancellation
@@ -220,7 +220,7 @@ class Attempt:
         # A connector writes as soon as it may, so even the first call can find its result there.
         was_held = any(reason.outcome == "hold" for reason in intent.reasons)
         is_replay = api.was_returned.get(intent.id, not was_held)
-        remember(api, intent, was_returned=True)
+        api.was_returned[intent.id] = True
         return Recorded(result, is_returned=False, intent=intent, is_replay=is_replay)
 
     async def _wait_while(self, api: Api, intent: Intent, *phases: str) -> Intent:

@@ -10,6 +10,7 @@ import io
 import json
 import math
 import uuid
+import weakref
 from collections import deque
 from collections.abc import Iterator, Mapping, Set
 from decimal import Decimal
@@ -28,12 +29,15 @@ SCALARS = frozenset({type(None), str, int, bool})
 
 _dump = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
 _canonical = json.JSONEncoder(sort_keys=True).encode
+_opaque: weakref.WeakSet[type] = weakref.WeakSet()
 
 
 def encode(value: object, place: str = "the value", *, with_arrays: bool = True) -> Any:
     """A copy made of dicts, lists, texts, finite numbers, booleans and None, which NaN becomes."""
     if type(value) in SCALARS:
         return value
+    if type(value) is dict and _is_flat(value):
+        return value.copy()
     try:
         return _Encoder(with_arrays).encode(value, 0)
     except _Invalid as invalid:
@@ -69,6 +73,11 @@ def same(one: Any, other: Any) -> bool:
 def is_model(kind: Any) -> bool:
     """Whether a class is a Pydantic model, without importing Pydantic."""
     return hasattr(kind, "model_dump") and hasattr(kind, "model_validate_json")
+
+
+def is_opaque(kind: type) -> bool:
+    """Whether `encode` has found before that no value of this class has a JSON form."""
+    return kind in _opaque
 
 
 def encode_key(key: object) -> str:
@@ -142,6 +151,15 @@ class _Encoder:
         except _Invalid as invalid:
             invalid.path.append(step)
             raise
+
+
+def _is_flat(members: dict[Any, Any]) -> bool:
+    """Whether a dict is its own JSON, as most arguments and results are."""
+    for key, item in members.items():
+        is_plain = type(item) in SCALARS or (type(item) is float and math.isfinite(item))
+        if type(key) is not str or not is_plain:
+            return False
+    return len(members) < _VALUES_MAX
 
 
 def _dump_model(model: Any, with_arrays: bool) -> Any:
@@ -232,4 +250,7 @@ def _scalar(value: object) -> Any:
         return str(value)
     if isinstance(value, bytes | bytearray):
         return base64.b64encode(value).decode()
+    # A proxy has the class of what it stands for, which may be data the next time.
+    if value.__class__ is type(value):
+        _opaque.add(type(value))
     raise _Invalid(f"is of type {type(value).__name__}, which has no JSON form")

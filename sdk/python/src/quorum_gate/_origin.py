@@ -7,6 +7,7 @@ It may be secret, and reviewers read metadata: only digests keyed with the API k
 from __future__ import annotations
 
 import dataclasses
+import functools
 import hmac
 import inspect
 import uuid
@@ -17,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, TypeVar
 
-from ._json import canonical, encode, is_model
+from ._json import canonical, encode, is_model, is_opaque
 from .errors import Misconfigured, Unencodable
 
 T = TypeVar("T")
@@ -45,10 +46,14 @@ class Origin:
     """For whom and where a tool writes, as far as an adapter can infer it."""
     place: tuple[Any, ...] = ()
     """The same, as far as the objects around the function show it."""
+    target: tuple[Any, ...] = ()
+    """The part of that which must not change even between a pause and its resume."""
     secrets: tuple[Any, ...] = ()
     """What the arguments contain, but their JSON masks or leaves out."""
     has_unique_key: bool = True
     """False if the adapter's key may also be that of another owner's call."""
+    may_have_older_key: bool = False
+    """The call is resumed, and an earlier version of the adapter gave it another key."""
     is_told: bool = False
     """The adapter tells the model that the call is held, and the model repeats it."""
     generated: tuple[tuple[str | int, ...], ...] = ()
@@ -63,7 +68,30 @@ def changed(frozen: T, /, **members: Any) -> T:
 
 
 def seal(api_key: str, *parts: object) -> str:
-    return hmac.digest(f"origin {api_key}".encode(), canonical(parts).encode(), "sha256").hex()[:32]
+    digest = _keyed_hmac(api_key).copy()
+    digest.update(canonical(parts).encode())
+    return digest.hexdigest()[:32]
+
+
+def pack_digests(digests: Mapping[str, str]) -> dict[str, str]:
+    """The value of `MEMBER`.
+
+    The target shares the member `origin`. A member of its own would change the intent's kind, and
+    so end the standing approvals that were given under earlier versions of the SDK.
+    """
+    packed = dict(digests)
+    if target := packed.pop("target", None):
+        packed["origin"] += f"-{target}"
+    return packed
+
+
+def unpack_digests(metadata: object) -> dict[str, str]:
+    """The digests in an intent's metadata, by name."""
+    packed = metadata.get(MEMBER) if isinstance(metadata, dict) else None
+    if not isinstance(packed, dict):
+        return {}
+    origin, _, target = str(packed.get("origin")).partition("-")
+    return packed | {"origin": origin, "target": target} if target else packed
 
 
 def name_of(function: Callable[..., Any]) -> str:
@@ -92,6 +120,8 @@ def data_of(value: object) -> list[Any] | None:
     try:
         # `encode` first, since it bounds depth and size. Arrays are working memory, not a place.
         if not isinstance(value, type) and not hasattr(value, "get_secret_value"):
+            if is_opaque(type(value)):
+                return None
             encode(value, with_arrays=False)
         return [encode(_unmasked(value), with_arrays=False)]
     except (Unencodable, RecursionError):
@@ -123,6 +153,12 @@ def token_of(value: object) -> str:
             oldest = _pinned.popleft()
             del _tokens[id(oldest)]
     return token
+
+
+@functools.lru_cache(maxsize=16)
+def _keyed_hmac(api_key: str) -> hmac.HMAC:
+    # Setting one up costs several times as much as copying it.
+    return hmac.new(f"origin {api_key}".encode(), digestmod="sha256")
 
 
 def _unmasked(value: Any) -> Any:

@@ -172,9 +172,9 @@ class _Run:
         self._permit = None if gate is None else Permit(gate, self._call, encode(approved))
         self._is_started = True
         self._note_revision(approved)
-        is_revised = self._revised is not None
+        submitted = None if self._revised is None else self.attempt.submitted
         running = current_scope().running | {self._call.resource}
-        return scope(Options(running=running, permit=self._permit, is_revised=is_revised))
+        return scope(Options(running=running, permit=self._permit, submitted=submitted))
 
     def returned(self, value: object) -> None:
         self._has_returned = True

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import random
 import time
-import uuid
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import AsyncExitStack
 from dataclasses import dataclass, field
@@ -36,7 +36,7 @@ _STREAM_SILENCE_SECONDS = 15.0
 
 
 def random_key() -> str:
-    return uuid.uuid4().hex
+    return os.urandom(16).hex()
 
 
 @dataclass(frozen=True)
@@ -144,7 +144,8 @@ class Transport:
             try:
                 return read(_checked(response))
             except Refused as error:
-                if error.status == 404 and endpoint.prefix and request.path == "/v1/intents":
+                is_submit = request.path.partition("?")[0] == "/v1/intents"
+                if error.status == 404 and endpoint.prefix and is_submit:
                     error.detail += "; the endpoint has a path, which only a proxy needs"
                 raise
 
@@ -274,8 +275,8 @@ class Transport:
             headers["Content-Type"] = request.content_type
         if request.key is not None:
             headers["Idempotency-Key"] = request.key
-        query = urlencode({name: v for name, v in request.query.items() if v is not None})
-        target = f"{request.path}?{query}" if query else request.path
+        query = {name: value for name, value in request.query.items() if value is not None}
+        target = f"{request.path}?{urlencode(query)}" if query else request.path
         return await connection.ask(request.method, target, headers, request.body)
 
     async def _connect(self, endpoint: Endpoint) -> Connection:

@@ -6,7 +6,8 @@ import math
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 
-from ._origin import MEMBER
+from ._origin import unpack_digests
+from ._recent import Recent
 from .errors import Refused
 from .models import Intent
 
@@ -26,7 +27,7 @@ class Twins:
         self._intents = intents
         self._read = read
         # Lists have no metadata, and it never changes.
-        self._digests: dict[str, dict[str, object]] = {}
+        self._digests: Recent[str, dict[str, str]] = Recent(size_max=_REMEMBERED_MAX)
         self._gate_is_old_until = -math.inf
 
     def are_known_to_gate(self) -> bool:
@@ -78,13 +79,10 @@ class Twins:
             if is_alike and (await self._digests_of(row.id)).get(name) == mark:
                 yield row
 
-    async def _digests_of(self, intent_id: str) -> dict[str, object]:
+    async def _digests_of(self, intent_id: str) -> dict[str, str]:
         if intent_id not in self._digests:
             metadata = (await self._read(intent_id)).raw.get("metadata")
-            digests = metadata.get(MEMBER) if isinstance(metadata, dict) else None
-            if len(self._digests) >= _REMEMBERED_MAX:
-                del self._digests[next(iter(self._digests))]
-            self._digests[intent_id] = digests if isinstance(digests, dict) else {}
+            self._digests[intent_id] = unpack_digests(metadata)
         return self._digests[intent_id]
 
 

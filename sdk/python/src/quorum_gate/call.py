@@ -155,8 +155,8 @@ class Options:
     """Replaced by an adapter, which knows what the model sent."""
     cancellation: Cancellation | None = None
     """Set by an adapter."""
-    is_revised: bool = False
-    """Whether a reviewer revised the write that this code is part of."""
+    submitted: Mapping[str, Any] | None = None
+    """If a reviewer revised the write that this code is part of, its payload before that."""
     _calls: Iterator[int] = field(default_factory=lambda: itertools.count(1))
 
     def apply(self, call: Call, context: Context | None) -> Call:

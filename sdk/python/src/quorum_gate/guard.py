@@ -138,9 +138,8 @@ class Guard:
                         raise Mismatch("payload= maps the arguments to something else")
                 elif not snapshot.is_unchanged(approved):
                     changed_by_caller.extend(snapshot.changed_names())
-                    is_revised = current_scope().is_revised
                     positional, named = self._parameters.arguments(
-                        snapshot, approved, is_revised, call.origin.generated
+                        snapshot, approved, current_scope().submitted, call.origin.generated
                     )
             except Exception as error:
                 raise NotDone(f"what was approved does not fit the function: {error}") from error
@@ -184,7 +183,7 @@ class Guard:
         call = options.apply(call, self._own_context(named, args, kwargs))
         if self._scope is not None:
             text = _filled("scope", self._scope, named, args, kwargs)
-            return replace(call, scope=text, origin=changed(origin, owner=(), place=()))
+            return replace(call, scope=text, origin=changed(origin, owner=(), place=(), target=()))
         hidden = named if snapshot is None else self._parameters.hidden(snapshot)
         if self.context_names:
             hidden = {n: value for n, value in hidden.items() if n not in self.context_names}

@@ -5,7 +5,9 @@ import json
 import signal
 import sys
 import threading
+import uuid
 from concurrent.futures import Future
+from contextlib import contextmanager
 from types import SimpleNamespace
 
 import parity
@@ -61,6 +63,19 @@ def revise_to(crm, payload):
         crm.dev.reviewer.approve(intent_id, digest=revised.approval_digest)
 
     return decide
+
+
+@contextmanager
+def released_adapter(crm, driver, released):
+    """In the block the driver's module uses a released adapter. Yields a client of that release."""
+    tests = sys.modules[driver.__module__]
+    adapter = importlib.import_module(
+        f"{released.__name__}.adapters.{tests.__name__.removeprefix('test_')}"
+    )
+    with pytest.MonkeyPatch.context() as patch:
+        for name in set(adapter.__all__) & set(vars(tests)):
+            patch.setattr(tests, name, getattr(adapter, name))
+        yield released.Gate(crm.dev.endpoints, crm.dev.keys["agent"])
 
 
 class Scenarios:
@@ -288,6 +303,31 @@ class SuspendScenarios(AdapterScenarios):
         assert crm.writes == [contacts(3)]
         assert len(crm.intents()) == 1
 
+    def project_agent(self, crm, project, gate=None):
+        settings = {"project": project, "token": uuid.uuid4().hex}
+
+        def update_contacts(records: list[dict]) -> str:
+            """Updates contacts."""
+            return crm.write(project=settings["project"])
+
+        function = as_async(update_contacts) if self.driver.is_async else update_contacts
+        return self.driver(gate or crm.dev.agent, function, crm.resource, crm.folder)
+
+    def test_a_resume_may_have_a_new_token_but_not_another_project(self, crm):
+        paused = self.project_agent(crm, "staging").call(contacts(3))
+        crm.dev.reviewer.approve(*paused.intent_ids)
+        with pytest.raises(Exception, match="built for another place"):
+            self.project_agent(crm, "production").resume(paused)
+        assert self.project_agent(crm, "staging").resume(paused) == "written"
+        assert (crm.writes, crm.phases()) == ([{"project": "staging"}], ["succeeded"])
+
+    def test_a_run_that_the_released_sdk_paused_is_resumed(self, crm, released):
+        with released_adapter(crm, self.driver, released) as gate:
+            paused = self.project_agent(crm, "staging", gate).call(contacts(3))
+        crm.dev.reviewer.approve(*paused.intent_ids)
+        assert self.project_agent(crm, "staging").resume(paused) == "written"
+        assert crm.phases() == ["succeeded"]
+
 
 class SharedCodeScenarios:
     """What does not depend on how a framework runs its tools, and so runs for one driver only."""
@@ -324,6 +364,9 @@ class SharedCodeScenarios:
         assert agent.call(contacts(3) | {"description": "Correct it"}) == "written"
         assert crm.writes == [{"description": "Correct it"}]
 
+    def test_a_scope_may_be_a_text(self, crm):
+        assert crm.agent(self.driver, scope="staging").call(contacts(1)) == "written"
+
     def told_agent(self, crm, project, gate=None, kind=str):
         place = project if kind is str else kind(project=project)
 
@@ -347,15 +390,8 @@ class SharedCodeScenarios:
         assert call("staging") == "written"
         assert ["staging" in write["place"] for write in crm.writes] == [True]
 
-    def test_a_call_that_the_released_sdk_began_is_continued(self, crm, released, monkeypatch):
-        tests = sys.modules[self.driver.__module__]
-        adapter = importlib.import_module(
-            f"{released.__name__}.adapters.{tests.__name__.removeprefix('test_')}"
-        )
-        with monkeypatch.context() as patch:
-            for name in set(adapter.__all__) & set(vars(tests)):
-                patch.setattr(tests, name, getattr(adapter, name))
-            gate = released.Gate(crm.dev.endpoints, crm.dev.keys["agent"])
+    def test_a_call_that_the_released_sdk_began_is_continued(self, crm, released):
+        with released_adapter(crm, self.driver, released) as gate:
             self.told_agent(crm, "staging", gate).call(contacts(3))
         crm.dev.reviewer.approve(crm.intents()[0].id)
         assert self.told_agent(crm, "staging").call(contacts(3)) == "written"

@@ -5,7 +5,12 @@ import uuid
 from contextlib import closing
 
 import pytest
-from adapter_scenarios import ProcessScenarios, SharedCodeScenarios, SuspendScenarios
+from adapter_scenarios import (
+    ProcessScenarios,
+    SharedCodeScenarios,
+    SuspendScenarios,
+    released_adapter,
+)
 from adapter_support import Driver, Paused, cancel_when_held, contacts, is_replay
 from agents import (
     Agent,
@@ -316,3 +321,23 @@ def test_on_off_on_without_a_history_stops_the_run(crm, run_id, monkeypatch):
     with pytest.raises(Exception, match="another run has written since"):
         run(contacts(1), contacts(2))
     assert len(crm.writes) == 3
+
+
+@pytest.mark.parametrize("run_id", [None, "chat"])
+def test_a_reused_id_that_ended_under_the_released_sdk_is_not_run_again(crm, released, run_id):
+    def agent(gate):
+        tool = function_tool(crm.function(), strict_mode=False)
+        return agent_of(guard_tool(gate, tool, crm.resource, run_id=run_id))
+
+    async def resume(agent):
+        return await Runner.run(agent, await wake(await RunState.from_string(agent, saved)))
+
+    with released_adapter(crm, Sync, released) as gate:
+        history = Runner.run_sync(agent(gate), json.dumps([contacts(1)])).to_input_list()
+        history.append({"role": "user", "content": json.dumps([contacts(3)])})
+        saved = Runner.run_sync(agent(gate), history).to_state().to_string()
+        crm.dev.reviewer.approve(crm.intents()[0].id)
+        asyncio.run(resume(agent(gate)))
+    result = asyncio.run(resume(agent(crm.dev.agent)))
+    assert crm.phases() == ["succeeded"] * 2
+    assert is_replay(result.final_output)

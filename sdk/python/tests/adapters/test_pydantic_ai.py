@@ -302,3 +302,18 @@ def test_a_misspelled_name_stops_the_run(crm):
     with pytest.raises(Misconfigured, match="no tool 'update_contact'"):
         agent_of(crm.function(), capability).run_sync(ask(contacts(3)))
     assert crm.writes == []
+
+
+def test_a_resume_with_the_deps_of_another_tenant_writes_nothing(crm):
+    def resume(tenant):
+        results = paused.output.build_results(approve_all=True)
+        deps = {"tenant": tenant, "token": "new"}
+        history = paused.all_messages()
+        return agent.run_sync(message_history=history, deferred_tool_results=results, deps=deps)
+
+    agent = gated(crm)
+    paused = agent.run_sync(ask(contacts(3)), deps={"tenant": "ann", "token": "old"})
+    crm.dev.reviewer.approve(*intent_ids(paused))
+    with pytest.raises(Misconfigured, match="another place or person"):
+        resume("bob")
+    assert resume("ann").output == "written"

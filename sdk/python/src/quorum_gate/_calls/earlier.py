@@ -2,7 +2,7 @@
 
 Invariant: a form differs from its call only in generated values, in what its own write changed,
 and in its marks. An approval for another owner or place is used only under a key that names exactly
-one call.
+one call, and never for another target.
 """
 
 from __future__ import annotations
@@ -13,10 +13,10 @@ from typing import Any
 
 from .._api import Api
 from .._json import same
-from .._origin import MEMBER, seal
+from .._origin import seal, unpack_digests
 from .._values.fields import with_values_of
 from ..call import Call
-from ..errors import InDoubt
+from ..errors import InDoubt, Misconfigured
 from ..models import Intent
 from . import altered
 from .settling import settled
@@ -25,7 +25,7 @@ from .settling import settled
 _ALL_PHASES = ("held", "allowed", "claimed", "in_doubt", None)
 _OPEN_PHASES = ("held", "allowed", "claimed", "in_doubt")
 # The members of `Origin` that have digests of their own, in the order in which the SDK gained them.
-_MARKS = ("owner", "place", "secrets")
+_MARKS = ("owner", "place", "secrets", "target")
 
 
 @dataclass(frozen=True)
@@ -62,7 +62,7 @@ def may_miss_join(call: Call) -> bool:
     """Whether its marks may keep the gate from joining it to an open call that it repeats."""
     origin = call.origin
     is_found_by_key = call.key is not None and not origin.is_tool_call
-    return call.join and not is_found_by_key and bool(origin.place or origin.secrets)
+    return call.join and not is_found_by_key and any((origin.place, origin.secrets, origin.target))
 
 
 async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Form:
@@ -94,15 +94,42 @@ async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
     own, origin = own_form(api, call), call.origin
     for original in altered.originals(api, call):
         yield own_form(api, original)
+    if "target" in own.marks:
+        yield Form(own.payload, {name: v for name, v in own.marks.items() if name != "target"})
     if "owner" in own.marks and len(own.marks) > 1:
         yield Form(own.payload, {"owner": own.marks["owner"]})
     if own.marks:
         yield Form(own.payload, {})
     may_change_owner = origin.is_tool_call and origin.has_unique_key
-    if origin.generated or may_change_owner:
-        async for _, form in _matches(api, call, _ALL_PHASES):
-            if form.agrees_with(own, ["secrets"] if may_change_owner else _MARKS):
-                yield form
+    if not (origin.generated or may_change_owner):
+        return
+    elsewhere = None
+    async for intent, form in _matches(api, call, _ALL_PHASES):
+        if form.agrees_with(own, ["secrets", "target"] if may_change_owner else _MARKS):
+            yield form
+        elif may_change_owner and not form.agrees_with(own, ["target"]):
+            elsewhere = elsewhere or intent
+    if elsewhere is not None:
+        raise elsewhere.explain(
+            Misconfigured,
+            f"the call of {call.action} was not run, because it was made with a tool that was "
+            "built for another place or person, such as another project. Resume the run with that "
+            "tool. If both write to the same place, set scope= on the adapter for future runs",
+        )
+
+
+async def ended_under_older_key(api: Api, call: Call) -> tuple[Intent, Form] | None:
+    """The intent of a resumed call, if an earlier version submitted it and it has ended since.
+
+    An intent that is still open needs no search, because the call joins it.
+    """
+    own = own_form(api, call)
+    async for intent, form in _matches(api, call, [None]):
+        if "target" in form.marks or intent.phase in _OPEN_PHASES:
+            break
+        if form.agrees_with(own):
+            return intent, form
+    return None
 
 
 async def unstarted(api: Api, call: Call) -> list[Intent]:
@@ -119,7 +146,7 @@ async def unstarted(api: Api, call: Call) -> list[Intent]:
 async def is_overtaken(api: Api, intent_id: str) -> bool:
     """Whether a later write with the same origin has succeeded."""
     raw = (await api.intent(intent_id)).raw
-    digest = ("origin", ((raw.get("metadata") or {}).get(MEMBER) or {}).get("origin"))
+    digest = ("origin", unpack_digests(raw.get("metadata")).get("origin"))
     async for row in api.twins.marked(raw["resource"], raw.get("action"), digest, None, None):
         if row.id == intent_id or row.phase == "succeeded":
             return row.id != intent_id
@@ -128,7 +155,7 @@ async def is_overtaken(api: Api, intent_id: str) -> bool:
 
 def own_form(api: Api, call: Call) -> Form:
     secret, origin = api.transport.settings.api_key, call.origin
-    parts = zip(_MARKS, (origin.owner, origin.place, origin.secrets), strict=True)
+    parts = zip(_MARKS, (origin.owner, origin.place, origin.secrets, origin.target), strict=True)
     return Form(call.arguments, {name: seal(secret, part) for name, part in parts if part})
 
 
@@ -143,7 +170,7 @@ async def _matches(
             submitted = await _submitted_payload(api, intent)
             payload = with_values_of(submitted, call.arguments, call.origin.generated)
             if intent.raw.get("trigger") == call.trigger and same(payload, submitted):
-                digests = (intent.raw.get("metadata") or {}).get(MEMBER) or {}
+                digests = unpack_digests(intent.raw.get("metadata"))
                 yield intent, Form(payload, {n: digests[n] for n in _MARKS if n in digests})
 
 

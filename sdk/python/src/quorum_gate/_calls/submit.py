@@ -15,7 +15,7 @@ from typing import Any
 from .._api import Api, header_key
 from .._bodies import intent_body, submit_members
 from .._lease import RETRYABLE
-from .._origin import MEMBER, seal
+from .._origin import MEMBER, pack_digests, seal
 from .._transport import random_key
 from ..call import Call
 from ..errors import InDoubt, KeyReused, Refused
@@ -24,6 +24,7 @@ from . import altered, background
 from .claims import Claim
 from .earlier import (
     Form,
+    ended_under_older_key,
     first_form,
     may_miss_join,
     origin_digest,
@@ -33,8 +34,6 @@ from .earlier import (
 )
 from .settling import settled
 from .withdrawal import was_abandoned
-
-_RECENT_MAX = 10_000
 
 
 async def submit(api: Api, call: Call, claim: Claim | None = None) -> tuple[Intent, Form]:
@@ -46,6 +45,9 @@ async def submit(api: Api, call: Call, claim: Claim | None = None) -> tuple[Inte
     settings, key = api.transport.settings, call.idempotency_key
     await background.wait_for_equal(call, settings.timeout)
     await altered.refuse_retry_of_doubt(api, call)
+    ended = await ended_under_older_key(api, call) if call.origin.may_have_older_key else None
+    if ended is not None and not await _is_retryable(api, ended[0]):
+        return ended
     if key is not None and call.scope:
         key = f"{key}{seal(settings.api_key, call.scope)}"
     first_key = random_key() if key is None else header_key(key)
@@ -55,14 +57,8 @@ async def submit(api: Api, call: Call, claim: Claim | None = None) -> tuple[Inte
         next_key = header_key(f"{key}#{intent.id}")
         intent, form = await _Submit(api, call, next_key, claim).in_any_form()
     if intent.phase in OPEN_PHASES:
-        remember(api, intent, was_returned=False)
+        api.was_returned[intent.id] = False
     return intent, form
-
-
-def remember(api: Api, intent: Intent, was_returned: bool) -> None:
-    api.was_returned[intent.id] = was_returned
-    if len(api.was_returned) > _RECENT_MAX:
-        del api.was_returned[next(iter(api.was_returned))]
 
 
 async def _is_retryable(api: Api, intent: Intent) -> bool:
@@ -145,21 +141,19 @@ class _Submit:
         call = self.call
         if self.claim is not None and not self.claim.is_wanted:
             raise asyncio.CancelledError
+        # The call's snapshot has already encoded its payload and metadata.
         body = intent_body(
-            call.resource,
-            form.payload,
-            call.trigger,
-            call.policy,
-            self._metadata(form),
-            call.record_count,
-            call.context,
+            call.resource, None, call.trigger, call.policy, None, call.record_count, call.context
         )
+        body["payload"] = form.payload
+        if (metadata := self._metadata(form)) is not None:
+            body["metadata"] = metadata
         body |= submit_members(call.action, call.expires_in, call.join)
         return await self.api.send_submit(body, self.key, self.claim, refuse_twins)
 
     def _metadata(self, form: Form) -> Mapping[str, Any] | None:
         own, digests = self.call.metadata, self._digests(form)
-        return {**(own or {}), MEMBER: digests} if digests else own
+        return {**(own or {}), MEMBER: pack_digests(digests)} if digests else own
 
     def _digests(self, form: Form) -> dict[str, str]:
         secret, call, digests = self.api.transport.settings.api_key, self.call, {}

@@ -109,7 +109,10 @@ def _as_frame(series: Any) -> Any:
 
 
 def _flat(frame: Any) -> Any:
-    """The frame with its index as its first columns."""
+    """The frame with its index as its first columns, and with one level of column names."""
+    if frame.columns.nlevels > 1:
+        joined = [".".join(filter(None, map(str, levels))) for levels in frame.columns]
+        frame = frame.set_axis(joined, axis="columns")
     if not _has_labels(frame):
         return frame
     taken, names = set(frame.columns), []
@@ -123,16 +126,17 @@ def _flat(frame: Any) -> Any:
 
 
 def _rows(frame: Any) -> Any:
-    if not frame.columns.is_unique:
+    flat = _flat(frame)
+    if not flat.columns.is_unique:
         raise ValueError("two columns have the same name")
-    return _flat(frame).to_dict("records")
+    return flat.to_dict("records")
 
 
 def _frame(rows: Any, original: Any) -> Any:
     flat = _flat(original)
     frame = sys.modules["pandas"].DataFrame(rows, columns=[str(name) for name in flat.columns])
     frame = frame.set_axis(flat.columns, axis="columns").astype(flat.dtypes.to_dict())
-    if flat is original:
-        return frame
-    labels = list(flat.columns[: original.index.nlevels])
-    return frame.set_index(labels).rename_axis(original.index.names)
+    if _has_labels(original):
+        labels = list(flat.columns[: original.index.nlevels])
+        frame = frame.set_index(labels).rename_axis(original.index.names)
+    return frame.set_axis(original.columns, axis="columns")

@@ -13,6 +13,7 @@ from .._origin import constant_of, data_of, token_of
 from ..errors import Misconfigured
 from .objects import settings_of
 from .parameters import Parameters
+from .targets import targets_in
 
 # New for each call, and without a say in where it writes.
 _PLUMBING = {"CancellationToken", "BaseRunManager", "BaseCallbackManager"}
@@ -28,6 +29,7 @@ _CONVERSATIONS: tuple[Callable[[Any], Any], ...] = (
 
 _places: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
 _objects: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
+_targets: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
 
 
 class Hidden:
@@ -37,7 +39,7 @@ class Hidden:
         self._parameters = parameters
         self._bound, cells = _surroundings(function)
         # As they are now: a function may count its own calls in a variable around it.
-        self._enclosed = [_fixed(value) for value in cells]
+        self._enclosed = [_fixed(value) for value in cells.values()]
         self._presets = tuple(map(settings_of, _presets(function)))
         self._place = objects_around(function)
 
@@ -88,7 +90,7 @@ def place_of(function: Any) -> tuple[Any, ...]:
     with suppress(KeyError, TypeError):
         return _places[function]
     bound, cells = _surroundings(function)
-    values = [*bound.values(), *cells]
+    values = [*bound.values(), *cells.values()]
     attributes = getattr(bound.get("self"), "__dict__", {})
     values += [value for value in attributes.values() if isinstance(value, str)]
     place = tuple(filter(None, (constant_of(v) for v in values if not isinstance(v, type | None))))
@@ -104,9 +106,24 @@ def objects_around(function: Any) -> tuple[Any, ...]:
     with suppress(KeyError, TypeError):
         return _objects[function]
     bound, cells = _surroundings(function)
-    found = tuple(map(settings_of, [*bound.values(), *cells, *_presets(function)]))
+    found = tuple(map(settings_of, [*bound.values(), *cells.values(), *_presets(function)]))
     with suppress(TypeError):
         _objects[function] = found
+    return found
+
+
+def target_of(function: Any) -> tuple[Any, ...]:
+    """Those of its settings that are named as a place or a person, such as `project`."""
+    if not callable(function):
+        return ()
+    with suppress(KeyError, TypeError):
+        return _targets[function]
+    bound, cells = _surroundings(function)
+    if isinstance(function, functools.partial):
+        bound |= zip(inspect.signature(function.func).parameters, function.args, strict=False)
+    found = tuple(targets_in({name: settings_of(v) for name, v in (bound | cells).items()}))
+    with suppress(TypeError):
+        _targets[function] = found
     return found
 
 
@@ -124,14 +141,14 @@ def _presets(function: Any) -> list[object]:
         defaults += (getattr(function, "__kwdefaults__", None) or {}).values()
         inner = getattr(function, "__wrapped__", None)
         if inner is not None:
-            found += [value for value in _cells(function) if constant_of(value)]
+            found += [value for value in _cells(function).values() if constant_of(value)]
         function = inner
     # A default that is data is in the payload.
     return [*found, *(value for value in defaults if not data_of(value) and settings_of(value))]
 
 
-def _surroundings(function: Callable[..., Any]) -> tuple[dict[str, object], list[object]]:
-    """What is bound to the function, by name, and the values in its closure."""
+def _surroundings(function: Callable[..., Any]) -> tuple[dict[str, object], dict[str, object]]:
+    """What is bound to the function, and the variables of its closure, by name."""
     bound: dict[str, object] = {}
     while True:
         if inspect.ismethod(function):
@@ -148,11 +165,12 @@ def _surroundings(function: Callable[..., Any]) -> tuple[dict[str, object], list
     return bound, _cells(function)
 
 
-def _cells(function: object) -> list[object]:
-    cells = []
-    for cell in getattr(function, "__closure__", None) or ():
+def _cells(function: object) -> dict[str, object]:
+    cells = {}
+    names = getattr(getattr(function, "__code__", None), "co_freevars", ())
+    for name, cell in zip(names, getattr(function, "__closure__", None) or (), strict=False):
         with suppress(ValueError):
-            cells.append(cell.cell_contents)
+            cells[name] = cell.cell_contents
     return cells
 
 

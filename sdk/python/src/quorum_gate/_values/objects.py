@@ -21,6 +21,7 @@ from typing import Any
 
 from .._json import SCALARS, is_model
 from .._origin import data_of, token_of
+from .._recent import Recent
 
 _DEPTH_MAX = 4
 _VALUES_MAX = 10_000
@@ -31,7 +32,7 @@ _RECORDS = ("SimpleNamespace", "Namespace", "UserDict")
 _lock = threading.Lock()
 _first_seen: dict[int, Any] = {}
 # Without weak references, an object has to stay alive for its id to keep its meaning.
-_pinned: dict[int, tuple[object, Any]] = {}
+_pinned: Recent[int, tuple[object, Any]] = Recent(size_max=_PINNED_MAX)
 
 
 def settings_of(value: object) -> Any:
@@ -44,17 +45,21 @@ def settings_of(value: object) -> Any:
     address = id(value)
     if address in _first_seen:
         return _first_seen[address]
-    if (pinned := _pinned.get(address)) is not None:
-        found = pinned[1]
-    else:
-        found = _settings(value, 0, False, itertools.count())
+    pinned = _pinned.get(address)
+    found = current_settings(value) if pinned is None else pinned[1]
     try:
         weakref.finalize(value, _first_seen.pop, address, None).atexit = False
     except TypeError:
         if issubclass(type(value), dict | list) or _attributes(value):
-            _pin(value, found)
+            with _lock:
+                _pinned[address] = (value, found)
         return found
     return _first_seen.setdefault(address, found)
+
+
+def current_settings(value: object) -> Any:
+    """The texts and whole numbers in an object, as they are now."""
+    return _settings(value, 0, False, itertools.count())
 
 
 def contents_of(value: object) -> Any:
@@ -67,14 +72,6 @@ def masked_in(payload: Mapping[str, Any]) -> tuple[Any, ...]:
     if "pydantic" not in sys.modules or SCALARS.issuperset(map(type, payload.values())):
         return ()
     return tuple(sorted(_masked(payload, ""), key=str))
-
-
-def _pin(value: object, found: Any) -> None:
-    with _lock:
-        _pinned.pop(id(value), None)
-        _pinned[id(value)] = (value, found)
-        if len(_pinned) > _PINNED_MAX:
-            del _pinned[next(iter(_pinned))]
 
 
 def _settings(value: Any, depth: int, is_in_library: bool, seen: Iterator[int]) -> Any:

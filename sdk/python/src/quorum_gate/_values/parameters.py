@@ -117,13 +117,23 @@ class Parameters:
         return Snapshot(context, values, {n: _copy(v) for n, v in values.items()}, payload)
 
     def arguments(
-        self, snapshot: Snapshot, approved: Any, is_revised: bool, generated: Collection[Path]
+        self,
+        snapshot: Snapshot,
+        approved: Any,
+        submitted: Mapping[str, Any] | None,
+        generated: Collection[Path],
     ) -> tuple[tuple[Any, ...], dict[str, Any]]:
-        """What to call the function with, so that it writes what was approved."""
+        """What to call the function with, so that it writes what was approved.
+
+        `submitted` is the payload before a reviewer revised it, if one did.
+        """
         if not isinstance(approved, dict):
             raise Mismatch("the payload is no object")
         own = with_first_values(snapshot.values, approved, generated)
         named = snapshot.context | own
+        # With its first value, a generated default does not look like the reviewer's change.
+        others = {name: value for name, value in snapshot.values.items() if name not in own}
+        first = with_first_values(others, submitted or {}, generated)
         for name, value in approved.items():
             if name in own:
                 continue
@@ -133,9 +143,9 @@ class Parameters:
             hint = self._hints[declared]
             if self._parameters[declared].kind is Parameter.VAR_POSITIONAL:
                 hint = types.GenericAlias(tuple, (hint, ...))
-            original = snapshot.original(name)
+            original = first[name] if name in first else snapshot.original(name)
             named[name] = restore(value, hint, original, name)
-            keep_unset(named[name], original, is_revised)
+            keep_unset(named[name], original, submitted is not None)
         bound = self._signature.bind_partial()
         for name, parameter in self._parameters.items():
             if parameter.kind is Parameter.VAR_KEYWORD:

@@ -57,7 +57,7 @@ def restore(value: Any, hint: Any, original: Any, place: str) -> Any:
 
 
 def with_first_values(
-    values: dict[str, Any], approved: dict[str, Any], generated: abc.Collection[Path]
+    values: dict[str, Any], approved: abc.Mapping[str, Any], generated: abc.Collection[Path]
 ) -> dict[str, Any]:
     """The arguments that differ from the approved ones only in generated values.
 

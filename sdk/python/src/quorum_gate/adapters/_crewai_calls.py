@@ -11,12 +11,13 @@ from typing import Any
 from crewai.events import event_context
 from pydantic import BaseModel
 
+from .._recent import Recent
 from .._values.fields import Path, generated_paths
 
 _EXECUTIONS_MAX = 1024
 
 _lock = threading.Lock()
-_histories: dict[str, History] = {}
+_histories: Recent[str, History] = Recent(size_max=_EXECUTIONS_MAX)
 _validated: ContextVar[tuple[Any, tuple[Path, ...]]] = ContextVar(
     "quorum_gate_validated", default=(None, ())
 )
@@ -63,9 +64,7 @@ def current_history() -> History:
     if not attempts:
         return History()
     with _lock:
-        history = _histories[attempts[-1]] = _histories.pop(attempts[-1], History())
-        if len(_histories) > _EXECUTIONS_MAX:
-            del _histories[next(iter(_histories))]
+        history = _histories[attempts[-1]] = _histories.get(attempts[-1], History())
         return history
 
 

@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from langchain_core.messages import AIMessage
 
 from .._calls.withdrawal import withdraw_if_held
+from .._recent import Recent
 from ..client import BaseGate
 
 _MESSAGES_MAX = 10_000
@@ -16,14 +17,12 @@ Paused = tuple[BaseGate, str]
 """An intent, and the client that submitted it."""
 
 _lock = threading.Lock()
-_paused: dict[tuple[str, str | None], dict[str | None, Paused]] = {}
+_paused: Recent[tuple[str, str | None], dict[str | None, Paused]] = Recent(size_max=_MESSAGES_MAX)
 
 
 def note_paused(thread: str, message: str | None, call: str | None, paused: Paused) -> None:
     with _lock:
         _paused.setdefault((thread, message), {})[call] = paused
-        if len(_paused) > _MESSAGES_MAX:
-            del _paused[next(iter(_paused))]
 
 
 def note_resumed(thread: str, message: str | None, call: str | None) -> None:

@@ -16,12 +16,13 @@ from langchain_core.runnables.config import var_child_runnable_config
 from langchain_core.tools import BaseTool
 from langchain_core.tracers.context import register_configure_hook
 
+from .._recent import Recent
 from ._subagents import Gated, check_start
 
 _GRAPH_RUNS_MAX = 256
 
 _lock = threading.Lock()
-_graph_runs: dict[object, dict[int, Gated]] = {}
+_graph_runs: Recent[object, dict[int, Gated]] = Recent(size_max=_GRAPH_RUNS_MAX)
 
 
 def watch(owner: object, names: Collection[str], tools: Iterable[object]) -> Gated:
@@ -30,9 +31,7 @@ def watch(owner: object, names: Collection[str], tools: Iterable[object]) -> Gat
     gated = Gated(names, [function for tool in named for function in functions_of(tool)])
     if gated.functions and (run := _graph_run()) is not None:
         with _lock:
-            _graph_runs[run] = _graph_runs.pop(run, {}) | {id(owner): gated}
-            if len(_graph_runs) > _GRAPH_RUNS_MAX:
-                del _graph_runs[next(iter(_graph_runs))]
+            _graph_runs[run] = _graph_runs.get(run, {}) | {id(owner): gated}
     return gated
 
 

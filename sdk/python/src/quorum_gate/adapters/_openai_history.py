@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from .._origin import data_of
+from .._recent import Recent
 
 _WRITES_MAX = 10_000
 
@@ -26,7 +27,7 @@ class Turn:
 
 _lock = threading.Lock()
 # By intent, oldest first, with a hash of the conversation.
-_writes: dict[str, tuple[int, Turn]] = {}
+_writes: Recent[str, tuple[int, Turn]] = Recent(size_max=_WRITES_MAX)
 
 
 def prompts_in(history: Sequence[Any]) -> list[Any]:
@@ -47,8 +48,6 @@ def has_used(history: Sequence[Any], call_id: str) -> bool:
 def note_write(conversation: str, turn: Turn, intent_id: str) -> None:
     with _lock:
         _writes[intent_id] = (hash(conversation), turn)
-        if len(_writes) > _WRITES_MAX:
-            del _writes[next(iter(_writes))]
 
 
 def is_followed(intent_id: str) -> bool:

@@ -61,7 +61,8 @@ def check_start(name: str, functions: Collection[object], nearby: Iterable[Gated
     if _overlap(functions, gated) or any(name in agent.names for agent in enclosing):
         raise Misconfigured(
             f"a subagent called {name} without the gate, so the call was not run. Guard the tool "
-            "itself by putting @gate.guard on its function, or give the subagent the adapter too"
+            "itself by putting @gate.guard on its function, or give the subagent the adapter too. "
+            "If that agent is meant to run without the gate, give it a function of its own"
         )
 
 

@@ -312,6 +312,11 @@ def check_options(
         template_of(target)
 
 
+def read_scope(option: str | Callable[..., str], *context: object) -> str:
+    """The value of an adapter's `scope=` for one call."""
+    return str(option(*context) if callable(option) else option)
+
+
 def check_run_id(run_id: object, hold: str) -> None:
     """For frameworks that do not name their conversations."""
     if run_id is None and hold == "tell":

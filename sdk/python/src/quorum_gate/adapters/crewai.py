@@ -45,6 +45,7 @@ from ._tool_call import (
     check_options,
     check_run_id,
     for_model,
+    read_scope,
 )
 
 __all__ = ["guard_tool"]
@@ -173,7 +174,7 @@ class GuardedTool(BaseTool):
         if self._scope is None:
             origin = replace(origin, owner=self._owner, place=self._place, has_unique_key=False)
         else:
-            scope = str(self._scope() if callable(self._scope) else self._scope)
+            scope = read_scope(self._scope)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
         history = current_history()
         equal = canonical(

@@ -30,7 +30,7 @@ from .._calls import withdrawal
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
 from .._origin import Origin, data_of
-from .._values.hidden import objects_around, place_of
+from .._values.hidden import objects_around, place_of, target_of
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured
 from ..guard import guard_of
@@ -52,6 +52,7 @@ from ._tool_call import (
     check_options,
     describe,
     for_model,
+    read_scope,
     stops_the_run,
 )
 
@@ -60,7 +61,7 @@ __all__ = ["GateMiddleware"]
 T = TypeVar("T")
 _Request = ModelRequest[Any]
 _Result = ToolMessage | Command[Any]
-_Scope = Callable[[ToolRuntime[Any, Any]], str]
+_Scope = str | Callable[[ToolRuntime[Any, Any]], str]
 
 
 class ToolReportedError(ErrorResult):
@@ -79,7 +80,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             named tool without this middleware stops the run, unless the tool's function is guarded.
         hold: `suspend` needs a checkpointer; in a run without a `thread_id` it waits.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
-        scope: reads from the runtime what decides where a write goes, besides thread and node.
+        scope: where a write goes, as a text or a function of the `ToolRuntime`.
             Default: the data in `context`, for tools that take the runtime, and the settings that
             the tool was built with. A resume with another scope raises `KeyReused`.
         context: for rules and reviewers, as in `Target`.
@@ -276,15 +277,17 @@ class _Run:
 
     def _origin(self, turns: list[AIMessage]) -> Origin:
         request = self._request
-        scope = None if self._scope is None else str(self._scope(request.runtime))
+        scope = None if self._scope is None else read_scope(self._scope, request.runtime)
         presumed = _context(request) if scope is None else ()
-        place = _place(request.tool) if scope is None else ()
+        bodies = _bodies(request.tool) if scope is None else ()
+        place = tuple(setting for body in bodies for setting in objects_around(body))
         if self._thread_id is not None:
             owner = (
                 place_of(_function(request.tool) or _method(request.tool)) if scope is None else ()
             )
             known = (str(self._thread_id), self._nodes, scope)
-            return Origin(known, presumed, owner=owner, place=place)
+            target = tuple(setting for body in bodies for setting in target_of(body))
+            return Origin(known, presumed, owner=owner, place=place, target=target)
         # Without a thread, only the history shows that a call is a repeat.
         asked = (m for m in turns if any(_are_equal(c, request.tool_call) for c in m.tool_calls))
         first = next((message.id for message in asked), None)
@@ -385,9 +388,8 @@ def _method(tool: BaseTool | None) -> object:
     return None if tool is None or hasattr(tool, "func") else tool._run
 
 
-def _place(tool: BaseTool | None) -> tuple[Any, ...]:
-    bodies = (getattr(tool, "func", None), getattr(tool, "coroutine", None), _method(tool))
-    return tuple(setting for body in bodies for setting in objects_around(body))
+def _bodies(tool: BaseTool | None) -> tuple[object, ...]:
+    return (getattr(tool, "func", None), getattr(tool, "coroutine", None), _method(tool))
 
 
 def _guarded_names(tools: Sequence[object]) -> set[str]:

@@ -50,7 +50,8 @@ from .._calls.earlier import is_overtaken
 from .._failures import ErrorTypes, Failures, ResultTest, describe_error
 from .._json import canonical, encode
 from .._origin import Origin, data_of, token_of
-from .._values.hidden import objects_around, place_of
+from .._recent import Recent
+from .._values.hidden import objects_around, place_of, target_of
 from .._values.objects import contents_of
 from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
@@ -68,6 +69,7 @@ from ._tool_call import (
     check_options,
     check_run_id,
     for_model,
+    read_scope,
     stops_the_run,
 )
 
@@ -212,7 +214,8 @@ class _Gated:
         function = getattr(tool, "__wrapped__", None)
         self._constants = place_of(function) if scope is None else ()
         self._place = objects_around(function or tool.on_invoke_tool) if scope is None else ()
-        self._owners: dict[tuple[str, str], dict[str, Any]] = {}
+        self._target = target_of(function or tool.on_invoke_tool) if scope is None else ()
+        self._owners: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
         self._schema = Schema(tool.params_json_schema)
         self._function = _signature(tool)
         # By default the SDK turns exceptions and timeouts into results, which would be successes.
@@ -352,8 +355,6 @@ class _Gated:
         """As it was when the call was made: other tools of its turn may change the context."""
         key = (token_of(context.usage), call_id)
         if key not in self._owners:
-            if len(self._owners) >= _OWNERS_MAX:
-                self._owners.pop(next(iter(self._owners)), None)
             self._owners[key] = {
                 "owner": (_data_in(context.context), _prompt(context), *self._constants),
                 "place": (contents_of(context.context), *self._place),
@@ -382,17 +383,22 @@ class _Gated:
         run = self._run(context)
         origin = Origin(presumed=(call_id,)) if run is None else Origin(known=(run,))
         identity = ["openai-agents", run, call_id, self.name, arguments]
-        if has_used(context.turn_input, call_id):
-            identity.append(prompts_in(context.turn_input))
         # Another owner's call with this key is refused before it can pause.
         is_resumed = is_paused or bool(context.is_tool_approved(self.name, call_id))
-        origin = replace(origin, has_unique_key=is_resumed or self._is_random(call_id))
+        is_unique = is_resumed or self._is_random(call_id)
+        origin = replace(origin, has_unique_key=is_unique, target=self._target)
+        if has_used(context.turn_input, call_id):
+            identity.append(prompts_in(context.turn_input))
+            # After `always_approve` every id counts as approved, also that of a new call.
+            was_paused = is_paused or (is_resumed and not context.is_tool_approved(self.name, ""))
+            # With a target, this call's intent cannot be taken for one of an earlier version.
+            origin = replace(origin, may_have_older_key=was_paused, target=(*self._target, "turn"))
         if self._may_be_reused(call_id):
             origin = replace(origin, **self._owner(context, call_id))
         elif run is not None:
             origin = replace(origin, owner=self._constants, place=self._place)
         if self._scope is not None:
-            scope = str(self._scope(context) if callable(self._scope) else self._scope)
+            scope = read_scope(self._scope, context)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
         call = ToolCall(self._route, self._schema, payload, identity, self._hold, self.name, origin)
         return call, payload

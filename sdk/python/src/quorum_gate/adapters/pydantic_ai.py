@@ -30,9 +30,10 @@ from .._failures import ErrorTypes, Failures, ResultTest
 from .._json import dump, encode, same
 from .._origin import Origin, constant_of
 from .._values.fields import Path, keep_unset
-from .._values.hidden import objects_around, place_of
-from .._values.objects import masked_in
+from .._values.hidden import objects_around, place_of, target_of
+from .._values.objects import current_settings, masked_in
 from .._values.restore import with_first_values
+from .._values.targets import targets_in
 from ..call import current_scope
 from ..client import BaseGate
 from ..errors import GateError, Held, NotDone
@@ -51,6 +52,7 @@ from ._tool_call import (
     check_options,
     describe,
     for_model,
+    read_scope,
     stops_the_run,
 )
 
@@ -76,7 +78,7 @@ class GateCapability(AbstractCapability[Any]):
             a named tool but lacks this capability stops the run, unless the function is guarded.
         hold: `suspend` needs `DeferredToolRequests` among the agent's output types.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
-        scope: reads from the context what decides where a write goes, besides the conversation.
+        scope: where a write goes, as a text or a function of the `RunContext`.
             Default: `deps`, if that is immutable data. It must be the same on a resume.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
@@ -87,7 +89,7 @@ class GateCapability(AbstractCapability[Any]):
     _: KW_ONLY
     hold: ToolHold = "suspend"
     allow_missing: bool = False
-    scope: Callable[[RunContext[Any]], str] | None = None
+    scope: str | Callable[[RunContext[Any]], str] | None = None
     context: ToolContextSource | None = None
     not_done: ErrorTypes = ()
     atomic: bool | None = None
@@ -197,7 +199,7 @@ class _GateToolset(WrapperToolset[Any]):
         async def invoke(revised: dict[str, Any] | None) -> Any:
             arguments = tool_args
             if revised is not None:
-                own = with_first_values(payload, revised, generated)
+                own = with_first_values(payload, current_scope().submitted or revised, generated)
                 arguments = _revised(revised, tool_args | own, ctx, tool)
             with inside_tool_call(self._gated(ctx)), passing_gate([_function(tool)]):
                 return await self.wrapped.call_tool(name, arguments, ctx, tool)
@@ -240,7 +242,7 @@ def _not_run(ctx: RunContext[Any]) -> list[tuple[ToolCallPart, str]]:
 
 def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any]) -> Origin:
     if options.scope is not None:
-        return Origin(known=(ctx.conversation_id, str(options.scope(ctx))))
+        return Origin(known=(ctx.conversation_id, read_scope(options.scope, ctx)))
     deps = None if ctx.deps is None else constant_of(ctx.deps)
     owner = (*place_of(_function(tool)), *filter(None, [ctx.user_id]))
     return Origin(
@@ -248,6 +250,7 @@ def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any
         tuple(deps or ()),
         owner=owner,
         place=objects_around(_function(tool)),
+        target=(*target_of(_function(tool)), *targets_in({"deps": current_settings(ctx.deps)})),
         # Another owner's call with this key is refused before it can be deferred.
         has_unique_key=ctx.tool_call_approved,
     )
@@ -265,7 +268,7 @@ def _revised(
             made[name] = asked[name]
         elif masked_in({name: asked[name]}):
             raise NotDone(f"{name} has values that its JSON does not show, such as secrets")
-    keep_unset(made, asked, current_scope().is_revised)
+    keep_unset(made, asked, current_scope().submitted is not None)
     return made
 
 
