@@ -31,6 +31,13 @@ static PASSWORD: LazyLock<Regex> = LazyLock::new(|| {
     constant_pattern(&format!("{in_url}|{SECRET_NAME}{separator}{value}"))
 });
 
+/// A line of a configuration file that sets a secret name to a value without quotes. The groups
+/// are its indentation and the value.
+static SECRET_LINE: LazyLock<Regex> = LazyLock::new(|| {
+    let value = r#"([^\s"'\\](?:[^\r\n]*\S)?)"#;
+    constant_pattern(&format!(r"(?m)^([ \t]*(?:- +)?)[\w.-]*{SECRET_NAME}[ \t]*[:=][ \t]*{value}"))
+});
+
 static SECRET_KEY: LazyLock<Regex> = LazyLock::new(|| constant_pattern(&format!("{SECRET_NAME}$")));
 
 fn constant_pattern(pattern: &str) -> Regex {
@@ -90,6 +97,7 @@ pub fn text(text: &str) -> Cow<'_, str> {
     if plain != text {
         secrets.extend(find(&plain));
     }
+    secrets.extend(unquoted_values(&plain).into_iter().map(|place| (place, MASK.to_owned())));
     if secrets.is_empty() {
         return text.into();
     }
@@ -125,6 +133,27 @@ fn find(text: &str) -> Vec<(Range<usize>, String)> {
     secrets
 }
 
+/// The values of [`SECRET_LINE`], each with the lines that are indented below it.
+fn unquoted_values(text: &str) -> Vec<Range<usize>> {
+    let (mut values, mut searched) = (Vec::new(), 0);
+    while let Some(groups) = SECRET_LINE.captures_at(text.as_bytes(), searched) {
+        let mut value = groups.get(2).expect("the group is not optional").range();
+        let mut offset = value.end;
+        for line in text[value.end..].split_inclusive('\n') {
+            if !line.trim().is_empty() {
+                if line.len() - line.trim_start().len() <= groups[1].len() {
+                    break;
+                }
+                value.end = offset + line.trim_end().len();
+            }
+            offset += line.len();
+        }
+        searched = value.end;
+        values.push(value);
+    }
+    values
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -152,6 +181,9 @@ mod tests {
             ("DB_PASSWORD=hünter\nPORT=80".into(),      "DB_PASSWORD=****\nPORT=80".into()),
             ("SECRET_KEY_BASE=\"a b\" x".into(),        "SECRET_KEY_BASE=\"****\" x".into()),
             ("DB_PASSWORD: hunter\nport: 80".into(),    "DB_PASSWORD: ****\nport: 80".into()),
+            ("[db]\r\npassword = a é\r\nn = 1".into(),  "[db]\r\npassword = ****\r\nn = 1".into()),
+            ("- token: |\n   a\n\n   b\n  n: 1".into(), "- token: ****\n  n: 1".into()),
+            (r"n: 1\nsecret: a b\nm: 2".into(),         r"n: 1\nsecret: ****\nm: 2".into()),
             ("aws_secret_access_key = abc".into(),      "aws_secret_access_key = ****".into()),
             (r#"{"apiKey": "a b", "n": 1}"#.into(),     r#"{"apiKey": "****", "n": 1}"#.into()),
             ("key: color\nmax_tokens: 5".into(),        "key: color\nmax_tokens: 5".into()),
