@@ -127,3 +127,24 @@ def test_with_keep_outcome_only_the_model_gets_the_output(shop, gate):
         order = gate.ask(f"/v1/executions/{intent['execution_id']}", key=gate.agent_key)
         assert not any(text in json.dumps([intent, order]) for text in ["z" * 9, "disk full"])
     assert "was not stored" in text_of(shop.connect().result(failing))
+
+
+@pytest.mark.routes("stdio", "child", "handshake")
+def test_a_running_call_that_is_repeated_keeps_its_place(shop, gate):
+    client = shop.connect()
+    on, off = intent_in(client.call("held_wait", {"set": "on"})), hold(client, "off")
+    gate.approve(on)
+    gate.approve(off)
+    gate.reaches(on, "claimed")
+    assert "was not sent" in text_of(client.call("held_wait", {"set": "on"}))
+    client.call("read_release", {"set": "released"})
+    gate.reaches(off, "succeeded")
+    assert written(shop)[2:] == ["off"]
+
+
+@pytest.mark.routes("http", "child", "handshake")
+def test_a_call_in_a_session_that_has_ended_is_not_submitted(shop):
+    client = shop.connect()
+    client.headers["Mcp-Session-Id"] = "ended"
+    assert "error" in client.request("tools/call", name="held_write")
+    assert (client.status, shop.intents()) == (404, [])

@@ -27,6 +27,8 @@ struct Call {
     /// The request whose cancellation withdraws it.
     request: Option<RequestKey>,
     is_withdrawn: bool,
+    /// Those of its clients that have made another call since they last made this one.
+    overtaken_for: Vec<ClientId>,
 }
 
 impl Backlog {
@@ -47,6 +49,7 @@ impl Backlog {
                 clients: Vec::new(),
                 request: None,
                 is_withdrawn: false,
+                overtaken_for: Vec::new(),
             });
         }
         self.refresh(intent);
@@ -83,7 +86,13 @@ impl Backlog {
     /// on" ends as "on" although each call runs only once.
     pub(super) fn made(&mut self, intent: &Intent, client: ClientId, request: Option<RequestKey>) {
         let last = self.0.values().map(|call| call.position).max().unwrap_or_default();
+        for call in self.0.values_mut() {
+            if call.clients.contains(&client) && !call.overtaken_for.contains(&client) {
+                call.overtaken_for.push(client);
+            }
+        }
         let Some(call) = self.0.get_mut(&intent.id) else { return };
+        call.overtaken_for.retain(|other| *other != client);
         if !intent.is_new && call.position < last {
             call.position = last + 1;
         }
@@ -93,6 +102,11 @@ impl Backlog {
         if !call.clients.contains(&client) && call.clients.len() < CALL_CLIENTS_MAX {
             call.clients.push(client);
         }
+    }
+
+    /// Whether the client has made this call, and another one after it.
+    pub(super) fn is_overtaken(&self, id: &str, client: ClientId) -> bool {
+        self.0.get(id).is_some_and(|call| call.overtaken_for.contains(&client))
     }
 
     /// The call that a request has created. The request's id is free afterwards.
@@ -140,7 +154,10 @@ impl Backlog {
             (shares_client || (!later.is_local && call.relation == later.relation))
                 && call.is_queued
                 && call.phase.is_pending()
-                && (call.position, *id) < (later.position, later_id)
+                && *id != later_id
+                // A call that is running stays ahead, even if a repeat has moved it.
+                && (call.phase == Phase::Claimed
+                    || (call.position, *id) < (later.position, later_id))
         })
     }
 }

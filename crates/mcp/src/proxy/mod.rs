@@ -94,6 +94,8 @@ impl Proxy {
                     invalid.into()
                 } else if state.settings.reading.matches(&tool) {
                     self.read(request, &tool).await
+                } else if let Some(refusal) = state.upstream.refuse_ended_session(&request) {
+                    refusal
                 } else {
                     self.answer(request, call::gated).await
                 }

@@ -50,6 +50,16 @@ pub(super) async fn submit(
         }
     };
     tracing::info!(intent = intent.id, ?tool, phase = intent.phase.name(), "submitted");
+    // A call that waits for the client's input is continued by its repeat.
+    let is_running = intent.phase == Phase::Claimed
+        && order.is_none()
+        && !state.suspended.lock().contains_key(&intent.id);
+    if is_running
+        && caller.key.is_some()
+        && state.backlog.lock().is_overtaken(&intent.id, caller.client)
+    {
+        return Err(overtaken(state, &intent));
+    }
     // The id of a duplicate is that of another call.
     if intent.phase != Phase::Duplicate {
         let mut backlog = state.backlog.lock();
@@ -95,6 +105,14 @@ async fn repeated(
         }
     }
     Ok(None)
+}
+
+fn overtaken(state: &State, equal: &Intent) -> String {
+    format!(
+        "This call was not sent, because an equal one ({}) is still running. Get its result with \
+         {}. Only if a later call of yours undoes it, make this call again after it has ended.",
+        equal.id, state.settings.result_tool
+    )
 }
 
 fn barred(equal: &Intent) -> String {

@@ -113,6 +113,15 @@ impl Upstream {
         }
     }
 
+    /// The refusal of a request whose session is known to have ended. A server at a URL keeps its
+    /// sessions itself, so only a request to it would show that.
+    pub(crate) fn refuse_ended_session(&self, request: &Request) -> Option<Reply> {
+        match self {
+            Self::Sessions(sessions) => sessions.refuse_ended(request),
+            _ => None,
+        }
+    }
+
     /// Opens a session's stream with GET, or ends the session with DELETE.
     pub(crate) async fn session(
         &self,

@@ -84,6 +84,15 @@ impl Sessions {
         }
     }
 
+    /// The refusal of a request that needs a session which is not open.
+    pub(crate) fn refuse_ended(&self, request: &Request) -> Option<Reply> {
+        let session = headers::text(&request.headers, SESSION)?;
+        let has_ended =
+            request.message.version().is_none() && self.using(session, |_| ()).is_none();
+        let id = request.message.request_id();
+        has_ended.then(|| Reply::error(StatusCode::NOT_FOUND, id, INVALID_REQUEST, UNKNOWN_SESSION))
+    }
+
     /// Answers a GET or a DELETE.
     pub(crate) fn session(&self, method: &Method, headers: &HeaderMap) -> Reply {
         let Some(id) = headers::text(headers, SESSION) else {
