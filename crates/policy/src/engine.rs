@@ -397,7 +397,7 @@ impl ListContext<'_> {
         PreparedRules {
             digest,
             digest_alone: digest_of(vec![digest], [false; 2]),
-            needs_evidence: self.when.is_some() || rules.iter().any(|one| one.feature_level() >= 8),
+            needs_evidence: self.when.is_some() || rules.iter().any(Rule::needs_evidence),
             wants_rows: expressions.iter().any(|one| one.uses("before")),
             rules: ready,
         }

@@ -8,6 +8,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
+use types::levels::CONDITIONS_LEVEL;
 use types::{Digest, Quota, RuleSource, SourceLocation};
 
 use crate::budgets::{AccountGroup, Budget, Window};
@@ -199,7 +200,13 @@ impl Rule {
     /// The feature level from which on every node knows it.
     #[must_use]
     pub fn feature_level(&self) -> u32 {
-        if self.message.is_some() { 8 } else { self.kind.feature_level() }
+        if self.message.is_some() { CONDITIONS_LEVEL } else { self.kind.feature_level() }
+    }
+
+    /// Whether it is one of the rules that are judged with evidence, which came with conditions.
+    #[must_use]
+    pub fn needs_evidence(&self) -> bool {
+        self.feature_level() >= CONDITIONS_LEVEL
     }
 }
 

@@ -18,6 +18,7 @@ pub mod glob;
 pub mod group;
 pub mod ids;
 pub mod intent;
+pub mod levels;
 pub mod limits;
 pub mod lookup;
 pub mod name;

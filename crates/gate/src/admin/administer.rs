@@ -8,6 +8,7 @@ use ledger::{
     SourceFile, query,
 };
 use policy::Problem;
+use types::levels::TEMPORARY_NAMESPACES_LEVEL;
 use types::{AgentId, AgentStatus, KeyId, NamespaceId, Role};
 
 use crate::errors::GateError;
@@ -208,7 +209,7 @@ impl Gate {
         request_key: Option<RequestKey>,
     ) -> Result<NewNamespace, GateError> {
         if lifetime_ms.is_some() {
-            self.need_level(6, "a temporary namespace")?;
+            self.need_level(TEMPORARY_NAMESPACES_LEVEL, "a temporary namespace")?;
         }
         for _ in 0..TRIES_MAX {
             let (key, admin) = self.first_key("admin");
@@ -237,7 +238,7 @@ impl Gate {
         caller: &Caller,
         name: String,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(6, "removing a namespace")?;
+        self.need_level(TEMPORARY_NAMESPACES_LEVEL, "removing a namespace")?;
         self.command(caller, None, Command::RemoveNamespace(name)).await
     }
 

@@ -9,6 +9,10 @@ use ledger::{
     ApplyChannels, ApplyDestinations, Command, Fault, Read, Refusal, Reply, SetHead, query,
 };
 use policy::{Problem, documents};
+use types::levels::{
+    BATCH_WILDCARDS_LEVEL, CONDITIONS_LEVEL, DESTINATION_OPTIONS_LEVEL, EXPIRY_LEVEL, PEOPLE_LEVEL,
+    STATEMENTS_LEVEL,
+};
 use types::limits::POLICY_PROBLEMS_MAX;
 use types::{Channel, Destination, NamespaceId, Notice, Role, destination};
 
@@ -288,10 +292,13 @@ impl Setting for Destination {
     }
 
     fn newest_word(&self) -> Option<(&'static str, u32)> {
-        let of_level_8 = self.read_only.then_some(("read_only", 8));
-        let of_level_9 = self.key_of_level_9().map(|key| (key, 9));
-        let of_level_10 = self.word_of_level_10().map(|word| (word, 10));
-        of_level_10.or(of_level_9).or(of_level_8).or(self.key_of_level_3().map(|key| (key, 3)))
+        let of_level_8 = self.read_only.then_some(("read_only", CONDITIONS_LEVEL));
+        let of_level_9 = self.key_of_level_9().map(|key| (key, STATEMENTS_LEVEL));
+        let of_level_10 = self.word_of_level_10().map(|word| (word, BATCH_WILDCARDS_LEVEL));
+        of_level_10
+            .or(of_level_9)
+            .or(of_level_8)
+            .or(self.key_of_level_3().map(|key| (key, DESTINATION_OPTIONS_LEVEL)))
     }
 
     fn name(&self) -> &str {
@@ -342,9 +349,9 @@ impl Setting for Channel {
         let event = |notice: Notice| self.events.contains(&notice).then_some(notice.name());
         let kind = self.kind.is_of_level_7().then_some(self.kind.name());
         let of_level_7 = kind.or(self.groups.as_ref().map(|_| "groups"));
-        let of_level_7 = of_level_7.or(event(Notice::Escalated)).map(|word| (word, 7));
+        let of_level_7 = of_level_7.or(event(Notice::Escalated)).map(|word| (word, PEOPLE_LEVEL));
         let of_level_11 = self.shows_values.then_some(("show_values", ledger::REVIEW_LEVEL));
-        of_level_11.or(of_level_7).or(event(Notice::Expiring).map(|word| (word, 3)))
+        of_level_11.or(of_level_7).or(event(Notice::Expiring).map(|word| (word, EXPIRY_LEVEL)))
     }
 
     fn names_people(&self) -> bool {

@@ -3,6 +3,7 @@
 use ledger::{
     ClaimOrder, Command, Heartbeat, IssueOrder, OrderRow, Reply, ReportOrder, RequestKey, Resolve,
 };
+use types::levels::GUARDED_CALLS_LEVEL;
 use types::{Digest, Effect, ExecutionId, IntentId, NamespaceId};
 
 use crate::errors::GateError;
@@ -64,7 +65,7 @@ impl Gate {
         request_key: Option<RequestKey>,
     ) -> Result<IssuedOrder, GateError> {
         if lease_ms.is_some() {
-            self.need_level(5, "`lease`")?;
+            self.need_level(GUARDED_CALLS_LEVEL, "`lease`")?;
         }
         self.hand_out(caller, (intent, mode), Holder::Agent { lease_ms }, request_key).await
     }
@@ -213,7 +214,7 @@ impl Gate {
     ) -> Result<Command, GateError> {
         let ReportRequest { execution, succeeded, effect, result, executed_at, doubt } = report;
         if doubt.is_some() {
-            self.need_level(5, "the status `in_doubt`")?;
+            self.need_level(GUARDED_CALLS_LEVEL, "the status `in_doubt`")?;
         }
         let report =
             ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt };

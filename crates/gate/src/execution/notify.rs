@@ -9,6 +9,7 @@ use ledger::{
 };
 use policy::describe::{Audience, Description};
 use policy::{Payload, listing};
+use types::levels::GUARDED_CALLS_LEVEL;
 use types::{
     Channel, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Proposal, Reason,
     WebhookId,
@@ -146,7 +147,7 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         let events = Some(request.events).filter(|events| !events.is_empty());
         if events.is_some() {
-            self.need_level(5, "`events`")?;
+            self.need_level(GUARDED_CALLS_LEVEL, "`events`")?;
         }
         let standing = self.look(|state, _| {
             Ok(query::webhook(state, caller.namespace, request.intent)?.map(|row| row.id))

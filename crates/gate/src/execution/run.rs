@@ -11,6 +11,7 @@ use ledger::{
     Serving, SwitchBreaker, TakeOver, query,
 };
 use tokio::sync::broadcast;
+use types::levels::RESUMPTION_LEVEL;
 use types::{
     AgentStatus, Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId, Phase,
 };
@@ -174,7 +175,7 @@ impl Gate {
         (fault, retry_after): (Option<String>, Duration),
     ) -> Result<(), GateError> {
         let (name, document) = (destination.name.clone(), destination.digest);
-        let is_sent = !retry_after.is_zero() && self.feature_level()? >= 4;
+        let is_sent = !retry_after.is_zero() && self.feature_level()? >= RESUMPTION_LEVEL;
         let retry_after_ms =
             is_sent.then(|| retry_after.as_millis().try_into().unwrap_or(u64::MAX));
         let command = SwitchBreaker { epoch, destination: name, document, fault, retry_after_ms };

@@ -5,14 +5,13 @@
 //! refresh token of the configuration.
 
 use ledger::{ChangeTokens, Command, Fault, ReportSecrets, TokenChange, TokenRow, query};
+use types::levels::SECRETS_LEVEL;
 use types::{Digest, IntentId, LogIndex, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::read::Freshness;
 use crate::seal::DataKey;
-
-const SECRETS_LEVEL: u32 = 10;
 
 /// An OAuth grant, as a node's configuration names it.
 #[derive(Clone, Copy)]

@@ -9,6 +9,7 @@ use std::time::Duration;
 use ledger::{Command, Exhausted, QuotaRow, RequestKey, SetQuota, query};
 use parking_lot::Mutex;
 use tokio::time::Instant;
+use types::levels::QUOTAS_LEVEL;
 use types::{LogTime, NamespaceId, Quota, QuotaSubject};
 
 use crate::errors::GateError;
@@ -135,7 +136,7 @@ impl Gate {
         namespace: NamespaceId,
         row: QuotaRow,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(6, "a quota")?;
+        self.need_level(QUOTAS_LEVEL, "a quota")?;
         self.command(caller, None, Command::SetQuota(Box::new(SetQuota { namespace, row }))).await
     }
 }

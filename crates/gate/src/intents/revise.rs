@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ledger::{Command, PayloadChange, Refusal, Reply, RequestKey, Revise, query};
 use policy::Payload;
+use types::levels::GUARDED_CALLS_LEVEL;
 use types::limits::RECORDS_MAX;
 use types::{Digest, IntentId};
 
@@ -62,7 +63,7 @@ impl Gate {
                 Ok(Some((head.revision, old, Material::read(state, namespace, &head, content)?)))
             });
             let (stored, point) = stored.await?;
-            self.need_level(5, "revising")?;
+            self.need_level(GUARDED_CALLS_LEVEL, "revising")?;
             let Some((based_on, old, material)) = stored else {
                 let reply = Reply::Refused(Refusal::UnknownIntent { id });
                 return Ok(CommandReply { reply, index: point.index, term: point.term });

@@ -3,6 +3,7 @@
 
 use failpoints::Bug;
 use ledger::{Approve, Cancel, Command, Refusal, Reject, ReplayGuard, Reply, RequestKey};
+use types::levels::{CONTEXT_LEVEL, GUARDED_CALLS_LEVEL};
 use types::{Digest, IntentId};
 
 use crate::errors::GateError;
@@ -102,12 +103,12 @@ impl Gate {
     /// Refuses a submit that older nodes would not apply alike.
     pub(crate) fn check_level(&self, candidate: &Candidate) -> Result<(), GateError> {
         if candidate.has_context() {
-            self.need_level(8, "`context`")?;
+            self.need_level(CONTEXT_LEVEL, "`context`")?;
         }
         if candidate.refuses_twins() {
             self.need_level(ledger::CLAIM_LEVEL, "`twins`")?;
         }
-        if candidate.joins() { self.need_level(5, "`join`") } else { Ok(()) }
+        if candidate.joins() { self.need_level(GUARDED_CALLS_LEVEL, "`join`") } else { Ok(()) }
     }
 
     /// Reads the look-ups that the rules of a submit want, and extracts its facts with them.

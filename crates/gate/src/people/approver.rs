@@ -8,6 +8,7 @@ use ledger::{
     Approve, Ballot, DelegationRow, Exclusion, Exclusions, Head, Identities, KeyRow, Read, Refusal,
     Roster, StandingRow, Tally, Vote, query,
 };
+use types::levels::APPROVER_CHECKS_LEVEL;
 use types::limits::READ_WAIT_MS_MAX;
 use types::{AgentId, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
@@ -250,7 +251,7 @@ impl Gate {
         intent: Option<IntentId>,
     ) -> Result<Option<Identities>, GateError> {
         self.before_deciding(|state| {
-            if query::feature_level(state)? < 2 {
+            if query::feature_level(state)? < APPROVER_CHECKS_LEVEL {
                 return Ok(None);
             }
             let (same, asked) = acting.identities(state, intent.as_slice())?;

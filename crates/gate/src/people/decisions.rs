@@ -4,6 +4,7 @@ use ledger::{
     Command, DecideInSlack, DecideMany, NO_KEY, PeopleRefusal, Refusal, Reply, Selected, query,
 };
 use types::codec::encode;
+use types::levels::PEOPLE_LEVEL;
 use types::limits::BODY_BYTES_MAX;
 use types::{AgentId, Digest, IntentId, NamespaceId};
 
@@ -26,7 +27,7 @@ impl Gate {
         intents: &[(IntentId, Digest)],
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(7, "a decision on many intents")?;
+        self.need_level(PEOPLE_LEVEL, "a decision on many intents")?;
         let (channel, requests_changes) =
             (self.stated_channel(request.channel)?, self.requests_changes(&request)?);
         let DecideRequest { reason, on_behalf_of, request_key, .. } = request;
@@ -63,7 +64,7 @@ impl Gate {
         approves: bool,
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(7, "a decision in Slack")?;
+        self.need_level(PEOPLE_LEVEL, "a decision in Slack")?;
         let acting = Acting { namespace, person, key: NO_KEY, delegator: None };
         // A button without a digest matches none.
         let digest = request.digest.unwrap_or(Digest([0; 32]));

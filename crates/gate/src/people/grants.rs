@@ -4,6 +4,7 @@ use ledger::{
     ChangeDelegation, ChangeGroup, ChangeStanding, Command, NewDelegation, NewStanding,
     REVIEW_LEVEL, Reply, RequestKey, SaltedReason, StandingBounds, StandingLimits, query,
 };
+use types::levels::PEOPLE_LEVEL;
 use types::{AgentId, DelegationId, Digest, IntentId, LogTime, StandingId};
 
 use crate::errors::GateError;
@@ -40,7 +41,7 @@ impl Gate {
         caller: &Caller,
         change: ChangeGroup,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(7, "a group")?;
+        self.need_level(PEOPLE_LEVEL, "a group")?;
         if matches!(&change, ChangeGroup::Set(row) if row.claims_max_age_seconds.is_some()) {
             self.need_level(REVIEW_LEVEL, "a maximum age of group claims")?;
         }
@@ -58,7 +59,7 @@ impl Gate {
         (limits, bounds): (StandingLimits, Option<StandingBounds>),
         request: GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(7, "a standing approval")?;
+        self.need_level(PEOPLE_LEVEL, "a standing approval")?;
         if bounds.is_some() {
             self.need_level(REVIEW_LEVEL, "a standing approval with `where` or `total`")?;
         }
@@ -131,7 +132,7 @@ impl Gate {
         change: ChangeStanding,
         request: &GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(7, "a standing approval")?;
+        self.need_level(PEOPLE_LEVEL, "a standing approval")?;
         self.command(caller, request.request_key, Command::ChangeStanding(change.into())).await
     }
 
@@ -177,7 +178,7 @@ impl Gate {
         change: ChangeDelegation,
         request: &GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(7, "a delegation")?;
+        self.need_level(PEOPLE_LEVEL, "a delegation")?;
         self.command(caller, request.request_key, Command::ChangeDelegation(change.into())).await
     }
 }

@@ -1,6 +1,7 @@
 //! Beginning and ending sessions of principals of the identity provider.
 
 use ledger::{Command, Identity, REVIEW_LEVEL, Reply, SignIn, query};
+use types::levels::PEOPLE_LEVEL;
 use types::{AgentId, Digest, KeyId, LogTime, Role};
 
 use crate::errors::GateError;
@@ -67,7 +68,7 @@ impl Gate {
             }
         });
         let namespace = namespace.await?;
-        self.need_level(7, "signing in at an identity provider")?;
+        self.need_level(PEOPLE_LEVEL, "signing in at an identity provider")?;
         let is_known = self.feature_level()? >= REVIEW_LEVEL;
         let (provider_session, is_bearer) =
             (sid.filter(|_| is_known), is_known.then_some(is_bearer));
@@ -99,7 +100,7 @@ impl Gate {
     /// # Errors
     /// [`GateError`]; refusals are answers.
     pub async fn sign_out(&self, caller: &Caller) -> Result<CommandReply, GateError> {
-        self.need_level(7, "signing out")?;
+        self.need_level(PEOPLE_LEVEL, "signing out")?;
         self.command(caller, None, Command::SignOut).await
     }
 }

@@ -6,10 +6,10 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use types::levels::REVIEW_LEVEL;
 use types::{AgentStatus, LogTime, Role};
 
 use crate::access::forms::AccessEvent;
-use crate::command::codec::REVIEW_LEVEL;
 use crate::credential::live_key;
 use crate::event::Event;
 use crate::people::events::PeopleEvent;

@@ -6,6 +6,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use types::levels::{APPROVER_CHECKS_LEVEL, KEY_CHAINS_LEVEL};
 use types::limits::KEYS_PER_AGENT_MAX;
 use types::{AgentId, AgentStatus, LogTime, NamespaceId, Role, Stamp};
 
@@ -112,12 +113,12 @@ pub(crate) fn first_key(first: &FirstKey, namespace: NamespaceId, at: LogTime) -
 
 /// Whether keys record who created them.
 fn knows_makers(ledger: &impl Read) -> Result<bool, Fault> {
-    Ok(state::feature_level(ledger)? >= 2)
+    Ok(state::feature_level(ledger)? >= APPROVER_CHECKS_LEVEL)
 }
 
 /// Who else may hold a key that is created with this one.
 fn passed_on(ledger: &impl Read, used: &KeyRow) -> Result<Option<AgentId>, Fault> {
-    let is_known = state::feature_level(ledger)? >= 3;
+    let is_known = state::feature_level(ledger)? >= KEY_CHAINS_LEVEL;
     Ok(used.made_by.or(used.through).filter(|_| is_known))
 }
 

@@ -2,10 +2,10 @@
 
 use alloc::boxed::Box;
 
+use types::levels::{FEATURE_LEVEL, FIRST_FEATURE_LEVEL};
 use types::{NamespaceId, Stamp};
 
 use crate::admin::agents::{admin, first_agent, first_key};
-use crate::command::codec::{FEATURE_LEVEL, FIRST_FEATURE_LEVEL};
 use crate::command::{Bootstrap, Envelope};
 use crate::event::Event;
 use crate::query::state;

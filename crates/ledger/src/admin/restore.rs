@@ -11,6 +11,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::decode;
+use types::levels::RESTORE_WORDING_LEVEL;
 use types::limits::TAKE_OVER_ROWS_MAX;
 use types::{IntentId, NamespaceId, Phase, Stamp};
 
@@ -73,7 +74,7 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
             Some(execution) => state::order(ledger, namespace, execution)?,
             None => None,
         };
-        let is_former = state::feature_level(ledger)? < 4;
+        let is_former = state::feature_level(ledger)? < RESTORE_WORDING_LEVEL;
         let why = String::from(if is_former { OUTCOME_UNKNOWN_FORMERLY } else { OUTCOME_UNKNOWN });
         done.events.push(match order {
             Some(order) => doubt::doubt(ledger, namespace, &order, (Some(why), None))?,

@@ -1,6 +1,7 @@
 //! What a restored cluster holds and keeps, since it lacks what happened after its copy was made.
 
 use policy::PolicySet;
+use types::levels::RESTORE_WORDING_LEVEL;
 use types::limits::{PRUNING_REST_MS, WINDOW_MS_MAX};
 use types::{LogTime, Outcome};
 
@@ -33,8 +34,11 @@ pub(crate) fn mind_unknown_windows(
     let may_be_open = |window_ms| now < until.plus_ms(window_ms);
     if may_be_open(WINDOW_MS_MAX) && may_be_open(set.longest_window_ms()) {
         // It is stored, so all nodes must agree on it.
-        let restored =
-            if state::feature_level(ledger)? < 4 { "began anew" } else { "was restored" };
+        let restored = if state::feature_level(ledger)? < RESTORE_WORDING_LEVEL {
+            "began anew"
+        } else {
+            "was restored"
+        };
         let message = alloc::format!(
             "The cluster {restored} from a copy, and this may have been done shortly before: look \
              at its target, then decide"

@@ -9,41 +9,12 @@ use alloc::vec::Vec;
 use minicbor::bytes::ByteSlice;
 use minicbor::{Decode, Decoder, Encode};
 use types::codec::{decode, encode_into};
+use types::levels::FEATURE_LEVEL;
 use types::{KeyId, LogTime, NodeId};
 
 use crate::command::Envelope;
 use crate::command::pack::{beginning, unpack, unpacked_bytes};
 use crate::read::Fault;
-
-/// The newest feature level that this build knows.
-///
-/// | level | since then |
-/// |---|---|
-/// | 1 | |
-/// | 2 | an approval counts only while who gave it may decide ([`crate::Identities`]) |
-/// | 3 | reminders before a held intent expires; `expires_after`; the newer keys of destinations |
-/// | 4 | interrupted lists resume; a circuit breaker stays open for a `Retry-After` |
-/// | 5 | joins, revisions, agents' leases, reported doubts, webhook events; longer-lived keys |
-/// | 6 | quotas; `of: gate` in rate limits; temporary namespaces |
-/// | 7 | groups, decisions on many, standing approvals, delegations, sessions; newer channels |
-/// | 8 | conditions, look-ups, `context`, budgets, order rules and other newer rules; messages |
-/// | 9 | `records` of a gate; the variables `sql` and `shell`; `operations`, `statements` |
-/// | 10 | encrypted OAuth tokens; reports of destinations that wait for a secret |
-/// | 11 | bounded standing approvals, remembered rejections, origins of votes, leavers; titles |
-/// | 12 | a submit that claims its intent, or that refuses twins; API keys of leavers |
-pub const FEATURE_LEVEL: u32 = 12;
-
-/// The level from which a submit can claim its intent and refuse twins.
-pub const CLAIM_LEVEL: u32 = 12;
-
-/// The level from which a person who leaves is suspended together with their API keys.
-pub const LEAVER_KEYS_LEVEL: u32 = 12;
-
-/// The level from which the newer rules of review apply; see [`FEATURE_LEVEL`].
-pub const REVIEW_LEVEL: u32 = 11;
-
-/// The level of a cluster whose first command names none: older builds knew no other.
-pub const FIRST_FEATURE_LEVEL: u32 = 1;
 
 const FORMAT: u8 = 1;
 

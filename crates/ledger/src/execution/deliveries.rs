@@ -9,6 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::decode;
+use types::levels::EXPIRY_LEVEL;
 use types::limits::{DELIVERY_ATTEMPTS_MAX, DELIVERY_KEPT_MS, SETTINGS_MAX};
 use types::{Channel, DeliveryId, IntentId, LogTime, NamespaceId, Notice, Phase, Stamp};
 
@@ -305,7 +306,7 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         // An intent that was held before is on the schedule already.
         let is_new = head.allowed_at.is_none_or(|at| at == head.submitted_at);
-        if !is_new || state::feature_level(&self.ledger)? < 3 {
+        if !is_new || state::feature_level(&self.ledger)? < EXPIRY_LEVEL {
             return Ok(());
         }
         let ahead = (head.expires_at.since_ms(head.submitted_at) / 4).min(REMINDER_MS_MAX);

@@ -9,13 +9,13 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use failpoints::Bug;
+use types::levels::REVIEW_LEVEL;
 use types::{
     AgentId, AgentStatus, DelegationId, Digest, KeyId, LogIndex, LogTime, NamespaceId, NodeId,
     Phase, Role, Stamp,
 };
 
 use crate::admin::settings;
-use crate::command::codec::REVIEW_LEVEL;
 use crate::command::{Approve, Envelope};
 use crate::credential::{agent, principal_who, submitter_acts};
 use crate::event::Event;

@@ -11,11 +11,11 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use policy::ApprovalRule;
 use types::codec::decode;
+use types::levels::REVIEW_LEVEL;
 use types::limits::{LOWERING_VERSIONS_MAX, REVISER_LEAVES_MAX};
 use types::{AgentId, NamespaceId};
 
 use crate::audit::LeafBody;
-use crate::command::codec::REVIEW_LEVEL;
 use crate::intents::involved::{Exclusion, Involved};
 use crate::people::keys::group_key;
 use crate::people::rows::GroupRow;

@@ -5,6 +5,7 @@
 //! key: each is looked at when it is due, and put on the schedule again.
 
 use types::codec::decode;
+use types::levels::GUARDED_CALLS_LEVEL;
 use types::limits::REQUEST_KEY_KEPT_MS;
 use types::{IntentId, LogTime, NamespaceId};
 
@@ -40,7 +41,7 @@ pub(crate) fn needed_until(
     namespace: NamespaceId,
     intent: IntentId,
 ) -> Result<LogTime, Fault> {
-    if state::feature_level(ledger)? < 5 {
+    if state::feature_level(ledger)? < GUARDED_CALLS_LEVEL {
         return Ok(LogTime::default());
     }
     let head = state::expect_head(ledger, namespace, intent)?;

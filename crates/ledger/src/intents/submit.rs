@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 
 use policy::{ApprovalRule, Facts};
 use types::codec::decode;
+use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL};
 use types::{
     AgentId, Destination, Digest, NamespaceId, Outcome, Phase, Reason, Role, RuleSource,
     SourceLocation, Stamp, StandingId,
@@ -118,7 +119,7 @@ fn admitted(
         return Ok(done);
     }
     let serving = settings::serving(ledger, namespace, &command.proposal.destination)?;
-    if judged.rate_limit_ends_at.is_some() && state::feature_level(ledger)? < 6 {
+    if judged.rate_limit_ends_at.is_some() && state::feature_level(ledger)? < QUOTAS_LEVEL {
         judged.rate_limit_ends_at = None;
     }
     let scopes = core::mem::take(&mut judged.counted_in);
@@ -159,7 +160,7 @@ fn admitted(
 /// How the count of some facts came about, if the cluster stores that.
 pub(super) fn how_counted(ledger: &impl Read, facts: &Facts) -> Result<Option<String>, Fault> {
     let Some(counted) = &facts.counted else { return Ok(None) };
-    Ok((state::feature_level(ledger)? >= 9).then(|| counted.clone()))
+    Ok((state::feature_level(ledger)? >= STATEMENTS_LEVEL).then(|| counted.clone()))
 }
 
 /// The event that commits to the look-ups and the context of a submit, if it has any.

@@ -9,9 +9,9 @@ use alloc::vec::Vec;
 use policy::Shape;
 use policy::declared::REQUIRE_APPROVAL_WHEN;
 use types::codec::encode;
+use types::levels::REVIEW_LEVEL;
 use types::{AgentId, Digest, Outcome, Proposal, Reason, RuleSource};
 
-use crate::command::codec::REVIEW_LEVEL;
 use crate::rows::preview::DiffCounts;
 use crate::rows::{Content, Decision};
 

@@ -11,10 +11,10 @@ use alloc::vec::Vec;
 
 use policy::Facts;
 use types::codec::encode;
+use types::levels::REVIEW_LEVEL;
 use types::limits::REJECTION_KEPT_MS;
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Phase};
 
-use crate::command::codec::REVIEW_LEVEL;
 use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::people::events::PeopleEvent;

@@ -9,12 +9,12 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use types::levels::REVIEW_LEVEL;
 use types::limits::{CLAIMS_BYTES_MAX, FORMER_NAMES_MAX, SESSIONS_MAX, STRING_BYTES_MAX};
 use types::{AgentStatus, KeyId, LogTime, Stamp};
 
 use crate::access::forms::AccessEvent;
 use crate::admin::agents::{first_agent, first_key};
-use crate::command::codec::REVIEW_LEVEL;
 use crate::command::{Envelope, FirstKey};
 use crate::credential::{agent, live_key};
 use crate::event::Event;

@@ -9,11 +9,11 @@ use alloc::vec::Vec;
 
 use policy::budgets::Quantity;
 use policy::{Facts, Shape};
+use types::levels::REVIEW_LEVEL;
 use types::{AgentId, KeyId, LogTime, NamespaceId, Phase, Role, Stamp, StandingId};
 
 use crate::admin::settings;
 use crate::command::Envelope;
-use crate::command::codec::REVIEW_LEVEL;
 use crate::credential::principal_who;
 use crate::event::Event;
 use crate::identities::{Identities, Vote};

@@ -7,9 +7,9 @@ use alloc::boxed::Box;
 use alloc::format;
 
 use policy::Facts;
+use types::levels::REVIEW_LEVEL;
 use types::{IntentId, LogTime, NamespaceId, Outcome, Reason};
 
-use crate::command::codec::REVIEW_LEVEL;
 use crate::event::Event;
 use crate::intents::preview;
 use crate::people::events::PeopleEvent;

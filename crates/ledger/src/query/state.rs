@@ -53,7 +53,7 @@ pub fn log_time(ledger: &(impl Read + ?Sized)) -> Result<LogTime, Fault> {
 /// See [`cluster`].
 pub fn feature_level(ledger: &(impl Read + ?Sized)) -> Result<u32, Fault> {
     let level = row(ledger, &table::meta(Meta::FeatureLevel), |b| decode(b, "feature level"))?;
-    Ok(level.unwrap_or(crate::command::codec::FIRST_FEATURE_LEVEL))
+    Ok(level.unwrap_or(types::levels::FIRST_FEATURE_LEVEL))
 }
 
 /// Size and root of the audit tree.

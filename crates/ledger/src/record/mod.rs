@@ -22,6 +22,7 @@ use alloc::vec::Vec;
 
 use tlog::Edge;
 use types::codec::{decode, encode};
+use types::levels::APPROVER_CHECKS_LEVEL;
 use types::limits::LEAF_BYTES_MAX;
 use types::{AgentId, Digest, IntentId, LogIndex, NamespaceId, Phase, Stamp};
 
@@ -302,7 +303,7 @@ impl<R: Read> Recorder<R> {
 
     /// Voids the approvals that somebody gave before.
     fn count_change(&mut self, namespace: NamespaceId, id: AgentId) -> Result<(), Fault> {
-        if state::feature_level(&self.ledger)? < 2 {
+        if state::feature_level(&self.ledger)? < APPROVER_CHECKS_LEVEL {
             return Ok(());
         }
         self.agent_changed(namespace, id, |row| row.changes = row.changes.saturating_add(1))

@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use types::codec::encode;
+use types::levels::GUARDED_CALLS_LEVEL;
 use types::{Digest, IntentId, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
@@ -58,7 +59,7 @@ impl<R: Read> Recorder<R> {
         head: &mut Head,
         content: &Content,
     ) -> Result<(), Fault> {
-        if state::feature_level(&self.ledger)? >= 5 {
+        if state::feature_level(&self.ledger)? >= GUARDED_CALLS_LEVEL {
             let key = join_key(head.agent, &content.proposal);
             self.ledger.put(table::joinable(namespace, &key, Some(head.id)), []);
             head.join_key = Some(key);

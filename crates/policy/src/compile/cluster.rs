@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use types::levels::{CONDITIONS_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL, STATEMENTS_LEVEL};
+
 use super::Problem;
 use super::together::unmet_together;
 use crate::approvals::ApprovalRule;
@@ -61,23 +63,28 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
         };
         Some(needs_level(word, needed, level))
     });
-    let quotas = set.quotas.iter().map(|quotas| ("quotas", 6, quotas.document, quotas.line));
-    let lists = set.named_lists.iter().map(|list| ("lists", 8, list.document, list.line));
-    let lookups = set.lookups.iter().map(|lookup| ("lookups", 8, lookup.document, lookup.line));
-    let conditions = set
-        .gates
+    let quotas =
+        set.quotas.iter().map(|quotas| ("quotas", QUOTAS_LEVEL, quotas.document, quotas.line));
+    let lists =
+        set.named_lists.iter().map(|list| ("lists", CONDITIONS_LEVEL, list.document, list.line));
+    let lookups = set
+        .lookups
         .iter()
-        .filter_map(|gate| Some(("when", 8, gate.rules.document, gate.when.as_ref()?.line)));
+        .map(|lookup| ("lookups", CONDITIONS_LEVEL, lookup.document, lookup.line));
+    let conditions = set.gates.iter().filter_map(|gate| {
+        Some(("when", CONDITIONS_LEVEL, gate.rules.document, gate.when.as_ref()?.line))
+    });
     let declarations = set.gates.iter().filter_map(|gate| {
         let declared = gate.records.as_ref()?;
-        Some((declared.key(), 9, gate.rules.document, declared.line))
+        Some((declared.key(), STATEMENTS_LEVEL, gate.rules.document, declared.line))
     });
     let presentations = set.gates.iter().filter_map(|gate| {
         let declared = gate.presentation.as_ref()?;
         let key = if declared.title.is_some() { "title" } else { "key_fields" };
-        Some((key, 11, gate.rules.document, declared.line))
+        Some((key, REVIEW_LEVEL, gate.rules.document, declared.line))
     });
-    let variables = newer_variables(set).into_iter().map(|(name, at, line)| (name, 9, at, line));
+    let variables =
+        newer_variables(set).into_iter().map(|(name, at, line)| (name, STATEMENTS_LEVEL, at, line));
     let others = quotas.chain(lists).chain(lookups).chain(conditions);
     let others = others.chain(declarations).chain(presentations).chain(variables);
     for (word, needed, document, line) in others.filter(|(_, needed, ..)| *needed > level) {

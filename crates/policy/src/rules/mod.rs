@@ -33,6 +33,9 @@ use alloc::boxed::Box;
 
 use minicbor::{Decode, Encode};
 use types::Outcome;
+use types::levels::{
+    CONDITIONS_LEVEL, EXPIRY_LEVEL, FIRST_FEATURE_LEVEL, PEOPLE_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL,
+};
 
 pub use allowed_recipients::AllowedRecipients;
 pub use allowed_types::AllowedTypes;
@@ -179,18 +182,18 @@ impl RuleKind {
     #[must_use]
     pub fn feature_level(&self) -> u32 {
         match self {
-            Self::ExpiresAfter(_) => 3,
-            Self::RequireApprovals(rule) if !rule.all_of.is_empty() => 7,
-            Self::RateLimits(rule) if rule.is_of_gate.is_some() => 6,
-            Self::FieldChecks(rule) if rule.has_messages() => 8,
+            Self::ExpiresAfter(_) => EXPIRY_LEVEL,
+            Self::RequireApprovals(rule) if !rule.all_of.is_empty() => PEOPLE_LEVEL,
+            Self::RateLimits(rule) if rule.is_of_gate.is_some() => QUOTAS_LEVEL,
+            Self::FieldChecks(rule) if rule.has_messages() => CONDITIONS_LEVEL,
             Self::Condition(_)
             | Self::Budget(_)
             | Self::Order(_)
             | Self::HoldDuring(_)
             | Self::AllowedRecipients(_)
-            | Self::BlockIfPii(_) => 8,
-            Self::ReviserMayApprove(_) | Self::RequireDigest(_) => 11,
-            _ => 1,
+            | Self::BlockIfPii(_) => CONDITIONS_LEVEL,
+            Self::ReviserMayApprove(_) | Self::RequireDigest(_) => REVIEW_LEVEL,
+            _ => FIRST_FEATURE_LEVEL,
         }
     }
 

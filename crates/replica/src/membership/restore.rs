@@ -20,6 +20,7 @@ use store::StoreError;
 use store::log::{LogStore, MetaKind};
 use store::state::{Backup, StateStore};
 use types::codec::encode;
+use types::levels::FIRST_FEATURE_LEVEL;
 use types::{LogIndex, LogTime, NamespaceId, NodeId, Salt};
 
 use crate::config::Config;
@@ -37,9 +38,6 @@ use crate::replay::ReplayError;
 /// Log indexes skipped after the copy, plus one for each millisecond of its age. A cluster that
 /// writes a thousand entries per second takes two years for as many.
 const LEFT_OUT: u64 = 1 << 36;
-
-/// The feature level that the commands of a restore need.
-const LEVEL: u32 = 1;
 
 /// Created by the file system itself.
 const NOT_OURS: &str = "lost+found";
@@ -310,7 +308,7 @@ impl<'s> Writer<'s> {
         let leader_id = LeaderId { term: before.leader_id.term + 1, node_id: config.node.0 };
         // All with one time, by which the ledger recognises the entries of the restore.
         let time = LogTime(config.time.read().wall_us / 1_000);
-        let header = BatchHeader { level: LEVEL, time, proposer: config.node };
+        let header = BatchHeader { level: FIRST_FEATURE_LEVEL, time, proposer: config.node };
         // Several clusters may be restored from one copy, one after the other: the earlier ones
         // also continued from where it ends.
         let age_ms = time.0.saturating_sub(applied.time.0);

@@ -14,6 +14,7 @@ use ledger::{FEATURE_LEVEL, PolicySet};
 use minicbor::{Decode, Encode};
 use parking_lot::Mutex;
 use types::codec::{CodecError, decode, encode};
+use types::levels::STATE_GUARD_LEVEL;
 use types::{Channel, Destination, NamespaceId};
 
 use crate::engine::{self, DB, FlushOptions, ReadOptions, WriteBatch, family};
@@ -41,10 +42,9 @@ const META_MEMBERSHIP: &[u8] = b"membership";
 const META_FORMAT: &[u8] = b"format";
 /// The format of the tables and their rows. A database without one has format 1.
 pub(super) const FORMAT: u64 = 9;
-/// The same rows from feature level [`GUARDED_LEVEL`] on. Builds that know only [`FORMAT`] do not
+/// The same rows from [`STATE_GUARD_LEVEL`] on. Builds that know only [`FORMAT`] do not
 /// look at the level of a state, and would go on with it by their older rules.
 const GUARDED_FORMAT: u64 = 10;
-const GUARDED_LEVEL: u32 = 6;
 
 /// The column family of a row. Stored replies are few, and every command looks for one that does
 /// not exist: in a small family that is fast. Tables that make up most of the bytes and grow at
@@ -206,7 +206,7 @@ pub(super) fn put_applied(
 
 /// Adds the format that a new feature level needs to a batch, after [`put_applied`].
 pub(super) fn put_format_of(batch: &mut WriteBatch, db: &DB, level: &[u8]) {
-    if decode::<u32>(level, "feature level").is_ok_and(|level| level >= GUARDED_LEVEL) {
+    if decode::<u32>(level, "feature level").is_ok_and(|level| level >= STATE_GUARD_LEVEL) {
         batch.put_cf(family(db, META), META_FORMAT, encode(&GUARDED_FORMAT));
     }
 }

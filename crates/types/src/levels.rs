@@ -1,0 +1,48 @@
+//! The feature level at which each behaviour is switched on.
+//!
+//! A cluster raises its level with a command in the log, once all of its nodes know that level.
+//! Invariant: a released number never changes, because old logs must replay to the same state.
+
+/// The newest feature level that this build knows.
+pub const FEATURE_LEVEL: u32 = 12;
+
+/// The level of a cluster whose first command names none, as older builds knew no other.
+pub const FIRST_FEATURE_LEVEL: u32 = 1;
+/// An approval counts only while its author may decide, and keys record who created them.
+pub const APPROVER_CHECKS_LEVEL: u32 = 2;
+/// Policies have `expires_after`, and channels remind people before an intent expires.
+pub const EXPIRY_LEVEL: u32 = 3;
+/// A key records who created the key that created it.
+pub const KEY_CHAINS_LEVEL: u32 = 3;
+/// Destinations have `when`, `results`, `quota_exceeded` and related keys.
+pub const DESTINATION_OPTIONS_LEVEL: u32 = 3;
+/// Interrupted lists of records resume, and circuit breakers heed `Retry-After`.
+pub const RESUMPTION_LEVEL: u32 = 4;
+/// The reasons that a restore stores have their present wording.
+pub const RESTORE_WORDING_LEVEL: u32 = 4;
+/// Joins, revisions, agents' leases, reported doubts, webhook events and longer-lived keys.
+pub const GUARDED_CALLS_LEVEL: u32 = 5;
+/// Quotas, and `of: gate` and the end time of rate limits.
+pub const QUOTAS_LEVEL: u32 = 6;
+/// Namespaces can be temporary, and those can be removed.
+pub const TEMPORARY_NAMESPACES_LEVEL: u32 = 6;
+/// The state has format 10, which older builds refuse to open.
+pub const STATE_GUARD_LEVEL: u32 = 6;
+/// Groups, decisions on many intents, standing approvals, delegations, sign-in and more channels.
+pub const PEOPLE_LEVEL: u32 = 7;
+/// Conditions, look-ups, budgets, messages and the rules on order, time and content.
+pub const CONDITIONS_LEVEL: u32 = 8;
+/// A submit can have a `context`.
+pub const CONTEXT_LEVEL: u32 = 8;
+/// `records` of a gate, the variables `sql` and `shell`, and SQL statements in destinations.
+pub const STATEMENTS_LEVEL: u32 = 9;
+/// The ledger keeps encrypted OAuth tokens, and notes destinations that wait for a secret.
+pub const SECRETS_LEVEL: u32 = 10;
+/// `success.when` of a batch can have `*`.
+pub const BATCH_WILDCARDS_LEVEL: u32 = 10;
+/// Bounded standing approvals, remembered rejections, origins of votes, leavers and titles.
+pub const REVIEW_LEVEL: u32 = 11;
+/// A submit can claim its intent and refuse twins.
+pub const CLAIM_LEVEL: u32 = 12;
+/// A person who leaves is suspended together with their API keys.
+pub const LEAVER_KEYS_LEVEL: u32 = 12;
