@@ -34,6 +34,11 @@ def verify_audit_log(sh: Callable[[str], str], prelude: str) -> None:
     assert said.startswith("ok: ")
 
 
+def verify_schemas(system: System, directory: str) -> None:
+    expected = {path.name for path in (ROOT / "schemas").iterdir()}
+    assert set(system.sh(f"ls {directory}").split()) == expected
+
+
 def run_as_user(system: System, programs: str, policies: str) -> str:
     """Starts `qgate dev` without privileges; returns the lines with which a shell reaches it."""
     system.sh(f"""install -d -o nobody /srv/gate
@@ -64,6 +69,7 @@ def test_debian_package_from_installation_to_purge(system: System, timed: Timed)
     ]
     assert "gate_sk_" not in system.sh("journalctl --unit quorum-gate")
     verify_audit_log(system.sh, f"cd /srv; {ADMIN}")
+    verify_schemas(system, "/usr/share/quorum-gate/schemas")
     depends = system.sh("dpkg-query --show --showformat='${Depends}' quorum-gate")
     assert "libc6 (>= " in depends and "libstdc++6 (>= " in depends
 
@@ -88,6 +94,7 @@ def test_tarball(system: System, timed: Timed) -> None:
         shell = run_as_user(system, "/opt/gate/bin", "/opt/gate/examples/policies")
         held(system.sh(f"{shell}; {SUBMIT}"))
     verify_audit_log(system.sh, f"{shell}; export QGATE_API_KEY=$QGATE_AUDITOR_KEY")
+    verify_schemas(system, "/opt/gate/schemas")
     licences = system.sh("cat /opt/gate/LICENSE /opt/gate/THIRD-PARTY-LICENSES")
     for holder in ["Quorum Gate contributors", "The LevelDB Authors", "Yann Collet", "openraft"]:
         assert holder in licences
