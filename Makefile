@@ -53,6 +53,16 @@ lint: tools ## check the repository's structure, formatting and clippy
 	@$(STAGE) format cargo fmt --all --check
 	@$(STAGE) clippy cargo clippy $(BUILD) --all-targets -- -D warnings
 
+.PHONY: docs docs-images
+DOCS_PYTHON = "$$(scripts/python-env docs/site/docs.txt)/bin/python" -B
+docs: ## build the manual as a searchable site, and check its links and navigation; needs only Python
+	@$(STAGE) docs $(DOCS_PYTHON) -m mkdocs build --site-dir $(abspath $(TARGET))/docs
+	@echo 'to read it, run: python3 -m http.server --bind 127.0.0.1 --directory $(TARGET)/docs'
+
+docs-images: export QGATE_BIN ?= $(abspath $(TARGET))/release/qgate
+docs-images: ## renew the manual's screenshots from a browser test, with the gate that is built
+	@$(STAGE) docs-images $(DOCS_PYTHON) docs/site/screenshots.py
+
 .PHONY: dist bench bench-cluster bench-growth bench-audit bench-review bench-rules bench-failover bench-regions fuzz
 dist: tools ## build the release binary, optimised by a profile: slower to build, faster to run; PGO=0 builds in half the time
 	@scripts/dist $(TARGET) $(CARGO_FLAGS)
