@@ -26,7 +26,7 @@ theme:
 
 plugins:
   - search:
-      separator: '--|[\s,.:;=/()\[\]{}"]+'
+      separator: '[\s\-,.:;=/()\[\]{}"]+'
 
 markdown_extensions:
   - pymdownx.highlight
