@@ -23,12 +23,13 @@ demo: tools ## replay three incidents on a real gate with real targets, and chec
 	@$(STAGE) build cargo build $(BUILD)
 	$(TARGET)/release/qgate demo
 
-test: lint alerts ## check the form, then run every test
+test: lint alerts docs ## check the form, then run every test
 	@$(STAGE) build-tests cargo quick $(CARGO_FLAGS) --no-run
 	@$(STAGE) build-released scripts/build-commit a23f655
 	@$(STAGE) tests scripts/run-tests cargo quick $(CARGO_FLAGS)
 	@$(MAKE) --no-print-directory test-agents QGATE_BIN=$(abspath $(TARGET))/release/qgate
 	@$(MAKE) --no-print-directory test-browser QGATE_BIN=$(abspath $(TARGET))/release/qgate
+	@QGATE_BIN=$(TARGET)/release/qgate $(STAGE) schemas scripts/test-schemas
 	@$(STAGE) doc-tests cargo quick $(CARGO_FLAGS) --doc --quiet
 	@$(STAGE) crash-tests cargo quick $(CARGO_FLAGS) --features store/crash-points --test crash
 
@@ -139,10 +140,11 @@ SECONDS_OF_SEEDS ?= 180
 simulator: tools ## build the simulator, and run its own tests
 	@$(STAGE) clippy-simulator cargo clippy $(SIM) --bin qgate-sim --test simulated -- -D warnings
 	@$(STAGE) test-simulator cargo test $(SIM) --test simulated
-	@$(STAGE) build-simulator cargo build $(SIM) --bin qgate-sim
+	@# Naming a test keeps the features of dev-dependencies, so that no crate compiles twice.
+	@$(STAGE) build-simulator cargo build $(SIM) --bin qgate-sim --test simulated
 
 simulate: simulator ## check that simulated clusters reveal each planted bug, and run them for three minutes, from new seeds that are printed; SECONDS_OF_SEEDS=3600 FIRST_SEED=1 changes a run
-	@$(STAGE) planted-bugs scripts/planted-bugs $(TARGET)/release/qgate-sim
+	@$(STAGE) planted-bugs scripts/faults/planted-bugs $(TARGET)/release/qgate-sim
 	@$(STAGE) simulate scripts/simulate $(TARGET)/release/qgate-sim $(SECONDS_OF_SEEDS) $(FIRST_SEED)
 
 .PHONY: moments measured
@@ -159,15 +161,15 @@ moments: tools ## kill the leader at twelve moments of its calls, 25 times each;
 RUNS ?= 1
 faults: tools ## inject faults into real nodes (as root, with FUSE), and add the counts to tests/cluster/campaign; RUNS=10 changes it
 	@$(STAGE) build cargo test $(BUILD) --test faults --no-run
-	@$(STAGE) faults scripts/campaign-cluster $(RUNS) cargo test $(BUILD) --test faults --
+	@$(STAGE) faults scripts/faults/campaign-cluster $(RUNS) cargo test $(BUILD) --test faults --
 
 planted-faults: tools ## give real nodes each planted bug, and inject faults until it is detected: some 40 minutes
 	@$(STAGE) build-bugs cargo build $(BUILD) --features failpoints/enabled --bin qgate
 	@cp $(TARGET)/release/qgate $(TARGET)/qgate-bugs
 	@$(STAGE) build cargo test $(BUILD) --test faults --test interface --no-run
-	@$(STAGE) planted-verify scripts/planted-bugs-verify $(abspath $(TARGET))/qgate-bugs \
+	@$(STAGE) planted-verify scripts/faults/planted-bugs-verify $(abspath $(TARGET))/qgate-bugs \
 		cargo test $(BUILD) --test interface --
-	@$(STAGE) planted-faults scripts/planted-bugs-cluster $(abspath $(TARGET))/qgate-bugs \
+	@$(STAGE) planted-faults scripts/faults/planted-bugs-cluster $(abspath $(TARGET))/qgate-bugs \
 		cargo test $(BUILD) --test faults --
 
 fuzz: export FUZZ_SEED ?= $(shell date +%s)

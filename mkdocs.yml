@@ -40,8 +40,8 @@ markdown_extensions:
 nav:
   - Start: README.md
   - Overview and installation: repository/README.md
-  - tutorial.md
-  - concepts.md
+  - start/tutorial.md
+  - start/concepts.md
   - Write agents:
       - agents.md
       - agents/arguments.md
@@ -64,7 +64,7 @@ nav:
       - people/titles.md
       - rules/testing.md
       - policies.md
-      - editors.md
+      - tools/editors.md
   - Review:
       - review.md
       - previews.md
@@ -97,7 +97,7 @@ nav:
       - repository/ARCHITECTURE.md
       - repository/CONTRIBUTING.md
       - repository/CHANGELOG.md
-      - faults.md
+      - development/faults.md
       - benchmarks.md
       - Design decisions:
           - decisions/0001-openraft-line.md

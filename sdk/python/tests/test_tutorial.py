@@ -1,4 +1,4 @@
-"""The files and commands of docs/tutorial.md, and the README's policy, as the pages show them."""
+"""The files and commands of the tutorial, and the README's policy, as the pages show them."""
 
 import os
 import pty
@@ -35,7 +35,7 @@ tests:
 def test_each_command_prints_what_the_tutorial_shows(
     qgate_factory: Callable[[Path], DevGate], tmp_path: Path
 ) -> None:
-    page = (ROOT / "docs/tutorial.md").read_text()
+    page = (ROOT / "docs/start/tutorial.md").read_text()
     (tmp_path / "policies").mkdir()
     for name, text in re.findall(r"Save this as `(\S+)`:\n\n```\w+\n(.*?)```", page, re.S):
         (tmp_path / name).write_text(text)

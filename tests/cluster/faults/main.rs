@@ -65,7 +65,7 @@ async fn every_fault_befalls_three_nodes() {
 
 /// One run of the campaign.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "a piece of the campaign, which scripts/campaign-cluster runs"]
+#[ignore = "a piece of the campaign, which scripts/faults/campaign-cluster runs"]
 async fn campaign() {
     if ground::entered("campaign") {
         let count = |name: &str, usual: u64| {
