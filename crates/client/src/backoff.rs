@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 /// The first back-off.
-const FIRST_MS: u64 = 100;
+const FIRST: Duration = Duration::from_millis(100);
 /// The longest back-off, unless `Retry-After` asks for a longer one.
-const LONGEST_MS: u64 = 2_000;
+const LONGEST: Duration = Duration::from_secs(2);
 
 /// Counts rounds over all endpoints and returns the back-off after each.
 #[derive(Debug, Default)]
@@ -24,10 +24,9 @@ impl Backoff {
     }
 
     fn pause_drawn(&mut self, drawn: u8) -> Duration {
-        let doubled = FIRST_MS.saturating_mul(1 << self.rounds.min(10));
+        let delay = backoff::exponential(FIRST, self.rounds).min(LONGEST);
         self.rounds = self.rounds.saturating_add(1);
-        let bound = doubled.min(LONGEST_MS);
-        Duration::from_millis(bound / 2 + bound / 2 * u64::from(drawn) / u64::from(u8::MAX))
+        backoff::with_jitter(delay, drawn)
     }
 
     /// Rounds so far.

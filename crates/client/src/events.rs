@@ -3,6 +3,7 @@
 //! Promise: events with an id arrive exactly once and in order, whichever endpoint sends them:
 //! after a disconnect the next endpoint resumes after the last event that was received.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -36,8 +37,9 @@ pub struct Events {
     request: Request,
     last: Option<String>,
     open: Option<reqwest::Response>,
-    /// Received bytes of an incomplete event.
-    rest: Vec<u8>,
+    decoder: sse::Decoder,
+    /// Complete events that the caller has not taken yet.
+    received: VecDeque<sse::Event>,
     /// The endpoint for the next connection.
     endpoint: usize,
 }
@@ -51,7 +53,8 @@ impl Client {
             request,
             last: None,
             open: None,
-            rest: Vec::new(),
+            decoder: sse::Decoder::new(EVENT_BYTES_MAX),
+            received: VecDeque::new(),
             endpoint: 0,
         }
     }
@@ -75,14 +78,16 @@ impl Events {
                 self.connect().await?;
                 continue;
             };
-            match timeout(SILENCE_MAX, response.chunk()).await {
-                Ok(Ok(Some(chunk))) if self.rest.len() + chunk.len() <= EVENT_BYTES_MAX => {
-                    self.rest.extend_from_slice(&chunk);
-                }
+            let decoded = match timeout(SILENCE_MAX, response.chunk()).await {
+                Ok(Ok(Some(chunk))) => self.decoder.push(&chunk).ok(),
+                _ => None,
+            };
+            match decoded {
+                Some(events) => self.received.extend(events),
                 // An incomplete event is requested again.
-                _ => {
+                None => {
                     self.open = None;
-                    self.rest.clear();
+                    self.decoder = sse::Decoder::new(EVENT_BYTES_MAX);
                     self.endpoint += 1;
                 }
             }
@@ -127,21 +132,15 @@ impl Events {
 
     /// Takes the first complete event from the buffer.
     fn whole_event(&mut self) -> Result<Option<Event>, Error> {
-        while let Some(end) = self.rest.windows(2).position(|pair| pair == b"\n\n") {
-            let text: Vec<u8> = self.rest.drain(..end + 2).collect();
-            let text = String::from_utf8_lossy(&text);
-            let field = |name: &str| {
-                let mut lines = text.lines().filter_map(|line| line.strip_prefix(name));
-                lines.next().map(|value| value.strip_prefix(' ').unwrap_or(value).to_owned())
-            };
+        while let Some(event) = self.received.pop_front() {
             // Comments are keep-alives.
-            let Some(data) = field("data:") else { continue };
-            let data = serde_json::from_str(&data).map_err(|_| Error::NotAGate {
+            let Some(data) = &event.data else { continue };
+            let data = serde_json::from_str(data).map_err(|_| Error::NotAGate {
                 endpoint: self.client.endpoints[0].to_string(),
                 what: "an event that is not JSON".to_owned(),
             })?;
-            let name = field("event:").unwrap_or_else(|| "message".to_owned());
-            return Ok(Some(Event { id: field("id:"), name, data }));
+            let name = event.field("event").unwrap_or("message").to_owned();
+            return Ok(Some(Event { id: event.field("id").map(str::to_owned), name, data }));
         }
         Ok(None)
     }

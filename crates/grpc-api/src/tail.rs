@@ -14,8 +14,6 @@ use tonic::body::Body;
 use crate::audit::Entry;
 use crate::refusal::broken;
 
-/// The end of an event.
-const END: &str = "\n\n";
 /// The event that says up to which leaf the stream is complete.
 const SIGN: &str = "index";
 const RESUME: &str = "this node cannot continue the stream; resume on another node, with `from` \
@@ -41,15 +39,17 @@ pub(crate) fn replies(
 async fn next_page(events: &mut Body, share: &PoolShare) -> Result<Vec<TailReply>, Status> {
     let Some(Ok(frame)) = events.frame().await else { return Err(Status::unavailable(RESUME)) };
     let page = frame.into_data().unwrap_or_default();
-    let convert = move || String::from_utf8_lossy(&page).split_terminator(END).map(read).collect();
+    let convert = move || {
+        // The page comes from this process, which has already limited its size.
+        let events = sse::Decoder::new(usize::MAX).push(&page);
+        events.map_err(|_| Status::unavailable(RESUME))?.iter().map(read).collect()
+    };
     share.run(convert).await.map_err(|_| Status::unavailable(RESUME))?
 }
 
-fn read(event: &str) -> Result<TailReply, Status> {
-    let field =
-        |name: &str| event.lines().find_map(|line| line.strip_prefix(name)).map(str::trim_start);
-    let data = field("data:").unwrap_or_default();
-    let news = if field("event:") == Some(SIGN) {
+fn read(event: &sse::Event) -> Result<TailReply, Status> {
+    let data = event.data.as_deref().unwrap_or_default();
+    let news = if event.field("event") == Some(SIGN) {
         let sign: Sign = serde_json::from_str(data).map_err(|error| broken(&error))?;
         News::Sign(SignOfLife { index: sign.index, size: sign.size })
     } else {

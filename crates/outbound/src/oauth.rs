@@ -320,8 +320,8 @@ fn margin(lives: Duration) -> Duration {
 }
 
 fn pause(failures: u32) -> Duration {
-    let doubled = TOKEN_PAUSE_MS_MIN << failures.saturating_sub(1).min(16);
-    Duration::from_millis(doubled.min(TOKEN_PAUSE_MS_MAX))
+    backoff::exponential(Duration::from_millis(TOKEN_PAUSE_MS_MIN), failures.saturating_sub(1))
+        .min(Duration::from_millis(TOKEN_PAUSE_MS_MAX))
 }
 
 impl fmt::Debug for Tokens {

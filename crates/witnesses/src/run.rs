@@ -212,8 +212,8 @@ impl Round {
 
 /// The back-off of a witness after so many consecutive failures.
 fn rest_after(faults: u32) -> Duration {
-    let doublings = faults.saturating_sub(1).min(16);
-    Duration::from_millis((WITNESS_MS << doublings).min(WITNESS_REST_MS_MAX))
+    backoff::exponential(Duration::from_millis(WITNESS_MS), faults.saturating_sub(1))
+        .min(Duration::from_millis(WITNESS_REST_MS_MAX))
 }
 
 #[cfg(test)]

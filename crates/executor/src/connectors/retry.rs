@@ -63,8 +63,7 @@ pub(crate) fn pause(first: Duration, tries: u32) -> Duration {
     let mut byte = [0_u8; 1];
     // Without random numbers it is the full delay: slower, not wrong.
     let drawn = getrandom::fill(&mut byte).map_or(u8::MAX, |()| byte[0]);
-    let whole = first.saturating_mul(1 << tries.min(10));
-    whole / 2 + whole / 2 * u32::from(drawn) / u32::from(u8::MAX)
+    backoff::with_jitter(backoff::exponential(first, tries.min(10)), drawn)
 }
 
 /// The same, or the target's `Retry-After`, at most [`PAUSE_MAX`].

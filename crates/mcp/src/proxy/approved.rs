@@ -154,7 +154,7 @@ async fn attend(state: Arc<State>, id: String) {
         if let (0, Some(why)) = (due.attempts, trouble) {
             tracing::warn!(intent = id, why, "an allowed call cannot start yet");
         }
-        let pause = Duration::from_secs(1 << due.attempts.min(8)).min(RETRY_MAX);
+        let pause = backoff::exponential(Duration::from_secs(1), due.attempts).min(RETRY_MAX);
         let at = Some(Instant::now() + if after.is_some() { RETRY_MAX } else { pause });
         *due = Due { at, attempts: due.attempts.saturating_add(1), after: after.clone() };
     }

@@ -16,7 +16,7 @@ use crate::wire::headers::{self, SESSION};
 use crate::wire::json::Object;
 use crate::wire::message::{self, INTERNAL_ERROR, META_CLIENT};
 use crate::wire::reply::{Body, Reply, received};
-use crate::wire::sse::Event;
+use crate::wire::sse::{Event, JsonEvent as _};
 
 /// The member of `_meta` in which a client without a session names itself.
 const META_CLIENT_NAME: &str = "quorum-gate/client";
@@ -156,7 +156,7 @@ impl Caller {
             (false, _) => result.without("resultType"),
         };
         let response = message::result(&self.id, &result);
-        self.respond(StatusCode::OK, Event::of(String::new()), response).await;
+        self.respond(StatusCode::OK, Event::new(String::new()), response).await;
     }
 
     pub(super) async fn error(self, code: i64, why: &str) {
@@ -165,7 +165,7 @@ impl Caller {
             true => message::status_of(&response),
             false => StatusCode::OK,
         };
-        self.respond(status, Event::of(String::new()), response).await;
+        self.respond(status, Event::new(String::new()), response).await;
     }
 
     pub(super) async fn unavailable(self, why: &str) {

@@ -23,7 +23,7 @@ pub(super) struct End {
 
 impl End {
     pub(super) fn of(outcome: Outcome) -> Self {
-        Self { outcome, status: StatusCode::OK, event: Event::of(String::new()), response: None }
+        Self { outcome, status: StatusCode::OK, event: Event::new(String::new()), response: None }
     }
 
     pub(super) fn unknown(why: &str) -> Self {

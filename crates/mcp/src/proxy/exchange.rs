@@ -18,7 +18,7 @@ use crate::upstream::{Request, SendError, Upstream};
 use crate::wire::json::Object;
 use crate::wire::message;
 use crate::wire::reply::Body;
-use crate::wire::sse::Event;
+use crate::wire::sse::{Event, JsonEvent as _};
 
 pub(super) struct Exchange {
     pub(super) id: Value,

@@ -26,7 +26,7 @@ use crate::wire::json::{Object, Raw};
 use crate::wire::message::{
     self, CALL, CANCELLED, INTERNAL_ERROR, METHOD_NOT_FOUND, Message, own_id,
 };
-use crate::wire::sse::Event;
+use crate::wire::sse::{Event, JsonEvent as _};
 
 /// Bounds of the interval at which a server's task is polled.
 const POLL_MIN: Duration = Duration::from_millis(100);

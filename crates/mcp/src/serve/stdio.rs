@@ -30,6 +30,7 @@ use crate::wire::message::{
     LISTEN, METHOD_NOT_FOUND, Message, one_line,
 };
 use crate::wire::reply::{Body, Reply};
+use crate::wire::sse::JsonEvent as _;
 
 /// What the tasks of the client's requests share.
 struct Connection {

@@ -209,7 +209,7 @@ impl Routes {
             Clients::Session(standalone) => match self.stream_in_session(&message) {
                 Some(pending) => self.deliver(&pending, text).await,
                 // A client need not open that stream; what does not fit its queue is dropped.
-                None => drop(standalone.try_send(Event::of(text))),
+                None => drop(standalone.try_send(Event::new(text))),
             },
             Clients::Many => {
                 if let Some((pending, message)) = self.stream_among_many(message) {
@@ -256,7 +256,7 @@ impl Routes {
     }
 
     async fn deliver(&self, to: &Pending, text: String) {
-        if to.events.send_timeout(Event::of(text), READER_WAIT).await.is_err() {
+        if to.events.send_timeout(Event::new(text), READER_WAIT).await.is_err() {
             self.pending.lock().retain(|_, pending| !pending.events.same_channel(&to.events));
         }
     }

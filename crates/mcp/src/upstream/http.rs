@@ -141,9 +141,10 @@ async fn read(response: Response<Incoming>, is_endless: bool) -> Result<Reply, S
 
 /// They end where the connection breaks or an event is too large.
 fn events(body: Incoming) -> Events {
-    let decoded = body.into_data_stream().scan(Decoder::new(), |decoder, chunk| {
-        ready(chunk.ok().and_then(|chunk| decoder.push(&chunk).ok()))
-    });
+    let decoded =
+        body.into_data_stream().scan(Decoder::new(SERVER_MESSAGE_BYTES_MAX), |decoder, chunk| {
+            ready(chunk.ok().and_then(|chunk| decoder.push(&chunk).ok()))
+        });
     decoded.flat_map(stream::iter).boxed()
 }
 
@@ -155,7 +156,7 @@ fn json_lines(body: Incoming) -> Events {
     let events =
         chunks.flat_map(move |chunk| stream::iter(lines.push(&chunk))).filter_map(|line| {
             let Line::Complete(line) = line else { return ready(None) };
-            ready(String::from_utf8(line).ok().filter(|line| !line.is_empty()).map(Event::of))
+            ready(String::from_utf8(line).ok().filter(|line| !line.is_empty()).map(Event::new))
         });
     events.boxed()
 }

@@ -28,7 +28,7 @@ use crate::wire::headers::{self, LAST_EVENT, SESSION, VERSION};
 use crate::wire::json::Object;
 use crate::wire::message::{self, INTERNAL_ERROR, Message};
 use crate::wire::reply::{Body, Events, Reply};
-use crate::wire::sse::Event;
+use crate::wire::sse::{Event, JsonEvent as _};
 use child::{Child, Clients};
 use http::Remote;
 use sessions::Sessions;

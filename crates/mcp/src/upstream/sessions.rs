@@ -25,7 +25,7 @@ use crate::wire::message::{
     self, INITIALIZE, INTERNAL_ERROR, INVALID_PARAMS, INVALID_REQUEST, METHOD_NOT_FOUND,
 };
 use crate::wire::reply::{Body, Reply};
-use crate::wire::sse::Event;
+use crate::wire::sse::{Event, JsonEvent as _};
 
 /// How often idle sessions are looked for, and how long one must be idle to make room.
 const SWEEP_EVERY: Duration = Duration::from_secs(60);

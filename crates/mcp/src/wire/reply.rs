@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 
 use crate::wire::json::Object;
 use crate::wire::message::{self, Invalid};
-use crate::wire::sse::Event;
+use crate::wire::sse::{Event, JsonEvent as _};
 
 /// Dropping it closes the stream.
 pub(crate) type Events = BoxStream<'static, Event>;
@@ -72,7 +72,7 @@ impl Body {
     pub(crate) fn into_events(self) -> Events {
         match self {
             Self::Empty => stream::empty().boxed(),
-            Self::Json(text) => stream::iter([Event::of(text)]).boxed(),
+            Self::Json(text) => stream::iter([Event::new(text)]).boxed(),
             Self::Events(events) => events,
         }
     }

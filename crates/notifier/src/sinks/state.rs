@@ -144,8 +144,8 @@ impl SinkState {
 
 /// Exponential back-off with jitter, between half of the delay and all of it.
 fn pause(faults: u32, drawn: u8) -> Duration {
-    let whole = PAUSE_MS.saturating_mul(1 << faults.min(10)).min(SINK_PAUSE_MS_MAX);
-    Duration::from_millis(whole / 2 + whole / 2 * u64::from(drawn) / u64::from(u8::MAX))
+    let delay = backoff::exponential(Duration::from_millis(PAUSE_MS), faults);
+    backoff::with_jitter(delay.min(Duration::from_millis(SINK_PAUSE_MS_MAX)), drawn)
 }
 
 #[cfg(test)]
