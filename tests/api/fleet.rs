@@ -34,7 +34,7 @@ fn a_loud_agent_is_named_limited_and_freed() {
     assert!(listed.contains("team-a") && listed.contains("1 of 9"), "{listed}");
     let (_, top) = run(admin, "agent top --by bytes");
     let row: Vec<&str> = top.lines().nth(1).unwrap().split_whitespace().collect();
-    assert_eq!((row[1], row[4], row[6]), ("loud", "3", "2"), "{top}");
+    assert_eq!((row[1], row[4], row[6], row[7]), ("loud", "3", "KiB", "2"), "{top}");
     let log = || fs::read_to_string(home.path().join("dev/node-1/node.log")).unwrap();
     until("the refusal is logged", || log().contains("request refused").then_some(()));
     let lines: Vec<String> =

@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod bench;
+mod command_line;
 mod demo;
 mod deploy;
 mod dev;

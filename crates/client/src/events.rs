@@ -126,6 +126,7 @@ impl Events {
             if Instant::now() + pause >= ends {
                 return Err(Error::Unreachable(silent));
             }
+            silent.iter().for_each(self.client.on_retry);
             tokio::time::sleep(pause).await;
         }
     }

@@ -49,6 +49,8 @@ pub struct Settings {
     pub idempotency_key: Option<String>,
     /// The `Qgate-Channel` header, which the gate records with approvals and rejections.
     pub channel: Option<&'static str>,
+    /// Called before a retry, with the reason why a node could not answer.
+    pub on_retry: fn(&FailedAttempt),
 }
 
 /// The client. Cheap to clone.
@@ -60,6 +62,7 @@ pub struct Client {
     pub(crate) deadline: Duration,
     idempotency_key: Option<String>,
     channel: Option<&'static str>,
+    pub(crate) on_retry: fn(&FailedAttempt),
 }
 
 /// The result of one attempt.
@@ -82,6 +85,7 @@ impl Settings {
             tls: TlsFiles::default(),
             idempotency_key: None,
             channel: None,
+            on_retry: |_| {},
         }
     }
 
@@ -110,6 +114,7 @@ impl Client {
             deadline: settings.deadline,
             idempotency_key: settings.idempotency_key,
             channel: settings.channel,
+            on_retry: settings.on_retry,
         })
     }
 
@@ -256,6 +261,8 @@ impl Client {
         let request_id = fresh_key();
         let mut backoff = Backoff::default();
         let mut unavailable: Option<Refusal> = None;
+        // A failure is reported only once it is certain that another attempt follows.
+        let mut unreported: Option<FailedAttempt> = None;
         loop {
             let mut silent = Vec::with_capacity(self.endpoints.len());
             let mut asked_to_wait = Duration::ZERO;
@@ -266,6 +273,7 @@ impl Client {
                     silent.push(FailedAttempt::at(endpoint, what));
                     continue;
                 }
+                unreported.take().inspect(self.on_retry);
                 match self.try_one(endpoint, request, &request_id, left).await? {
                     // A limit refuses before the key is read: an earlier attempt is still open.
                     AttemptResult::Answered(answer)
@@ -273,12 +281,16 @@ impl Client {
                     {
                         asked_to_wait = asked_to_wait.max(retry_after(&answer));
                         *may_have_happened |= answer.text("outcome") != Some("none");
-                        unavailable = Some(Refusal::of(&answer));
+                        let refusal = Refusal::of(&answer);
+                        let what = refusal.code.as_deref().unwrap_or("unavailable");
+                        unreported = Some(FailedAttempt::at(endpoint, what.replace('_', " ")));
+                        unavailable = Some(refusal);
                     }
                     AttemptResult::Answered(answer) => return Ok(answer),
                     AttemptResult::Unsent(trouble) => silent.push(trouble),
                     AttemptResult::Silent(trouble) => {
                         *may_have_happened = true;
+                        unreported = Some(trouble.clone());
                         silent.push(trouble);
                     }
                 }
@@ -292,7 +304,10 @@ impl Client {
                     let marked = |attempt| FailedAttempt { may_have_changed, ..attempt };
                     return Err(Error::Unreachable(silent.into_iter().map(marked).collect()));
                 }
-                _ => tokio::time::sleep(pause).await,
+                _ => {
+                    unreported.take().inspect(self.on_retry);
+                    tokio::time::sleep(pause).await;
+                }
             }
         }
     }

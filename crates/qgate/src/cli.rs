@@ -3,15 +3,20 @@
 //! Invariant: every command shows an example and every value says what it looks like; a test walks
 //! through all of them.
 
-use clap::{Parser, Subcommand};
+use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::commands::people::{grants, groups, queue};
+use crate::commands::setup::{completion, context};
 use crate::commands::{
     agent, audit, bench, budget, channel, cluster, demo, destination, dev, execution, freeze,
     health, hook, inspect, intent, legal_hold, mcp, namespace, policy, quota, serve, sink, verify,
     witness,
 };
+use crate::terminal::connection::CONTEXT_ID;
 use crate::terminal::global::Global;
+
+#[cfg(test)]
+mod reference;
 
 /// Quorum Gate: stands between "the agent decides to write" and "the write happens".
 #[derive(Debug, Parser)]
@@ -23,10 +28,10 @@ use crate::terminal::global::Global;
         qgate demo                          three incidents, replayed and checked\n  \
         qgate dev --policies policies       a local gate with your policies\n  \
         qgate policy lint policies          check policies, offline\n  \
-        qgate intent list --status pending_approval\n\n\
+        qgate intent list --status held     what is waiting for approval\n\n\
         Exit codes: 0 done whatever the decision, 1 refused or lint failed, 2 usage,\n\
         3 unreachable, 4 no quorum; with --exit-decision 10 held, 11 blocked, 12 duplicate,\n\
-        13 allowed but held back."
+        13 allowed but held back. `intent wait` adds 14 timed out, 15 failed, 16 in doubt."
 )]
 pub(crate) struct Cli {
     #[command(flatten)]
@@ -42,6 +47,13 @@ pub(crate) enum Command {
     Demo(demo::DemoArgs),
     Serve(serve::ServeArgs),
     Health(health::HealthArgs),
+    /// Show whose key is in use, its role, and which gate answers.
+    #[command(after_help = "Example: qgate whoami --context production")]
+    Whoami,
+    /// Save gates and their keys under names, and switch between them.
+    #[command(subcommand, after_help = "Example: qgate context use production")]
+    Context(context::ContextCommand),
+    Completion(completion::CompletionArgs),
     /// Check, apply, read and simulate policies.
     #[command(
         subcommand,
@@ -61,7 +73,7 @@ pub(crate) enum Command {
     #[command(subcommand, after_help = "Example: qgate sink put siem siem.yaml")]
     Sink(sink::SinkCommand),
     /// Submit, read and decide intents.
-    #[command(subcommand, after_help = "Example: qgate intent list --status pending_approval")]
+    #[command(subcommand, after_help = "Example: qgate intent list --status held")]
     Intent(intent::IntentCommand),
     /// List held intents by kind, and decide many at once.
     #[command(subcommand, after_help = "Example: qgate queue list")]
@@ -115,15 +127,38 @@ pub(crate) enum Command {
     Witness(witness::WitnessArgs),
 }
 
+impl Cli {
+    /// Parses the arguments of this process, or exits with the help or a usage error.
+    pub(crate) fn from_arguments() -> Self {
+        let matches = command().get_matches();
+        let mut cli = Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+        cli.global.options.read_sources(&matches);
+        cli
+    }
+}
+
+/// The definition of the whole command line.
+pub(crate) fn command() -> clap::Command {
+    let root = Cli::command();
+    let context = root.get_arguments().find(|option| option.get_id() == CONTEXT_ID).cloned();
+    with_option(root, &context.expect("the connection options include --context"))
+}
+
+/// Adds an option to every command that has none of that name. `--context` cannot be an ordinary
+/// global option, because `intent submit` has its own.
+fn with_option(command: clap::Command, option: &Arg) -> clap::Command {
+    let is_taken = command.get_arguments().any(|own| own.get_long() == option.get_long());
+    let command = if is_taken { command } else { command.arg(option) };
+    command.mut_subcommands(|subcommand| with_option(subcommand, option))
+}
+
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     #[test]
     fn the_command_line_is_consistent() {
-        Cli::command().debug_assert();
+        command().debug_assert();
     }
 
     #[test]
@@ -144,7 +179,7 @@ mod tests {
                 walk(sub, &format!("{path} {}", sub.get_name()), faults);
             }
         }
-        let mut command = Cli::command();
+        let mut command = command();
         command = command.disable_help_subcommand(true);
         command.build();
         let mut faults = Vec::new();
@@ -188,6 +223,9 @@ mod tests {
             "qgate intent show 17",
             "qgate agent show int_2c2846cac3071a90",
             "qgate --output xml cluster status",
+            "qgate cluster status --json -o wide",
+            "qgate completion dos",
+            "qgate intent wait int_2c2846cac3071a90 --timeout soon",
             "qgate health --wait long",
             "qgate cluster promote",
             "qgate cluster remove 0",

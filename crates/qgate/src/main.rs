@@ -21,11 +21,11 @@ mod terminal;
 
 use std::process::ExitCode;
 
-use clap::Parser;
-
 use cli::{Cli, Command};
 use commands::people::{grants, groups, queue};
+use commands::setup::{completion, context, whoami};
 use terminal::failure::{Failure, Outcome};
+use terminal::global::Caller;
 use terminal::output;
 
 /// A node allocates and frees many small objects per intent, across threads.
@@ -33,7 +33,7 @@ use terminal::output;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let cli = Cli::from_arguments();
     let output = cli.global.output();
     match run(cli) {
         Ok(exit) => exit.into(),
@@ -49,7 +49,12 @@ fn main() -> ExitCode {
 }
 
 fn run(cli: Cli) -> Outcome {
-    let Cli { global, command } = cli;
+    let Cli { mut global, command } = cli;
+    global.caller = match command {
+        Command::Mcp(_) | Command::Hook(_) => Caller::Agent,
+        Command::Bench(_) | Command::Verify(_) => Caller::Probe,
+        _ => Caller::User,
+    };
     let makes_many_changes = matches!(
         command,
         Command::Dev(_)
@@ -75,6 +80,9 @@ fn run(cli: Cli) -> Outcome {
             Command::Demo(args) => commands::demo::run(global.output(), args).await,
             Command::Serve(args) => commands::serve::run(args).await,
             Command::Health(args) => commands::health::run(&global, &args).await,
+            Command::Whoami => whoami::run(&global).await,
+            Command::Context(command) => context::run(&global, command),
+            Command::Completion(args) => Ok(completion::run(cli::command(), &args)),
             Command::Policy(command) => commands::policy::run(&global, command).await,
             Command::Destination(command) => commands::destination::run(&global, command).await,
             Command::Channel(command) => commands::channel::run(&global, command).await,

@@ -15,7 +15,7 @@ use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::operator::{is_a, issue, remove};
 use crate::support::ports::base_port;
-use crate::support::{DEADLINE, fixture, turns, until};
+use crate::support::{DEADLINE, Process, fixture, log_file, qgate, turns, until};
 
 const INTENT: &str = r#"{"resource": "notes", "payload": {}}"#;
 
@@ -97,6 +97,17 @@ async fn the_last_node_names_no_leader_and_refuses_without_waiting_for_one() {
     // A command that waits for a leader does so for five seconds.
     let soon = || refusal(submit(&cluster, last), Duration::from_secs(2));
     assert_eq!(Some(until("it refuses without waiting", soon)), no_quorum());
+
+    let mut command = qgate();
+    command.env("QGATE_ENDPOINT", cluster.text(&format!("/nodes/{}/http", last - 1)));
+    command.env("QGATE_API_KEY", cluster.text("/agent_key"));
+    command.args(["intent", "submit", "--resource", "notes"]);
+    let retrying = Process::start(command.stderr(log_file(home.path(), "stderr")));
+    until("the command line explains the delay", || {
+        let stderr = fs::read_to_string(home.path().join("stderr")).expect("it exists");
+        stderr.contains("no quorum, retrying").then_some(())
+    });
+    drop(retrying);
 
     cluster.start_again(leader);
     cluster.ready(last).await;

@@ -161,7 +161,7 @@ fn plan(global: &Global, args: &BenchArgs) -> Result<Plan, Failure> {
         [args.warm_up, args.seconds, args.backlog].map(Duration::from_secs);
     let clients = clients(global, &endpoints, args.connections)?;
     let load = Load { clients, bodies, rate: args.rate, warm_up, measured, backlog };
-    Ok(Plan { run, endpoints, load, ports: Ports::of(&args.metrics, &global.tls())? })
+    Ok(Plan { run, endpoints, load, ports: Ports::of(&args.metrics, &global.tls()?)? })
 }
 
 /// Refuses a file that sets what a bench sets itself.

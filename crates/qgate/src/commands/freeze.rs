@@ -13,6 +13,7 @@ use types::{FREEZE_SCOPES, LogTime, glob};
 use crate::commands::agent::seconds;
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
+use crate::terminal::names::Names;
 use crate::terminal::output::{Column, harmless, note};
 
 const COLUMNS: &[Column] = &[
@@ -74,7 +75,9 @@ pub(crate) async fn freeze(global: &Global, args: FreezeArgs) -> Outcome {
     let output = global.output();
     if args.list {
         let request = Request::get(&["v1", "freezes"]).expecting(&[("freezes", Shape::List)]);
-        let answer = global.client()?.send(request).await?;
+        let client = global.client()?;
+        let mut answer = client.send(request).await?;
+        Names::new(&client, output).replace(&mut answer.body["freezes"], "/match").await;
         output.rows(&answer.body, "freezes", COLUMNS);
         return Ok(Exit::Done);
     }
@@ -87,7 +90,8 @@ pub(crate) async fn freeze(global: &Global, args: FreezeArgs) -> Outcome {
     // Longer than the cluster waits for calls in flight.
     let client = global.client_within(Duration::from_millis(3 * FREEZE_WAIT_MS_MAX))?;
     let request = Request::put(&["v1", "freezes"], &body).expecting(&[("id", Shape::Text)]);
-    let answer = client.send(request).await?;
+    let mut answer = client.send(request).await?;
+    Names::new(&client, output).replace(&mut answer.body, "/match").await;
     output.fields(&answer.body, COLUMNS);
     if !output.is_json() {
         say_running(&answer.body);
@@ -131,7 +135,8 @@ pub(crate) async fn unfreeze(global: &Global, args: UnfreezeArgs) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     let body = args.reason.map_or_else(|| json!({}), |reason| json!({ "reason": reason }));
     let request = Request::post(&["v1", "freezes", &args.id, "unfreeze"], &body);
-    let answer = client.send(request.expecting(&[("ended", Shape::Any)])).await?;
+    let mut answer = client.send(request.expecting(&[("ended", Shape::Any)])).await?;
+    Names::new(&client, output).replace(&mut answer.body, "/match").await;
     output.fields(&answer.body, COLUMNS);
     let votes = answer.body["votes"].as_array().map_or(0, Vec::len);
     let needed = &answer.body["persons_to_unfreeze"];

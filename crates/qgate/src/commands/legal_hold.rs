@@ -6,6 +6,7 @@ use serde_json::json;
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
+use crate::terminal::names::Names;
 use crate::terminal::output::Column;
 
 const COLUMNS: &[Column] = &[
@@ -90,19 +91,22 @@ pub(crate) async fn run(global: &Global, command: LegalHoldCommand) -> Outcome {
                 "since": scope.since, "until": scope.until, "reason": reason,
             });
             let request = Request::put(&["v1", "legal-holds"], &body);
-            let answer = client.send(request.expecting(&[("id", Shape::Text)])).await?;
+            let mut answer = client.send(request.expecting(&[("id", Shape::Text)])).await?;
+            Names::new(&client, output).replace(&mut answer.body, "/agent").await;
             output.fields(&answer.body, COLUMNS);
         }
         LegalHoldCommand::Lift(args) => {
             let body = json!({ "reason": args.reason });
             let request = Request::post(&["v1", "legal-holds", &args.id, "lift"], &body);
-            let answer = client.send(request.expecting(&[("id", Shape::Text)])).await?;
+            let mut answer = client.send(request.expecting(&[("id", Shape::Text)])).await?;
+            Names::new(&client, output).replace(&mut answer.body, "/agent").await;
             output.fields(&answer.body, COLUMNS);
         }
         LegalHoldCommand::List => {
             let request = Request::get(&["v1", "legal-holds"]);
             let request = request.expecting(&[("legal_holds", Shape::List)]);
-            let answer = client.send(request).await?;
+            let mut answer = client.send(request).await?;
+            Names::new(&client, output).replace(&mut answer.body["legal_holds"], "/agent").await;
             output.rows(&answer.body, "legal_holds", COLUMNS);
         }
     }

@@ -101,7 +101,7 @@ pub(crate) async fn run(global: &Global, args: McpArgs) -> Outcome {
         client: agent(global)?,
         name: args.name,
         scope: args.scope,
-        key: global.key.clone().unwrap_or_default(),
+        key: global.connection()?.values.key.clone().unwrap_or_default(),
         labels: args.label.into_iter().collect(),
         run_on: args.run_on,
         keep: args.calls.keep,
@@ -129,7 +129,7 @@ pub(super) fn agent(global: &Global) -> Result<Client, Failure> {
     let client = global.client()?;
     if !client.has_key() {
         return Err(Failure::usage("there is no API key to submit calls with")
-            .next("set QGATE_API_KEY to an agent's key"));
+            .next("set QGATE_API_KEY to an agent's key, or name its context with --context"));
     }
     Ok(client)
 }

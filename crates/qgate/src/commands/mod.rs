@@ -60,6 +60,8 @@ pub(crate) mod serve;
 
 pub(crate) mod setting;
 
+pub(crate) mod setup;
+
 pub(crate) mod simulate;
 
 pub(crate) mod sink;

@@ -16,6 +16,7 @@ use crate::policy_init::{self, InitArgs};
 use crate::policy_tests::{self, TestArgs};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, PolicyDirectory};
+use crate::terminal::names::Names;
 use crate::terminal::output::{Column, harmless, json as print_json, line, note};
 
 const APPLIED: &[Column] = &[
@@ -155,8 +156,10 @@ async fn apply(global: &Global, args: &ApplyArgs) -> Outcome {
 async fn list(global: &Global) -> Outcome {
     let request = Request::get(&["v1", "policies"]);
     let request = request.expecting(&[("policies", Shape::List), ("version", Shape::Number)]);
-    let answer = global.client()?.send(request).await?;
-    global.output().fields(&answer.body, IN_FORCE);
+    let (client, output) = (global.client()?, global.output());
+    let mut answer = client.send(request).await?;
+    Names::new(&client, output).replace(&mut answer.body, "/applied_by").await;
+    output.fields(&answer.body, IN_FORCE);
     Ok(Exit::Done)
 }
 

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, note};
+use crate::terminal::names::Names;
+use crate::terminal::output::{Column, note, with_unit};
 
 const SET: &[Column] = &[
     ("scope", &["scope"]),
@@ -121,7 +122,10 @@ pub(crate) async fn run(global: &Global, command: QuotaCommand) -> Outcome {
         "stored_bytes_per_day": limits.stored_bytes_per_day,
     });
     let request = Request::put(&["v1", "quotas"], &body).expecting(&[("scope", Shape::Text)]);
-    global.output().fields(&global.client()?.send(request).await?.body, SET);
+    let (client, output) = (global.client()?, global.output());
+    let mut body = client.send(request).await?.body;
+    Names::new(&client, output).replace(&mut body, "/agent").await;
+    output.fields(&body, SET);
     Ok(Exit::Done)
 }
 
@@ -130,7 +134,8 @@ async fn list(global: &Global, args: ListArgs) -> Outcome {
         .query_if("agent", args.agent)
         .query_if("namespace", args.namespace)
         .expecting(&[("quotas", Shape::List), ("defaults", Shape::List)]);
-    let (mut body, output) = (global.client()?.send(request).await?.body, global.output());
+    let (client, output) = (global.client()?, global.output());
+    let mut body = client.send(request).await?.body;
     if !output.is_json() {
         let rows = |list: &str| body[list].as_array().cloned().unwrap_or_default().into_iter();
         let defaults = rows("defaults").map(|mut row| {
@@ -139,6 +144,7 @@ async fn list(global: &Global, args: ListArgs) -> Outcome {
         });
         body["quotas"] = rows("quotas").map(with_use).chain(defaults).collect();
     }
+    Names::new(&client, output).replace(&mut body["quotas"], "/agent").await;
     output.rows(&body, "quotas", SET);
     Ok(Exit::Done)
 }
@@ -149,7 +155,8 @@ fn with_use(mut row: Value) -> Value {
     let used = used.into_iter().chain([("intents_today", 1), ("stored_bytes_today", 1)]);
     for (name, (count, seconds)) in types::Quota::NAMES.into_iter().zip(used) {
         if let (Some(limit), Some(count)) = (row[name].as_u64(), row[count].as_u64()) {
-            row[name] = format!("{} of {limit}", count.div_ceil(seconds)).into();
+            let used = with_unit(name, count.div_ceil(seconds));
+            row[name] = format!("{used} of {}", with_unit(name, limit)).into();
         }
     }
     row

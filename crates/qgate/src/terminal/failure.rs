@@ -1,7 +1,7 @@
 //! Failures of commands: what, why, what next, and the exit code that scripts branch on.
 //!
 //! Invariant: a decision of the gate is no failure; a held or blocked intent exits with 0 unless
-//! the caller asked for `--exit-decision`.
+//! the caller asked for `--exit-decision` or waits for the intent.
 
 use std::fmt;
 use std::process::ExitCode;
@@ -32,6 +32,12 @@ pub(crate) enum Exit {
     Duplicate = 12,
     /// With `--exit-decision`: it is allowed, but must not run now.
     HeldBack = 13,
+    /// With `intent wait`: the timeout has passed.
+    TimedOut = 14,
+    /// With `intent wait`: the execution failed.
+    Failed = 15,
+    /// With `intent wait`: the outcome of the execution is unknown.
+    InDoubt = 16,
 }
 
 impl Exit {
@@ -202,7 +208,7 @@ fn next_after(refusal: &Refusal) -> Option<String> {
             "ask an admin to run `qgate agent register`: a revocation is permanent"
         }
         (Some("agent_inactive"), _) => "ask a reviewer or an admin to run `qgate agent resume`",
-        (_, 401) => "name a valid API key with --key or QGATE_API_KEY",
+        (_, 401) => "name a valid API key with --key or QGATE_API_KEY, or use a context with one",
         (_, 403) => "use a key with the role that this needs",
         (_, 429) => "wait a moment, then run the command again",
         _ => return None,

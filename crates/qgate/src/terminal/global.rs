@@ -1,52 +1,55 @@
 //! Options of many commands: the address of the gate, the key, and the output format.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use clap::Args;
-use client::{Client, Endpoint, Settings, TlsFiles};
+use client::{Client, Endpoint, FailedAttempt, Settings, TlsFiles};
 
+use crate::terminal::connection::{Connection, ConnectionOptions};
 use crate::terminal::failure::Failure;
-use crate::terminal::output::{Format, Output};
+use crate::terminal::output::{Format, Output, harmless, note};
 
-/// The address of `qgate dev`.
-const ENDPOINT_DEFAULT: &str = "http://127.0.0.1:4000";
+/// On whose behalf a command sends requests.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Caller {
+    /// A person or a script, who is told about retries.
+    #[default]
+    User,
+    /// A measurement or a check, which reports failed requests itself.
+    Probe,
+    /// An agent, which must not inherit the context of the person who started it.
+    Agent,
+}
 
 /// The global options.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Global options")]
 pub(crate) struct Global {
-    /// Nodes to ask, the first that answers is used, e.g. http://10.0.0.1:4000,http://10.0.0.2:4000
-    #[arg(
-        long, global = true, env = "QGATE_ENDPOINT", value_name = "URL,...",
-        default_value = ENDPOINT_DEFAULT
-    )]
-    endpoint: String,
-    /// API key, e.g. gate_sk_... ; better in the environment, hidden from other users
-    #[arg(long, global = true, env = "QGATE_API_KEY", value_name = "KEY", hide_env_values = true)]
-    pub(crate) key: Option<String>,
-    /// CAs that https endpoints are verified with, in place of the system's, e.g. ca.pem
-    #[arg(long, global = true, env = "QGATE_CA_FILE", value_name = "FILE")]
-    ca_file: Option<PathBuf>,
-    /// Certificate that this client shows to https endpoints, e.g. client.pem
-    #[arg(long, global = true, env = "QGATE_CLIENT_CERTIFICATE", value_name = "FILE")]
-    client_certificate: Option<PathBuf>,
-    /// Its private key, if that is in another file, e.g. client.key
-    #[arg(long, global = true, env = "QGATE_CLIENT_KEY", value_name = "FILE")]
-    client_key: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) options: ConnectionOptions,
     /// The same command with the same key takes effect once, however often it is run,
     /// e.g. import-2026-11-22
     #[arg(long, global = true, value_name = "KEY", value_parser = header_text)]
     pub(crate) idempotency_key: Option<String>,
     /// Output format, e.g. json
-    #[arg(long, global = true, value_name = "FORMAT", default_value = "table")]
+    #[arg(short, long, global = true, value_name = "FORMAT", default_value = "table")]
     output: Format,
+    /// The same as --output json
+    #[arg(long, global = true, conflicts_with = "output")]
+    json: bool,
+    #[arg(skip)]
+    pub(crate) caller: Caller,
+    #[arg(skip)]
+    connection: OnceLock<Result<Connection, Failure>>,
 }
 
 impl Global {
     /// The output format.
     pub(crate) fn output(&self) -> Output {
-        Output::new(self.output)
+        Output::new(if self.json { Format::Json } else { self.output })
     }
 
     /// A client of the named endpoints.
@@ -62,7 +65,7 @@ impl Global {
     /// # Errors
     /// Invalid endpoints.
     pub(crate) fn endpoints(&self) -> Result<Vec<Endpoint>, Failure> {
-        Ok(Endpoint::list(&self.endpoint).map_err(client::Error::from)?)
+        self.connection()?.values.endpoints()
     }
 
     /// A client with the named key that asks these endpoints.
@@ -70,7 +73,7 @@ impl Global {
     /// # Errors
     /// An invalid key.
     pub(crate) fn client_of(&self, endpoints: Vec<Endpoint>) -> Result<Client, Failure> {
-        Ok(Client::new(self.settings(endpoints))?)
+        Ok(Client::new(self.settings(endpoints)?)?)
     }
 
     /// A client of something that is no gate, and must not see the key.
@@ -78,7 +81,7 @@ impl Global {
     /// # Errors
     /// Unusable TLS files.
     pub(crate) fn client_without_key(&self, endpoint: Endpoint) -> Result<Client, Failure> {
-        Ok(Client::new(Settings { key: None, ..self.settings(vec![endpoint]) })?)
+        Ok(Client::new(Settings { key: None, ..self.settings(vec![endpoint])? })?)
     }
 
     /// A client that authenticates with this in place of the API key.
@@ -86,7 +89,7 @@ impl Global {
     /// # Errors
     /// As [`Global::client`].
     pub(crate) fn client_as(&self, token: String) -> Result<Client, Failure> {
-        Ok(Client::new(self.settings(self.endpoints()?).with_key(token))?)
+        Ok(Client::new(self.settings(self.endpoints()?)?.with_key(token))?)
     }
 
     /// A client with this request timeout.
@@ -94,27 +97,42 @@ impl Global {
     /// # Errors
     /// As [`Global::client`].
     pub(crate) fn client_within(&self, deadline: Duration) -> Result<Client, Failure> {
-        Ok(Client::new(Settings { deadline, ..self.settings(self.endpoints()?) })?)
-    }
-
-    fn settings(&self, endpoints: Vec<Endpoint>) -> Settings {
-        let mut settings = Settings::new(endpoints);
-        settings.key = self.key.clone().filter(|key| !key.is_empty());
-        settings.idempotency_key.clone_from(&self.idempotency_key);
-        settings.tls = self.tls();
-        settings.channel = Some("cli");
-        settings
+        Ok(Client::new(Settings { deadline, ..self.settings(self.endpoints()?)? })?)
     }
 
     /// The files for `https` endpoints.
-    pub(crate) fn tls(&self) -> TlsFiles {
-        let with_key = |certificate: &PathBuf| {
-            (certificate.clone(), self.client_key.as_ref().unwrap_or(certificate).clone())
+    pub(crate) fn tls(&self) -> Result<TlsFiles, Failure> {
+        Ok(self.connection()?.values.tls())
+    }
+
+    /// Resolved on first use, so that offline commands never read the file of contexts.
+    pub(crate) fn connection(&self) -> Result<&Connection, Failure> {
+        let resolve = || match self.caller {
+            Caller::Agent => self.options.resolve_explicit(),
+            Caller::User | Caller::Probe => self.options.resolve(self.output()),
         };
-        TlsFiles {
-            ca: self.ca_file.clone(),
-            identity: self.client_certificate.as_ref().map(with_key),
+        self.connection.get_or_init(resolve).as_ref().map_err(Failure::clone)
+    }
+
+    fn settings(&self, endpoints: Vec<Endpoint>) -> Result<Settings, Failure> {
+        let mut settings = Settings::new(endpoints);
+        settings.key = self.connection()?.values.key.clone().filter(|key| !key.is_empty());
+        settings.idempotency_key.clone_from(&self.idempotency_key);
+        settings.tls = self.tls()?;
+        settings.channel = Some("cli");
+        if self.caller == Caller::User && !self.output().is_json() {
+            settings.on_retry = report_retry;
         }
+        Ok(settings)
+    }
+}
+
+/// Explains a delay, once for each endpoint and reason.
+fn report_retry(FailedAttempt { endpoint, what, .. }: &FailedAttempt) {
+    static REPORTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let text = harmless(&format!("warning: {endpoint}: {what}, retrying"));
+    if REPORTED.lock().is_ok_and(|mut reported| reported.insert(text.clone())) {
+        note(&text);
     }
 }
 

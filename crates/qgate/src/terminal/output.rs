@@ -5,23 +5,30 @@
 
 use std::io::{self, Write};
 
-use comfy_table::{Table, presets};
+use bytesize::ByteSize;
+use comfy_table::{ContentArrangement, Table, presets};
 use serde_json::Value;
 
 /// Lines of a value that are shown to people.
 const VALUE_LINES_MAX: usize = 40;
+
+/// The width of output that is wrapped.
+const COLUMNS_MAX: u16 = 100;
 
 /// How results are printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Format {
     /// For people.
     Table,
+    /// For people, with all columns, and with ids next to names.
+    Wide,
     /// For programs.
     Json,
 }
 
 /// A column of a table: its title and the fields that fill it, the first one present wins; a field
-/// inside another is written `/outer/inner`.
+/// inside another is written `/outer/inner`. A number is shown with a unit if the name of its
+/// field contains `bytes` or ends in `_us`.
 pub(crate) type Column = (&'static str, &'static [&'static str]);
 
 /// Prints results of one command.
@@ -39,6 +46,17 @@ impl Output {
         self.format == Format::Json
     }
 
+    pub(crate) fn is_wide(self) -> bool {
+        self.format == Format::Wide
+    }
+
+    /// Prints a sentence on stderr, except in JSON output, where programs parse stderr.
+    pub(crate) fn remark(self, text: &str) {
+        if !self.is_json() {
+            note(text);
+        }
+    }
+
     /// Prints a body as JSON, or only the named fields of it for people.
     pub(crate) fn fields(self, body: &Value, columns: &[Column]) {
         if self.is_json() {
@@ -46,8 +64,8 @@ impl Output {
         }
         let mut table = plain_table();
         for (title, names) in columns {
-            if let Some(value) = first(body, names) {
-                table.add_row([(*title).to_owned(), cell(value)]);
+            if let Some(text) = first_cell(body, names) {
+                table.add_row([(*title).to_owned(), text]);
             }
         }
         line(&trimmed(&table));
@@ -103,12 +121,28 @@ pub(crate) fn is_cut(value: &Value) -> bool {
 
 /// A table of JSON objects.
 pub(crate) fn table_of(rows: &[Value], columns: &[Column]) -> String {
-    let mut table = plain_table();
-    table.set_header(columns.iter().map(|(title, _)| title.to_uppercase()));
-    for row in rows {
-        table.add_row(columns.iter().map(|(_, names)| first(row, names).map_or("-".into(), cell)));
+    trimmed(&filled_table(rows, columns))
+}
+
+/// A table whose longest cells are wrapped so that it fits a terminal.
+pub(crate) fn narrow_table_of(rows: &[Value], columns: &[Column]) -> String {
+    fitted(&mut filled_table(rows, columns))
+}
+
+/// A paragraph that is wrapped to the same width.
+pub(crate) fn wrapped(text: &str) -> String {
+    fitted(plain_table().add_row([text]))
+}
+
+/// A number with the unit that the name of its field implies.
+pub(crate) fn with_unit(field: &str, number: u64) -> String {
+    match number {
+        _ if field.contains("bytes") => ByteSize(number).to_string(),
+        _ if !field.ends_with("_us") => number.to_string(),
+        0..1_000 => format!("{number} us"),
+        1_000..1_000_000 => format!("{:.1} ms", number as f64 / 1e3),
+        _ => format!("{:.1} s", number as f64 / 1e6),
     }
-    trimmed(&table)
 }
 
 /// Prints JSON on stdout.
@@ -136,6 +170,20 @@ pub(crate) fn harmless(text: &str) -> String {
     types::name::visible(text)
 }
 
+fn filled_table(rows: &[Value], columns: &[Column]) -> Table {
+    let mut table = plain_table();
+    table.set_header(columns.iter().map(|(title, _)| title.to_uppercase()));
+    for row in rows {
+        table
+            .add_row(columns.iter().map(|(_, names)| first_cell(row, names).unwrap_or("-".into())));
+    }
+    table
+}
+
+fn fitted(table: &mut Table) -> String {
+    trimmed(table.set_content_arrangement(ContentArrangement::Dynamic).set_width(COLUMNS_MAX))
+}
+
 fn plain_table() -> Table {
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
@@ -149,11 +197,14 @@ fn trimmed(table: &Table) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-fn first<'v>(row: &'v Value, names: &[&str]) -> Option<&'v Value> {
-    let field = |name: &&str| {
-        if name.starts_with('/') { row.pointer(name) } else { row.get(name) }
-    };
-    names.iter().filter_map(field).find(|value| !value.is_null())
+fn first_cell(row: &Value, names: &[&str]) -> Option<String> {
+    names.iter().find_map(|name| {
+        let value = if name.starts_with('/') { row.pointer(name) } else { row.get(name) };
+        let value = value.filter(|value| !value.is_null())?;
+        let Some(number) = value.as_i64() else { return Some(cell(value)) };
+        let sign = if number < 0 { "-" } else { "" };
+        Some(format!("{sign}{}", with_unit(name, number.unsigned_abs())))
+    })
 }
 
 fn cell(value: &Value) -> String {
@@ -186,6 +237,30 @@ ID      STATUS    TAGS
 int_1   approved  a, b
 int_22  -         -";
         assert_eq!(table_of(&rows, COLUMNS), expected);
+    }
+
+    #[test]
+    fn numbers_have_the_unit_of_their_field() {
+        let cases = [
+            ("free_bytes", 512_i64, "512 B"),
+            ("free_bytes", 75_309_944_832, "70.1 GiB"),
+            ("sync_us", 850, "850 us"),
+            ("offset_us", -1_540, "-1.5 ms"),
+            ("sync_us", 2_000_000, "2.0 s"),
+            ("lag", 4_096, "4096"),
+        ];
+        for (field, number, expected) in cases {
+            assert_eq!(first_cell(&json!({ field: number }), &[field]).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn narrow_output_wraps_without_losing_text() {
+        let rows = [json!({"id": 1, "status": "x".repeat(300)})];
+        for shown in [narrow_table_of(&rows, COLUMNS), wrapped(&"xxx ".repeat(100))] {
+            assert!(shown.lines().all(|line| line.len() <= 100), "{shown}");
+            assert_eq!(shown.matches('x').count(), 300);
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@ use client::{Client, Request, Shape};
 use serde_json::Value;
 
 use crate::terminal::failure::Failure;
+use crate::terminal::names::Names;
 use crate::terminal::output::{Column, Output, json_line, line, table_of};
 
 const ENTRIES: &[Column] = &[
@@ -110,7 +111,8 @@ pub(crate) async fn query(client: &Client, output: Output, args: QueryArgs) -> R
         .query_if("cursor", args.cursor);
     let request = args.filters.add(request);
     let request = request.expecting(&[("entries", Shape::List), ("cursor", Shape::Any)]);
-    let answer = client.send(request).await?;
+    let mut answer = client.send(request).await?;
+    Names::new(client, output).replace(&mut answer.body["entries"], "/actor_id").await;
     output.rows(&answer.body, "entries", ENTRIES);
     if let Some(cursor) = answer.text("cursor") {
         output.say(&format!("\nmore: the same with --cursor {cursor}"));
@@ -122,10 +124,12 @@ pub(crate) async fn tail(client: &Client, output: Output, args: TailArgs) -> Res
     let request = Request::get(&["v1", "audit", "stream"])
         .query_if("after", args.after.map(|after| after.to_string()));
     let mut events = client.events(args.filters.add(request));
+    let mut names = Names::new(client, output);
     loop {
-        let event = events.next().await?;
+        let mut event = events.next().await?;
         // Other events only say that nothing is missing up to now.
         if event.name == "message" {
+            names.replace(&mut event.data, "/actor_id").await;
             print(output, event.data);
         }
     }

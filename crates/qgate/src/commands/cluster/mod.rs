@@ -13,7 +13,7 @@ use crate::commands::cluster::certificates::CertificatesArgs;
 use crate::commands::cluster::restore::{ForceNewArgs, RestoreArgs};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, harmless, line, note};
+use crate::terminal::output::{Column, harmless, line, narrow_table_of, note, table_of, wrapped};
 
 pub(crate) mod certificates;
 
@@ -35,17 +35,29 @@ const NODES: &[Column] = &[
     ("node", &["id"]),
     ("role", &["role"]),
     ("region", &["region"]),
+    ("healthy", &["healthy"]),
+    ("applied", &["applied_index"]),
+    ("lag", &["lag"]),
+    ("disk free", &["disk_free_bytes"]),
+    ("version", &["version"]),
+    ("level", &["feature_level"]),
+];
+
+const NODES_WIDE: &[Column] = &[
+    ("node", &["id"]),
+    ("role", &["role"]),
+    ("region", &["region"]),
     ("priority", &["priority"]),
     ("http", &["http"]),
     ("peer", &["peer"]),
     ("applied", &["applied_index"]),
     ("lag", &["lag"]),
-    ("rtt us", &["round_trip_us"]),
-    ("clock us", &["clock_offset_us"]),
+    ("rtt", &["round_trip_us"]),
+    ("clock", &["clock_offset_us"]),
     ("healthy", &["healthy"]),
     ("disk free", &["disk_free_bytes"]),
     ("disk full", &["disk_full"]),
-    ("sync us", &["sync_us"]),
+    ("sync", &["sync_us"]),
     ("version", &["version"]),
     ("level", &["feature_level"]),
 ];
@@ -63,7 +75,8 @@ const RAISED: &[Column] = &[("level", &["feature_level"]), ("index", &["index"])
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
     /// Show the cluster as the queried node knows it; works without a quorum too.
-    #[command(after_help = "Example: qgate cluster status --endpoint http://127.0.0.1:4000")]
+    #[command(after_help = "Example: qgate cluster status --endpoint http://127.0.0.1:4000\n\n\
+        With -o wide it also shows addresses, priorities, round trips, clock offsets and syncs.")]
     Status,
     /// Print a join token for a new node, and nothing else, so that it can go into a file.
     #[command(after_help = "Example: qgate cluster token --valid 15m > join.token")]
@@ -173,7 +186,12 @@ async fn status(global: &Global) -> Outcome {
     output.fields(&answer.body, CLUSTER);
     if !output.is_json() {
         output.say("");
-        output.rows(&answer.body, "nodes", NODES);
+        let nodes = answer.body["nodes"].as_array().map_or(&[][..], Vec::as_slice);
+        line(&if output.is_wide() {
+            table_of(nodes, NODES_WIDE)
+        } else {
+            narrow_table_of(nodes, NODES)
+        });
         say_more(&answer.body);
     }
     Ok(Exit::Done)
@@ -182,22 +200,23 @@ async fn status(global: &Global) -> Outcome {
 /// Warnings of the queried node.
 fn say_more(body: &Value) {
     let text = |value: &Value, name: &str| harmless(value[name].as_str().unwrap_or_default());
+    let say = |text: &str| line(&format!("\n{}", wrapped(text)));
     if body["leader_id"].is_null() {
-        line("\nwarning: the queried node hears no leader, so it decides nothing");
+        say("warning: the queried node hears no leader, so it decides nothing");
     }
     for node in body["nodes"].as_array().into_iter().flatten() {
         if node["healthy"].is_null() {
-            line(&format!("\nwarning: node {}: it does not answer the queried node", node["id"]));
+            say(&format!("warning: node {}: it does not answer the queried node", node["id"]));
         }
     }
     if let Some(over) = body.get("lead_given_away").filter(|over| !over.is_null()) {
         let (why, ago) = (text(over, "why"), &over["seconds_ago"]);
-        line(&format!("\nthe queried node transferred leadership {ago} s ago: {why}"));
+        say(&format!("the queried node transferred leadership {ago} s ago: {why}"));
     }
     for warning in body["warnings"].as_array().into_iter().flatten() {
         let node = warning["node"].as_u64().map_or_else(String::new, |id| format!(" node {id}:"));
         let (level, message) = (text(warning, "level"), text(warning, "message"));
-        line(&format!("\n{level}:{node} {message} ({})", text(warning, "code")));
+        say(&format!("{level}:{node} {message} ({})", text(warning, "code")));
     }
 }
 

@@ -7,10 +7,9 @@ use std::io::{BufRead, IsTerminal};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use client::{Client, Decision, Request, Shape, Verdict};
-use serde_json::json;
+use client::{Client, Decision, Request, Verdict};
 use types::AgentId;
-use types::limits::{PAGE_ROWS_DEFAULT, WAIT_MS_MAX};
+use types::limits::WAIT_MS_MAX;
 
 use crate::commands::audit::files;
 use crate::commands::intent::view::print_whole;
@@ -29,6 +28,8 @@ mod grounds;
 
 mod held_back;
 
+mod list;
+
 pub(crate) mod redact;
 
 pub(crate) mod resolve;
@@ -39,16 +40,7 @@ pub(crate) mod submit;
 
 pub(crate) mod view;
 
-const LIST: &[Column] = &[
-    ("intent", &["intentId", "id"]),
-    ("status", &["status"]),
-    ("phase", &["phase"]),
-    ("resource", &["destination"]),
-    ("agent", &["agent_name"]),
-    ("records", &["estimated_records", "record_count"]),
-    ("created", &["created_at"]),
-    ("action", &["title"]),
-];
+mod wait;
 
 const DECIDED: &[Column] = &[
     ("intent", &["intentId"]),
@@ -78,8 +70,9 @@ pub(crate) const ORDER: &[Column] = &[
 #[derive(Debug, Subcommand)]
 pub(crate) enum IntentCommand {
     Submit(Box<submit::SubmitArgs>),
-    List(ListArgs),
+    List(Box<list::ListArgs>),
     Show(ShowArgs),
+    Wait(wait::WaitArgs),
     Diff(diff::DiffArgs),
     Rollback(diff::RollbackArgs),
     Receipt(files::ReceiptArgs),
@@ -90,39 +83,6 @@ pub(crate) enum IntentCommand {
     Execute(ExecuteArgs),
     Resolve(Box<resolve::ResolveArgs>),
     Redact(redact::RedactArgs),
-}
-
-/// List intents, newest first.
-#[derive(Debug, Args)]
-#[command(after_help = "Example: qgate intent list --status pending_approval --limit 20")]
-pub(crate) struct ListArgs {
-    /// Only with this status, e.g. pending_approval
-    #[arg(long)]
-    status: Option<String>,
-    /// Rows of a page, e.g. 20
-    #[arg(long, value_name = "N")]
-    limit: Option<u64>,
-    /// Only in this phase, e.g. held
-    #[arg(long)]
-    phase: Option<String>,
-    /// Only of this agent, e.g. agt_45c0f6b0910eccd2
-    #[arg(long)]
-    agent: Option<String>,
-    /// Only with this text in a name, the payload or the metadata, e.g. ada@example.com
-    #[arg(long, value_name = "TEXT")]
-    search: Option<String>,
-    /// Only those submitted at or after this time, e.g. 2026-11-20T17:00:00Z
-    #[arg(long, value_name = "TIME")]
-    since: Option<String>,
-    /// Only those submitted before this time, e.g. 2026-11-21
-    #[arg(long, value_name = "TIME")]
-    until: Option<String>,
-    /// Only those that this person has approved, by name or id, e.g. rita
-    #[arg(long, value_name = "PERSON")]
-    approver: Option<String>,
-    /// Continue before this one, where a page ended, e.g. int_2c2846cac3071a90
-    #[arg(long, value_name = "INTENT")]
-    before: Option<String>,
 }
 
 /// Show what an intent would do, as the agent sent it, and the reasons of its decision.
@@ -217,8 +177,9 @@ pub(crate) struct ExecuteArgs {
 pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
     match command {
         IntentCommand::Submit(args) => submit::run(global, *args).await,
-        IntentCommand::List(args) => list(global, args).await,
+        IntentCommand::List(args) => list::run(global, *args).await,
         IntentCommand::Show(args) => show(global, args).await,
+        IntentCommand::Wait(args) => wait::run(global, args).await,
         IntentCommand::Diff(args) => diff::diff(global, args).await,
         IntentCommand::Rollback(args) => diff::roll_back(global, args).await,
         IntentCommand::Receipt(args) => files::receipt(global, args).await,
@@ -250,57 +211,6 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
         IntentCommand::Resolve(args) => resolve::run(global, *args).await,
         IntentCommand::Redact(args) => redact::redact(global, args).await,
     }
-}
-
-async fn list(global: &Global, args: ListArgs) -> Outcome {
-    let (client, output) = (global.client()?, global.output());
-    let wanted = args.limit.unwrap_or(PAGE_ROWS_DEFAULT);
-    let (mut rows, mut before) = (Vec::new(), args.before.clone());
-    let filters = [
-        ("status", &args.status),
-        ("phase", &args.phase),
-        ("agent", &args.agent),
-        ("search", &args.search),
-        ("since", &args.since),
-        ("until", &args.until),
-        ("approver", &args.approver),
-    ];
-    let filters = filters.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?)));
-    // A page may be short, or empty, where the filter leaves few rows: continue until there are as
-    // many as were asked for, or no more.
-    let next = loop {
-        let left = wanted.saturating_sub(rows.len() as u64);
-        let request = filters
-            .clone()
-            .fold(Request::get(&["v1", "intents"]), |request, (name, value)| {
-                request.query(name, value)
-            })
-            .query("limit", left.to_string())
-            .query_if("before", before.as_deref())
-            .expecting(&[("intents", Shape::List), ("next", Shape::Any)]);
-        let mut answer = client.send(request).await?;
-        let page = answer.body["intents"].as_array_mut().map(std::mem::take).unwrap_or_default();
-        rows.extend(page);
-        let next = answer.text("next").map(str::to_owned);
-        if next.is_none() || next == before || rows.len() as u64 >= wanted {
-            break next;
-        }
-        before = next;
-    };
-    output.rows(&json!({ "intents": rows, "count": rows.len(), "next": next }), "intents", LIST);
-    if let Some(next) = next {
-        let filters: String =
-            filters.map(|(name, value)| format!(" --{name} {}", shell_word(value))).collect();
-        output.say(&format!("\nmore: qgate intent list{filters} --before {next}"));
-    }
-    Ok(Exit::Done)
-}
-
-/// A value in the form in which it can be pasted into a shell.
-fn shell_word(value: &str) -> String {
-    let is_plain = value.chars().all(|sign| sign.is_alphanumeric() || "_-.:@+".contains(sign));
-    let text = harmless(value);
-    if is_plain { text.to_string() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
 async fn show(global: &Global, args: ShowArgs) -> Outcome {

@@ -11,6 +11,7 @@ use serde_json::json;
 use crate::commands::intent::agreed;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
+use crate::terminal::names::Names;
 use crate::terminal::output::Column;
 
 const REDACTED: &[Column] =
@@ -55,7 +56,9 @@ pub(crate) async fn redact(global: &Global, args: RedactArgs) -> Outcome {
     let request =
         Request::post(&["v1", "intents", id, "redact"], &json!({ "reason": args.reason }))
             .expecting(&[("redacted", Shape::Any), ("still_in", Shape::List)]);
-    let answer = global.client()?.send(request).await?;
+    let client = global.client()?;
+    let mut answer = client.send(request).await?;
+    Names::new(&client, output).replace(&mut answer.body, "/redacted/by").await;
     output.fields(&answer.body, REDACTED);
     if !output.is_json() {
         output.say("\nThe gate no longer returns it. Copies remain in:\n");

@@ -166,8 +166,10 @@ fn intent_of(args: SubmitArgs) -> Result<Value, Failure> {
     if let Some(text) = args.context {
         let context = ::policy::json::parse_str(&text).ok().filter(Value::is_object);
         let context = context.ok_or_else(|| {
-            Failure::usage("--context is not a JSON object")
-                .next("write it like '{\"reason\": \"the parcel was lost\"}', in single quotes")
+            Failure::usage("--context is not a JSON object").next(
+                "write it like '{\"reason\": \"the parcel was lost\"}', in single quotes; a saved \
+                 context goes before the command: qgate --context NAME intent submit",
+            )
         })?;
         put("context", Some(context));
     }

@@ -10,6 +10,7 @@ use crate::commands::agent::seconds;
 use crate::commands::policy::warn;
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
+use crate::terminal::names::{Names, label};
 use crate::terminal::output::Column;
 
 const COLUMNS: &[Column] = &[
@@ -62,8 +63,9 @@ pub(crate) async fn run(global: &Global, command: GroupCommand) -> Outcome {
             if let Some(seconds) = claims_max_age {
                 body["claims_max_age_seconds"] = seconds.into();
             }
-            let answer = client.put(&["v1", "groups", &name], &body).await?;
+            let mut answer = client.put(&["v1", "groups", &name], &body).await?;
             warn(&answer.body, &[]);
+            Names::new(&client, output).replace(&mut answer.body, "/members").await;
             output.fields(&answer.body, COLUMNS);
         }
         GroupCommand::Delete { name } => {
@@ -80,7 +82,7 @@ pub(crate) async fn run(global: &Global, command: GroupCommand) -> Outcome {
             let members = members.filter_map(|(_, list)| list.as_array_mut());
             for member in members.flatten() {
                 let text = |name: &str| member[name].as_str().unwrap_or("-");
-                *member = Value::from(format!("{} ({})", text("name"), text("agent_id")));
+                *member = Value::from(label(output, text("name"), text("agent_id")));
             }
             output.rows(&body, "groups", COLUMNS);
         }

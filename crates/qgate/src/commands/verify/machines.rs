@@ -85,9 +85,9 @@ pub(super) fn disks(survey: &Survey) -> Finding {
     if free.len() < survey.members().len() {
         return Err(NotPassed::NotTestable("a node that does not answer is not measured".into()));
     }
-    let least_mib = free.into_iter().min().unwrap_or(0) >> 20;
+    let least = bytesize::ByteSize(free.into_iter().min().unwrap_or(0));
     let syncs = slowest.map_or("no recent sync to time".into(), |us| format!("syncs take {us} us"));
-    Ok(format!("the fullest has {least_mib} MiB free; {syncs}"))
+    Ok(format!("the fullest has {least} free; {syncs}"))
 }
 
 /// No certificate ends soon: of the nodes, of their authority, and those that endpoints show.

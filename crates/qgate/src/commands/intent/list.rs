@@ -1,0 +1,148 @@
+//! `qgate intent list`: the intents that match all filters, newest first.
+
+use clap::Args;
+use client::{Request, Shape};
+use serde_json::json;
+use types::Phase;
+use types::limits::PAGE_ROWS_DEFAULT;
+
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::{Column, harmless};
+
+const LIST: &[Column] = &[
+    ("intent", &["intentId", "id"]),
+    ("status", &["status"]),
+    ("phase", &["phase"]),
+    ("resource", &["destination"]),
+    ("agent", &["agent_name"]),
+    ("records", &["estimated_records", "record_count"]),
+    ("created", &["created_at"]),
+    ("action", &["title"]),
+];
+
+const WIDE: &[Column] = &[
+    ("agent id", &["sender_agent_id"]),
+    ("expires", &["expires_at"]),
+    ("reason", &["block_reason"]),
+];
+
+/// List intents, newest first.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: qgate intent list --status held --resource 'crm.*' --limit 20")]
+pub(crate) struct ListArgs {
+    /// Only with this status or in this phase, e.g. held
+    #[arg(long)]
+    status: Option<String>,
+    /// Only for this resource, by name or pattern, e.g. 'crm.*'
+    #[arg(long)]
+    resource: Option<String>,
+    /// Rows of a page, e.g. 20
+    #[arg(long, value_name = "N")]
+    limit: Option<u64>,
+    /// Only in this phase, e.g. held
+    #[arg(long)]
+    phase: Option<String>,
+    /// Only of this agent, e.g. agt_45c0f6b0910eccd2
+    #[arg(long)]
+    agent: Option<String>,
+    /// Only with this text in a name, the payload or the metadata, e.g. ada@example.com
+    #[arg(long, value_name = "TEXT")]
+    search: Option<String>,
+    /// Only those submitted at or after this time, e.g. 2026-11-20T17:00:00Z
+    #[arg(long, value_name = "TIME")]
+    since: Option<String>,
+    /// Only those submitted before this time, e.g. 2026-11-21
+    #[arg(long, value_name = "TIME")]
+    until: Option<String>,
+    /// Only those that this person has approved, by name or id, e.g. rita
+    #[arg(long, value_name = "PERSON")]
+    approver: Option<String>,
+    /// Continue before this one, where a page ended, e.g. int_2c2846cac3071a90
+    #[arg(long, value_name = "INTENT")]
+    before: Option<String>,
+}
+
+pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
+    read_status_as_phase(&mut args)?;
+    let (client, output) = (global.client()?, global.output());
+    let wanted = args.limit.unwrap_or(PAGE_ROWS_DEFAULT);
+    let (mut rows, mut before) = (Vec::new(), args.before.clone());
+    let filters = [
+        ("status", &args.status),
+        ("phase", &args.phase),
+        ("resource", &args.resource),
+        ("agent", &args.agent),
+        ("search", &args.search),
+        ("since", &args.since),
+        ("until", &args.until),
+        ("approver", &args.approver),
+    ];
+    let filters = filters.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?)));
+    // A page may be short, or empty, where the filter leaves few rows: continue until there are as
+    // many as were asked for, or no more.
+    let next = loop {
+        let left = wanted.saturating_sub(rows.len() as u64);
+        let request = filters
+            .clone()
+            .fold(Request::get(&["v1", "intents"]), |request, (name, value)| {
+                request.query(name, value)
+            })
+            .query("limit", left.to_string())
+            .query_if("before", before.as_deref())
+            .expecting(&[("intents", Shape::List), ("next", Shape::Any)]);
+        let mut answer = client.send(request).await.map_err(explain_filter)?;
+        let page = answer.body["intents"].as_array_mut().map(std::mem::take).unwrap_or_default();
+        rows.extend(page);
+        let next = answer.text("next").map(str::to_owned);
+        if next.is_none() || next == before || rows.len() as u64 >= wanted {
+            break next;
+        }
+        before = next;
+    };
+    let body = json!({ "intents": rows, "count": rows.len(), "next": next });
+    output.rows(&body, "intents", &[LIST, if output.is_wide() { WIDE } else { &[] }].concat());
+    if let Some(next) = next {
+        let filters: String =
+            filters.map(|(name, value)| format!(" --{name} {}", shell_word(value))).collect();
+        output.say(&format!("\nmore: qgate intent list{filters} --before {next}"));
+    }
+    Ok(Exit::Done)
+}
+
+/// Turns `--status held` into `--phase held`. A word that the gate accepts as a status stays one:
+/// `blocked`, for example, includes rejected intents.
+fn read_status_as_phase(args: &mut ListArgs) -> Result<(), Failure> {
+    let only_phases = Phase::ALL
+        .into_iter()
+        .filter(|phase| phase.name() != phase.status() && *phase != Phase::Delivered);
+    let mut names = only_phases.map(Phase::name);
+    let Some(status) = args.status.take_if(|status| names.any(|name| name == status)) else {
+        return Ok(());
+    };
+    if *args.phase.get_or_insert_with(|| status.clone()) != status {
+        return Err(Failure::usage("--status and --phase name different phases")
+            .next("leave out one of them"));
+    }
+    Ok(())
+}
+
+fn explain_filter(error: client::Error) -> Failure {
+    let failure = Failure::from(error);
+    match failure.refusal.as_ref().and_then(|refusal| refusal.body["field"].as_str()) {
+        Some("resource") if failure.what.contains("no such query parameter") => {
+            failure.next("this gate is too old for --resource: upgrade it, or use --search")
+        }
+        Some("status" | "phase") => {
+            failure.next(format!("name a phase: {}", Phase::ALL.map(Phase::name).join(", ")))
+        }
+        _ => failure,
+    }
+}
+
+/// A value in the form in which it can be pasted into a shell.
+fn shell_word(value: &str) -> String {
+    let is_plain = value.chars().all(|sign| sign.is_alphanumeric() || "_-.:@+".contains(sign));
+    let text = harmless(value);
+    if is_plain { text.to_string() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}

@@ -1,0 +1,85 @@
+//! What people read: names, units, warnings about retries, and completions.
+
+use std::process::Command;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::{json, stdout, words};
+use crate::support::ports::base_port;
+use crate::support::{Dev, fixture, http, qgate, turns};
+
+#[test]
+fn tables_have_names_and_units_while_json_keeps_ids_and_numbers() {
+    let _turn = turns::together();
+    let home = TempDir::new().unwrap();
+    let dev = Dev::start(home.path(), &fixture(""), base_port());
+    let run = |line: &str| dev.qgate("/admin_key", &words(line));
+    let id = |key| json(dev.qgate(key, &["whoami", "--json"]))["id"].as_str().unwrap().to_owned();
+    let (admin, agent) = (id("/admin_key"), id("/agent_key"));
+    for line in [
+        format!("quota set --agent {agent} --bytes-per-second 2097152"),
+        format!("legal-hold place --agent {agent} --reason case"),
+        format!("freeze agent {agent} --reason outage"),
+        format!("group put security --member {admin}"),
+    ] {
+        let table = stdout(run(&line));
+        assert!(!table.contains("agt_"), "{table}");
+    }
+    for (line, name, id) in [
+        ("policy list", "admin", &admin),
+        ("group list", "admin", &admin),
+        ("quota list", "dev-agent", &agent),
+        ("legal-hold list", "dev-agent", &agent),
+        ("freeze --list", "dev-agent", &agent),
+        ("audit query --after 1 --limit 1", "admin", &admin),
+    ] {
+        let [table, wide, json] =
+            ["table", "wide", "json"].map(|format| stdout(run(&format!("{line} -o {format}"))));
+        assert!(table.contains(name) && !table.contains(id), "{table}");
+        assert!(wide.contains(&format!("{name} ({id})")), "{wide}");
+        assert!(json.contains(&format!("\"{id}\"")), "{json}");
+    }
+    assert!(stdout(run("quota list")).contains("0 B of 2.0 MiB"));
+    assert_eq!(json(run("quota list --json"))["quotas"][0]["bytes_per_second"], 2_097_152);
+
+    let status = stdout(run("cluster status"));
+    assert!(status.lines().all(|line| line.chars().count() <= 100), "{status}");
+    let address = dev.text("/nodes/0/http").trim_start_matches("http://");
+    assert!(stdout(run("cluster status -o wide")).contains(address));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn retries_are_reported_once_and_never_in_json_output() {
+    let requests = AtomicU32::new(0);
+    let gate = http::serve(move |_| match requests.fetch_add(1, Ordering::Relaxed) % 3 {
+        2 => (403, json!({ "error": "forbidden" })),
+        _ => (503, json!({ "error": "no_quorum", "outcome": "none" })),
+    })
+    .await;
+    let stderr = |format| {
+        let done = qgate().args(["whoami", "--endpoint", &gate, "-o", format]).output().unwrap();
+        String::from_utf8(done.stderr).unwrap()
+    };
+    let text = stderr("table");
+    assert!(text.starts_with(&format!("warning: {gate}: no quorum, retrying\nerror:")), "{text}");
+    assert_eq!(serde_json::from_str::<Value>(&stderr("json")).unwrap()["code"], "forbidden");
+}
+
+#[test]
+fn bash_completes_commands_options_and_values() {
+    let script = r#"eval "$("$0" completion bash)"
+        COMP_WORDS=(qgate "$@") COMP_CWORD=$#
+        _qgate qgate "${COMP_WORDS[$#]}" "${COMP_WORDS[$# - 1]}"
+        echo "${COMPREPLY[@]}""#;
+    for (typed, expected) in [
+        ("intent wa", "wait"),
+        ("legal-hold list --cont", "--context"),
+        ("cluster status -o w", "wide"),
+    ] {
+        let mut bash = Command::new("bash");
+        bash.args(["-c", script, env!("CARGO_BIN_EXE_qgate")]).args(words(typed));
+        assert_eq!(stdout(bash.output().unwrap()).trim(), expected);
+    }
+}
