@@ -42,6 +42,7 @@ nav:
   - Overview and installation: repository/README.md
   - start/tutorial.md
   - start/concepts.md
+  - tools/command-line.md
   - Write agents:
       - agents.md
       - agents/arguments.md
@@ -87,6 +88,7 @@ nav:
       - sinks.md
       - retention.md
   - Reference:
+      - reference/cli.md
       - reference/configuration.md
       - rules/expressions.md
       - errors/README.md

@@ -14,7 +14,7 @@ const INTRODUCTION: &str = "\
 
 This page lists every command and option of `qgate`. Every command accepts the
 [options of `qgate` itself](#qgate). For an introduction, see
-[The command line](../command-line.md).
+[The command line](../tools/command-line.md).
 ";
 
 #[test]
