@@ -127,6 +127,11 @@ impl Refusal {
         }
     }
 
+    /// The reason for a retry in a few words, such as "no quorum".
+    pub(crate) fn summary(&self) -> String {
+        self.code.as_deref().unwrap_or("unavailable").replace('_', " ")
+    }
+
     /// Whether the refusal has this code.
     #[must_use]
     pub fn is(&self, code: &str) -> bool {

@@ -64,8 +64,8 @@ impl Events {
     /// Waits for the next event, without a time limit.
     ///
     /// # Errors
-    /// As [`Client::send`]: the refusal of the request, and [`Error::Unreachable`] once no endpoint
-    /// has answered within the deadline of a request.
+    /// As [`Client::send`]: the refusal of the request. If no stream opens within the deadline of
+    /// a request, [`Error::NoQuorum`] if an endpoint returned 503, or else [`Error::Unreachable`].
     pub async fn next(&mut self) -> Result<Event, Error> {
         loop {
             if let Some(event) = self.whole_event()? {
@@ -98,6 +98,7 @@ impl Events {
         let ends = Instant::now() + self.client.deadline;
         let mut backoff = Backoff::default();
         let mut silent: Vec<FailedAttempt> = Vec::new();
+        let mut unavailable = None;
         loop {
             let count = self.client.endpoints.len();
             for _ in 0..count {
@@ -112,9 +113,11 @@ impl Events {
                         return Ok(());
                     }
                     Ok(Ok(response)) if response.status().as_u16() != 503 => {
-                        return Err(refused(endpoint.to_string(), response).await);
+                        return Err(Error::Refused(refusal(endpoint.to_string(), response).await));
                     }
-                    Ok(Ok(_)) => "status 503: it cannot reach a majority".to_owned(),
+                    Ok(Ok(response)) => {
+                        unavailable.insert(refusal(endpoint.to_string(), response).await).summary()
+                    }
                     Ok(Err(error)) => innermost(&error),
                     Err(_) => "timed out".to_owned(),
                 };
@@ -124,7 +127,7 @@ impl Events {
             }
             let pause = backoff.pause();
             if Instant::now() + pause >= ends {
-                return Err(Error::Unreachable(silent));
+                return Err(unavailable.map_or(Error::Unreachable(silent), Error::NoQuorum));
             }
             silent.iter().for_each(self.client.on_retry);
             tokio::time::sleep(pause).await;
@@ -147,9 +150,9 @@ impl Events {
     }
 }
 
-async fn refused(endpoint: String, response: reqwest::Response) -> Error {
+async fn refusal(endpoint: String, response: reqwest::Response) -> Box<Refusal> {
     let (status, headers) = (response.status().as_u16(), response.headers().clone());
-    let bytes = response.bytes().await.unwrap_or_default();
-    let body = serde_json::from_slice(&bytes).unwrap_or_default();
-    Error::Refused(Box::new(Refusal::of(&ApiResponse { status, body, endpoint, headers })))
+    let bytes = timeout(SILENCE_MAX, response.bytes()).await.ok().and_then(Result::ok);
+    let body = serde_json::from_slice(&bytes.unwrap_or_default()).unwrap_or_default();
+    Box::new(Refusal::of(&ApiResponse { status, body, endpoint, headers }))
 }

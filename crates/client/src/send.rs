@@ -282,8 +282,7 @@ impl Client {
                         asked_to_wait = asked_to_wait.max(retry_after(&answer));
                         *may_have_happened |= answer.text("outcome") != Some("none");
                         let refusal = Refusal::of(&answer);
-                        let what = refusal.code.as_deref().unwrap_or("unavailable");
-                        unreported = Some(FailedAttempt::at(endpoint, what.replace('_', " ")));
+                        unreported = Some(FailedAttempt::at(endpoint, refusal.summary()));
                         unavailable = Some(refusal);
                     }
                     AttemptResult::Answered(answer) => return Ok(answer),

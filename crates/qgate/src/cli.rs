@@ -18,7 +18,7 @@ use crate::terminal::global::Global;
 #[cfg(test)]
 mod reference;
 
-/// Quorum Gate: stands between "the agent decides to write" and "the write happens".
+/// Quorum Gate checks an agent's writes against policy before they happen.
 #[derive(Debug, Parser)]
 #[command(
     name = "qgate",
@@ -75,16 +75,16 @@ pub(crate) enum Command {
     /// Submit, read and decide intents.
     #[command(subcommand, after_help = "Example: qgate intent list --status held")]
     Intent(intent::IntentCommand),
-    /// List held intents by kind, and decide many at once.
+    /// Review held intents in groups of similar ones, called kinds, and decide many at once.
     #[command(subcommand, after_help = "Example: qgate queue list")]
     Queue(queue::QueueCommand),
-    /// Approve later intents of one kind, up to a number and until a time.
+    /// Manage standing approvals, which approve a limited number of similar intents in advance.
     #[command(subcommand, after_help = "Example: qgate standing list")]
     Standing(grants::StandingCommand),
     /// Let another reviewer approve in your place.
     #[command(subcommand, after_help = "Example: qgate delegation list")]
     Delegation(grants::DelegationCommand),
-    /// Keep the groups of people that approval rules name.
+    /// Manage the groups of people that approval rules refer to.
     #[command(subcommand, after_help = "Example: qgate group list")]
     Group(groups::GroupCommand),
     /// Work on execution orders: claim them, send heartbeats, report results.
@@ -119,7 +119,7 @@ pub(crate) enum Command {
     /// Limit what agents may send, and see what they use.
     #[command(subcommand, after_help = "Example: qgate quota list")]
     Quota(quota::QuotaCommand),
-    /// See how much of each budget is used, and when there is room again.
+    /// Show how much of each budget is used, and when more becomes available.
     #[command(subcommand, after_help = "Example: qgate budget list")]
     Budget(budget::BudgetCommand),
     Bench(bench::BenchArgs),
@@ -171,7 +171,7 @@ mod tests {
             for argument in command.get_arguments() {
                 let help = argument.get_help().map(ToString::to_string).unwrap_or_default();
                 let takes_value = argument.get_num_args().is_none_or(|range| range.takes_values());
-                if help.is_empty() || (takes_value && !help.contains("e.g. ")) {
+                if help.is_empty() || (takes_value && !help.contains(", e.g. ")) {
                     faults.push(format!("{path} {}: {help:?}", argument.get_id()));
                 }
             }
@@ -221,7 +221,7 @@ mod tests {
             "qgate",
             "qgate intent show",
             "qgate intent show 17",
-            "qgate agent show int_2c2846cac3071a90",
+            "qgate agent show",
             "qgate --output xml cluster status",
             "qgate cluster status --json -o wide",
             "qgate completion dos",

@@ -2,6 +2,7 @@
 
 mod contexts;
 mod intents;
+mod names;
 mod output;
 
 use std::process::Output;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::{json, stdout, words};
+use super::{assert_fails, json, stdout, words};
 use crate::support::ports::base_port;
 use crate::support::{Dev, fixture, http, qgate, turns};
 
@@ -44,6 +44,11 @@ fn tables_have_names_and_units_while_json_keeps_ids_and_numbers() {
     assert!(stdout(run("quota list")).contains("0 B of 2.0 MiB"));
     assert_eq!(json(run("quota list --json"))["quotas"][0]["bytes_per_second"], 2_097_152);
 
+    let holds = json(run("legal-hold list --json"));
+    let hold = holds["legal_holds"][0]["id"].as_str().unwrap();
+    let lifted = stdout(run(&format!("legal-hold lift {hold} --reason closed")));
+    assert!(lifted.contains(&format!("lifted legal hold {hold}")), "{lifted}");
+
     let status = stdout(run("cluster status"));
     assert!(status.lines().all(|line| line.chars().count() <= 100), "{status}");
     let address = dev.text("/nodes/0/http").trim_start_matches("http://");
@@ -67,6 +72,37 @@ async fn retries_are_reported_once_and_never_in_json_output() {
     assert_eq!(serde_json::from_str::<Value>(&stderr("json")).unwrap()["code"], "forbidden");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn audit_tail_exits_with_4_without_a_quorum() {
+    let gate = http::serve(|_| (503, json!({ "error": "no_quorum" }))).await;
+    let done = qgate().args(["audit", "tail", "--endpoint", &gate]).output().unwrap();
+    assert_fails(&done, 4, "503 no_quorum");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cluster_status_says_that_there_is_no_leader() {
+    let body = || json!({ "cluster_id": "c", "term": 2, "leader_id": null, "nodes": [] });
+    let gate = http::serve(move |_| (200, body())).await;
+    let run = |line| qgate().args(words(line)).args(["--endpoint", &gate]).output().unwrap();
+    let table = stdout(run("cluster status"));
+    assert!(table.lines().any(|line| words(line) == ["leader", "none"]), "{table}");
+    assert!(table.contains("no leader, and possibly no quorum"), "{table}");
+    assert_eq!(json(run("cluster status --json")), body());
+}
+
+#[test]
+fn a_held_intent_has_aligned_rows_and_no_hit_count_of_zero() {
+    let _turn = turns::together();
+    let home = TempDir::new().unwrap();
+    let dev = Dev::start(home.path(), &fixture(""), base_port());
+    let line = "intent submit --resource crm.contacts --trigger write --record-count 500";
+    let table = stdout(dev.qgate("/agent_key", &words(line)));
+    let column = |text| table.lines().find_map(|line| line.find(text)).unwrap();
+    assert_eq!(column("1 needed"), column("pending_approval"), "{table}");
+    let reason = table.lines().find(|line| line.starts_with("hold ")).unwrap();
+    assert_eq!(reason.chars().nth(column("HITS")), Some('-'), "{table}");
+}
+
 #[test]
 fn bash_completes_commands_options_and_values() {
     let script = r#"eval "$("$0" completion bash)"
@@ -74,6 +110,9 @@ fn bash_completes_commands_options_and_values() {
         _qgate qgate "${COMP_WORDS[$#]}" "${COMP_WORDS[$# - 1]}"
         echo "${COMPREPLY[@]}""#;
     for (typed, expected) in [
+        ("intent list --status he", "held"),
+        ("intent list --status pe", "pending_approval"),
+        ("audit query --phase in", "in_doubt"),
         ("intent wa", "wait"),
         ("legal-hold list --cont", "--context"),
         ("cluster status -o w", "wide"),

@@ -68,6 +68,11 @@ fn is_common(option: &Arg) -> bool {
 fn item(option: &Arg) -> String {
     let short = option.get_short().map_or_else(String::new, |short| format!("`-{short}`, "));
     let help = option.get_help().unwrap().to_string();
+    let (help, example) = help.split_once(", e.g. ").unwrap_or((&help, ""));
+    let (help, example) = match example.split_once(". ") {
+        Some((example, remark)) => (format!("{help}. {remark}"), example),
+        None => (help.to_owned(), example),
+    };
     let mut text = format!("- {short}`{option}`: {}", sentence(&help));
     let mut add = |title: &str, values: Vec<&str>| {
         if !values.is_empty() {
@@ -75,7 +80,11 @@ fn item(option: &Arg) -> String {
         }
     };
     if option.get_action().takes_values() {
-        add("Values", option.get_possible_values().iter().map(|value| value.get_name()).collect());
+        let values = option.get_possible_values();
+        if values.is_empty() && option.get_default_values() != [example] {
+            add("Example", vec![example]);
+        }
+        add("Values", values.iter().map(|value| value.get_name()).collect());
         add(
             "Default",
             option.get_default_values().iter().filter_map(|value| value.to_str()).collect(),

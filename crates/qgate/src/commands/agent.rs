@@ -5,8 +5,9 @@ use client::{Request, Shape};
 use serde_json::{Map, Value, json};
 use types::Role;
 
-use crate::terminal::failure::{Exit, Outcome};
+use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{AgentRef, Global};
+use crate::terminal::names;
 use crate::terminal::output::{Column, harmless, note};
 
 const SHOWN_ONCE: &str = "this key is shown once; store it now";
@@ -44,30 +45,30 @@ pub(crate) enum AgentCommand {
     Register(RegisterArgs),
     List(ListArgs),
     Top(super::quota::TopArgs),
-    /// Show one principal.
-    #[command(after_help = "Example: qgate agent show agt_45c0f6b0910eccd2")]
+    /// Show an agent, a worker or a person.
+    #[command(after_help = "Example: qgate agent show crm-bot")]
     Show(AgentRef),
-    /// Suspend a principal until it is resumed. Only an admin can suspend a person.
+    /// Suspend an agent or a person until they are resumed. Only an admin can suspend a person.
     #[command(after_help = "Example: qgate agent suspend agt_45c0f6b0910eccd2")]
     Suspend(AgentRef),
-    /// Resume a suspended principal. A reviewer can resume only what a reviewer suspended.
+    /// Resume a suspended agent or person. A reviewer can undo only a reviewer's suspension.
     #[command(after_help = "Example: qgate agent resume agt_45c0f6b0910eccd2")]
     Resume(AgentRef),
-    /// Revoke a principal permanently. Only an admin can revoke a person.
+    /// Revoke the access of an agent or a person permanently. Only an admin can revoke a person.
     #[command(after_help = "Example: qgate agent revoke agt_45c0f6b0910eccd2")]
     Revoke(AgentRef),
     Role(RoleArgs),
     RotateKey(RotateArgs),
 }
 
-/// List the principals of the namespace.
+/// List the agents, workers and people in the namespace.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate agent list --output json")]
 pub(crate) struct ListArgs {
-    /// Rows of a page, e.g. 20
+    /// Maximum number of rows to show, e.g. 20
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
-    /// Continue after this one, e.g. agt_45c0f6b0910eccd2
+    /// Continue the list after this agent, by name or id, e.g. agt_45c0f6b0910eccd2
     #[arg(long, value_name = "AGENT")]
     after: Option<String>,
 }
@@ -78,46 +79,49 @@ pub(crate) struct ListArgs {
     qgate agent register crm-bot --owner team-a --allow-destination 'crm.*'\n  \
     qgate agent register Ada --role reviewer")]
 pub(crate) struct RegisterArgs {
-    /// Its name, e.g. crm-bot
+    /// Name of the new agent, worker or person, e.g. crm-bot
     name: String,
-    /// Its owner, who never approves its intents, e.g. team-a
+    /// Person or team responsible for the agent. An owner cannot approve the agent's intents,
+    /// e.g. team-a
     #[arg(long)]
     owner: Option<String>,
-    /// Its framework, e.g. langgraph
+    /// Framework that the agent is built with, e.g. langgraph
     #[arg(long)]
     framework: Option<String>,
-    /// Its risk tier, in your own words, e.g. high
+    /// Label of your choice for how risky the agent is, e.g. high
     #[arg(long, value_name = "WORD")]
     risk_tier: Option<String>,
-    /// Policy that it may name, repeatable; without one all, e.g. crm-basic
+    /// Restrict the agent to requesting this policy (repeatable). By default it may request any,
+    /// e.g. crm-basic
     #[arg(long = "allow-policy", value_name = "ID")]
     policies: Vec<String>,
-    /// Destination that it may write to, repeatable; without one all, e.g. crm.import
+    /// Restrict the agent to this destination (repeatable). By default it may write to any,
+    /// e.g. crm.import
     #[arg(long = "allow-destination", value_name = "NAME")]
     destinations: Vec<String>,
-    /// Its role, e.g. reviewer (agent, worker, reviewer, auditor, operator, admin)
+    /// Role to assign: agent, worker, reviewer, auditor, operator or admin, e.g. reviewer
     #[arg(long, default_value = "agent", value_parser = role)]
     role: Role,
 }
 
-/// Change the role of a principal.
+/// Change the role of an agent or a person.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate agent role agt_45c0f6b0910eccd2 reviewer")]
 pub(crate) struct RoleArgs {
     #[command(flatten)]
     agent: AgentRef,
-    /// The new role, e.g. reviewer (agent, worker, reviewer, auditor, operator, admin)
+    /// New role: agent, worker, reviewer, auditor, operator or admin, e.g. reviewer
     #[arg(value_parser = role)]
     role: Role,
 }
 
-/// Issue a new key for a principal, shown once; older keys stay valid for a while.
+/// Issue a new API key, which is shown only once. Older keys stay valid for the --overlap time.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate agent rotate-key agt_45c0f6b0910eccd2 --overlap 1h")]
 pub(crate) struct RotateArgs {
     #[command(flatten)]
     agent: AgentRef,
-    /// How long older keys stay valid, e.g. 1h, or 0s to end them now
+    /// How long older keys stay valid. Use `0s` to invalidate them now, e.g. 1h
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = seconds)]
     overlap: u64,
 }
@@ -129,20 +133,22 @@ pub(crate) async fn run(global: &Global, command: AgentCommand) -> Outcome {
         AgentCommand::Top(args) => return super::quota::top(global, args).await,
         AgentCommand::List(args) => return list(global, args).await,
         AgentCommand::Register(args) => return register(global, args).await,
-        AgentCommand::Show(agent) => {
+        AgentCommand::Show(mut agent) => {
+            names::resolve(&client, [&mut agent.id]).await?;
+
             let request = Request::get(&["v1", "agents", &agent.id]);
             let members = [("id", Shape::Text), ("role", Shape::Text), ("status", Shape::Text)];
             client.send(request.expecting(&members)).await?
         }
-        AgentCommand::Suspend(agent) => change(&client, &agent, "suspend", &json!({})).await?,
-        AgentCommand::Resume(agent) => change(&client, &agent, "resume", &json!({})).await?,
-        AgentCommand::Revoke(agent) => change(&client, &agent, "revoke", &json!({})).await?,
+        AgentCommand::Suspend(agent) => change(&client, agent, "suspend", &json!({})).await?,
+        AgentCommand::Resume(agent) => change(&client, agent, "resume", &json!({})).await?,
+        AgentCommand::Revoke(agent) => change(&client, agent, "revoke", &json!({})).await?,
         AgentCommand::Role(args) => {
-            change(&client, &args.agent, "role", &json!({"role": args.role.name()})).await?
+            change(&client, args.agent, "role", &json!({"role": args.role.name()})).await?
         }
         AgentCommand::RotateKey(args) => {
             let body = json!({"overlap_seconds": args.overlap});
-            let answer = change(&client, &args.agent, "rotate-key", &body).await?;
+            let answer = change(&client, args.agent, "rotate-key", &body).await?;
             note(&kept_or_lost(&answer));
             answer
         }
@@ -151,12 +157,15 @@ pub(crate) async fn run(global: &Global, command: AgentCommand) -> Outcome {
     Ok(Exit::Done)
 }
 
-async fn list(global: &Global, args: ListArgs) -> Outcome {
+async fn list(global: &Global, mut args: ListArgs) -> Outcome {
+    let client = global.client()?;
+    names::resolve(&client, &mut args.after).await?;
+
     let request = Request::get(&["v1", "agents"])
         .query_if("limit", args.limit.map(|limit| limit.to_string()))
         .query_if("after", args.after)
         .expecting(&[("agents", Shape::List), ("next", Shape::Any)]);
-    let answer = global.client()?.send(request).await?;
+    let answer = client.send(request).await?;
     let output = global.output();
     output.rows(&answer.body, "agents", LIST);
     if let Some(next) = answer.text("next") {
@@ -167,13 +176,15 @@ async fn list(global: &Global, args: ListArgs) -> Outcome {
 
 async fn change(
     client: &client::Client,
-    agent: &AgentRef,
+    mut agent: AgentRef,
     verb: &str,
     body: &Value,
-) -> Result<client::ApiResponse, client::Error> {
+) -> Result<client::ApiResponse, Failure> {
+    names::resolve(client, [&mut agent.id]).await?;
+
     let made = if verb == "rotate-key" { "key_id" } else { "status" };
     let request = Request::post(&["v1", "agents", &agent.id, verb], body);
-    client.send(request.expecting(&[("agent_id", Shape::Text), (made, Shape::Text)])).await
+    Ok(client.send(request.expecting(&[("agent_id", Shape::Text), (made, Shape::Text)])).await?)
 }
 
 async fn register(global: &Global, args: RegisterArgs) -> Outcome {

@@ -38,58 +38,60 @@ const RUN_DIGITS: usize = 12;
 
 /// Load a gate with real intents, and measure throughput and latency.
 ///
-/// Each intent is written, judged and audited as any other: use a test gate, or a resource of its
-/// own. Intents are due at even times, and a latency runs from when its intent was due, whether a
-/// connection was free or not: a gate that stalls cannot hide it.
+/// The intents are stored, evaluated and audited like any others, so use a test gate or a dedicated
+/// resource. They are scheduled at even intervals. Latency is measured from the scheduled time, so
+/// it includes any wait for a free connection.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate bench --intent call.json --vary /payload/lead_id --rate 200\n  \
     qgate bench --intent call.json --vary /payload/lead_id --rate 2000 --seconds 60 \\\n      \
     --connections 64 --metrics http://127.0.0.1:4003\n  \
     qgate bench --intent call.json --duplicates --closed     how fast repeats are refused\n\n\
-    With `qgate dev --policies examples/policies` take as call.json the file\n\
+    With `qgate dev --policies examples/policies` you can replace call.json with\n\
     tests/fixtures/incident/duplicate-call.json; dev.json names the keys and metrics ports.\n\
     Several endpoints share the connections.\n\n\
-    Exits with 1 if the rate exceeds its capacity, if it is stopped, or if an intent was\n\
+    Exits with 1 if the rate is too high, if the run is interrupted, or if an intent was\n\
     refused; with 3 or 4 if one got no answer. docs/benchmarks.md explains the figures.")]
 pub(crate) struct BenchArgs {
     /// JSON file with the intent, as `qgate intent submit` takes it, e.g. call.json
     #[arg(long, value_name = "FILE")]
     intent: PathBuf,
-    /// String that differs in each intent, as a JSON pointer, repeatable, e.g. /payload/lead_id
+    /// JSON pointer to a string that is made different in each intent (repeatable),
+    /// e.g. /payload/lead_id
     #[arg(long, value_name = "POINTER")]
     vary: Vec<String>,
     /// Send the same intent repeatedly, and measure the refusals of duplicates
     #[arg(long, conflicts_with = "vary")]
     duplicates: bool,
-    /// Intents per second that are due, e.g. 2000
+    /// Number of intents to send per second, e.g. 2000
     #[arg(long, value_name = "N", required_unless_present = "closed",
         value_parser = clap::value_parser!(u64).range(1..=RATE_MAX))]
     rate: Option<u64>,
-    /// Closed loop: each connection sends again as soon as it is answered; this hides waiting
+    /// Send each connection's next intent as soon as the last is answered, instead of at a fixed
+    /// rate. Latencies then exclude queueing time
     #[arg(long, conflicts_with = "rate")]
     closed: bool,
-    /// How long it measures, in seconds, e.g. 60
+    /// Duration of the measurement in seconds, e.g. 60
     #[arg(long, value_name = "S", default_value_t = 10,
         value_parser = clap::value_parser!(u64).range(1..=SECONDS_MAX))]
     seconds: u64,
-    /// Connections, each with one request at a time, e.g. 64
+    /// Number of connections. Each sends one request at a time, e.g. 64
     #[arg(long, value_name = "C", default_value_t = 16,
         value_parser = clap::value_parser!(u64).range(1..=IN_FLIGHT_PER_KEY_MAX as u64))]
     connections: u64,
-    /// Warm-up before it measures, in seconds, e.g. 5
+    /// Seconds of load before the measurement starts, e.g. 5
     #[arg(long, value_name = "S", default_value_t = 2,
         value_parser = clap::value_parser!(u64).range(0..=SECONDS_MAX))]
     warm_up: u64,
-    /// The rate is too high once an intent waits longer than this to be sent, in seconds, e.g. 5
+    /// Treat the rate as too high if an intent waits more than this many seconds to be sent, e.g. 5
     #[arg(long, value_name = "S", default_value_t = 5,
         value_parser = clap::value_parser!(u64).range(1..=BACKLOG_SECONDS_MAX))]
     backlog: u64,
-    /// Metrics port of a node, repeatable, one for each node, e.g. http://127.0.0.1:4003
+    /// URL of a node's metrics listener. Repeat the option for each node,
+    /// e.g. http://127.0.0.1:4003
     #[arg(long, value_name = "URL")]
     metrics: Vec<Endpoint>,
-    /// Continue although it is another machine, or people would be asked, or targets would be
-    /// called
+    /// Run even if the gate is on another machine, or the intents would need review or call targets
     #[arg(long)]
     yes: bool,
 }

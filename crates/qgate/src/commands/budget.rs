@@ -25,14 +25,14 @@ pub(crate) enum BudgetCommand {
     List(ListArgs),
 }
 
-/// List the budgets in force, with what each of their keys has used.
+/// List the active budgets, with the usage for each budget key, such as a customer.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate budget list --gate refunds --budget customer")]
 pub(crate) struct ListArgs {
-    /// Only the budgets of this gate, e.g. refunds
+    /// Show only the budgets of this gate in the policies, e.g. refunds
     #[arg(long, value_name = "NAME")]
     gate: Option<String>,
-    /// Only budgets with this name, e.g. customer
+    /// Show only budgets with this name, e.g. customer
     #[arg(long, value_name = "NAME")]
     budget: Option<String>,
 }

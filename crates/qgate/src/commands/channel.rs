@@ -48,7 +48,7 @@ const DELIVERIES: &[Column] = &[
 /// Channels.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ChannelCommand {
-    /// List the channels in force.
+    /// List the configured channels.
     #[command(after_help = "Example: qgate channel list")]
     List,
     Show(ShowArgs),
@@ -57,11 +57,11 @@ pub(crate) enum ChannelCommand {
     Deliveries(DeliveriesArgs),
 }
 
-/// Show one channel as it was put.
+/// Show the definition of a channel.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate channel show ops")]
 pub(crate) struct ShowArgs {
-    /// Its name, e.g. ops
+    /// Name of the channel, e.g. ops
     name: String,
 }
 
@@ -69,12 +69,12 @@ pub(crate) struct ShowArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate channel put ops ops.yaml --if-version 3")]
 pub(crate) struct PutArgs {
-    /// Its name: letters, digits, `.`, `_` and `-`, e.g. ops
+    /// Name of the channel, made of letters, digits, `.`, `_` and `-`, e.g. ops
     name: String,
-    /// Its YAML document, - reads standard input, e.g. ops.yaml
+    /// YAML file that defines the channel, or `-` for standard input, e.g. ops.yaml
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Only if this version of the channels is in force, e.g. 3
+    /// Make the change only if the channel configuration is still at this version, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }
@@ -83,9 +83,9 @@ pub(crate) struct PutArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate channel delete ops")]
 pub(crate) struct DeleteArgs {
-    /// Its name, e.g. ops
+    /// Name of the channel, e.g. ops
     name: String,
-    /// Only if this version of the channels is in force, e.g. 3
+    /// Make the change only if the channel configuration is still at this version, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }
@@ -94,12 +94,13 @@ pub(crate) struct DeleteArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate channel deliveries ops --limit 20")]
 pub(crate) struct DeliveriesArgs {
-    /// Its name, also of a channel that was deleted, e.g. ops
+    /// Name of the channel, which may be a deleted one, e.g. ops
     name: String,
-    /// Rows of a page, e.g. 20
+    /// Maximum number of rows to show, e.g. 20
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
-    /// Continue before this one, where a page ended, e.g. del_2c2846cac3071a90
+    /// Show deliveries older than this one, to continue from the previous page,
+    /// e.g. del_2c2846cac3071a90
     #[arg(long, value_name = "DELIVERY")]
     before: Option<String>,
 }

@@ -28,11 +28,11 @@ const NODES: u16 = 3;
 
 /// Replay three incidents on a real local gate, and check that it stops each.
 ///
-/// Starts a gate of three nodes and, as its targets, a CRM that behaves as Salesforce, a phone
-/// line, a mail server and a chat, all on this machine. Agents then submit a bulk overwrite of 847
-/// records (at once, then in nine slices), the same phone call twice (and between the two the
-/// leader is killed), and a batch of mails with a broken template. Each number is counted at the
-/// targets or answered by the gate. Exits with 0 only if every check holds, else with 1.
+/// Starts a three-node gate on this machine, with a simulated Salesforce CRM, phone line, mail
+/// server and chat. Agents then try to overwrite 847 records, first at once and then in nine parts.
+/// They request the same phone call before and after the leader is killed, and submit emails with a
+/// broken template. All reported numbers come from the targets or the gate. Exits with 0 if every
+/// check passes, and with 1 otherwise.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate demo\n  \
@@ -42,7 +42,7 @@ pub(crate) struct DemoArgs {
     /// Keep the gate's data in this new or empty directory, e.g. demo-data
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
-    /// HTTP port of the gate instead of a free one; the other ports follow, e.g. 4000
+    /// First of the ports that the gate uses. By default free ports are chosen, e.g. 4000
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
 }

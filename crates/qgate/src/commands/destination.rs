@@ -51,7 +51,7 @@ fn problems(name: &str, source: &[u8]) -> Vec<Problem> {
 /// Destinations.
 #[derive(Debug, Subcommand)]
 pub(crate) enum DestinationCommand {
-    /// List the destinations in force.
+    /// List the configured destinations.
     #[command(after_help = "Example: qgate destination list")]
     List,
     Show(ShowArgs),
@@ -59,11 +59,11 @@ pub(crate) enum DestinationCommand {
     Delete(DeleteArgs),
 }
 
-/// Show one destination as it was put.
+/// Show the definition of a destination.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate destination show crm.contacts")]
 pub(crate) struct ShowArgs {
-    /// Its name, e.g. crm.contacts
+    /// Name of the destination, e.g. crm.contacts
     name: String,
 }
 
@@ -71,12 +71,12 @@ pub(crate) struct ShowArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate destination put crm.contacts crm.yaml --if-version 3")]
 pub(crate) struct PutArgs {
-    /// The resource that it serves, or a pattern over resources, e.g. crm.*
+    /// Resource that the destination serves, by name or pattern, e.g. 'crm.*'
     name: String,
-    /// Its YAML document, - reads standard input, e.g. crm.yaml
+    /// YAML file that defines the destination, or `-` for standard input, e.g. crm.yaml
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Only if this version of the destinations is in force, e.g. 3
+    /// Make the change only if the destination configuration is still at this version, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }
@@ -85,9 +85,9 @@ pub(crate) struct PutArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate destination delete crm.contacts")]
 pub(crate) struct DeleteArgs {
-    /// Its name, e.g. crm.contacts
+    /// Name of the destination, e.g. crm.contacts
     name: String,
-    /// Only if this version of the destinations is in force, e.g. 3
+    /// Make the change only if the destination configuration is still at this version, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }

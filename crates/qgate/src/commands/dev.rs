@@ -48,32 +48,37 @@ const ASK_EVERY: Duration = Duration::from_millis(50);
     with certificates of an authority in DIR/ca. To restart a node that was killed:\n\
     qgate serve --config DIR/node-<id>/node.yaml")]
 pub(crate) struct DevArgs {
-    /// Nodes of the cluster; by default as many as the directory has, or one, e.g. 3
+    /// Number of nodes. The default is the number in the data directory, or 1 for a new directory,
+    /// e.g. 3
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=NODES_MAX))]
     nodes: Option<u16>,
-    /// Serve HTTP and gRPC over TLS, with a certificate of an authority in DIR/tls
+    /// Serve HTTP and gRPC over TLS, using a certificate authority in `DIR/tls`
     #[arg(long)]
     tls: bool,
-    /// Data directory; the same one resumes with the same keys, e.g. .qgate/dev
+    /// Data directory. Use it again to resume with the same data and keys, e.g. .qgate/dev
     #[arg(long, value_name = "DIR", default_value = ".qgate/dev")]
     data: PathBuf,
-    /// HTTP port of the first node; then come gRPC, peers and metrics, and ten higher the next
-    /// node, e.g. 4000
+    /// HTTP port of the first node. The next three ports serve gRPC, peers and metrics. Each
+    /// further node uses ports that are 10 higher, e.g. 4000
     #[arg(long, value_name = "PORT", default_value_t = 4000)]
     base_port: u16,
-    /// Policies to apply at each start if they changed since the last, e.g. policies
+    /// Directory of policies to apply at startup, if they changed since the last start,
+    /// e.g. ./policies
     #[arg(long, value_name = "DIR")]
     policies: Option<PathBuf>,
     /// Let anybody on this machine register agents without a key
     #[arg(long)]
     open_registration: bool,
-    /// Secret that documents name as ${secret:NAME}, repeatable, e.g. phone_token=env:PHONE_TOKEN
+    /// Define a secret that configuration documents can use as `${secret:NAME}` (repeatable),
+    /// e.g. phone_token=env:PHONE_TOKEN
     #[arg(long, value_name = "NAME=env:VARIABLE|file:PATH", value_parser = parse_secret)]
     secret: Vec<(String, String)>,
-    /// Host that may receive these secrets, repeatable; by default this machine, e.g. phone.example
+    /// Host that the secrets may be sent to (repeatable). The default is this machine,
+    /// e.g. phone.example
     #[arg(long, value_name = "HOST", requires = "secret")]
     secret_host: Vec<String>,
-    /// A file with `secrets:` as in the configuration of a node, e.g. secrets.yaml
+    /// YAML file with a `secrets:` section, in the format of a node's configuration,
+    /// e.g. secrets.yaml
     #[arg(long, value_name = "FILE")]
     secrets: Option<PathBuf>,
 }

@@ -39,13 +39,14 @@ pub(crate) enum ExecutionCommand {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate execution claim --destination 'crm.*' --wait 30s")]
 pub(crate) struct ClaimArgs {
-    /// Only for this destination, or those that match a pattern, repeatable, e.g. 'crm.*'
+    /// Claim only orders for this destination, by name or pattern (repeatable), e.g. 'crm.*'
     #[arg(long = "destination", value_name = "NAME")]
     destinations: Vec<String>,
-    /// Wait for one, at most this long, e.g. 30s
+    /// How long to wait for an order if none is available, e.g. 30s
     #[arg(long, value_name = "TIME", value_parser = wait)]
     wait: Option<Duration>,
-    /// Lease without a heartbeat, from 5s to 15m; 60s by default, e.g. 2m
+    /// How long the claim lasts without a heartbeat, from `5s` to `15m`. The default is `60s`,
+    /// e.g. 2m
     #[arg(long, value_name = "TIME")]
     lease: Option<String>,
 }
@@ -56,12 +57,14 @@ struct OrderRef {
     /// Id of the order, e.g. exe_2b79489d5315d7fd
     #[arg(value_name = "ORDER", value_parser = execution_id)]
     id: String,
-    /// The order's token, in place of an API key, e.g. gex_... ; better in the environment
+    /// Token of the order, used instead of an API key. Prefer the environment variable, since other
+    /// users can see options, e.g. gex_...
     #[arg(long, env = "QGATE_EXECUTION_TOKEN", value_name = "TOKEN", hide_env_values = true)]
     token: Option<String>,
 }
 
-/// Extend the lease of a claimed order. Fails once the order is over: stop the work then.
+/// Extend the lease of a claimed order. This fails if the order has ended, and the worker must then
+/// stop.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate execution heartbeat exe_2b79489d5315d7fd")]
 pub(crate) struct HeartbeatArgs {
@@ -77,14 +80,14 @@ pub(crate) struct HeartbeatArgs {
 pub(crate) struct ReportArgs {
     #[command(flatten)]
     order: OrderRef,
-    /// The result, e.g. succeeded
+    /// Result of the execution, e.g. succeeded
     #[arg(long, value_parser = ["succeeded", "failed", "in_doubt"])]
     status: String,
-    /// Effect of a failure, unknown by default; only none permits an equal intent again at once,
-    /// e.g. none
+    /// How much a failed execution changed at the target. The default is `unknown`. Only `none`
+    /// lets an equal intent be submitted again immediately, e.g. none
     #[arg(long, value_parser = ["none", "partial", "unknown"])]
     effect: Option<String>,
-    /// A JSON object to keep with the order, or - for standard input, e.g. result.json
+    /// File with a JSON object to store with the order, or `-` for standard input, e.g. result.json
     #[arg(long, value_name = "FILE")]
     result: Option<PathBuf>,
 }

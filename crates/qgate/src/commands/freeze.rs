@@ -13,7 +13,7 @@ use types::{FREEZE_SCOPES, LogTime, glob};
 use crate::commands::agent::seconds;
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::names::Names;
+use crate::terminal::names::{self, Names};
 use crate::terminal::output::{Column, harmless, note};
 
 const COLUMNS: &[Column] = &[
@@ -30,23 +30,24 @@ const COLUMNS: &[Column] = &[
 
 const RUNNING: &[Column] = &[("execution", &["execution_id"]), ("intent", &["intent_id"])];
 
-/// Stop the execution of allowed intents: nothing covered starts once this has answered.
+/// Pause the execution of allowed intents. Once the command returns, no matching intent starts.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate freeze all --reason \"incident 42\"\n  \
     qgate freeze resource 'crm.*' --reason \"vendor outage\" --for 2h\n  \
     qgate freeze --list")]
 pub(crate) struct FreezeArgs {
-    /// What it covers, e.g. resource
+    /// What to freeze, e.g. resource
     #[arg(value_name = "SCOPE", value_parser = FREEZE_SCOPES, required_unless_present = "list")]
     scope: Option<String>,
-    /// Which agent, resource, destination or environment; globs for the middle two, e.g. 'crm.*'
+    /// Agent (name or id), resource, destination or environment to freeze. Resources and
+    /// destinations may be patterns, e.g. 'crm.*'
     #[arg(value_name = "MATCH")]
     matches: Option<String>,
-    /// Why, for those it stops, e.g. "vendor outage"
+    /// Reason for the freeze, shown to those whom it affects, e.g. "vendor outage"
     #[arg(long, value_name = "TEXT", required_unless_present = "list")]
     reason: Option<String>,
-    /// How long it lasts; by default until somebody ends it, e.g. 2h
+    /// How long the freeze lasts. By default it lasts until somebody ends it, e.g. 2h
     #[arg(long = "for", value_name = "TIME", value_parser = seconds)]
     seconds: Option<u64>,
     /// Show the active freezes
@@ -61,7 +62,7 @@ pub(crate) struct UnfreezeArgs {
     /// Id of the freeze, e.g. frz_2c2846cac3071a90
     #[arg(value_name = "FREEZE", value_parser = freeze_id)]
     id: String,
-    /// Why it ends, e.g. "vendor is back"
+    /// Reason for ending the freeze, e.g. "vendor is back"
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
 }
@@ -71,7 +72,7 @@ fn freeze_id(text: &str) -> Result<String, String> {
 }
 
 /// Runs `qgate freeze`.
-pub(crate) async fn freeze(global: &Global, args: FreezeArgs) -> Outcome {
+pub(crate) async fn freeze(global: &Global, mut args: FreezeArgs) -> Outcome {
     let output = global.output();
     if args.list {
         let request = Request::get(&["v1", "freezes"]).expecting(&[("freezes", Shape::List)]);
@@ -80,6 +81,9 @@ pub(crate) async fn freeze(global: &Global, args: FreezeArgs) -> Outcome {
         Names::new(&client, output).replace(&mut answer.body["freezes"], "/match").await;
         output.rows(&answer.body, "freezes", COLUMNS);
         return Ok(Exit::Done);
+    }
+    if args.scope.as_deref() == Some("agent") {
+        names::resolve(&global.client()?, &mut args.matches).await?;
     }
     let until = args
         .seconds

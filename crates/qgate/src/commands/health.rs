@@ -23,10 +23,10 @@ const REST: Duration = Duration::from_millis(250);
     node without a majority is not ready, and a restart would not help.\n\n\
     Exit codes: 0 alive or ready, 3 no answer, 4 alive and not ready.")]
 pub(crate) struct HealthArgs {
-    /// Check readiness, not only liveness
+    /// Check that the node is ready to serve requests, not only that it is running
     #[arg(long)]
     ready: bool,
-    /// Retry until it succeeds, at most this long, e.g. 60s
+    /// How long to keep retrying if the check fails, e.g. 60s
     #[arg(long, value_name = "TIME", default_value = "0s", value_parser = seconds)]
     wait: u64,
 }

@@ -16,7 +16,7 @@ use crate::terminal::global::Global;
 /// The longest wait for a person, in milliseconds: a day.
 const WAIT_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
 
-/// Serve a hook for Claude Code: uses of its tools become intents for PREFIX.TOOL.
+/// Serve a hook for Claude Code. Tool calls become intents for the resource `PREFIX.TOOL`.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: \
     qgate hook --listen 127.0.0.1:4011 --read 'Read,Glob,Grep' --keep outcome\n\n\
@@ -24,19 +24,19 @@ const WAIT_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
     seconds more than --wait, and for PostToolUse, PostToolUseFailure, PermissionDenied,\n\
     PostToolBatch, UserPromptSubmit, Stop, SubagentStop and SessionEnd.")]
 pub(crate) struct HookArgs {
-    /// Address to serve at, e.g. 127.0.0.1:4011
+    /// Address to listen on, e.g. 127.0.0.1:4011
     #[arg(long, value_name = "ADDRESS")]
     listen: SocketAddr,
-    /// Variable with the bearer token that Claude Code must send; required beyond loopback,
-    /// e.g. HOOK_TOKEN
+    /// Environment variable with the bearer token that Claude Code must send. Required unless
+    /// listening on a loopback address, e.g. HOOK_TOKEN
     #[arg(long, value_name = "VARIABLE")]
     token_env: Option<String>,
-    /// What resources begin with, e.g. claude.ci
+    /// Prefix of the resource names, which have the form `PREFIX.TOOL`, e.g. claude.ci
     #[arg(long, value_name = "PREFIX", default_value = "claude", value_parser = prefix)]
     prefix: String,
     #[command(flatten)]
     calls: CallArgs,
-    /// How long a held call waits for a person before it is denied for now, e.g. 5m
+    /// How long a held tool call waits for a reviewer before the hook denies this attempt, e.g. 5m
     #[arg(long, value_name = "TIME", default_value = "0s", value_parser = time(0, WAIT_MS_MAX))]
     wait: Duration,
 }

@@ -27,8 +27,8 @@ pub(crate) struct InspectArgs {
     /// The node's data directory, e.g. .qgate/dev/node-1/data
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// Directory for a temporary copy and the replayed state, by default the system's; on the same
-    /// file system the copy takes little space, e.g. scratch
+    /// Directory for temporary files, instead of the system's. They take less space on the same
+    /// file system as the data, e.g. ./scratch
     #[arg(long, value_name = "DIR")]
     scratch: Option<PathBuf>,
     #[command(subcommand)]
@@ -38,8 +38,8 @@ pub(crate) struct InspectArgs {
 /// What to check.
 #[derive(Debug, Clone, Copy, Subcommand)]
 enum InspectCommand {
-    /// Replay the log up to what it says is committed and compare with the stored state; exit 1
-    /// if they differ, and if the state is behind or missing. The data itself is only read.
+    /// Replay the committed log and compare the result with the stored state, without changing the
+    /// data. Exits with 1 if the state differs, is behind or is missing.
     #[command(after_help = "Example: qgate inspect --data .qgate/dev/node-1/data replay")]
     Replay,
 }

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::names::Names;
+use crate::terminal::names::{self, Names};
 use crate::terminal::output::Column;
 
 const COLUMNS: &[Column] = &[
@@ -31,8 +31,8 @@ pub(crate) enum LegalHoldCommand {
     List,
 }
 
-/// Protect intents from erasure, by policy or by people: those that match all options given, also
-/// future ones.
+/// Protect intents from automatic and manual erasure. The legal hold covers existing and future
+/// intents that match all the given options.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate legal-hold place --intent int_2c2846cac3071a90 --reason 'case 4711'\n  \
@@ -40,7 +40,7 @@ pub(crate) enum LegalHoldCommand {
 pub(crate) struct PlaceArgs {
     #[command(flatten)]
     scope: Scope,
-    /// Why; it stays in the audit log, e.g. 'case 4711'
+    /// Reason to record in the audit log, e.g. 'case 4711'
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }
@@ -48,31 +48,31 @@ pub(crate) struct PlaceArgs {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = true)]
 struct Scope {
-    /// This intent, e.g. int_2c2846cac3071a90
+    /// Protect this intent, e.g. int_2c2846cac3071a90
     #[arg(long, value_name = "INTENT")]
     intent: Option<String>,
-    /// Intents of this agent, e.g. agt_45c0f6b0910eccd2
+    /// Protect the intents of this agent, by name or id, e.g. crm-bot
     #[arg(long, value_name = "AGENT")]
     agent: Option<String>,
-    /// Intents for this resource, or for those that a pattern matches, e.g. 'crm.*'
+    /// Protect the intents for this resource, by name or pattern, e.g. 'crm.*'
     #[arg(long, value_name = "NAME")]
     resource: Option<String>,
-    /// Intents submitted then or later, e.g. 2026-11-01
+    /// Protect the intents submitted at or after this time, e.g. 2026-11-01
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
-    /// Intents submitted before that, e.g. 2026-12-01T00:00:00Z
+    /// Protect the intents submitted before this time, e.g. 2026-12-01T00:00:00Z
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
 }
 
-/// Lift a legal hold: what it protected may be erased again.
+/// Lift a legal hold, so that it no longer protects intents from erasure.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate legal-hold lift lgh_00000000002b0000 --reason 'it is over'")]
 pub(crate) struct LiftArgs {
     /// Id of the legal hold, e.g. lgh_00000000002b0000
     #[arg(value_name = "HOLD", value_parser = legal_hold_id)]
     id: String,
-    /// Why; it stays in the audit log, e.g. 'it is over'
+    /// Reason to record in the audit log, e.g. 'it is over'
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }
@@ -85,7 +85,9 @@ fn legal_hold_id(text: &str) -> Result<String, String> {
 pub(crate) async fn run(global: &Global, command: LegalHoldCommand) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     match command {
-        LegalHoldCommand::Place(PlaceArgs { scope, reason }) => {
+        LegalHoldCommand::Place(PlaceArgs { mut scope, reason }) => {
+            names::resolve(&client, &mut scope.agent).await?;
+
             let body = json!({
                 "intent": scope.intent, "agent": scope.agent, "resource": scope.resource,
                 "since": scope.since, "until": scope.until, "reason": reason,
@@ -101,6 +103,7 @@ pub(crate) async fn run(global: &Global, command: LegalHoldCommand) -> Outcome {
             let mut answer = client.send(request.expecting(&[("id", Shape::Text)])).await?;
             Names::new(&client, output).replace(&mut answer.body, "/agent").await;
             output.fields(&answer.body, COLUMNS);
+            output.say(&format!("\nlifted legal hold {}", args.id));
         }
         LegalHoldCommand::List => {
             let request = Request::get(&["v1", "legal-holds"]);

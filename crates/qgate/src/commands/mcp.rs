@@ -19,7 +19,7 @@ use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::output::note;
 
-/// Stand in front of an MCP server: calls of its tools become intents for mcp.NAME.TOOL.
+/// Run a proxy for an MCP server. Tool calls become intents for the resource `mcp.NAME.TOOL`.
 #[derive(Debug, Args)]
 #[command(
     group(ArgGroup::new("server").required(true).args(["upstream", "command"])),
@@ -29,11 +29,13 @@ use crate::terminal::output::note;
     qgate mcp --name crm --listen 127.0.0.1:4010 --upstream https://crm.example/mcp"
 )]
 pub(crate) struct McpArgs {
-    /// The server's name in resources; equal for all proxies of one server, e.g. files
+    /// Name of the server in resource names (`mcp.NAME.TOOL`). Use the same name for all its
+    /// proxies, e.g. files
     #[arg(long, value_name = "NAME", value_parser = plain_name)]
     name: String,
-    /// Where the server writes and for whom; proxies with one name and scope share their calls.
-    /// By default it follows from the command and its environment, or the URL, e.g. production
+    /// Label for the system and account that the server writes to. Proxies with the same name and
+    /// scope share their calls. The default is derived from the command and its environment, or
+    /// from the URL, e.g. production
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     scope: Option<String>,
     #[command(flatten)]
@@ -43,37 +45,42 @@ pub(crate) struct McpArgs {
     #[arg(long, value_name = "EVENT", default_value = "approval",
         value_parser = choice([("approval", RunOn::Approval), ("repeat", RunOn::Repeat)]))]
     run_on: RunOn,
-    /// Arguments that only describe a call, so that a repeat may reword them, e.g. explanation
+    /// Tool arguments that only describe a call. A repeated call counts as the same even if they
+    /// differ, e.g. explanation
     #[arg(long, value_name = "ARGUMENT,...")]
     label: Vec<Patterns>,
-    /// Tools that have changed nothing when they answer with an error; otherwise the effect of an
-    /// error is unknown, e.g. 'move_file,create_*'
+    /// Tools that change nothing when they return an error. For other tools, the effect of an error
+    /// is recorded as unknown, e.g. 'move_file,create_*'
     #[arg(long, value_name = "TOOL,...")]
     atomic: Vec<Patterns>,
     /// Name of the tool that returns the results of held calls, e.g. files_result
     #[arg(long, value_name = "NAME", default_value = "gate_result", value_parser = plain_name)]
     result_tool: String,
-    /// How soon a running call is in doubt if the proxy dies, from 5s to 15m, e.g. 30s
+    /// Time after which a running call is marked as in doubt if the proxy dies, from `5s` to `15m`,
+    /// e.g. 30s
     #[arg(long, value_name = "TIME", default_value = "60s",
         value_parser = time(LEASE_MS_MIN, ORDER_MS))]
     lease: Duration,
-    /// Serve Streamable HTTP at /mcp instead of standard input and output, e.g. 127.0.0.1:4010
+    /// Serve Streamable HTTP at `/mcp` on this address, instead of using standard input and output,
+    /// e.g. 127.0.0.1:4010
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<SocketAddr>,
-    /// Variable with the bearer token that clients must send; required beyond loopback,
-    /// e.g. MCP_TOKEN
+    /// Environment variable with the bearer token that clients must send. Required unless listening
+    /// on a loopback address, e.g. MCP_TOKEN
     #[arg(long, value_name = "VARIABLE", requires = "listen")]
     token_env: Option<String>,
     /// The server's Streamable HTTP endpoint, e.g. https://crm.example/mcp
     #[arg(long, value_name = "URL")]
     upstream: Option<ServerUrl>,
-    /// Variable with the bearer token for the server, e.g. CRM_TOKEN
+    /// Environment variable with the bearer token to send to the server, e.g. CRM_TOKEN
     #[arg(long, value_name = "VARIABLE", conflicts_with = "command")]
     upstream_token_env: Option<String>,
-    /// A header for the server and the variable with its value, repeatable, e.g. X-Api-Key=CRM_KEY
+    /// Header to send to the server, and the environment variable that contains its value
+    /// (repeatable), e.g. X-Api-Key=CRM_KEY
     #[arg(long, value_name = "HEADER=VARIABLE", conflicts_with = "command")]
     upstream_header_env: Vec<String>,
-    /// The server's command, after --, e.g. npx @modelcontextprotocol/server-filesystem /data
+    /// Command that starts the MCP server, given after `--`, e.g. npx
+    /// @modelcontextprotocol/server-filesystem /data
     #[arg(last = true, value_name = "COMMAND")]
     command: Vec<OsString>,
 }
@@ -81,10 +88,11 @@ pub(crate) struct McpArgs {
 /// What the proxy and the hook have in common.
 #[derive(Debug, Args)]
 pub(super) struct CallArgs {
-    /// Tools that only read and pass without the gate; all others are writes, e.g. 'read_*,list_*'
+    /// Read-only tools, whose calls bypass the gate. All other tools are treated as writes,
+    /// e.g. 'read_*,list_*'
     #[arg(long, value_name = "TOOL,...")]
     pub(super) read: Vec<Patterns>,
-    /// How long people have to decide a held call, at most 30d, e.g. 4h
+    /// How long reviewers have to decide a held call, up to 30 days, e.g. 4h
     #[arg(long, value_name = "TIME", default_value = "3d",
         value_parser = time(1_000, EXPIRES_IN_MS_MAX))]
     pub(super) expires_in: Duration,

@@ -11,7 +11,7 @@ use types::text::TextFault;
 
 use crate::files;
 use crate::terminal::failure::Failure;
-use crate::terminal::output::{Column, Output, harmless};
+use crate::terminal::output::{Column, Output, harmless, table_of};
 
 pub(crate) mod agent;
 
@@ -90,7 +90,12 @@ pub(crate) fn reasons(output: Output, body: &Value) {
         return;
     }
     output.say("");
-    output.rows(body, "reasons", REASONS);
+    // A rule about the whole intent points at no place in it. A 0 would read as "did not match".
+    let mut rows = reasons.to_vec();
+    for row in rows.iter_mut().filter(|row| row["hits_total"] == 0) {
+        row["hits_total"] = Value::Null;
+    }
+    output.say(&table_of(&rows, REASONS));
     let lines = hit_lines(reasons);
     if !lines.is_empty() {
         output.say("");

@@ -27,7 +27,7 @@ pub(crate) enum NamespaceCommand {
     /// Remove a temporary namespace with everything in it.
     #[command(after_help = "Example: qgate namespace remove trial")]
     Remove {
-        /// Its name, e.g. trial
+        /// Name of the namespace, e.g. trial
         name: String,
     },
 }
@@ -36,10 +36,10 @@ pub(crate) enum NamespaceCommand {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate namespace create sales")]
 pub(crate) struct CreateArgs {
-    /// Its name, e.g. sales
+    /// Name of the namespace, e.g. sales
     name: String,
-    /// Make it temporary: it is removed after this time, a day at most, and reaches no other
-    /// system, e.g. 2h
+    /// Create a temporary namespace that is removed after this time (one day at most) and cannot
+    /// call other systems, e.g. 2h
     #[arg(long, value_name = "TIME")]
     expires_in: Option<String>,
 }

@@ -44,7 +44,7 @@ pub(crate) enum PolicyCommand {
     Lint(LintArgs),
     Test(TestArgs),
     Apply(ApplyArgs),
-    /// List the policies in force.
+    /// List the active policies.
     #[command(after_help = "Example: qgate policy list")]
     List,
     Show(ShowArgs),
@@ -57,7 +57,7 @@ pub(crate) enum PolicyCommand {
 pub(crate) struct ApplyArgs {
     #[command(flatten)]
     policies: PolicyDirectory,
-    /// Only if this version is in force, e.g. 3
+    /// Apply only if the active policies are still at this version, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }
@@ -66,7 +66,7 @@ pub(crate) struct ApplyArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate policy show gates")]
 pub(crate) struct ShowArgs {
-    /// Its id: the file name without its extension, e.g. gates
+    /// Id of the policy, which is its file name without the extension, e.g. gates
     id: String,
 }
 

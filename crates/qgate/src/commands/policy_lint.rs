@@ -20,13 +20,14 @@ use crate::terminal::output::{Output, harmless, json as print_json, line};
     qgate policy lint gates.yaml crm.yaml\n  \
     qgate policy lint --fix policies          restore lost indentation")]
 pub(crate) struct LintArgs {
-    /// Directories or files; files of one directory are judged together, e.g. policies
+    /// Policy files or directories to check. The files of a directory are checked as one set,
+    /// e.g. ./policies
     #[arg(value_name = "DIR|FILE", required = true)]
     paths: Vec<PathBuf>,
     /// Restore lost indentation in the files, where it is unambiguous
     #[arg(long)]
     fix: bool,
-    /// How many people may approve; warns of rules that ask for more, e.g. 3
+    /// Number of available reviewers, used to warn about rules that need more approvals, e.g. 3
     #[arg(long, value_name = "N")]
     people: Option<u32>,
 }

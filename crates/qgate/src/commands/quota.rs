@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::names::Names;
+use crate::terminal::names::{self, Names};
 use crate::terminal::output::{Column, note, with_unit};
 
 const SET: &[Column] = &[
@@ -36,13 +36,13 @@ const COUNTS: [&str; 3] = ["requests", "bytes", "refused"];
 #[derive(Debug, Subcommand)]
 pub(crate) enum QuotaCommand {
     Set(SetArgs),
-    /// Remove a quota that was set; that of the policy applies again.
+    /// Remove a quota set with `qgate quota set`, so that the policy's quota applies again.
     #[command(after_help = "Example: qgate quota remove --owner team-a")]
     Remove(Subject),
     List(ListArgs),
 }
 
-/// Set a quota, in place of the one that was set before.
+/// Set the quota of an agent, an owner or a namespace, replacing any earlier one.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate quota set --owner team-a --requests-per-second 50")]
 pub(crate) struct SetArgs {
@@ -55,13 +55,13 @@ pub(crate) struct SetArgs {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 pub(crate) struct Subject {
-    /// Of this agent, e.g. agt_45c0f6b0910eccd2
+    /// Agent that the quota applies to, by name or id, e.g. crm-bot
     #[arg(long, value_name = "AGENT")]
     agent: Option<String>,
-    /// Of all agents of this owner together, e.g. team-a
+    /// Owner whose agents share the quota, e.g. team-a
     #[arg(long)]
     owner: Option<String>,
-    /// Of all agents of this namespace together, e.g. default
+    /// Namespace whose agents share the quota, e.g. default
     #[arg(long, value_name = "NAME")]
     namespace: Option<String>,
 }
@@ -69,51 +69,53 @@ pub(crate) struct Subject {
 #[derive(Debug, Default, Args)]
 #[group(required = true, multiple = true)]
 struct Limits {
-    /// Requests per second at each node, e.g. 50
+    /// Maximum requests per second at each node, e.g. 50
     #[arg(long, value_name = "N")]
     requests_per_second: Option<u64>,
-    /// Bytes of bodies per second at each node, e.g. 1000000
+    /// Maximum bytes of request bodies per second at each node, e.g. 1000000
     #[arg(long, value_name = "N")]
     bytes_per_second: Option<u64>,
-    /// Submits per day (UTC) in the cluster, e.g. 10000
+    /// Maximum intents submitted per day (UTC) across the cluster, e.g. 10000
     #[arg(long, value_name = "N")]
     intents_per_day: Option<u64>,
-    /// Bytes of payloads and metadata stored per day, e.g. 100000000
+    /// Maximum bytes of payloads and metadata stored per day, e.g. 100000000
     #[arg(long, value_name = "N")]
     stored_bytes_per_day: Option<u64>,
 }
 
-/// List quotas, with what is used.
+/// List the quotas and their current usage.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate quota list --agent agt_45c0f6b0910eccd2")]
 pub(crate) struct ListArgs {
-    /// All that limit this agent, e.g. agt_45c0f6b0910eccd2
+    /// Show all quotas that apply to this agent, by name or id, e.g. crm-bot
     #[arg(long, value_name = "AGENT")]
     agent: Option<String>,
-    /// Those of another namespace, e.g. team-b
+    /// Show the quotas of this namespace instead of your own, e.g. team-b
     #[arg(long, value_name = "NAME")]
     namespace: Option<String>,
 }
 
-/// Show who sent most in the last minute, summed over the nodes of --endpoint.
+/// Show the busiest agents of the last minute, summed over the nodes given in --endpoint.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate agent top --by bytes")]
 pub(crate) struct TopArgs {
-    /// What to sort by, e.g. bytes
+    /// Column to sort by, e.g. bytes
     #[arg(long, default_value = "requests", value_parser = COUNTS)]
     by: String,
-    /// Rows, e.g. 50
+    /// Maximum number of rows to show, e.g. 50
     #[arg(long, value_name = "N", default_value_t = 20)]
     limit: usize,
 }
 
 /// Runs `qgate quota …`.
 pub(crate) async fn run(global: &Global, command: QuotaCommand) -> Outcome {
-    let (subject, limits) = match command {
+    let (mut subject, limits) = match command {
         QuotaCommand::Set(args) => (args.subject, args.limits),
         QuotaCommand::Remove(subject) => (subject, Limits::default()),
         QuotaCommand::List(args) => return list(global, args).await,
     };
+    let (client, output) = (global.client()?, global.output());
+    names::resolve(&client, &mut subject.agent).await?;
     let body = json!({
         "agent": subject.agent, "owner": subject.owner, "namespace": subject.namespace,
         "requests_per_second": limits.requests_per_second,
@@ -122,19 +124,20 @@ pub(crate) async fn run(global: &Global, command: QuotaCommand) -> Outcome {
         "stored_bytes_per_day": limits.stored_bytes_per_day,
     });
     let request = Request::put(&["v1", "quotas"], &body).expecting(&[("scope", Shape::Text)]);
-    let (client, output) = (global.client()?, global.output());
     let mut body = client.send(request).await?.body;
     Names::new(&client, output).replace(&mut body, "/agent").await;
     output.fields(&body, SET);
     Ok(Exit::Done)
 }
 
-async fn list(global: &Global, args: ListArgs) -> Outcome {
+async fn list(global: &Global, mut args: ListArgs) -> Outcome {
+    let (client, output) = (global.client()?, global.output());
+    names::resolve(&client, &mut args.agent).await?;
+
     let request = Request::get(&["v1", "quotas"])
         .query_if("agent", args.agent)
         .query_if("namespace", args.namespace)
         .expecting(&[("quotas", Shape::List), ("defaults", Shape::List)]);
-    let (client, output) = (global.client()?, global.output());
     let mut body = client.send(request).await?.body;
     if !output.is_json() {
         let rows = |list: &str| body[list].as_array().cloned().unwrap_or_default().into_iter();

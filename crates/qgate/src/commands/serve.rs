@@ -52,10 +52,10 @@ const LEAD_WITHIN: Duration = Duration::from_secs(30);
     metrics: {listen: \"127.0.0.1:4003\"}\n  \
     peer: {listen: \"127.0.0.1:4002\"}\n  \
     cluster: {profile: lan, initialise: true}\n\n\
-    A further node has, instead of initialise, the token of `qgate cluster token` and nodes to\n\
+    To add a node, replace initialise with a token from `qgate cluster token` and the nodes to\n\
     ask:\n  \
     cluster: {profile: lan, join: {ask: {1: \"127.0.0.1:4002\"}, token_file: join.token}}\n\
-    and the same data_key_file. Nodes on several machines need `advertise` in `http` and `peer`,\n\
+    Use the same data_key_file. Nodes on several machines need `advertise` in `http` and `peer`,\n\
     the address for the other nodes, and `tls` in `peer`: ca, certificate and key, in PEM,\n\
     reloaded while the node runs.\n\n\
     A new cluster's first admin key is printed once, and stored in data_dir/admin.key, or in\n\
@@ -64,16 +64,16 @@ const LEAD_WITHIN: Duration = Duration::from_secs(30);
     disk_reserve_bytes, disk_quota_bytes, disk_stop_bytes and disk_ballast_bytes limit what a\n\
     node uses of its disk (docs/operations.md).")]
 pub(crate) struct ServeArgs {
-    /// Its configuration in YAML, e.g. node.yaml
+    /// YAML configuration file of the node, e.g. node.yaml
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
 
-    /// Validate the configuration, and start nothing
+    /// Validate the configuration without starting the node
     #[arg(long)]
     check: bool,
 
-    /// Threads that serve requests, without those of the disk; by default half of the cores, but
-    /// two where there are two or three, e.g. 2
+    /// Number of threads that serve requests, not counting disk threads. The default is half the
+    /// cores, or 2 on a machine with two or three cores, e.g. 2
     #[arg(long, env = "QGATE_THREADS", value_name = "NUMBER",
         value_parser = clap::value_parser!(u16).range(1..=THREADS_MAX))]
     threads: Option<u16>,

@@ -48,19 +48,21 @@ const DECISION: &[Column] = &[
     ("counted", &["counted"]),
 ];
 
-/// Show what policy would say about an intent; nothing is stored.
+/// Show how the policies would decide an intent, without submitting it.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate policy simulate intent.json --policies policies     offline\n  \
     qgate policy simulate intent.json                         with the policies in force")]
 pub(crate) struct SimulateArgs {
-    /// JSON file with the intent, or - for standard input, e.g. intent.json
+    /// JSON file with the intent, or `-` for standard input, e.g. intent.json
     #[arg(value_name = "INTENT.json")]
     intent: PathBuf,
-    /// Judge with this directory, offline, instead of the policies in force, e.g. policies
+    /// Evaluate the intent offline against the policies in this directory, instead of the gate's
+    /// active policies, e.g. ./policies
     #[arg(long, value_name = "DIR")]
     policies: Option<PathBuf>,
-    /// Exit with 10 if it would be held, 11 if blocked; duplicates are not looked for
+    /// Exit with 10 if the intent would be held, or 11 if it would be blocked. A simulation does
+    /// not detect duplicates
     #[arg(long)]
     exit_decision: bool,
 }

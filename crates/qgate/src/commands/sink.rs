@@ -34,7 +34,7 @@ const KIND: Kind = Kind {
 /// Sinks.
 #[derive(Debug, Subcommand)]
 pub(crate) enum SinkCommand {
-    /// List the sinks in force, and their progress.
+    /// List the configured sinks and their progress.
     #[command(after_help = "Example: qgate sink list")]
     List,
     Show(ShowArgs),
@@ -44,35 +44,35 @@ pub(crate) enum SinkCommand {
     Delete(DeleteArgs),
 }
 
-/// Show one sink as it was put.
+/// Show the definition of a sink.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate sink show siem")]
 pub(crate) struct ShowArgs {
-    /// Its name, e.g. siem
+    /// Name of the sink, e.g. siem
     name: String,
 }
 
-/// Create or replace a sink; the new one continues at the cursor of the old one.
+/// Create or replace a sink. A replacement continues where the old sink stopped.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate sink put siem siem.yaml")]
 pub(crate) struct PutArgs {
-    /// Its name: letters, digits, `.`, `_` and `-`, e.g. siem
+    /// Name of the sink, made of letters, digits, `.`, `_` and `-`, e.g. siem
     name: String,
-    /// Its YAML document, - reads standard input, e.g. siem.yaml
+    /// YAML file that defines the sink, or `-` for standard input, e.g. siem.yaml
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Only if this version of the sinks is in force, e.g. 3
+    /// Make the change only if the sink configuration is still at this version, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }
 
-/// Delete a sink and its cursor.
+/// Delete a sink and its saved position in the audit log.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate sink delete siem")]
 pub(crate) struct DeleteArgs {
-    /// Its name, e.g. siem
+    /// Name of the sink, e.g. siem
     name: String,
-    /// Only if this version of the sinks is in force, e.g. 3
+    /// Make the change only if the sink configuration is still at this version, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }

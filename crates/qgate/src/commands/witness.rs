@@ -43,22 +43,23 @@ const SIZE: &str = "text/x.tlog.size";
 
 const COLUMNS: &[Column] = &[("key", &["key"]), ("url", &["url"])];
 
-/// Cosign the signed heads of a gate's audit log, to try out what others run as witnesses.
+/// Run a witness for trial use. A witness cosigns the checkpoints of a gate's audit log.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate witness --name witness.example --data witness \
                         --keys keys.txt --listen 127.0.0.1:4090")]
 pub(crate) struct WitnessArgs {
-    /// Its name as a witness, e.g. witness.example
+    /// Name under which the witness signs, e.g. witness.example
     #[arg(long, value_name = "NAME")]
     name: String,
-    /// Directory of its key and the head that it cosigned last, e.g. witness
+    /// Directory that stores the witness's key and the last checkpoint that it cosigned,
+    /// e.g. ./witness
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// Keys of the log, as `qgate audit keys --out` writes them; reloaded for each head, e.g.
-    /// keys.txt
+    /// File with the audit log's public keys, from `qgate audit keys --out`. It is read again for
+    /// each checkpoint, e.g. keys.txt
     #[arg(long, value_name = "FILE")]
     keys: PathBuf,
-    /// Listen address, e.g. 127.0.0.1:4090
+    /// Address to listen on, e.g. 127.0.0.1:4090
     #[arg(long, value_name = "ADDRESS")]
     listen: SocketAddr,
 }

@@ -50,10 +50,10 @@ const PACKS: [Pack; 5] =
     qgate policy init --mcp --name files -- npx @modelcontextprotocol/server-filesystem /data"
 )]
 pub(crate) struct InitArgs {
-    /// Directory for the new files, which is created if needed, e.g. policies
+    /// Directory for the new files, which is created if needed, e.g. ./policies
     #[arg(value_name = "DIR", default_value = "policies")]
     directory: PathBuf,
-    /// Packs to copy, each with its tests, e.g. coding-agent
+    /// Ready-made policy packs to copy, each with its tests, e.g. coding-agent
     #[arg(long, value_name = "NAME,...", value_delimiter = ',',
         value_parser = PossibleValuesParser::new(PACKS.map(|pack| pack.name)))]
     pack: Vec<String>,
@@ -64,7 +64,8 @@ pub(crate) struct InitArgs {
     #[arg(long, value_name = "NAME", default_value = "server", conflicts_with = "pack",
         value_parser = plain_name)]
     name: String,
-    /// The server's command, after --, e.g. npx @modelcontextprotocol/server-filesystem /data
+    /// Command that starts the MCP server, given after `--`, e.g. npx
+    /// @modelcontextprotocol/server-filesystem /data
     #[arg(last = true, value_name = "COMMAND", conflicts_with = "pack")]
     command: Vec<OsString>,
 }

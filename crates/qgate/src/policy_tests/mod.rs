@@ -23,20 +23,22 @@ mod runner;
 mod sandbox;
 pub(crate) mod yaml;
 
-/// Run the tests (NAME.test.yaml) of a directory of policies, offline.
+/// Run the tests (`NAME.test.yaml`) in a directory of policies, offline.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate policy test policies\n  \
     qgate policy test policies --junit report.xml\n  \
     qgate policy test policies --from INTENT     write a test from a real intent")]
 pub(crate) struct TestArgs {
-    /// Directory of policies and their *.test.yaml, also in folders, e.g. policies
+    /// Directory with policies and their `*.test.yaml` files, including subdirectories,
+    /// e.g. ./policies
     #[arg(value_name = "DIR", required_unless_present = "from")]
     directory: Option<PathBuf>,
     /// Also write the results to this file as JUnit XML, e.g. report.xml
     #[arg(long, value_name = "FILE", conflicts_with = "from")]
     junit: Option<PathBuf>,
-    /// Print a test made from this intent, or write it into DIR, e.g. int_0123456789abcdef
+    /// Generate a test from this intent. It is written into `DIR` if you give one, and printed
+    /// otherwise, e.g. int_0123456789abcdef
     #[arg(long, value_name = "INTENT", value_parser = intent_id)]
     from: Option<String>,
 }

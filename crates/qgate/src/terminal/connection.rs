@@ -25,22 +25,24 @@ pub(crate) struct ConnectionOptions {
     /// Saved context to use, in place of QGATE_CONTEXT or the current one, e.g. production
     #[arg(id = CONTEXT_ID, long = "context", value_name = "NAME")]
     context: Option<String>,
-    /// Nodes to ask; the first that answers is used, e.g. http://10.0.0.1:4000,http://10.0.0.2:4000
+    /// Comma-separated URLs of the gate's nodes. The first node that answers is used,
+    /// e.g. http://10.0.0.1:4000,http://10.0.0.2:4000
     #[arg(
         long, global = true, env = "QGATE_ENDPOINT", value_name = "URL,...",
         default_value = ENDPOINT_DEFAULT
     )]
     endpoint: String,
-    /// API key; prefer the variable, since other users can see options, e.g. gate_sk_...
+    /// API key. Prefer the environment variable, since other users of the machine can see options,
+    /// e.g. gate_sk_...
     #[arg(long, global = true, env = "QGATE_API_KEY", value_name = "KEY", hide_env_values = true)]
     key: Option<String>,
-    /// CAs that https endpoints are verified with, in place of the system's, e.g. ca.pem
+    /// File of CA certificates to trust for HTTPS, instead of the system's, e.g. ca.pem
     #[arg(long, global = true, env = "QGATE_CA_FILE", value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// Certificate that this client shows to https endpoints, e.g. client.pem
+    /// Client certificate to present to HTTPS endpoints, e.g. client.pem
     #[arg(long, global = true, env = "QGATE_CLIENT_CERTIFICATE", value_name = "FILE")]
     client_certificate: Option<PathBuf>,
-    /// Its private key, if that is in another file, e.g. client.key
+    /// Private key of the client certificate, if it is in a separate file, e.g. client.key
     #[arg(long, global = true, env = "QGATE_CLIENT_KEY", value_name = "FILE")]
     client_key: Option<PathBuf>,
     #[arg(skip)]

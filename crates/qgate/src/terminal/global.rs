@@ -30,14 +30,14 @@ pub(crate) enum Caller {
 pub(crate) struct Global {
     #[command(flatten)]
     pub(crate) options: ConnectionOptions,
-    /// The same command with the same key takes effect once, however often it is run,
-    /// e.g. import-2026-11-22
+    /// Key that makes a change safe to retry: the same command with the same key takes effect only
+    /// once, e.g. import-2026-11-22
     #[arg(long, global = true, value_name = "KEY", value_parser = header_text)]
     pub(crate) idempotency_key: Option<String>,
     /// Output format, e.g. json
     #[arg(short, long, global = true, value_name = "FORMAT", default_value = "table")]
     output: Format,
-    /// The same as --output json
+    /// Short for `--output json`
     #[arg(long, global = true, conflicts_with = "output")]
     json: bool,
     #[arg(skip)]
@@ -144,28 +144,25 @@ pub(crate) struct IntentRef {
     pub(crate) id: String,
 }
 
-/// A principal by its id.
+/// A principal by its name or id.
 #[derive(Debug, Args)]
 pub(crate) struct AgentRef {
-    /// Id of the agent or person, e.g. agt_45c0f6b0910eccd2
-    #[arg(value_name = "AGENT", value_parser = agent_id)]
+    /// Name or id of the agent or person, e.g. crm-bot
+    #[arg(value_name = "AGENT")]
     pub(crate) id: String,
 }
 
 /// A directory of policies.
 #[derive(Debug, Args)]
 pub(crate) struct PolicyDirectory {
-    /// Directory of policies: its *.yaml and *.yml, also in folders, e.g. policies
+    /// Directory with the policy files (`*.yaml` and `*.yml`), including subdirectories,
+    /// e.g. ./policies
     #[arg(value_name = "DIR")]
     pub(crate) directory: PathBuf,
 }
 
 pub(crate) fn intent_id(text: &str) -> Result<String, String> {
     text.parse::<types::IntentId>().map(|id| id.to_string()).map_err(|error| error.to_string())
-}
-
-pub(crate) fn agent_id(text: &str) -> Result<String, String> {
-    text.parse::<types::AgentId>().map(|id| id.to_string()).map_err(|error| error.to_string())
 }
 
 /// What an HTTP header can carry.

@@ -1,18 +1,20 @@
-//! Shows agents and people by name where an answer has only their ids.
+//! Translates between the ids of agents and people and their names, in arguments and in tables.
 //!
-//! Invariant: JSON output is never changed, and a name that cannot be read never fails a command:
-//! the id is shown instead.
+//! Invariant: JSON output is never changed, and a table shows the id if the name cannot be read.
+//! An argument that has the form of an id is never taken for a name.
 
 use std::collections::HashMap;
 use std::slice;
 use std::time::Duration;
 
-use client::Client;
+use client::{Client, Error, Request, Shape};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 use types::AgentId;
+use types::limits::PAGE_ROWS_MAX;
 
-use crate::terminal::output::Output;
+use crate::terminal::failure::Failure;
+use crate::terminal::output::{Output, harmless};
 
 /// The longest time for which reading names delays one table.
 const DELAY_MAX: Duration = Duration::from_secs(3);
@@ -58,6 +60,66 @@ impl<'c> Names<'c> {
 /// The name, followed by the id in wide output.
 pub(crate) fn label(output: Output, name: &str, id: &str) -> String {
     if output.is_wide() { format!("{name} ({id})") } else { name.to_owned() }
+}
+
+/// Replaces each argument that is the name of an agent or a person with its id. It sends no request
+/// if all arguments are ids.
+///
+/// # Errors
+/// A usage failure if a name is unknown or ambiguous, and errors of the gate.
+pub(crate) async fn resolve(
+    client: &Client,
+    arguments: impl IntoIterator<Item = &mut String>,
+) -> Result<(), Failure> {
+    let names: Vec<_> =
+        arguments.into_iter().filter(|text| text.parse::<AgentId>().is_err()).collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    let (agents, advice) = match list_agents(client).await {
+        Err(Error::Refused(refusal)) if refusal.status == 403 => {
+            let caller = client.get(&["v1", "agents", "self"]).await?.body;
+            (vec![caller], "use the id: this key can look up only its own name")
+        }
+        listed => (listed?, "see the names and ids in your namespace with `qgate agent list`"),
+    };
+    let text = |agent: &Value, field: &str| harmless(agent[field].as_str().unwrap_or_default());
+    let describe = |agent: &&Value| {
+        format!("{} ({}, {})", text(agent, "id"), text(agent, "role"), text(agent, "status"))
+    };
+    for name in names {
+        let found: Vec<_> = agents.iter().filter(|agent| agent["name"] == *name).collect();
+        match found.as_slice() {
+            [agent] => *name = text(agent, "id"),
+            [] => {
+                let what = format!("found no agent or person named `{}`", harmless(name));
+                return Err(Failure::usage(what).next(advice));
+            }
+            several => {
+                let what = format!("several agents or people are named `{}`", harmless(name));
+                let ids = several.iter().map(describe).collect::<Vec<_>>().join(", ");
+                return Err(Failure::usage(what).next(format!("use one of these ids: {ids}")));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Reads every page, because names are not unique.
+async fn list_agents(client: &Client) -> Result<Vec<Value>, Error> {
+    let (mut agents, mut after) = (Vec::new(), None::<String>);
+    loop {
+        let request = Request::get(&["v1", "agents"])
+            .query("limit", PAGE_ROWS_MAX.to_string())
+            .query_if("after", after.as_deref())
+            .expecting(&[("agents", Shape::List)]);
+        let mut page = client.send(request).await?;
+        agents.extend(items(&mut page.body["agents"]).iter_mut().map(Value::take));
+        match page.text("next") {
+            Some(next) if Some(next) != after.as_deref() => after = Some(next.to_owned()),
+            _ => return Ok(agents),
+        }
+    }
 }
 
 fn items(value: &mut Value) -> &mut [Value] {

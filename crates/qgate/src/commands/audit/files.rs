@@ -25,11 +25,11 @@ const KEYS: &[Column] = &[
     ("key", &["key"]),
 ];
 
-/// Show the keys with which nodes sign the audit log, also retired ones.
+/// Show the public keys that verify the audit log, including retired keys.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate audit keys --out keys.txt")]
 pub(crate) struct KeysArgs {
-    /// Write them to a file for `qgate-verify`, e.g. keys.txt
+    /// Write the public keys to this file, for use with `qgate-verify`, e.g. keys.txt
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
 }
@@ -43,7 +43,8 @@ pub(crate) struct ExportArgs {
     /// Output file, e.g. audit.txt
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
-    /// The first leaf; earlier ones must have been verified before, e.g. 1200
+    /// Number of the first audit entry (leaf) to export. Earlier entries must already be verified,
+    /// e.g. 1200
     #[arg(long, value_name = "LEAF", default_value_t = 0)]
     from: u64,
     #[command(flatten)]
@@ -53,7 +54,7 @@ pub(crate) struct ExportArgs {
 /// What the signed head of a file must have.
 #[derive(Debug, Args)]
 struct Cosigned {
-    /// Wait until this many witnesses have cosigned all of it, e.g. 2
+    /// Wait until this many witnesses have cosigned everything in the file, e.g. 2
     #[arg(long, value_name = "NUMBER")]
     need: Option<usize>,
 }

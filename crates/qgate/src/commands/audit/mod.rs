@@ -41,8 +41,8 @@ pub(crate) enum AuditCommand {
     #[command(alias = "entries")]
     Query(query::QueryArgs),
     Tail(query::TailArgs),
-    /// Show size and root of the audit tree, and how much of it nodes have signed and witnesses
-    /// cosigned.
+    /// Show the size and root hash of the audit log, and how much of it is signed by nodes and
+    /// cosigned by witnesses.
     #[command(after_help = "Example: qgate audit checkpoint --output json")]
     Checkpoint,
     Keys(files::KeysArgs),

@@ -5,8 +5,9 @@ use clap::Args;
 use client::{Client, Request, Shape};
 use serde_json::Value;
 
+use crate::commands::setup::completion::Suggested;
 use crate::terminal::failure::Failure;
-use crate::terminal::names::Names;
+use crate::terminal::names::{self, Names};
 use crate::terminal::output::{Column, Output, json_line, line, table_of};
 
 const ENTRIES: &[Column] = &[
@@ -21,44 +22,46 @@ const ENTRIES: &[Column] = &[
 /// Which leaves: those that have all of this.
 #[derive(Debug, Args)]
 pub(crate) struct Filters {
-    /// About intents of this agent, e.g. agt_45c0f6b0910eccd2
+    /// Show only entries about intents of this agent, by name or id, e.g. crm-bot
     #[arg(long, value_name = "AGENT")]
     agent: Option<String>,
-    /// About intents for this resource, e.g. crm.contacts
+    /// Show only entries about intents for this resource, e.g. crm.contacts
     #[arg(long, value_name = "NAME", alias = "destination")]
     resource: Option<String>,
-    /// About intents that this gate or policy has judged, e.g. crm-enrichment-guard
+    /// Show only entries about intents that this gate or policy evaluated,
+    /// e.g. crm-enrichment-guard
     #[arg(long, value_name = "NAME")]
     gate: Option<String>,
-    /// That left their intent in this phase, e.g. in_doubt
-    #[arg(long, value_name = "PHASE")]
+    /// Show only entries after which the intent was in this phase, e.g. in_doubt
+    #[arg(long, value_name = "PHASE", value_parser = Suggested::phases())]
     phase: Option<String>,
-    /// Of this kind, e.g. duplicate_refused
+    /// Show only entries for this kind of event, e.g. duplicate_refused
     #[arg(long, value_name = "KIND")]
     kind: Option<String>,
-    /// Caused by this agent or person, e.g. agt_45c0f6b0910eccd2
+    /// Show only entries caused by this agent or person, by name or id, e.g. rita
     #[arg(long, value_name = "AGENT")]
     actor: Option<String>,
-    /// About this intent, e.g. int_2c2846cac3071a90
+    /// Show only entries about this intent, e.g. int_2c2846cac3071a90
     #[arg(long, value_name = "INTENT")]
     intent: Option<String>,
 }
 
 impl Filters {
-    fn add(self, request: Request) -> Request {
-        request
+    async fn add(mut self, client: &Client, request: Request) -> Result<Request, Failure> {
+        names::resolve(client, self.agent.iter_mut().chain(&mut self.actor)).await?;
+        Ok(request
             .query_if("agent", self.agent)
             .query_if("resource", self.resource)
             .query_if("gate", self.gate)
             .query_if("phase", self.phase)
             .query_if("kind", self.kind)
             .query_if("actor", self.actor)
-            .query_if("intent", self.intent)
+            .query_if("intent", self.intent))
     }
 }
 
-/// Find audit leaves, also those that belong to no intent: policies, destinations, channels,
-/// registrations, roles and keys.
+/// Search the audit log. Its entries (leaves) cover intents and changes to policies, destinations,
+/// channels, agents, roles and keys.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate audit query --newest --limit 20\n  \
@@ -67,27 +70,28 @@ impl Filters {
 pub(crate) struct QueryArgs {
     #[command(flatten)]
     filters: Filters,
-    /// Not before this time, e.g. 2026-11-20T17:00:00Z
+    /// Show only entries recorded at or after this time, e.g. 2026-11-20T17:00:00Z
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
-    /// Before this time, e.g. 2026-11-21
+    /// Show only entries recorded before this time, e.g. 2026-11-21
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
-    /// The newest first
+    /// Show the newest entries first
     #[arg(long)]
     newest: bool,
-    /// Leaves of a page, e.g. 100
+    /// Maximum number of rows to show, e.g. 100
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
-    /// Continue after this leaf, e.g. 1200
+    /// Start after the entry with this number, as shown in the `LEAF` column, e.g. 1200
     #[arg(long, value_name = "LEAF", conflicts_with_all = ["newest", "cursor"])]
     after: Option<u64>,
-    /// Continue where a page ended, with the same filters, e.g. 1234.1200.5f0c6b1a9d3e7c42
+    /// Continue from the cursor that the previous page printed. Use the same filters,
+    /// e.g. 1234.1200.5f0c6b1a9d3e7c42
     #[arg(long, value_name = "CURSOR")]
     cursor: Option<String>,
 }
 
-/// Follow the audit log until it is stopped; if a node goes down, another one takes over.
+/// Print new audit entries until interrupted. If a node fails, continue at the next endpoint.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate audit tail\n  \
@@ -96,7 +100,7 @@ pub(crate) struct QueryArgs {
 pub(crate) struct TailArgs {
     #[command(flatten)]
     filters: Filters,
-    /// Start after this leaf instead of now, e.g. 1200
+    /// Start after the entry with this number. By default only new entries are shown, e.g. 1200
     #[arg(long, value_name = "LEAF")]
     after: Option<u64>,
 }
@@ -109,7 +113,7 @@ pub(crate) async fn query(client: &Client, output: Output, args: QueryArgs) -> R
         .query_if("limit", args.limit.map(|limit| limit.to_string()))
         .query_if("after", args.after.map(|after| after.to_string()))
         .query_if("cursor", args.cursor);
-    let request = args.filters.add(request);
+    let request = args.filters.add(client, request).await?;
     let request = request.expecting(&[("entries", Shape::List), ("cursor", Shape::Any)]);
     let mut answer = client.send(request).await?;
     Names::new(client, output).replace(&mut answer.body["entries"], "/actor_id").await;
@@ -123,7 +127,7 @@ pub(crate) async fn query(client: &Client, output: Output, args: QueryArgs) -> R
 pub(crate) async fn tail(client: &Client, output: Output, args: TailArgs) -> Result<(), Failure> {
     let request = Request::get(&["v1", "audit", "stream"])
         .query_if("after", args.after.map(|after| after.to_string()));
-    let mut events = client.events(args.filters.add(request));
+    let mut events = client.events(args.filters.add(client, request).await?);
     let mut names = Names::new(client, output);
     loop {
         let mut event = events.next().await?;

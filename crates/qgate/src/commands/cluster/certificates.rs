@@ -29,13 +29,14 @@ const ISSUED: &[Column] =
     impersonate any node. `qgate cluster status` shows the id of a running cluster; for a new one\n\
     generate it: openssl rand -hex 16.")]
 pub(crate) struct CertificatesArgs {
-    /// Directory of the authority and the certificates, e.g. ca
+    /// Directory for the certificate authority and the node certificates, e.g. ca
     #[arg(long, value_name = "DIR")]
     dir: PathBuf,
-    /// The cluster: 32 lower-case hexadecimal digits, e.g. 2f1c9a04b6d84e0f9a3b5c7d8e6f1a20
+    /// Id of the cluster, as 32 lower-case hexadecimal digits,
+    /// e.g. 2f1c9a04b6d84e0f9a3b5c7d8e6f1a20
     #[arg(long, value_name = "ID")]
     cluster_id: String,
-    /// The nodes by their ids, e.g. 1,2,3
+    /// Comma-separated ids of the nodes to issue certificates for, e.g. 1,2,3
     #[arg(long, value_name = "NODES", required = true, value_delimiter = ',',
         value_parser = clap::value_parser!(u64).range(1..))]
     nodes: Vec<u64>,

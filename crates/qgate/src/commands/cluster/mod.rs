@@ -78,13 +78,13 @@ pub(crate) enum ClusterCommand {
     #[command(after_help = "Example: qgate cluster status --endpoint http://127.0.0.1:4000\n\n\
         With -o wide it also shows addresses, priorities, round trips, clock offsets and syncs.")]
     Status,
-    /// Print a join token for a new node, and nothing else, so that it can go into a file.
+    /// Print a token with which a new node can join the cluster.
     #[command(after_help = "Example: qgate cluster token --valid 15m > join.token")]
     Token(TokenArgs),
-    /// Promote a learner to a voter, also one that was demoted.
+    /// Promote a learner (a node without a vote) to a voter.
     #[command(after_help = "Example: qgate cluster promote 4")]
     Promote(NodeArgs),
-    /// Demote a voter to a learner, until it is promoted.
+    /// Demote a voter to a learner, which does not vote until you promote it again.
     #[command(after_help = "Example: qgate cluster demote 4")]
     Demote(NodeArgs),
     /// Remove a node permanently: its id is never used again.
@@ -96,7 +96,7 @@ pub(crate) enum ClusterCommand {
     /// Raise the feature level, once every node runs a build that supports it. Irreversible.
     #[command(after_help = "Example: qgate cluster status && qgate cluster raise-level")]
     RaiseLevel(RaiseLevelArgs),
-    /// Have the queried node write a backup of the cluster's state, while it runs.
+    /// Write a backup of the cluster's state on the queried node, without stopping it.
     #[command(after_help = "Example: qgate cluster backup --endpoint http://127.0.0.1:4010")]
     Backup,
     Restore(RestoreArgs),
@@ -131,7 +131,7 @@ pub(crate) struct TransferArgs {
 /// How long a token is valid.
 #[derive(Debug, Args)]
 pub(crate) struct TokenArgs {
-    /// How long it is valid, at most 24h, e.g. 1h
+    /// How long the token is valid, up to 24 hours, e.g. 1h
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = seconds)]
     valid: u64,
 }
@@ -183,7 +183,11 @@ async fn status(global: &Global) -> Outcome {
             ("nodes", Shape::List),
         ]))
         .await?;
-    output.fields(&answer.body, CLUSTER);
+    let mut shown = answer.body.clone();
+    if !output.is_json() && shown["leader_id"].is_null() {
+        shown["leader_id"] = "none".into();
+    }
+    output.fields(&shown, CLUSTER);
     if !output.is_json() {
         output.say("");
         let nodes = answer.body["nodes"].as_array().map_or(&[][..], Vec::as_slice);
@@ -202,7 +206,8 @@ fn say_more(body: &Value) {
     let text = |value: &Value, name: &str| harmless(value[name].as_str().unwrap_or_default());
     let say = |text: &str| line(&format!("\n{}", wrapped(text)));
     if body["leader_id"].is_null() {
-        say("warning: the queried node hears no leader, so it decides nothing");
+        say("warning: there is no leader, and possibly no quorum, as far as the queried node \
+             knows. It cannot decide intents until a majority of the voters elects a leader.");
     }
     for node in body["nodes"].as_array().into_iter().flatten() {
         if node["healthy"].is_null() {

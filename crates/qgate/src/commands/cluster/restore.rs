@@ -69,7 +69,7 @@ pub(crate) struct RestoreArgs {
     (docs/recovery.md)."
 )]
 pub(crate) struct ForceNewArgs {
-    /// Data directory of the surviving node, stopped, e.g. old/data
+    /// Data directory of the surviving node, which must be stopped, e.g. old/data
     #[arg(long, value_name = "DIR")]
     from: PathBuf,
     #[command(flatten)]
@@ -79,13 +79,14 @@ pub(crate) struct ForceNewArgs {
 /// The new node, who creates it, and why.
 #[derive(Debug, Args)]
 struct BeginArgs {
-    /// Configuration of the new node; its data_dir must be empty, e.g. node.yaml
+    /// Configuration file of the new node, whose `data_dir` must be empty, e.g. node.yaml
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Who does this, for the audit log, e.g. "Ada Lovelace"
+    /// Your name, for the audit log, e.g. "Ada Lovelace"
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     by: String,
-    /// Why, for the audit log and for whoever finds the cluster frozen, e.g. "the site burnt down"
+    /// Reason for the recovery, shown in the audit log and on the new cluster's freeze, e.g. "the
+    /// site burnt down"
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     reason: String,
 }

@@ -34,24 +34,24 @@ const SUBMITTED: &[Column] = &[
 pub(crate) struct DiffArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Records of a page, e.g. 100
+    /// Maximum number of records to show, e.g. 100
     #[arg(long, value_name = "N", default_value_t = 100)]
     limit: u64,
-    /// Continue after this many records, where a page ended, e.g. 100
+    /// Skip this many records, to continue from the previous page, e.g. 100
     #[arg(long, value_name = "N")]
     after: Option<u64>,
-    /// Have the target read again first; if it changed, votes start again
+    /// Read the current values from the target first. If they changed, earlier approvals are void
     #[arg(long)]
     refresh: bool,
 }
 
-/// Roll back what an intent wrote, by an intent of its own: later changes of others stay.
+/// Submit a new intent that undoes what an intent wrote. Later changes by others are kept.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate intent rollback int_2c2846cac3071a90 --reason 'wrong list'")]
 pub(crate) struct RollbackArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Why, for those who decide on it, e.g. 'wrong list'
+    /// Reason for the rollback, shown to its reviewers, e.g. 'wrong list'
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
 }

@@ -6,8 +6,10 @@ use serde_json::json;
 use types::Phase;
 use types::limits::PAGE_ROWS_DEFAULT;
 
+use crate::commands::setup::completion::Suggested;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
+use crate::terminal::names;
 use crate::terminal::output::{Column, harmless};
 
 const LIST: &[Column] = &[
@@ -31,34 +33,36 @@ const WIDE: &[Column] = &[
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate intent list --status held --resource 'crm.*' --limit 20")]
 pub(crate) struct ListArgs {
-    /// Only with this status or in this phase, e.g. held
-    #[arg(long)]
+    /// Show only intents with this status or in this phase, e.g. held
+    #[arg(long, value_parser = Suggested::statuses())]
     status: Option<String>,
-    /// Only for this resource, by name or pattern, e.g. 'crm.*'
+    /// Show only intents for this resource, by name or pattern, e.g. 'crm.*'
     #[arg(long)]
     resource: Option<String>,
-    /// Rows of a page, e.g. 20
+    /// Maximum number of rows to show, e.g. 20
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
-    /// Only in this phase, e.g. held
-    #[arg(long)]
+    /// Show only intents in this phase, e.g. held
+    #[arg(long, value_parser = Suggested::phases())]
     phase: Option<String>,
-    /// Only of this agent, e.g. agt_45c0f6b0910eccd2
+    /// Show only intents of this agent, by name or id, e.g. crm-bot
     #[arg(long)]
     agent: Option<String>,
-    /// Only with this text in a name, the payload or the metadata, e.g. ada@example.com
+    /// Show only intents with this text in a name, the payload or the metadata,
+    /// e.g. ada@example.com
     #[arg(long, value_name = "TEXT")]
     search: Option<String>,
-    /// Only those submitted at or after this time, e.g. 2026-11-20T17:00:00Z
+    /// Show only intents submitted at or after this time, e.g. 2026-11-20T17:00:00Z
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
-    /// Only those submitted before this time, e.g. 2026-11-21
+    /// Show only intents submitted before this time, e.g. 2026-11-21
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
-    /// Only those that this person has approved, by name or id, e.g. rita
+    /// Show only intents approved by this person, by name or id, e.g. rita
     #[arg(long, value_name = "PERSON")]
     approver: Option<String>,
-    /// Continue before this one, where a page ended, e.g. int_2c2846cac3071a90
+    /// Show intents older than this one, to continue from the previous page,
+    /// e.g. int_2c2846cac3071a90
     #[arg(long, value_name = "INTENT")]
     before: Option<String>,
 }
@@ -66,6 +70,7 @@ pub(crate) struct ListArgs {
 pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
     read_status_as_phase(&mut args)?;
     let (client, output) = (global.client()?, global.output());
+    names::resolve(&client, &mut args.agent).await?;
     let wanted = args.limit.unwrap_or(PAGE_ROWS_DEFAULT);
     let (mut rows, mut before) = (Vec::new(), args.before.clone());
     let filters = [

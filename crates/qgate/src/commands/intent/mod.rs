@@ -8,14 +8,13 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use client::{Client, Decision, Request, Verdict};
-use types::AgentId;
 use types::limits::WAIT_MS_MAX;
 
 use crate::commands::audit::files;
 use crate::commands::intent::view::print_whole;
-use crate::commands::people;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
+use crate::terminal::names;
 use crate::terminal::output::{Column, harmless, note};
 
 pub(crate) mod action;
@@ -91,19 +90,20 @@ pub(crate) enum IntentCommand {
 pub(crate) struct ShowArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Wait until it is decided, at most this long, e.g. 30s
+    /// Wait up to this long for the intent to be decided, e.g. 30s
     #[arg(long, value_name = "TIME", value_parser = wait)]
     wait: Option<Duration>,
-    /// With --wait: wait until nothing more will happen
+    /// Make --wait continue until the intent has finished, not only until it is decided
     #[arg(long, requires = "wait")]
     until_done: bool,
-    /// Exit with 10 if it is held, 11 if blocked, 13 if allowed but held back, as by a freeze
+    /// Exit with 10 if the intent is held, 11 if it is blocked, or 13 if it is allowed but cannot
+    /// run yet, as during a freeze
     #[arg(long)]
     exit_decision: bool,
 }
 
-/// Approve a held intent. At a terminal it is shown and you are asked; elsewhere name the digest of
-/// what you reviewed.
+/// Approve a held intent. In a terminal, this shows the intent and asks for confirmation. In a
+/// script, pass --digest.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate intent approve int_2c2846cac3071a90 --reason 'checked'\n  \
@@ -112,21 +112,20 @@ pub(crate) struct ShowArgs {
 pub(crate) struct ApproveArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Approve only what has this digest (`qgate intent show` prints it), without confirmation,
-    /// e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22
+    /// Approve without a prompt, but only if the intent still has this digest, which `qgate intent
+    /// show` prints, e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22
     #[arg(long, value_name = "DIGEST")]
     digest: Option<String>,
-    /// Approve the current content, unseen and without confirmation: it may have changed since you
-    /// reviewed it
+    /// Approve without a prompt, even if the intent has changed since you reviewed it
     #[arg(long, conflicts_with = "digest")]
     yes: bool,
-    /// Execute it again although an equal intent was approved while this one waited
+    /// Approve even if an equal intent was approved in the meantime, so that the action runs again
     #[arg(long)]
     repeat: bool,
-    /// Approve in the place of who has delegated to you, e.g. agt_2c2846cac3071a90
-    #[arg(long, value_name = "AGENT", value_parser = people::id::<AgentId>)]
+    /// Approve on behalf of this reviewer (name or id), who has delegated to you, e.g. rita
+    #[arg(long, value_name = "AGENT")]
     on_behalf_of: Option<String>,
-    /// Why, for the audit trail, e.g. 'checked with sales'
+    /// Reason to record in the audit log, e.g. 'checked with sales'
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
 }
@@ -139,11 +138,11 @@ pub(crate) struct ApproveArgs {
 pub(crate) struct RejectArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Reject only what has this digest; needed where it has changed since it was held,
+    /// Reject only if the intent still has this digest. Required if it changed after it was held,
     /// e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22
     #[arg(long, value_name = "DIGEST")]
     digest: Option<String>,
-    /// Why, for the audit trail, e.g. 'would blank good values'
+    /// Reason to record in the audit log, e.g. 'would blank good values'
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
     /// Ask the agent to make the changes that --reason describes and to submit again
@@ -151,24 +150,26 @@ pub(crate) struct RejectArgs {
     request_changes: bool,
 }
 
-/// Withdraw an intent that is held, or allowed and not started; its own agent may.
+/// Cancel an intent that is held, or allowed but not yet started. An agent can cancel its own
+/// intents.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate intent cancel int_2c2846cac3071a90 --reason 'not needed'")]
 pub(crate) struct CancelArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Why, for the audit trail, e.g. 'sent twice'
+    /// Reason to record in the audit log, e.g. 'sent twice'
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
 }
 
-/// Execute an allowed intent: with an order for a worker, or the gate's own call.
+/// Execute an allowed intent. The gate calls the target itself or issues an order for a worker.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate intent execute int_2c2846cac3071a90")]
 pub(crate) struct ExecuteArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// What the order is called, where a worker carries it out, e.g. external_pull
+    /// Label to store as the `mode` of the execution order, if a worker executes the intent,
+    /// e.g. external_pull
     #[arg(long)]
     mode: Option<String>,
 }
@@ -232,8 +233,9 @@ async fn show(global: &Global, args: ShowArgs) -> Outcome {
     Ok(Exit::of_verdict(verdict, args.exit_decision))
 }
 
-async fn approve(global: &Global, args: ApproveArgs) -> Outcome {
+async fn approve(global: &Global, mut args: ApproveArgs) -> Outcome {
     let (client, output) = (global.client()?, global.output());
+    names::resolve(&client, &mut args.on_behalf_of).await?;
     let id = &args.intent.id;
     let asks =
         !output.is_json() && !args.yes && args.digest.is_none() && std::io::stdin().is_terminal();

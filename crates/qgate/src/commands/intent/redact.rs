@@ -33,10 +33,11 @@ const STILL_IN: &[Column] = &[
 pub(crate) struct RedactArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Why, without what is erased: it stays in the audit log, e.g. 'erasure request 17'
+    /// Reason for the erasure. It stays in the audit log, so do not quote the erased data,
+    /// e.g. 'erasure request 17'
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// Erase it without confirmation
+    /// Erase without asking for confirmation
     #[arg(long)]
     yes: bool,
 }

@@ -16,7 +16,8 @@ use types::limits::PAGE_ROWS_MAX;
 
 use crate::commands::intent::agreed;
 use crate::terminal::failure::{Exit, Failure, Outcome};
-use crate::terminal::global::{Global, agent_id, intent_id};
+use crate::terminal::global::{Global, intent_id};
+use crate::terminal::names;
 use crate::terminal::output::{Column, Output, harmless, json as print_json, note};
 
 /// Requests in flight. They share entries of the log, and hide the round trips between regions.
@@ -38,7 +39,8 @@ const RESOLVED: &[Column] = &[
     ("reason", &["reason"]),
 ];
 
-/// Resolve an intent in doubt, or all that match a filter, after checking the target.
+/// Record the real outcome of intents that are in doubt, after you have checked the target. Give
+/// one intent or a filter.
 #[derive(Debug, Args)]
 #[command(
     group = ArgGroup::new("filter").multiple(true).conflicts_with("intent"),
@@ -46,7 +48,7 @@ const RESOLVED: &[Column] = &[
     qgate intent resolve int_2c2846cac3071a90 --outcome succeeded --reason 'the call is listed'\n  \
     qgate intent resolve --resource 'crm.*' --until 2026-11-22T12:00:00Z --dry-run\n  \
     qgate intent resolve --all --outcome failed --effect none --reason 'never sent' --count 847\n\n\
-    A filter counts first. At a terminal you are asked; elsewhere name the count with --count.\n\
+    With a filter, you are asked to confirm the number of matches. In a script, pass --count.\n\
     If it is interrupted, run it again: what is resolved no longer matches."
 )]
 pub(crate) struct ResolveArgs {
@@ -54,38 +56,38 @@ pub(crate) struct ResolveArgs {
     #[arg(value_name = "INTENT", value_parser = intent_id, required_unless_present = "filter",
         conflicts_with_all = ["dry_run", "count", "yes"])]
     intent: Option<String>,
-    /// Its outcome, e.g. failed
+    /// Outcome that you found at the target, e.g. failed
     #[arg(long, value_parser = ["succeeded", "failed"], required_unless_present = "dry_run")]
     outcome: Option<String>,
-    /// Effect of a failure, unknown by default; only none permits an equal intent again at once,
-    /// e.g. none
+    /// How much a failed execution changed at the target. The default is `unknown`. Only `none`
+    /// lets an equal intent be submitted again immediately, e.g. none
     #[arg(long, value_parser = ["none", "partial", "unknown"])]
     effect: Option<String>,
-    /// How you know, for the audit trail, e.g. 'the provider lists no such call'
+    /// How you determined the outcome, for the audit log, e.g. 'the provider lists no such call'
     #[arg(long, value_name = "TEXT", required_unless_present = "dry_run")]
     reason: Option<String>,
-    /// All intents of the namespace that are in doubt
+    /// Resolve all intents in the namespace that are in doubt
     #[arg(long, group = "filter")]
     all: bool,
-    /// Those of this agent, e.g. agt_45c0f6b0910eccd2
-    #[arg(long, group = "filter", value_parser = agent_id)]
+    /// Resolve the intents of this agent, by name or id, e.g. crm-bot
+    #[arg(long, group = "filter")]
     agent: Option<String>,
-    /// Those for this resource, or for those that match a pattern, e.g. 'crm.*'
+    /// Resolve the intents for this resource, by name or pattern, e.g. 'crm.*'
     #[arg(long, group = "filter")]
     resource: Option<String>,
-    /// Those submitted at this time or later, e.g. 2026-11-22T12:00:00Z
+    /// Resolve the intents submitted at or after this time, e.g. 2026-11-22T12:00:00Z
     #[arg(long, group = "filter", value_name = "TIME", value_parser = time)]
     since: Option<Timestamp>,
-    /// Those submitted before this time, e.g. 2026-11-23
+    /// Resolve the intents submitted before this time, e.g. 2026-11-23
     #[arg(long, group = "filter", value_name = "TIME", value_parser = time)]
     until: Option<Timestamp>,
-    /// Only count them
+    /// Count the matching intents without resolving them
     #[arg(long)]
     dry_run: bool,
-    /// Resolve them, without confirmation, only if exactly this many match, e.g. 847
+    /// Resolve without a prompt, but only if exactly this many intents match, e.g. 847
     #[arg(long, value_name = "N")]
     count: Option<usize>,
-    /// Resolve them without confirmation, however many match
+    /// Resolve all matching intents without a prompt
     #[arg(long, conflicts_with = "count")]
     yes: bool,
 }
@@ -109,7 +111,7 @@ struct Tally {
 }
 
 /// Runs `qgate intent resolve`.
-pub(crate) async fn run(global: &Global, args: ResolveArgs) -> Outcome {
+pub(crate) async fn run(global: &Global, mut args: ResolveArgs) -> Outcome {
     let succeeded = args.outcome.as_deref() == Some("succeeded");
     if succeeded && args.effect.is_some() {
         let what = "--effect is for failures; a success has its full effect";
@@ -126,6 +128,7 @@ pub(crate) async fn run(global: &Global, args: ResolveArgs) -> Outcome {
         let what = "--idempotency-key names one change, and a filter makes many";
         return Err(Failure::usage(what).next("run it without: a filter is safe to repeat"));
     }
+    names::resolve(&client, &mut args.agent).await?;
     let matches = find(&client, &args).await?;
     show_count(output, &matches);
     let mut tally = Tally::default();

@@ -25,8 +25,8 @@ const REVISED: &[Column] = &[
     ("digest", &["approval_digest"]),
 ];
 
-/// Replace the payload of a held intent. Policy judges it again, earlier approvals are void, and it
-/// stays held. At a terminal the difference is shown and you are asked.
+/// Replace the payload of a held intent. The policies evaluate it again, earlier approvals are
+/// void, and it stays held. In a terminal, this shows the changes and asks for confirmation.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  \
     qgate intent show int_2c2846cac3071a90 --output json | jq .payload > payload.json\n  \
@@ -35,16 +35,16 @@ const REVISED: &[Column] = &[
 pub(crate) struct ReviseArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// JSON file with the complete new payload, or - for standard input, e.g. payload.json
+    /// JSON file with the complete new payload, or `-` for standard input, e.g. payload.json
     #[arg(value_name = "FILE", required_unless_present = "payload", conflicts_with = "payload")]
     file: Option<PathBuf>,
     /// The complete new payload as JSON, e.g. '{"lead_id":"lead-2"}'
     #[arg(long, value_name = "JSON")]
     payload: Option<String>,
-    /// Replaces the agent's own count of the records, e.g. 40
+    /// New number of records, which replaces the number that the agent declared, e.g. 40
     #[arg(long, value_name = "N")]
     record_count: Option<u64>,
-    /// Revise only what has this digest, without confirmation,
+    /// Revise without a prompt, but only if the intent still has this digest,
     /// e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22
     #[arg(long, value_name = "DIGEST")]
     digest: Option<String>,
@@ -54,7 +54,7 @@ pub(crate) struct ReviseArgs {
     /// Show the difference, and change nothing
     #[arg(long)]
     dry_run: bool,
-    /// Why, for the audit trail, e.g. 'only the German contacts'
+    /// Reason to record in the audit log, e.g. 'only the German contacts'
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
 }

@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use client::Verdict;
-use serde_json::{Map, Value};
+use client::{Submitted, Verdict};
+use serde_json::{Map, Value, json};
 
 use crate::commands::intent::batch;
 use crate::commands::intent::held_back::exit_of_allowed;
@@ -15,6 +15,8 @@ use crate::terminal::global::Global;
 use crate::terminal::output::{Column, harmless, note};
 
 const SUBMITTED: &[Column] = &[
+    ("duplicate", &["/shown/duplicate"]),
+    ("joined", &["/shown/joined"]),
     ("intent", &["intentId"]),
     ("status", &["status"]),
     ("phase", &["phase"]),
@@ -25,9 +27,13 @@ const SUBMITTED: &[Column] = &[
     ("window ends", &["windowEndsAt"]),
     ("limit ends", &["rate_limit_ends_at"]),
     ("expires", &["expiresAt"]),
+    ("approvals", &["/shown/approvals"]),
+    ("equal to", &["/shown/equal"]),
+    ("rejected", &["/shown/rejected"]),
+    ("too few", &["/shown/too_few"]),
 ];
 
-/// Submit an intent; the answer is the decision.
+/// Submit an intent and print the gate's decision.
 #[derive(Debug, Args)]
 #[command(
     override_usage = "qgate intent submit [OPTIONS] <FILE>\n       \
@@ -40,53 +46,55 @@ const SUBMITTED: &[Column] = &[
     qgate intent submit --batch intents.ndjson --output json\n\n\
     Without --exit-decision a held or blocked intent exits with 0 too: to continue only if it may \
     run,\nwrite: qgate intent submit intent.json --exit-decision && do_the_write\n\n\
-    A batch exits with 4 if the cluster could not decide a line, else 1 if a line was refused;\n\
-    with --exit-decision else 11, 10, 13 or 12, the first that fits a line."
+    A batch exits with 4 if the cluster could not decide a line, or 1 if a line was refused.\n\
+    Otherwise --exit-decision gives the first of 11, 10, 13 and 12 that applies to any line."
 )]
 pub(crate) struct SubmitArgs {
-    /// JSON file with the request, or - for standard input; flags take precedence, e.g. intent.json
+    /// JSON file with the request, or `-` for standard input. Options override its fields,
+    /// e.g. intent.json
     #[arg(value_name = "FILE", required_unless_present_any = ["resource", "batch"])]
     file: Option<PathBuf>,
-    /// File with up to 1,000 requests, one a line, or - for standard input; the same `request_key`
-    /// in a line gives the same answer, however often it is sent, e.g. intents.ndjson
+    /// File with up to 1,000 JSON requests, one per line, or `-` for standard input. A line with a
+    /// `request_key` is safe to send again and gets the same answer, e.g. intents.ndjson
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "file", "resource", "trigger", "policy", "payload", "metadata", "record_count",
         "expires_in", "on_behalf_of", "join", "context",
     ])]
     batch: Option<PathBuf>,
-    /// What it writes to, e.g. crm.contacts
+    /// Resource that the intent writes to, e.g. crm.contacts
     #[arg(long)]
     resource: Option<String>,
-    /// How it writes, e.g. write, webhook or send
+    /// Type of operation, such as `write`, `webhook` or `send`, e.g. write
     #[arg(long)]
     trigger: Option<String>,
-    /// Named policy that judges it too, e.g. crm-basic
+    /// Named policy to evaluate in addition to the gates that match the intent, e.g. crm-basic
     #[arg(long, value_name = "ID")]
     policy: Option<String>,
-    /// Payload as JSON, or as text where it is none, e.g. '{"lead_id":"lead-1"}'
+    /// Payload of the intent. A value that is not valid JSON is sent as text,
+    /// e.g. '{"lead_id":"lead-1"}'
     #[arg(long, value_name = "JSON")]
     payload: Option<String>,
     /// Metadata as a JSON object, e.g. '{"environment":"staging"}'
     #[arg(long, value_name = "JSON")]
     metadata: Option<String>,
-    /// What you say about the call, for rules and reviewers, as a JSON object, e.g.
-    /// '{"reason":"the parcel was lost"}'
+    /// JSON object with background information for rules and reviewers, e.g. '{"reason":"the parcel
+    /// was lost"}'
     #[arg(long, value_name = "JSON")]
     context: Option<String>,
-    /// Your own count of the records, e.g. 847
+    /// Number of records that you declare the intent to affect, e.g. 847
     #[arg(long, value_name = "N")]
     record_count: Option<u64>,
-    /// How long it may wait, e.g. 2h
+    /// How long the intent may wait before it expires, e.g. 2h
     #[arg(long, value_name = "TIME")]
     expires_in: Option<String>,
-    /// For whom the agent acts, e.g. customer-17
+    /// User or customer for whom the agent acts, e.g. customer-17
     #[arg(long, value_name = "WHO")]
     on_behalf_of: Option<String>,
     /// If an equal intent is still open, answer with that one instead of creating another
     #[arg(long)]
     join: bool,
-    /// Exit with 10 if it is held, 11 if blocked, 12 if a duplicate, 13 if allowed but held back,
-    /// as by a freeze
+    /// Exit with 10 if the intent is held, 11 if it is blocked, 12 if it is a duplicate, or 13 if
+    /// it is allowed but cannot run yet, as during a freeze
     #[arg(long)]
     exit_decision: bool,
 }
@@ -101,28 +109,11 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     let client = global.client()?;
     let submitted = client.submit(&intent, None).await?;
     let output = global.output();
-    let has_joined = submitted.answer.body["joined"] == true;
-    if submitted.verdict == Verdict::Duplicate && !has_joined {
-        let phase = submitted.answer.text("phase").unwrap_or("another");
-        output.say(&format!("duplicate    of {}, which is {phase}; no new intent", submitted.id));
+    let mut body = submitted.answer.body.clone();
+    if !output.is_json() {
+        body["shown"] = explanations(&submitted);
     }
-    if has_joined {
-        output
-            .say(&format!("joined       {}, which is equal and open; no new intent", submitted.id));
-    }
-    output.fields(&submitted.answer.body, SUBMITTED);
-    if submitted.verdict == Verdict::Held && !has_joined {
-        output.say(&format!("approvals    {} needed", submitted.answer.body["requiredApprovals"]));
-        if let Some(equal) = equal(&submitted.answer.body) {
-            output.say(&format!("equal to     {equal}; approve one of them"));
-        }
-        if let Some(rejection) = rejected_before(&submitted.answer.body) {
-            output.say(&harmless(&format!("rejected     {rejection}")));
-        }
-        if let Some(few) = too_few(&submitted.answer.body) {
-            output.say(&format!("too few      {few}"));
-        }
-    }
+    output.fields(&body, SUBMITTED);
     reasons(output, &submitted.answer.body);
     for warning in submitted.answer.body["warnings"].as_array().into_iter().flatten() {
         let text = |name| harmless(warning[name].as_str().unwrap_or_default());
@@ -132,6 +123,26 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
         return exit_of_allowed(&client, &submitted.answer.body).await;
     }
     Ok(Exit::of_verdict(submitted.verdict, exit_decision))
+}
+
+/// The rows of the table that are not fields of the answer.
+fn explanations(Submitted { id, verdict, answer, .. }: &Submitted) -> Value {
+    match verdict {
+        _ if answer.body["joined"] == true => {
+            json!({ "joined": format!("{id}, which is equal and open; no new intent") })
+        }
+        Verdict::Duplicate => {
+            let phase = answer.text("phase").unwrap_or("another");
+            json!({ "duplicate": format!("of {id}, which is {phase}; no new intent") })
+        }
+        Verdict::Held => json!({
+            "approvals": format!("{} needed", answer.body["requiredApprovals"]),
+            "equal": equal(&answer.body).map(|equal| format!("{equal}; approve one of them")),
+            "rejected": rejected_before(&answer.body),
+            "too_few": too_few(&answer.body),
+        }),
+        Verdict::Allowed | Verdict::Blocked => Value::Null,
+    }
 }
 
 /// The request: the file, with the flags, which take precedence.
@@ -187,7 +198,6 @@ fn json_or_text(text: &str) -> Value {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
-    use serde_json::json;
 
     use super::*;
 

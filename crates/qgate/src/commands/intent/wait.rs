@@ -39,19 +39,19 @@ const OUTCOME: &[Column] = &[
 pub(crate) struct WaitArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// What to wait for, e.g. done
+    /// Whether to wait for the decision or for the end of the execution, e.g. done
     #[arg(long, visible_alias = "for", value_name = "STATE", default_value = "decided")]
     until: Until,
-    /// How long to wait; 0s checks once, e.g. 1h
+    /// How long to wait. Use `0s` to check only once, e.g. 1h
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = seconds)]
     timeout: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Until {
-    /// It is no longer held.
+    /// The intent is no longer held.
     Decided,
-    /// It has ended, or it is in doubt.
+    /// The intent has finished, or its outcome is in doubt.
     Done,
 }
 

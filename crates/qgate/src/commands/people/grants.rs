@@ -5,12 +5,13 @@ use clap::{Args, Subcommand};
 use client::{Request, Shape};
 use gate::ids::unix_ms;
 use serde_json::{Number, Value, json};
-use types::{AgentId, DelegationId, IntentId, LogTime, StandingId};
+use types::{DelegationId, IntentId, LogTime, StandingId};
 
 use super::id;
 use crate::commands::agent::seconds;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
+use crate::terminal::names;
 use crate::terminal::output::{Column, harmless, note};
 
 const STANDING: &[Column] = &[
@@ -43,33 +44,34 @@ const DELEGATION: &[Column] = &[
 /// See `qgate standing --help`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum StandingCommand {
-    /// Approve later intents of the kind of a held one, which itself stays held.
+    /// Approve future intents that are similar to a held intent. That intent itself stays held.
     #[command(
         after_help = "Example: qgate standing create int_2c2846cac3071a90 --digest 5041bf1f… \
         --max-intents 20 --where 'record.amount <= 600' --sum record.amount --max-total 5000 \
         --for 3d"
     )]
     Create {
-        /// A held intent of that kind, e.g. int_2c2846cac3071a90
+        /// Held intent to use as the model. Future intents are covered if they are of the same
+        /// kind, as `qgate queue list` groups them, e.g. int_2c2846cac3071a90
         #[arg(value_name = "INTENT", value_parser = id::<IntentId>)]
         like: String,
-        /// Its digest, as `qgate intent show` prints it, e.g. 5041bf1f…
+        /// Digest of the model intent, as `qgate intent show` prints it, e.g. 5041bf1f…
         #[arg(long, value_name = "DIGEST")]
         digest: String,
-        /// How many intents it covers, e.g. 20
+        /// Maximum number of intents to approve, e.g. 20
         #[arg(long, value_name = "NUMBER")]
         max_intents: u64,
-        /// How many records they have in all, e.g. 5000
+        /// Maximum total number of records in the approved intents, e.g. 5000
         #[arg(long, value_name = "NUMBER")]
         max_records: Option<u64>,
-        /// Cover only intents for whose every record this condition is true,
+        /// Approve an intent only if this condition is true for each of its records,
         /// e.g. 'record.amount <= 600'
         #[arg(long = "where", value_name = "EXPRESSION")]
         condition: Option<String>,
-        /// The amount that --max-total limits, e.g. record.amount
+        /// Amount in each record to add up for --max-total, e.g. record.amount
         #[arg(long, value_name = "EXPRESSION", requires = "max_total")]
         sum: Option<String>,
-        /// The largest sum of that amount over all intents that it covers, e.g. 5000
+        /// Maximum total of --sum over all approved intents, e.g. 5000
         #[arg(long, value_name = "NUMBER", requires = "sum", value_parser = number)]
         max_total: Option<Number>,
         #[command(flatten)]
@@ -77,23 +79,23 @@ pub(crate) enum StandingCommand {
         #[command(flatten)]
         why: ReasonArgs,
     },
-    /// Add your approval to one that needs several.
+    /// Add your vote to a standing approval that needs several reviewers.
     #[command(after_help = "Example: qgate standing approve stap_2c2846cac3071a90")]
     Approve {
-        /// Its id, e.g. stap_2c2846cac3071a90
+        /// Id of the standing approval, e.g. stap_2c2846cac3071a90
         #[arg(value_name = "ID", value_parser = id::<StandingId>)]
         id: String,
     },
-    /// End one: the next intent is held again, on every node.
+    /// Revoke a standing approval, so that matching intents are held for review again.
     #[command(after_help = "Example: qgate standing revoke stap_2c2846cac3071a90")]
     Revoke {
-        /// Its id, e.g. stap_2c2846cac3071a90
+        /// Id of the standing approval, e.g. stap_2c2846cac3071a90
         #[arg(value_name = "ID", value_parser = id::<StandingId>)]
         id: String,
         #[command(flatten)]
         why: ReasonArgs,
     },
-    /// List them, with what they have allowed.
+    /// List the standing approvals and how much each has allowed.
     #[command(after_help = "Example: qgate standing list")]
     List,
 }
@@ -105,10 +107,10 @@ pub(crate) enum DelegationCommand {
     #[command(after_help = "Example: qgate delegation create agt_2c2846cac3071a90 \
         --resource 'crm.*' --for 14d")]
     Create {
-        /// The reviewer, e.g. agt_2c2846cac3071a90
-        #[arg(value_name = "AGENT", value_parser = id::<AgentId>)]
+        /// Reviewer who may approve in your place, by name or id, e.g. rita
+        #[arg(value_name = "AGENT")]
         to: String,
-        /// A resource or pattern that it covers; repeatable, e.g. 'crm.*'
+        /// Resource that the delegation covers, by name or pattern (repeatable), e.g. 'crm.*'
         #[arg(long = "resource", value_name = "NAME", required = true)]
         resources: Vec<String>,
         #[command(flatten)]
@@ -116,16 +118,17 @@ pub(crate) enum DelegationCommand {
         #[command(flatten)]
         why: ReasonArgs,
     },
-    /// End one; approvals under it of intents that are still held are void.
+    /// Revoke a delegation. Approvals given under it no longer count for intents that are still
+    /// held.
     #[command(after_help = "Example: qgate delegation revoke deleg_2c2846cac3071a90")]
     Revoke {
-        /// Its id, e.g. deleg_2c2846cac3071a90
+        /// Id of the delegation, e.g. deleg_2c2846cac3071a90
         #[arg(value_name = "ID", value_parser = id::<DelegationId>)]
         id: String,
         #[command(flatten)]
         why: ReasonArgs,
     },
-    /// List them.
+    /// List the delegations.
     #[command(after_help = "Example: qgate delegation list")]
     List,
 }
@@ -133,17 +136,17 @@ pub(crate) enum DelegationCommand {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 pub(crate) struct EndArgs {
-    /// How long it lasts, e.g. 3d
+    /// Expire after this length of time, e.g. 3d
     #[arg(long = "for", value_name = "TIME", value_parser = seconds)]
     seconds: Option<u64>,
-    /// When it ends, e.g. 2027-01-08T17:00:00+01:00
+    /// Expire at this time, e.g. 2027-01-08T17:00:00+01:00
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ReasonArgs {
-    /// Why, for the audit trail, e.g. 'quarter-end import'
+    /// Reason to record in the audit log, e.g. 'quarter-end import'
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
 }
@@ -209,7 +212,9 @@ pub(crate) async fn delegation(global: &Global, command: DelegationCommand) -> O
     const ROUTE: &str = "delegations";
     let request = match command {
         DelegationCommand::List => return list(global, ROUTE, ROUTE, DELEGATION).await,
-        DelegationCommand::Create { to, resources, end, why } => {
+        DelegationCommand::Create { mut to, resources, end, why } => {
+            names::resolve(&global.client()?, [&mut to]).await?;
+
             let body = json!({
                 "to": to, "resources": resources, "until": end.until(), "reason": why.reason,
             });

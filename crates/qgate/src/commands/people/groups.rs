@@ -3,14 +3,12 @@
 use clap::Subcommand;
 use client::{Request, Shape};
 use serde_json::{Value, json};
-use types::AgentId;
 
-use super::id;
 use crate::commands::agent::seconds;
 use crate::commands::policy::warn;
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::names::{Names, label};
+use crate::terminal::names::{self, Names, label};
 use crate::terminal::output::Column;
 
 const COLUMNS: &[Column] = &[
@@ -29,26 +27,27 @@ pub(crate) enum GroupCommand {
         after_help = "Example: qgate group put security --member agt_2c2846cac3071a90 --claim sec"
     )]
     Put {
-        /// Its name, e.g. security
+        /// Name of the group, e.g. security
         #[arg(value_name = "NAME")]
         name: String,
-        /// A principal that belongs to it; repeatable, e.g. agt_2c2846cac3071a90
-        #[arg(long = "member", value_name = "AGENT", value_parser = id::<AgentId>)]
+        /// Member of the group, by name or id (repeatable), e.g. rita
+        #[arg(long = "member", value_name = "AGENT")]
         members: Vec<String>,
-        /// A group of the identity provider whose members belong to it; repeatable, e.g. sec-team
+        /// Group at your identity provider whose members also belong to this group (repeatable),
+        /// e.g. sec-team
         #[arg(long = "claim", value_name = "VALUE")]
         claims: Vec<String>,
-        /// How long a person's claims count after their last sign-in, e.g. 7d
+        /// How long membership through --claim lasts after a person's last sign-in, e.g. 7d
         #[arg(long, value_name = "TIME", value_parser = seconds)]
         claims_max_age: Option<u64>,
     },
     /// List groups with their members.
     #[command(after_help = "Example: qgate group list")]
     List,
-    /// Delete a group; nobody can meet a rule that names it then.
+    /// Delete a group. Approval rules that require it can then no longer be satisfied.
     #[command(after_help = "Example: qgate group delete security")]
     Delete {
-        /// Its name, e.g. security
+        /// Name of the group, e.g. security
         #[arg(value_name = "NAME")]
         name: String,
     },
@@ -58,7 +57,9 @@ pub(crate) enum GroupCommand {
 pub(crate) async fn run(global: &Global, command: GroupCommand) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     match command {
-        GroupCommand::Put { name, members, claims, claims_max_age } => {
+        GroupCommand::Put { name, mut members, claims, claims_max_age } => {
+            names::resolve(&client, &mut members).await?;
+
             let mut body = json!({ "members": members, "claims": claims });
             if let Some(seconds) = claims_max_age {
                 body["claims_max_age_seconds"] = seconds.into();

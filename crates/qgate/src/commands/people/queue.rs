@@ -7,12 +7,13 @@ use clap::{Args, Subcommand};
 use client::{Client, Error, Request, Shape};
 use serde_json::{Value, json};
 use types::limits::{PAGE_ROWS_MAX, SELECTION_MAX};
-use types::{AgentId, Digest, IntentId};
+use types::{Digest, IntentId};
 
 use super::sent::Sent;
 use super::{confirm, id};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
+use crate::terminal::names;
 use crate::terminal::output::{Column, Output, harmless, note};
 
 /// Characters by which a kind is shown, and which name it.
@@ -54,10 +55,11 @@ const MEMBERS: &[Column] = &[
 /// See `qgate queue --help`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum QueueCommand {
-    /// List held intents by kind: the same agent, resource, rules, fields and operations.
+    /// List held intents, grouped by kind. Intents are of one kind if they have the same agent,
+    /// resource, rules, fields and operations.
     #[command(after_help = "Example: qgate queue list --mine --resource 'crm.*'")]
     List(FilterArgs),
-    /// List the intents of one kind, with what differs between them.
+    /// List the held intents of one kind, and show how they differ.
     #[command(after_help = "Example: qgate queue show 5041bf1f713d")]
     Show(SelectArgs),
     /// Approve up to 1,000 intents of one kind: all of them, or none if one has changed.
@@ -72,33 +74,34 @@ pub(crate) enum QueueCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct FilterArgs {
-    /// Only this agent's, e.g. agt_2c2846cac3071a90
-    #[arg(long, value_name = "AGENT", value_parser = id::<AgentId>)]
+    /// Show only intents of this agent, by name or id, e.g. crm-bot
+    #[arg(long, value_name = "AGENT")]
     agent: Option<String>,
-    /// Only for this resource or pattern, e.g. 'crm.*'
+    /// Show only intents for this resource, by name or pattern, e.g. 'crm.*'
     #[arg(long, value_name = "NAME")]
     resource: Option<String>,
-    /// Only what this rule holds, e.g. require_approval_over
+    /// Show only intents held by this rule, e.g. require_approval_over
     #[arg(long, value_name = "RULE")]
     rule: Option<String>,
-    /// Only what you may approve now, also as a delegate
+    /// Show only intents that you can approve now, including as a delegate
     #[arg(long)]
     mine: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct SelectArgs {
-    /// The kind, as `qgate queue list` shows it, e.g. 5041bf1f713d
+    /// Id of a kind (a group of similar intents), as `qgate queue list` shows it, e.g. 5041bf1f713d
     #[arg(value_name = "KIND", value_parser = kind)]
     kind: String,
-    /// Only these of the kind, e.g. int_2c2846cac3071a90,int_2c2846cac3071a91
+    /// Include only these intents, separated by commas,
+    /// e.g. int_2c2846cac3071a90,int_2c2846cac3071a91
     #[arg(long, value_name = "INTENTS", value_delimiter = ',', value_parser = id::<IntentId>)]
     only: Vec<String>,
-    /// All but these, e.g. int_2c2846cac3071a90
+    /// Leave out these intents, separated by commas, e.g. int_2c2846cac3071a90
     #[arg(long, value_name = "INTENTS", value_delimiter = ',', value_parser = id::<IntentId>)]
     except: Vec<String>,
-    /// The order: outliers, expires, oldest, newest, records, smallest:FIELD or largest:FIELD,
-    /// e.g. largest:amount
+    /// Sort order: `outliers`, `expires`, `oldest`, `newest`, `records`, `smallest:FIELD` or
+    /// `largest:FIELD`, e.g. largest:amount
     #[arg(long, value_name = "ORDER")]
     sort: Option<String>,
 }
@@ -107,20 +110,20 @@ pub(crate) struct SelectArgs {
 pub(crate) struct DecideArgs {
     #[command(flatten)]
     select: SelectArgs,
-    /// Decide only if the list is the one for which `qgate queue show` printed this, without
-    /// confirmation, e.g. 9f2c41d07be35a68
+    /// Decide without a prompt, but only if the list is unchanged since `qgate queue show` printed
+    /// this selection code, e.g. 9f2c41d07be35a68
     #[arg(long, value_name = "DIGEST")]
     selection: Option<String>,
-    /// Decide what is listed now, unseen and without confirmation
+    /// Decide the intents that match now, without asking for confirmation
     #[arg(long, conflicts_with = "selection")]
     yes: bool,
-    /// Also approve intents that repeat an equal one
+    /// Also approve intents that are equal to another one, so that the action runs again
     #[arg(long)]
     repeat: bool,
-    /// Approve in the place of who has delegated to you, e.g. agt_2c2846cac3071a90
-    #[arg(long, value_name = "AGENT", value_parser = id::<AgentId>)]
+    /// Approve on behalf of this reviewer (name or id), who has delegated to you, e.g. rita
+    #[arg(long, value_name = "AGENT")]
     on_behalf_of: Option<String>,
-    /// Why, for the audit trail, e.g. 'checked with sales'
+    /// Reason to record in the audit log, e.g. 'checked with sales'
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
 }
@@ -135,7 +138,9 @@ fn kind(text: &str) -> Result<String, String> {
 pub(crate) async fn run(global: &Global, command: QueueCommand) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     match command {
-        QueueCommand::List(filter) => {
+        QueueCommand::List(mut filter) => {
+            names::resolve(&client, &mut filter.agent).await?;
+
             let request = || {
                 Request::get(&["v1", "queue"])
                     .query_if("agent", filter.agent.clone())
@@ -152,8 +157,8 @@ pub(crate) async fn run(global: &Global, command: QueueCommand) -> Outcome {
         QueueCommand::Show(select) => {
             show(output, selected(&client, &select).await?, (false, None));
         }
-        QueueCommand::Approve(args) => decide(&client, output, &args, "approve").await?,
-        QueueCommand::Reject(args) => decide(&client, output, &args, "reject").await?,
+        QueueCommand::Approve(args) => decide(&client, output, args, "approve").await?,
+        QueueCommand::Reject(args) => decide(&client, output, args, "reject").await?,
     }
     Ok(Exit::Done)
 }
@@ -352,9 +357,10 @@ fn outlier_words(outlier: &Value) -> String {
 async fn decide(
     client: &Client,
     output: Output,
-    args: &DecideArgs,
+    mut args: DecideArgs,
     verb: &str,
 ) -> Result<(), Failure> {
+    names::resolve(client, &mut args.on_behalf_of).await?;
     let body = selected(client, &args.select).await?;
     let (kind, flags) = (&args.select.kind, (args.repeat, args.on_behalf_of.as_deref()));
     if args.selection.as_ref().is_some_and(|seen| body["selection"] != **seen) {
@@ -385,7 +391,7 @@ async fn decide(
         let instead = format!("see `qgate queue show {kind}`, then give its --selection DIGEST");
         confirm(output, &format!("Do you {verb} exactly these {count}?"), &instead)?;
     }
-    let mut answer = send(client, args, verb, intents).await?;
+    let mut answer = send(client, &args, verb, intents).await?;
     let sent = items(&mut answer["intents"]).count();
     let (count, left) = (sent, left + count - sent);
     if output.is_json() {

@@ -58,7 +58,7 @@ pub(crate) struct SetArgs {
     /// Read the API key from standard input, which keeps it out of the shell's history
     #[arg(long)]
     key_stdin: bool,
-    /// Use the saved key for endpoints that the context did not have before
+    /// Keep the saved API key when you add new endpoints to the context
     #[arg(long, conflicts_with = "key_stdin")]
     keep_key: bool,
 }

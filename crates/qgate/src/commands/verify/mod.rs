@@ -26,7 +26,7 @@ use crate::terminal::global::Global;
 /// The checks that need the namespace.
 const GUARANTEES: [&str; 6] = ["durable", "keys", "approvals", "fences", "freeze", "audit"];
 
-/// Try the guarantees on a running cluster, in a temporary namespace; harmless in production.
+/// Test the guarantees of a running cluster in a temporary namespace. This is safe in production.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate verify --endpoint https://a:4000,https://b:4000,\
     https://c:4000 \\\n    --prometheus http://monitoring:9090\n\n\
@@ -35,13 +35,14 @@ const GUARANTEES: [&str; 6] = ["durable", "keys", "approvals", "fences", "freeze
     Exit codes: 0 no check failed, 1 one failed or the namespace was refused, 3 unreachable,\n\
     4 no quorum.")]
 pub(crate) struct VerifyArgs {
-    /// The Prometheus that has the alert rules, e.g. http://monitoring:9090
+    /// URL of the Prometheus server whose alert rules to check, e.g. http://monitoring:9090
     #[arg(long, value_name = "URL")]
     prometheus: Option<Endpoint>,
-    /// Your own copy of `qgate audit keys --out`, in place of what the nodes say, e.g. keys.txt
+    /// Trust the keys in this file from `qgate audit keys --out`, instead of those that the nodes
+    /// report, e.g. keys.txt
     #[arg(long, value_name = "FILE")]
     audit_keys: Option<PathBuf>,
-    /// Exit with 1 also if a check is not testable
+    /// Also exit with 1 if a check cannot be run
     #[arg(long)]
     strict: bool,
 }
