@@ -1,4 +1,4 @@
-//! Searching intents by text, by the time of their submission and by approver.
+//! Searching intents by text, by resource, by the time of their submission and by approver.
 //!
 //! Invariant: one request looks at a bounded number of intents and bytes. Its cursor is the last
 //! intent that it looked at, so following the cursors finds every match once.
@@ -24,9 +24,11 @@ const STEP: usize = 250;
 /// looks this much further in both directions.
 const CLOCK_SKEW_MS_MAX: u64 = 10 * 60 * 1_000;
 
-/// The query parameters `search`, `since`, `until` and `approver`.
+/// The query parameters `search`, `resource`, `since`, `until` and `approver`.
 pub(super) struct Search {
     text: Option<SearchText>,
+    /// A name, or a pattern as policies write it.
+    resource: Option<String>,
     since: Option<LogTime>,
     until: Option<LogTime>,
     /// An id or a name, in the form in which names are compared.
@@ -56,15 +58,20 @@ impl Search {
         let approver = call.query("approver")?.map(policy::person_name);
         let search = Self {
             text: call.query("search")?.and_then(SearchText::new),
+            resource: call.query("resource")?.filter(|name| !name.is_empty()).map(Into::into),
             since: time(call, "since")?,
             until: time(call, "until")?,
             approver: approver.filter(|name| !name.is_empty()),
         };
-        let Self { text, since, until, approver } = &search;
+        let Self { text, resource, since, until, approver } = &search;
         if since.zip(*until).is_some_and(|(since, until)| until < since) {
             return Err(Problem::field("until", "expected a time that is not before `since`"));
         }
-        let is_given = text.is_some() || since.is_some() || until.is_some() || approver.is_some();
+        let is_given = text.is_some()
+            || resource.is_some()
+            || since.is_some()
+            || until.is_some()
+            || approver.is_some();
         Ok(is_given.then_some(search))
     }
 
@@ -75,6 +82,7 @@ impl Search {
         namespace: NamespaceId,
         filter: IntentFilter,
     ) -> Result<IntentPage, Fault> {
+        let mut scan = Scan { state, namespace, bytes: 0, agents: HashMap::new() };
         if let Some(id) = self.text.as_ref().and_then(SearchText::intent) {
             let head = query::head(state, namespace, id)?.filter(|head| {
                 filter.agent.is_none_or(|agent| agent == head.agent)
@@ -82,9 +90,12 @@ impl Search {
                     && filter.before.is_none_or(|before| id < before)
                     && self.admits(head)
             });
-            return Ok(IntentPage { heads: head.into_iter().collect(), next: None });
+            let heads = match head {
+                Some(head) if scan.is_for(&head, self.resource.as_deref())? => vec![head],
+                _ => Vec::new(),
+            };
+            return Ok(IntentPage { heads, next: None });
         }
-        let mut scan = Scan { state, namespace, bytes: 0, agents: HashMap::new() };
         let mut page = IntentPage { heads: Vec::new(), next: filter.before };
         if let (None, Some(until)) = (filter.before, self.until) {
             page.next = Some(scan.first_after(until.plus_ms(CLOCK_SKEW_MS_MAX))?);
@@ -106,6 +117,7 @@ impl Search {
                 }
                 page.next = Some(head.id);
                 if self.admits(&head)
+                    && scan.is_for(&head, self.resource.as_deref())?
                     && self.text.as_ref().map_or(Ok(true), |text| scan.has(&head, text))?
                 {
                     page.heads.push(head);
@@ -173,6 +185,14 @@ impl Scan<'_> {
             }
         }
         Ok(IntentId(high))
+    }
+
+    /// Whether an intent's resource matches the pattern, if there is one.
+    fn is_for(&mut self, head: &Head, pattern: Option<&str>) -> Result<bool, Fault> {
+        let Some(pattern) = pattern else { return Ok(true) };
+        let proposal = query::content(self.state, self.namespace, head.id, head.revision)?.proposal;
+        self.bytes += proposal.metadata.as_ref().map_or(0, String::len);
+        Ok(types::glob::matches(pattern, &proposal.destination))
     }
 
     /// Whether the text is in an intent's names, payload or metadata.

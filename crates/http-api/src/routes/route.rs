@@ -9,8 +9,8 @@ use crate::server::state::App;
 /// Query parameters of lists of intents.
 #[rustfmt::skip]
 pub(crate) const LIST: &[&str] = &[
-    "status", "phase", "agent", "search", "since", "until", "approver", "limit", "before",
-    "consistency", "min_index",
+    "status", "phase", "agent", "resource", "search", "since", "until", "approver", "limit",
+    "before", "consistency", "min_index",
 ];
 /// Query parameters of the trail of one intent.
 pub(crate) const TRAIL: &[&str] = &["limit", "after", "consistency", "min_index"];

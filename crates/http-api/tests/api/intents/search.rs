@@ -1,4 +1,4 @@
-//! Searching the list of intents by text, time and approver.
+//! Searching the list of intents by text, resource, time and approver.
 
 use serde_json::{Value, json};
 
@@ -21,7 +21,7 @@ async fn find(api: &TestApi, key: &str, query: &str) -> (Vec<String>, usize) {
 }
 
 #[tokio::test]
-async fn intents_are_found_by_text_time_and_approver() {
+async fn intents_are_found_by_text_resource_time_and_approver() {
     let api = TestApi::policed(&[("gates", HOLD_ALL)]).await;
     let (sam, sams_key) = api.register("Sam", "reviewer").await;
     let (mut ids, mut times) = (Vec::new(), Vec::new());
@@ -43,7 +43,14 @@ async fn intents_are_found_by_text_time_and_approver() {
         ids.push(id);
         api.log.advance_ms(3_600_000);
     }
-    let cases: [(String, &[usize]); 12] = [
+    let cases: [(String, &[usize]); 19] = [
+        ("resource=crm.contacts".into(), &[1]),
+        ("resource=billing.*&limit=1".into(), &[2, 0]),
+        ("resource=billing".into(), &[]),
+        ("resource=".into(), &[2, 1, 0]),
+        ("resource=billing.*&phase=held".into(), &[2]),
+        (format!("resource=crm.*&search={}", ids[1]), &[1]),
+        (format!("resource=crm.*&search={}", ids[0]), &[]),
         ("search=%C3%A5SA".into(), &[0]),
         ("search=%22no%22".into(), &[1]),
         ("search=billing&limit=1".into(), &[2, 0]),
