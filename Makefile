@@ -36,6 +36,7 @@ test-agents: export QGATE_BIN ?= $(abspath $(TARGET))/release/qgate
 test-agents: ## check and test the Python SDK, its adapters, the examples and `qgate mcp` with the gate that is built
 	@node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' || \
 		{ echo 'these tests need Node.js 20 or later, with npm: install it, then run this again' >&2; exit 1; }
+	@$(STAGE) contract scripts/test-contract
 	@$(STAGE) python-sdk scripts/test-sdk
 	@$(STAGE) adapters scripts/test-adapters
 	@$(STAGE) examples scripts/test-examples
