@@ -43,7 +43,8 @@ pub fn show(entry: &LeafEntry) -> Value {
 }
 
 /// The fields of a leaf, without its commitments.
-fn metadata(body: &LeafBody) -> Value {
+#[must_use]
+pub fn metadata(body: &LeafBody) -> Value {
     match body {
         LeafBody::Bootstrapped { cluster_id, admin, key, node } => json!({
             "cluster_id": cluster_id, "agent_id": admin.to_string(), "key_id": key.to_string(),
@@ -139,9 +140,8 @@ fn of_a_decision(body: &LeafBody) -> Value {
     votes::with_origin_of(body, known)
 }
 
-/// A quota with its subject: the same in leaves and in answers.
-#[must_use]
-pub fn quota(subject: &types::QuotaSubject, quota: types::Quota) -> Value {
+/// A quota with its subject.
+fn quota(subject: &types::QuotaSubject, quota: types::Quota) -> Value {
     let mut fields = json!({ "scope": subject.kind() });
     match subject {
         types::QuotaSubject::Namespace => {}
@@ -181,8 +181,7 @@ pub fn of_a_revision(revised: &LeafRevision) -> Value {
 }
 
 /// What a legal hold covers.
-#[must_use]
-pub fn legal_scope(scope: &LegalScope) -> Value {
+fn legal_scope(scope: &LegalScope) -> Value {
     json!({
         "intent": scope.intent.map(|id| id.to_string()),
         "agent": scope.agent.map(|id| id.to_string()),
@@ -310,8 +309,7 @@ fn of_an_execution(body: &LeafBody) -> Value {
 }
 
 /// The counts of a preview.
-#[must_use]
-pub fn diff_counts(counts: &DiffCounts) -> Value {
+fn diff_counts(counts: &DiffCounts) -> Value {
     json!({
         "records": counts.records,
         "unknown_records": counts.unknown,

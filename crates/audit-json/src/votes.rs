@@ -18,16 +18,14 @@ pub fn with_origin_of(body: &LeafBody, object: Value) -> Value {
 }
 
 /// Adds the origin of a rejection to an object, and whether it requests changes.
-#[must_use]
-pub fn with_rejection(rejection: Option<Rejection>, mut object: Value) -> Value {
+fn with_rejection(rejection: Option<Rejection>, mut object: Value) -> Value {
     let Some(Rejection { credential, origin, requests_changes }) = rejection else { return object };
     object["changes_requested"] = requests_changes.into();
     with_origin(credential, Some(origin), object)
 }
 
 /// Adds `channel`, `key_id` and `named_digest` to an object; what is not known is null.
-#[must_use]
-pub fn with_origin(key: KeyId, origin: Option<VoteOrigin>, mut object: Value) -> Value {
+pub(crate) fn with_origin(key: KeyId, origin: Option<VoteOrigin>, mut object: Value) -> Value {
     object["channel"] = origin.map(|origin| origin.channel.name()).into();
     object["key_id"] = (key != NO_KEY).then(|| key.to_string()).into();
     object["named_digest"] = origin.map(|origin| origin.named_digest).into();

@@ -8,14 +8,12 @@ use proto::gate::{
     AuditEntry, CheckpointReply, CheckpointRequest, ConsistencyReply, ConsistencyRequest,
     InclusionReply, InclusionRequest, QueryReply, QueryRequest, SignedHead, TailReply, TailRequest,
 };
-use serde::Deserialize;
-use serde_json::value::RawValue;
 use tonic::{Request, Response, Status};
 
 use crate::http::{Http, reply, share_of};
 use crate::question::Question;
 use crate::tail::replies;
-use crate::texts::{Base64, Hex, Time, iso};
+use crate::texts::{from_base64, from_hex, iso, time};
 
 /// Implements it.
 pub(crate) struct AuditService(pub(crate) Http);
@@ -37,9 +35,9 @@ impl Audit for AuditService {
             .with("cursor", &message.cursor)
             .with_freshness(message.freshness);
         let reply = self.0.ask_aside(question, &caller, |answer| {
-            let page: Page = answer.read()?;
+            let page: api::AuditEntries = answer.read()?;
             Ok(QueryReply {
-                entries: page.entries.into_iter().map(Entry::into_message).collect(),
+                entries: page.entries.into_iter().map(entry_message).collect::<Result<_, _>>()?,
                 cursor: page.cursor.unwrap_or_default(),
                 size: page.size,
             })
@@ -65,14 +63,12 @@ impl Audit for AuditService {
         let (caller, _, message) = request.into_parts();
         let question = Question::get(&["v1", "audit", "checkpoint"]);
         let answer = self.0.ask(question.with_freshness(message.freshness), &caller).await?;
-        let head: Head = answer.read()?;
-        let signed =
-            |head: Signed| SignedHead { size: head.size, at: Some(head.at.0), note: head.note };
+        let head: api::Checkpoint = answer.read()?;
         Ok(answer.reply(CheckpointReply {
             size: head.size,
-            root: head.root.0,
-            signed: head.signed.map(signed),
-            cosigned: head.cosigned.map(signed),
+            root: from_hex(&head.root)?,
+            signed: head.signed.map(head_message).transpose()?,
+            cosigned: head.cosigned.map(head_message).transpose()?,
         }))
     }
 
@@ -86,12 +82,12 @@ impl Audit for AuditService {
             .with_number("size", size)
             .with_freshness(freshness);
         let answer = self.0.ask(question, &caller).await?;
-        let proof: Inclusion = answer.read()?;
+        let proof: api::InclusionProof = answer.read()?;
         Ok(answer.reply(InclusionReply {
             size: proof.size,
-            root: proof.root.0,
-            leaf_hash: proof.leaf_hash.0,
-            proof: hashes(proof.proof),
+            root: from_hex(&proof.root)?,
+            leaf_hash: from_base64(&proof.leaf_hash)?,
+            proof: hashes(&proof.proof)?,
         }))
     }
 
@@ -105,83 +101,33 @@ impl Audit for AuditService {
             .with_number("to", to)
             .with_freshness(freshness);
         let answer = self.0.ask(question, &caller).await?;
-        let proof: Consistency = answer.read()?;
-        let (root, hashes) = (proof.root.0, hashes(proof.proof));
+        let proof: api::ConsistencyProof = answer.read()?;
+        let (root, hashes) = (from_hex(&proof.root)?, hashes(&proof.proof)?);
         Ok(answer.reply(ConsistencyReply { to: proof.to, root, proof: hashes }))
     }
 }
 
-fn hashes(proof: Vec<Base64>) -> Vec<Bytes> {
-    proof.into_iter().map(|hash| hash.0).collect()
+fn hashes(proof: &[String]) -> Result<Vec<Bytes>, Status> {
+    proof.iter().map(|hash| from_base64(hash)).collect()
 }
 
-#[derive(Deserialize)]
-struct Page {
-    entries: Vec<Entry>,
-    cursor: Option<String>,
-    size: u64,
+fn head_message(head: api::SignedHead) -> Result<SignedHead, Status> {
+    Ok(SignedHead { size: head.size, at: Some(time(&head.at)?), note: head.note })
 }
 
-/// A leaf in the JSON of the HTTP API, in a page and in an event.
-#[derive(Deserialize)]
-pub(crate) struct Entry {
-    sequence: u64,
-    event_type: String,
-    created_at: Time,
-    index: u64,
-    namespace: u32,
-    actor: Option<String>,
-    actor_id: Option<String>,
-    intent_id: Option<String>,
-    reason: Option<String>,
-    metadata: Box<RawValue>,
-    leaf: Base64,
-}
-
-impl Entry {
-    pub(crate) fn into_message(self) -> AuditEntry {
-        AuditEntry {
-            sequence: self.sequence,
-            kind: self.event_type,
-            at: Some(self.created_at.0),
-            index: self.index,
-            namespace: self.namespace,
-            actor: self.actor.unwrap_or_default(),
-            actor_id: self.actor_id.unwrap_or_default(),
-            intent_id: self.intent_id.unwrap_or_default(),
-            reason: self.reason.unwrap_or_default(),
-            metadata: self.metadata.get().to_owned(),
-            leaf: self.leaf.0,
-        }
-    }
-}
-
-#[derive(Deserialize)]
-struct Head {
-    size: u64,
-    root: Hex,
-    signed: Option<Signed>,
-    cosigned: Option<Signed>,
-}
-
-#[derive(Deserialize)]
-struct Signed {
-    size: u64,
-    at: Time,
-    note: String,
-}
-
-#[derive(Deserialize)]
-struct Inclusion {
-    size: u64,
-    root: Hex,
-    leaf_hash: Base64,
-    proof: Vec<Base64>,
-}
-
-#[derive(Deserialize)]
-struct Consistency {
-    to: u64,
-    root: Hex,
-    proof: Vec<Base64>,
+/// Converts a leaf of a page or of a stream.
+pub(crate) fn entry_message(entry: api::AuditEntry) -> Result<AuditEntry, Status> {
+    Ok(AuditEntry {
+        sequence: entry.sequence,
+        kind: entry.event_type,
+        at: Some(time(&entry.created_at)?),
+        index: entry.index,
+        namespace: entry.namespace,
+        actor: entry.actor.unwrap_or_default(),
+        actor_id: entry.actor_id.unwrap_or_default(),
+        intent_id: entry.intent_id.unwrap_or_default(),
+        reason: entry.reason.unwrap_or_default(),
+        metadata: entry.metadata.to_string(),
+        leaf: from_base64(&entry.leaf)?,
+    })
 }

@@ -5,33 +5,16 @@
 use futures::StreamExt as _;
 use futures::stream::{self, BoxStream};
 use proto::gate::{ChangesReply, ChangesRequest, PhaseChange};
-use serde::Deserialize;
 use tonic::metadata::MetadataMap;
 use tonic::{Response, Status};
 use types::limits::STREAM_SIGN_MS;
 
 use crate::http::Http;
 use crate::question::Question;
-use crate::texts::Time;
+use crate::texts::time;
 
 /// The messages of a stream.
 pub(crate) type Replies = BoxStream<'static, Result<ChangesReply, Status>>;
-
-#[derive(Deserialize)]
-struct Page {
-    changes: Vec<Change>,
-    next: u64,
-}
-
-#[derive(Deserialize)]
-struct Change {
-    sequence: u64,
-    index: u64,
-    at: Time,
-    intent_id: String,
-    event: String,
-    phase: String,
-}
 
 /// One long poll.
 pub(crate) async fn poll(
@@ -41,16 +24,12 @@ pub(crate) async fn poll(
 ) -> Result<Response<ChangesReply>, Status> {
     let question = Question::get(&["v1", "changes"]).with_number("after", after);
     let answer = http.ask(question.with("wait", &wait).with_number("limit", limit), caller).await?;
-    let Page { changes, next } = answer.read()?;
-    let message = |Change { sequence, index, at, intent_id, event, phase }| PhaseChange {
-        sequence,
-        index,
-        at: Some(at.0),
-        intent_id,
-        event,
-        phase,
+    let api::Changes { changes, next } = answer.read()?;
+    let message = |api::Change { sequence, index, at, intent_id, event, phase, .. }| {
+        Ok(PhaseChange { sequence, index, at: Some(time(&at)?), intent_id, event, phase })
     };
-    Ok(answer.reply(ChangesReply { changes: changes.into_iter().map(message).collect(), next }))
+    let changes = changes.into_iter().map(message).collect::<Result<_, Status>>()?;
+    Ok(answer.reply(ChangesReply { changes, next }))
 }
 
 /// A stream whose first message comes at once.

@@ -16,7 +16,7 @@ use crate::feed;
 use crate::http::{Http, JsonResponse};
 use crate::question::Question;
 use crate::refusal::broken;
-use crate::texts::{Time, iso, raw_json, said};
+use crate::texts::{iso, raw_json, said, time};
 
 /// Bytes of an unrevised payload that an order repeats: clients accept 4 MiB by default, and one
 /// that cannot read its order leaves the intent in doubt.
@@ -81,7 +81,8 @@ impl Intents for IntentsService {
     }
 }
 
-/// The body of a submit; null is absent.
+/// The body of a submit. Unlike [`api::SubmitRequest`] it passes the caller's JSON on unparsed, and
+/// writes null for what is absent, which stored `Idempotency-Key`s are bound to.
 #[derive(Serialize)]
 struct Proposal<'m> {
     resource: Option<&'m str>,
@@ -135,7 +136,8 @@ struct Report<'m> {
     executed_at: Option<String>,
 }
 
-/// The fields that responses to a submit and to a read share.
+/// The fields that responses to a submit and to a read share. Reading [`api::Intent`] instead would
+/// copy the payload and parse the trail, which are passed on as text.
 #[derive(Deserialize)]
 struct IntentView {
     #[serde(rename = "intentId")]
@@ -151,21 +153,15 @@ struct IntentView {
     reason_code: Option<String>,
     reason_detail: Option<String>,
     policy_version: Option<u64>,
-    created_at: Option<Time>,
-    expires_at: Time,
+    created_at: Option<String>,
+    expires_at: String,
     #[serde(default)]
-    equal_intents: Vec<EqualView>,
-}
-
-#[derive(Deserialize)]
-struct EqualView {
-    id: String,
-    phase: String,
+    equal_intents: Vec<api::EqualIntent>,
 }
 
 fn intent(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
     let view: IntentView = answer.read()?;
-    let equal = |EqualView { id, phase }| EqualIntent { id, phase };
+    let equal = |api::EqualIntent { id, phase, .. }| EqualIntent { id, phase };
     Ok(answer.reply(Intent {
         id: view.id,
         phase: view.phase,
@@ -176,10 +172,10 @@ fn intent(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
         reason_code: view.reason_code.unwrap_or_default(),
         reason_detail: view.reason_detail.unwrap_or_default(),
         policy_version: view.policy_version.unwrap_or_default(),
-        created_at: view.created_at.map(|at| at.0),
+        created_at: view.created_at.as_deref().map(time).transpose()?,
         joined: view.joined,
         held_back: view.held_back.unwrap_or_default(),
-        expires_at: Some(view.expires_at.0),
+        expires_at: Some(time(&view.expires_at)?),
         document: answer.document(),
         equal_intents: view.equal_intents.into_iter().map(equal).collect(),
     }))
@@ -194,7 +190,7 @@ struct OrderView {
     execution_token: Option<String>,
     fence: u64,
     revision: Option<u32>,
-    expires_at: Time,
+    expires_at: String,
 }
 
 fn order(answer: &JsonResponse) -> Result<Response<Order>, Status> {
@@ -209,7 +205,7 @@ fn order(answer: &JsonResponse) -> Result<Response<Order>, Status> {
         status: view.status,
         token: view.execution_token.unwrap_or_default(),
         fence: view.fence,
-        expires_at: Some(view.expires_at.0),
+        expires_at: Some(time(&view.expires_at)?),
         document: serde_json::to_string(&members).map_err(|error| broken(&error))?,
         payload: payload.unwrap_or_default().to_owned(),
     }))

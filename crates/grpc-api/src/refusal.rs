@@ -4,7 +4,6 @@
 
 use hyper::http::response::Parts;
 use hyper::{HeaderMap, StatusCode};
-use serde_json::Value;
 use tonic::metadata::{Ascii, MetadataMap, MetadataValue};
 use tonic::{Code, Status};
 
@@ -24,11 +23,7 @@ const DUPLICATE: &str = "duplicate_blocked";
 
 /// The gRPC status for an error response.
 pub(crate) fn refusal(head: &Parts, body: &[u8]) -> Status {
-    let problem: Value = serde_json::from_slice(body).unwrap_or_default();
-    let word = |name: &str| problem[name].as_str();
-    // A duplicate has a `status` instead of an `error`.
-    let name = word("code").or(word("error")).or(word("status")).unwrap_or_default();
-    let message = word("message").or(word("block_reason")).unwrap_or_default();
+    let (name, message) = code_and_message(body).unwrap_or_default();
     let mut metadata = told(&head.headers);
     if let Ok(name) = name.parse::<MetadataValue<Ascii>>() {
         metadata.insert(CODE, name);
@@ -77,4 +72,12 @@ fn code(status: StatusCode) -> Code {
         StatusCode::SERVICE_UNAVAILABLE => Code::Unavailable,
         _ => Code::Internal,
     }
+}
+
+fn code_and_message(body: &[u8]) -> Option<(String, String)> {
+    if let Ok(api::Problem { code, error, message, .. }) = serde_json::from_slice(body) {
+        return Some((code.unwrap_or(error), message));
+    }
+    let api::DuplicateAnswer { status, duplicate } = serde_json::from_slice(body).ok()?;
+    Some((status, duplicate.block_reason))
 }

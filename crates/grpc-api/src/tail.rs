@@ -7,11 +7,10 @@ use http_body_util::BodyExt as _;
 use platform::PoolShare;
 use proto::gate::tail_reply::News;
 use proto::gate::{SignOfLife, TailReply};
-use serde::Deserialize;
 use tonic::Status;
 use tonic::body::Body;
 
-use crate::audit::Entry;
+use crate::audit::entry_message;
 use crate::refusal::broken;
 
 /// The end of an event.
@@ -50,19 +49,14 @@ fn read(event: &str) -> Result<TailReply, Status> {
         |name: &str| event.lines().find_map(|line| line.strip_prefix(name)).map(str::trim_start);
     let data = field("data:").unwrap_or_default();
     let news = if field("event:") == Some(SIGN) {
-        let sign: Sign = serde_json::from_str(data).map_err(|error| broken(&error))?;
+        let sign: api::AuditProgress =
+            serde_json::from_str(data).map_err(|error| broken(&error))?;
         News::Sign(SignOfLife { index: sign.index, size: sign.size })
     } else {
-        let entry: Entry = serde_json::from_str(data).map_err(|error| broken(&error))?;
-        News::Entry(entry.into_message())
+        let entry = serde_json::from_str(data).map_err(|error| broken(&error))?;
+        News::Entry(entry_message(entry)?)
     };
     Ok(TailReply { news: Some(news) })
-}
-
-#[derive(Deserialize)]
-struct Sign {
-    index: u64,
-    size: u64,
 }
 
 #[cfg(test)]

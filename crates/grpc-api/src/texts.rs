@@ -1,54 +1,29 @@
 //! Conversions between JSON strings and message fields: times, hashes, bytes and raw JSON.
 
-use std::fmt::Display;
-
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use proto::Timestamp;
-use serde::de::Error as _;
-use serde::{Deserialize, Deserializer};
 use serde_json::value::RawValue;
 use tonic::Status;
 
-use crate::refusal::unreadable;
+use crate::refusal::{broken, unreadable};
 
-/// A time in ISO 8601.
-pub(crate) struct Time(pub(crate) Timestamp);
-
-/// Bytes in base64.
-pub(crate) struct Base64(pub(crate) Bytes);
-
-/// Bytes in hex digits.
-pub(crate) struct Hex(pub(crate) Bytes);
-
-impl<'de> Deserialize<'de> for Time {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let at = read(deserializer, |text| text.parse::<jiff::Timestamp>())?;
-        Ok(Self(Timestamp { seconds: at.as_second(), nanos: at.subsec_nanosecond() }))
-    }
+/// Reads a time of an answer.
+pub(crate) fn time(text: &str) -> Result<Timestamp, Status> {
+    let at: jiff::Timestamp = text.parse().map_err(|error| broken(&error))?;
+    Ok(Timestamp { seconds: at.as_second(), nanos: at.subsec_nanosecond() })
 }
 
-impl<'de> Deserialize<'de> for Base64 {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        read(deserializer, |text| BASE64_STANDARD.decode(text)).map(|bytes| Self(bytes.into()))
-    }
+/// Reads bytes that an answer has in base64.
+pub(crate) fn from_base64(text: &str) -> Result<Bytes, Status> {
+    BASE64_STANDARD.decode(text).map(Into::into).map_err(|error| broken(&error))
 }
 
-impl<'de> Deserialize<'de> for Hex {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let byte = |pair: &[u8]| u8::from_str_radix(str::from_utf8(pair).unwrap_or_default(), 16);
-        let bytes =
-            |text: &str| text.as_bytes().chunks(2).map(byte).collect::<Result<Vec<u8>, _>>();
-        read(deserializer, bytes).map(|bytes| Self(bytes.into()))
-    }
-}
-
-fn read<'de, D: Deserializer<'de>, T, E: Display>(
-    deserializer: D,
-    meant: impl FnOnce(&str) -> Result<T, E>,
-) -> Result<T, D::Error> {
-    meant(&String::deserialize(deserializer)?).map_err(D::Error::custom)
+/// Reads bytes that an answer has in hexadecimal.
+pub(crate) fn from_hex(text: &str) -> Result<Bytes, Status> {
+    let byte = |pair: &[u8]| u8::from_str_radix(str::from_utf8(pair).unwrap_or_default(), 16);
+    text.as_bytes().chunks(2).map(byte).collect::<Result<_, _>>().map_err(|error| broken(&error))
 }
 
 /// A time in the form of the HTTP API, which refuses an invalid one and names its field.
@@ -78,15 +53,15 @@ mod tests {
 
     #[test]
     fn texts_become_what_they_say() {
-        let Time(at) = serde_json::from_str("\"2026-11-22T09:30:00.125Z\"").expect("a time");
+        let at = time("2026-11-22T09:30:00.125Z").expect("a time");
         assert_eq!(at.nanos, 125_000_000);
         assert_eq!(iso(Some(at)).as_deref(), Some("2026-11-22T09:30:00.125Z"));
-        let Hex(bytes) = serde_json::from_str("\"00ff1a\"").expect("hex");
+        let bytes = from_hex("00ff1a").expect("hex");
         assert_eq!(*bytes, [0, 255, 26]);
-        let Base64(bytes) = serde_json::from_str("\"AP8a\"").expect("base64");
+        let bytes = from_base64("AP8a").expect("base64");
         assert_eq!(*bytes, [0, 255, 26]);
-        for wrong in ["\"0g\"", "\"+\"", "1"] {
-            assert!(serde_json::from_str::<Hex>(wrong).is_err(), "{wrong}");
+        for wrong in ["0g", "+"] {
+            assert!(from_hex(wrong).is_err(), "{wrong}");
         }
     }
 

@@ -1,7 +1,7 @@
 //! The HTTP API: parses requests, calls the gate, and returns its answers as JSON.
 //!
-//! JSON types are this crate's own and are converted by hand; a strict parser reads bodies, so that
-//! no field is ambiguous. Every response is JSON and has an `X-Request-Id`.
+//! Answers are the types of the `api` crate. A strict parser reads bodies, so that no field is
+//! ambiguous. Every response has an `X-Request-Id`.
 //! Invariant: nothing is decided here; the ledger repeats the role check of this crate, at apply or
 //! at the read index.
 

@@ -4,15 +4,16 @@
 
 use std::time::Duration;
 
+use api::legacy::aliases::{OF_PRINCIPALS, OF_ROTATIONS};
 use axum::extract::{FromRequest, Request, State};
 use axum::http::StatusCode;
 use gate::NewPrincipal;
 use ledger::{AgentRow, Refusal, Reply, query};
-use serde_json::{Value, json};
+use serde_json::{Map, Value};
 use types::limits::{KEY_OVERLAP_MS_MAX, METADATA_BYTES_MAX, PAGE_ROWS_MAX};
 use types::{AgentId, AgentStatus, Role};
 
-use crate::compat::spellings::{OF_PRINCIPALS, OF_ROTATIONS, respell_by};
+use crate::compat::spellings::respell_by;
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call};
 use crate::request::fields::{Fields, path};
@@ -58,9 +59,7 @@ pub(crate) async fn register(
             if let Some(caller) = caller.filter(|_| row.role.may_decide()) {
                 // The principal exists, whether or not this read succeeds.
                 let warnings = app.gate.approver_warnings(caller.namespace, Some(row.id));
-                if let Some(warnings) = warnings.ok().filter(|all| !all.is_empty()) {
-                    body["warnings"] = warnings.into();
-                }
+                body.warnings = warnings.unwrap_or_default();
             }
             Ok(Success::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
         }
@@ -110,22 +109,15 @@ fn parse_role(word: &str) -> Result<Role, Problem> {
     })
 }
 
-fn registered(row: &AgentRow, key: Option<&str>) -> Value {
-    json!({
-        "agent_id": row.id.to_string(),
-        "agentId": row.id.to_string(),
-        "name": row.name,
-        "owner": row.owner,
-        "framework": row.framework,
-        "allowed_policies": row.allowed_policies,
-        "allowed_destinations": row.allowed_destinations,
-        "status": row.status.name(),
-        "created_at": iso(row.created_at),
-        "apiKey": key,
-        "key_id": row.keys.last().map(|key| key.to_string()),
-        "role": row.role.name(),
-        "risk_tier": row.risk_tier,
-    })
+fn registered(row: &AgentRow, key: Option<&str>) -> api::Registered {
+    api::Registered {
+        agent_id: row.id.to_string(),
+        profile: profile(row),
+        api_key: key.map(Into::into),
+        key_id: row.keys.last().map(|key| key.to_string()),
+        warnings: Vec::new(),
+        legacy: api::legacy::LegacyAgentId { agent_id: row.id.to_string() },
+    }
 }
 
 /// `GET /v1/agents`.
@@ -144,8 +136,11 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
         let more = rows.len() > limit;
         rows.truncate(limit);
         let next = rows.last().filter(|_| more).map(|row| row.id.to_string());
-        let agents: Vec<Value> = rows.iter().map(agent_view).collect();
-        Ok(json!({ "agents": agents, "count": agents.len(), "next": next }))
+        let agents: Vec<_> = rows
+            .iter()
+            .map(|row| api::ListedAgent { id: row.id.to_string(), profile: profile(row) })
+            .collect();
+        Ok(api::AgentList { agents, count: rows.len(), next })
     })
     .await
 }
@@ -166,30 +161,32 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
                 None => None,
             };
             let row = row.ok_or_else(unknown)?;
-            let mut view = agent_view(&row);
+
             let metadata = row.metadata.as_deref().unwrap_or("{}");
-            view["metadata"] = policy::json::parse_str(metadata).unwrap_or_default();
-            view["namespace"] = query::namespace(state, namespace)?.map(|row| row.name).into();
-            view["keys"] = row.keys.iter().map(ToString::to_string).collect();
-            Ok(view)
+            Ok(api::Agent {
+                id: row.id.to_string(),
+                profile: profile(&row),
+                metadata: policy::json::parse_str(metadata).unwrap_or_default(),
+                namespace: query::namespace(state, namespace)?.map(|row| row.name),
+                keys: row.keys.iter().map(ToString::to_string).collect(),
+            })
         })
         .await?;
     Ok(Success::ok(&body).at(point))
 }
 
-fn agent_view(row: &AgentRow) -> Value {
-    json!({
-        "id": row.id.to_string(),
-        "name": row.name,
-        "owner": row.owner,
-        "risk_tier": row.risk_tier,
-        "role": row.role.name(),
-        "status": row.status.name(),
-        "framework": row.framework,
-        "allowed_policies": row.allowed_policies,
-        "allowed_destinations": row.allowed_destinations,
-        "created_at": iso(row.created_at),
-    })
+fn profile(row: &AgentRow) -> api::AgentProfile {
+    api::AgentProfile {
+        name: row.name.clone(),
+        owner: row.owner.clone(),
+        risk_tier: row.risk_tier.clone(),
+        role: row.role.name().into(),
+        status: row.status.name().into(),
+        framework: row.framework.clone(),
+        allowed_policies: row.allowed_policies.clone(),
+        allowed_destinations: row.allowed_destinations.clone(),
+        created_at: iso(row.created_at),
+    }
 }
 
 /// `POST /v1/agents/{id}/suspend`.
@@ -211,7 +208,7 @@ async fn set_status(app: App, mut call: Authed, status: AgentStatus) -> Result<S
     call.need(Role::may_decide, "this needs a key of role reviewer or admin").await?;
     let id = named(&call)?;
     // The body is ignored: retries with another body are the same request.
-    let request_key = request_key(&call, &JsonBody::of(json!({}), 0))?;
+    let request_key = request_key(&call, &JsonBody::of(Map::new().into(), 0))?;
     let answer = app.gate.set_status(&call.caller, id, status, request_key).await?;
     changed(&answer)
 }
@@ -237,11 +234,11 @@ fn changed(answer: &gate::CommandReply) -> Result<Success, Problem> {
     let (reply, replayed) = answer.unwrapped();
     match reply {
         Reply::Agent(row) => {
-            let body = json!({
-                "agent_id": row.id.to_string(),
-                "status": row.status.name(),
-                "role": row.role.name(),
-            });
+            let body = api::AgentChanged {
+                agent_id: row.id.to_string(),
+                status: row.status.name().into(),
+                role: row.role.name().into(),
+            };
             Ok(Success::ok(&body).committed(answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(answer)),
@@ -268,13 +265,13 @@ pub(crate) async fn rotate_key(
     let (reply, replayed) = made.answer.unwrapped();
     match reply {
         Reply::KeyAdded { agent, key } => {
-            let body = json!({
-                "agent_id": agent.to_string(),
-                "key_id": key.to_string(),
+            let body = api::RotatedKey {
+                agent_id: agent.to_string(),
+                key_id: key.to_string(),
                 // As for a registration: only the first response showed it.
-                "apiKey": (!replayed).then(|| made.key.reveal()),
-                "overlap_seconds": overlap,
-            });
+                api_key: (!replayed).then(|| made.key.reveal().into()),
+                overlap_seconds: overlap,
+            };
             Ok(Success::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
         }
         Reply::Refused(Refusal::Role { .. }) => {

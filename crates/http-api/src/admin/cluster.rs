@@ -3,7 +3,6 @@
 use gate::Freshness;
 use gate::log::{Consistency, HandOver, Member, PeerStatus, ReadPoint, Status, Warning};
 use ledger::query;
-use serde_json::{Value, json};
 use types::{LogIndex, NamespaceId, NodeId, Role};
 
 use crate::request::call::{Authed, bounded};
@@ -21,12 +20,12 @@ pub(crate) async fn show(call: Authed) -> Result<Success, Problem> {
         return Err(Problem::forbidden(message));
     }
     let status = call.app.gate.log().status();
-    let nodes: Vec<Value> = status.members.iter().map(|member| node(&status, member)).collect();
+    let nodes: Vec<_> = status.members.iter().map(|member| node(&status, member)).collect();
     let freshness = Freshness { consistency: Consistency::Stale, min_index: LogIndex(0) };
     let read = call.app.gate.read(freshness, |state, _| Ok(query::feature_level(state)?));
     // A node that is out of service cannot read its state, but shows the rest.
     let feature_level = bounded(read).await.ok().map(|(level, _)| level);
-    let mut warnings: Vec<Value> = status.warnings.iter().map(warning).collect();
+    let mut warnings: Vec<_> = status.warnings.iter().map(warning).collect();
     if let (Ok(known), Some(feature_level)) = (level_of_all(&status), feature_level)
         && known > feature_level
     {
@@ -39,21 +38,21 @@ pub(crate) async fn show(call: Authed) -> Result<Success, Problem> {
     }
     let all: Vec<_> = status.members.iter().map(|one| (one.node, seen(&status, one))).collect();
     warnings.extend(upgrade_waits(&all, feature_level).iter().map(warning));
-    Ok(Success::ok(&json!({
-        "cluster_id": status.cluster_id,
-        "node_id": status.node.0,
-        "leader_id": status.leader.map(|NodeId(leader)| leader),
-        "term": status.term,
-        "committed_index": status.committed.0,
-        "applied_index": status.applied.0,
-        "changing": status.changing,
-        "profile": status.profile,
-        "certificates": status.certificates.iter().map(certificate).collect::<Value>(),
-        "nodes": nodes,
-        "lead_given_away": status.given_away.as_ref().map(given_away),
-        "warnings": warnings,
-        "feature_level": feature_level,
-    }))
+    Ok(Success::ok(&api::Cluster {
+        cluster_id: status.cluster_id.clone(),
+        node_id: status.node.0,
+        leader_id: status.leader.map(|NodeId(leader)| leader),
+        term: status.term,
+        committed_index: status.committed.0,
+        applied_index: status.applied.0,
+        changing: status.changing,
+        profile: status.profile.into(),
+        certificates: status.certificates.iter().map(certificate).collect(),
+        nodes,
+        lead_given_away: status.given_away.as_ref().map(given_away),
+        warnings,
+        feature_level,
+    })
     .at(ReadPoint { index: status.applied, term: status.term }))
 }
 
@@ -61,7 +60,7 @@ fn seen<'s>(status: &'s Status, member: &'s Member) -> Option<&'s PeerStatus> {
     if member.node == status.node { status.own.as_ref() } else { member.seen.as_ref() }
 }
 
-fn node(status: &Status, member: &Member) -> Value {
+fn node(status: &Status, member: &Member) -> api::Node {
     let is_own = member.node == status.node;
     let far = member.seen.as_ref();
     // The values of a node that does not answer are null.
@@ -69,30 +68,30 @@ fn node(status: &Status, member: &Member) -> Value {
     let healthy = if is_own { Some(status.healthy) } else { far.map(|seen| seen.healthy) };
     let behind = seen.map(|seen| seen.behind);
     let micros = |seen: &PeerStatus| u64::try_from(seen.round_trip.as_micros()).ok();
-    json!({
-        "id": member.node.0,
-        "role": if member.voter { "voter" } else { "learner" },
-        "region": member.region,
-        "priority": member.priority,
-        "http": member.http,
-        "peer": member.peer,
-        "matched_index": member.matched.map(|index| index.0),
-        "healthy": healthy.map(|healthy| healthy && behind != Some(true)),
-        "behind": behind,
-        "applied_index": seen.map(|seen| seen.applied.0),
+    api::Node {
+        id: member.node.0,
+        role: if member.voter { "voter" } else { "learner" }.into(),
+        region: member.region.clone(),
+        priority: member.priority,
+        http: member.http.clone(),
+        peer: member.peer.clone(),
+        matched_index: member.matched.map(|index| index.0),
+        healthy: healthy.map(|healthy| healthy && behind != Some(true)),
+        behind,
+        applied_index: seen.map(|seen| seen.applied.0),
         // Relative to the newest entry that is known here; the node's value is slightly old.
-        "lag": seen.map(|seen| newest(status).saturating_sub(seen.applied.0)),
-        "round_trip_us": far.and_then(micros),
-        "clock_offset_us": far.map(|seen| seen.clock_offset_us),
-        "disk_free_bytes": seen.map(|seen| seen.disk_free_bytes),
-        "disk_size_bytes": seen.map(|seen| seen.disk_size_bytes),
-        "disk_full": seen.map(|seen| !seen.has_room),
-        "disk_slow": seen.map(|seen| seen.slow_disk),
-        "sync_us": seen.and_then(|seen| seen.sync_us),
-        "profile": seen.and_then(|seen| seen.profile),
-        "feature_level": seen.map(|seen| seen.feature_level),
-        "version": seen.and_then(|seen| seen.version.as_deref()),
-    })
+        lag: seen.map(|seen| newest(status).saturating_sub(seen.applied.0)),
+        round_trip_us: far.and_then(micros),
+        clock_offset_us: far.map(|seen| seen.clock_offset_us),
+        disk_free_bytes: seen.map(|seen| seen.disk_free_bytes),
+        disk_size_bytes: seen.map(|seen| seen.disk_size_bytes),
+        disk_full: seen.map(|seen| !seen.has_room),
+        disk_slow: seen.map(|seen| seen.slow_disk),
+        sync_us: seen.and_then(|seen| seen.sync_us),
+        profile: seen.and_then(|seen| seen.profile).map(Into::into),
+        feature_level: seen.map(|seen| seen.feature_level),
+        version: seen.and_then(|seen| seen.version.clone()),
+    }
 }
 
 /// While an upgrade is under way, the nodes that it waits for: those with an older build than
@@ -149,22 +148,22 @@ fn newest(status: &Status) -> u64 {
     applied.max(status.committed.0).max(status.applied.0)
 }
 
-fn certificate((name, expires_at): &(&str, types::LogTime)) -> Value {
-    json!({ "name": name, "expires_at": crate::response::times::iso(*expires_at) })
+fn certificate((name, expires_at): &(&str, types::LogTime)) -> api::Certificate {
+    api::Certificate { name: (*name).into(), expires_at: crate::response::times::iso(*expires_at) }
 }
 
-fn given_away(over: &HandOver) -> Value {
+fn given_away(over: &HandOver) -> api::LeaderTransfer {
     let to = over.to.map(|NodeId(node)| node);
-    json!({ "why": over.why, "to": to, "seconds_ago": over.ago.as_secs() })
+    api::LeaderTransfer { why: over.why.into(), to, seconds_ago: over.ago.as_secs() }
 }
 
-fn warning(warning: &Warning) -> Value {
-    json!({
-        "code": warning.code,
-        "level": if warning.is_only_advice { "info" } else { "warning" },
-        "node": warning.node.map(|NodeId(node)| node),
-        "message": warning.message,
-    })
+fn warning(warning: &Warning) -> api::ClusterWarning {
+    api::ClusterWarning {
+        code: warning.code.into(),
+        level: if warning.is_only_advice { "info" } else { "warning" }.into(),
+        node: warning.node.map(|NodeId(node)| node),
+        message: warning.message.clone(),
+    }
 }
 
 #[cfg(test)]

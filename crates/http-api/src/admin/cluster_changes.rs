@@ -9,7 +9,6 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use gate::log::{Change, ReadPoint};
 use ledger::{Reply, RequestKey};
-use serde_json::json;
 use types::limits::{JOIN_TOKEN_MS_DEFAULT, JOIN_TOKEN_MS_MAX};
 use types::{NamespaceId, NodeId, Role};
 
@@ -110,9 +109,11 @@ pub(crate) async fn raise_level(
     let (reply, replayed) = answer.unwrapped();
     match reply {
         Reply::Done => {
-            let body = json!({
-                "change": "raise_level", "feature_level": level, "index": answer.index.0,
-            });
+            let body = api::RaisedLevel {
+                change: "raise_level".into(),
+                feature_level: level,
+                index: answer.index.0,
+            };
             Ok(Success::ok(&body).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
@@ -137,12 +138,12 @@ pub(crate) async fn join_token(
     let (reply, replayed) = made.answer.unwrapped();
     match (&made.token, reply) {
         (Some(token), _) => {
-            let body = json!({
-                "token": token.token,
-                "expires_at": iso(token.expires_at),
-                "cluster_id": token.cluster_id,
-                "index": made.answer.index.0,
-            });
+            let body = api::JoinToken {
+                token: token.token.clone(),
+                expires_at: iso(token.expires_at),
+                cluster_id: token.cluster_id.clone(),
+                index: made.answer.index.0,
+            };
             Ok(Success::ok(&body).committed(&made.answer).replayed(replayed))
         }
         (None, Reply::Refused(refusal)) => Err(refused(refusal).committed(&made.answer)),
@@ -162,15 +163,15 @@ pub(crate) async fn backup(
     let (reply, replayed) = made.answer.unwrapped();
     match (&made.backup, reply) {
         (Some(backup), _) => {
-            let body = json!({
-                "path": backup.path.display().to_string(),
-                "node_id": app.gate.log().status().node.0,
-                "index": backup.index.0,
-                "state_hash": backup.state_hash.to_string(),
-                "tree_size": backup.tree_size,
-                "tree_root": backup.tree_root.to_string(),
-                "checkpoint": backup.head,
-            });
+            let body = api::Backup {
+                path: backup.path.display().to_string(),
+                node_id: app.gate.log().status().node.0,
+                index: backup.index.0,
+                state_hash: backup.state_hash.to_string(),
+                tree_size: backup.tree_size,
+                tree_root: backup.tree_root.to_string(),
+                checkpoint: backup.head.clone(),
+            };
             Ok(Success::ok(&body).committed(&made.answer).replayed(replayed))
         }
         (None, Reply::Refused(refusal)) => Err(refused(refusal).committed(&made.answer)),
@@ -215,12 +216,12 @@ async fn made(
     match reply {
         Reply::Done => {
             let leader = app.gate.log().status().leader;
-            let body = json!({
-                "change": word,
-                "node": node.map(|node| node.0),
-                "leader_id": leader.map(|leader| leader.0),
-                "index": made.index.0,
-            });
+            let body = api::ClusterChanged {
+                change: word.into(),
+                node: node.map(|node| node.0),
+                leader_id: leader.map(|leader| leader.0),
+                index: made.index.0,
+            };
             let point = ReadPoint { index: made.index, term: made.answer.term };
             Ok(Success::ok(&body).at(point).replayed(replayed))
         }

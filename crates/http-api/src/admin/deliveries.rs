@@ -1,7 +1,6 @@
 //! Deliveries of a channel's notifications.
 
 use ledger::{DeliveryRow, DeliveryStatus, query};
-use serde_json::{Value, json};
 use types::DeliveryId;
 use types::limits::PAGE_ROWS_DEFAULT;
 
@@ -29,27 +28,27 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
         }
         let last = rows.last().filter(|_| rows.len() == limit);
         let next = last.map(|row| row.id.to_string());
-        let shown: Vec<Value> = rows.iter().map(view).collect();
-        Ok(json!({ "deliveries": shown, "count": shown.len(), "next": next }))
+        let shown: Vec<_> = rows.iter().map(view).collect();
+        Ok(api::DeliveryList { deliveries: shown, count: rows.len(), next })
     })
     .await
 }
 
-fn view(row: &DeliveryRow) -> Value {
+fn view(row: &DeliveryRow) -> api::Delivery {
     let (next_attempt_at, ended_at) = match row.status {
         DeliveryStatus::Pending => (Some(iso(row.at)), None),
         DeliveryStatus::Delivered | DeliveryStatus::Failed => (None, Some(iso(row.at))),
     };
-    json!({
-        "id": row.id.to_string(),
-        "intent_id": row.intent.to_string(),
-        "event": row.notice.name(),
-        "updates_message": row.updates.is_some(),
-        "status": row.status.name(),
-        "attempts": row.attempts,
-        "error": row.error,
-        "fired_at": iso(row.fired_at),
-        "next_attempt_at": next_attempt_at,
-        "ended_at": ended_at,
-    })
+    api::Delivery {
+        id: row.id.to_string(),
+        intent_id: row.intent.to_string(),
+        event: row.notice.name().into(),
+        updates_message: row.updates.is_some(),
+        status: row.status.name().into(),
+        attempts: row.attempts,
+        error: row.error.clone(),
+        fired_at: iso(row.fired_at),
+        next_attempt_at,
+        ended_at,
+    }
 }

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use gate::log::Consistency;
 use gate::{FreezeRequest, Freshness};
 use ledger::{FreezeRow, Read, Refusal, Reply, Running, Vote, query};
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 use types::limits::{
     DESTINATION_NAME_CHARS_MAX, ENVIRONMENT_CHARS_MAX, FREEZE_MS_MAX, PAGE_LOOKS_MAX, PAGE_ROWS_MAX,
 };
@@ -140,8 +140,8 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
     let (body, point) = call
         .read(|state, _, progress| {
             let rows = query::freezes(state, namespace, progress.time)?;
-            let freezes: Vec<Value> = rows.iter().map(|row| Value::Object(view(row))).collect();
-            Ok(json!({ "freezes": freezes, "count": freezes.len() }))
+            let freezes: Vec<_> = rows.iter().map(view).collect();
+            Ok(api::FreezeList { freezes, count: rows.len() })
         })
         .await?;
     Ok(Success::ok(&body).at(point))
@@ -156,7 +156,7 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
             let row = query::freeze(state, namespace, id)?;
             let row = row.filter(|row| row.stands(progress.time)).ok_or_else(unknown)?;
             if !(reader.role.may_read_all() || reader.role.may_freeze()) {
-                return Ok(Value::Object(view(&row)));
+                return Ok(view(&row));
             }
             // Intents of other namespaces are shown only to operators of the cluster.
             let runs_the_cluster = namespace == NamespaceId::DEFAULT && reader.role.may_operate();
@@ -183,11 +183,10 @@ pub(crate) async fn unfreeze(
     let (reply, replayed) = answer.unwrapped();
     match reply {
         Reply::Unfreeze { row, needed, ended } => {
-            let mut body = view(row);
-            body.insert("persons_to_unfreeze".into(), (*needed).into());
-            body.insert("ended".into(), (*ended).into());
+            let body =
+                api::Freeze { persons_to_unfreeze: *needed, ended: Some(*ended), ..view(row) };
             let status = if *ended { StatusCode::OK } else { StatusCode::ACCEPTED };
-            Ok(Success::new(status, &Value::Object(body)).committed(&answer).replayed(replayed))
+            Ok(Success::new(status, &body).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
         other => Err(unexpected(other)),
@@ -204,40 +203,41 @@ fn running(
     Ok(query::running_under(state, row, only, rows, PAGE_LOOKS_MAX)?)
 }
 
-fn with_running(row: &FreezeRow, (running, more): &(Vec<Running>, bool)) -> Value {
-    let call = |call: &Running| {
-        json!({
-            "execution_id": call.execution.to_string(),
-            "intent_id": call.intent.to_string(),
-        })
+fn with_running(row: &FreezeRow, (running, more): &(Vec<Running>, bool)) -> api::Freeze {
+    let call = |call: &Running| api::RunningOrder {
+        execution_id: call.execution.to_string(),
+        intent_id: call.intent.to_string(),
     };
-    let mut body = view(row);
-    body.insert("running".into(), running.iter().map(call).collect());
-    body.insert("running_more".into(), (*more).into());
-    Value::Object(body)
+    api::Freeze {
+        running: Some(running.iter().map(call).collect()),
+        running_more: Some(*more),
+        ..view(row)
+    }
 }
 
 /// A freeze as everybody in its namespace may see it.
-fn view(row: &FreezeRow) -> Map<String, Value> {
+fn view(row: &FreezeRow) -> api::Freeze {
     let vote = |vote: &Vote| {
         let (agent, at) = (vote.agent.to_string(), iso(vote.at));
-        json!({ "agent_id": agent, "name": vote.name, "at": at })
+        api::UnfreezeVote { agent_id: agent, name: vote.name.clone(), at }
     };
-    let mut body = Map::new();
-    let mut put = |name: &str, value: Value| body.insert(name.to_owned(), value);
-    put("id", row.id.to_string().into());
-    put("scope", row.scope.name().into());
-    put("match", row.scope.matches().into());
-    put("reason", row.reason.clone().into());
-    put("by", row.by.map(|by| by.to_string()).into());
-    put("by_name", row.name.clone().into());
-    put("since", iso(row.since).into());
-    put("until", row.until.map(iso).into());
-    put("index", row.index.0.into());
-    put("settled", row.settled_at.is_some().into());
-    put("persons_to_unfreeze", row.persons.into());
-    put("votes", row.votes.iter().map(vote).collect());
-    body
+    api::Freeze {
+        id: row.id.to_string(),
+        scope: row.scope.name().into(),
+        matches: row.scope.matches(),
+        reason: row.reason.clone(),
+        by: row.by.map(|by| by.to_string()),
+        by_name: row.name.clone(),
+        since: iso(row.since),
+        until: row.until.map(iso),
+        index: row.index.0,
+        settled: row.settled_at.is_some(),
+        persons_to_unfreeze: row.persons,
+        votes: row.votes.iter().map(vote).collect(),
+        running: None,
+        running_more: None,
+        ended: None,
+    }
 }
 
 fn freeze_id(call: &Authed) -> Result<FreezeId, Problem> {

@@ -9,6 +9,7 @@ pub(crate) mod namespaces;
 pub(crate) mod policies;
 pub(crate) mod policy_changes;
 pub(crate) mod quotas;
+pub(crate) mod routes;
 pub(crate) mod setting_changes;
 pub(crate) mod setting_view;
 pub(crate) mod settings;

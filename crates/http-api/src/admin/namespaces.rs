@@ -6,7 +6,6 @@ use axum::http::StatusCode;
 use gate::Freshness;
 use gate::log::Consistency;
 use ledger::{NamespaceRow, Refusal, Reply, query};
-use serde_json::{Value, json};
 use types::limits::NAMESPACE_NAME_CHARS_MAX;
 use types::{AgentId, LogIndex, NamespaceId, Role};
 
@@ -28,17 +27,19 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
         let all = reader.role.may_administer() && own == NamespaceId::DEFAULT;
         let rows = query::namespaces(state)?;
         let shown = rows.iter().filter(|row| all || row.id == own);
-        let namespaces: Vec<Value> = shown.map(view).collect();
-        Ok(json!({ "namespaces": namespaces, "count": namespaces.len() }))
+        let namespaces: Vec<_> = shown.map(view).collect();
+        Ok(api::NamespaceList { count: namespaces.len(), namespaces })
     })
     .await
 }
 
-fn view(row: &NamespaceRow) -> Value {
-    json!({
-        "id": row.id.0, "name": row.name, "created_at": iso(row.created_at),
-        "expires_at": row.expires_at.map(iso),
-    })
+fn view(row: &NamespaceRow) -> api::Namespace {
+    api::Namespace {
+        id: row.id.0,
+        name: row.name.clone(),
+        created_at: iso(row.created_at),
+        expires_at: row.expires_at.map(iso),
+    }
 }
 
 /// `POST /v1/namespaces`.
@@ -70,15 +71,15 @@ pub(crate) async fn create(
             } else {
                 Some(made.admin)
             };
-            let body = json!({
-                "id": id.0,
-                "name": name,
-                "admin": {
-                    "agent_id": admin.map(|id| id.to_string()),
+            let body = api::NamespaceCreated {
+                id: id.0,
+                name,
+                admin: api::NamespaceAdmin {
+                    agent_id: admin.map(|id| id.to_string()),
                     // As for a registration: only the first response showed it.
-                    "apiKey": (!replayed).then(|| made.key.reveal()),
+                    api_key: (!replayed).then(|| made.key.reveal().into()),
                 },
-            });
+            };
             Ok(Success::new(StatusCode::CREATED, &body).committed(&made.answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&made.answer)),
@@ -97,7 +98,7 @@ pub(crate) async fn remove(State(app): State<App>, mut call: Authed) -> Result<S
     let answer = app.gate.remove_namespace(&call.caller, name.to_owned()).await?;
     match &answer.reply {
         Reply::Namespace(id) => {
-            let body = json!({ "id": id.0, "name": name, "removed": true });
+            let body = api::NamespaceRemoved { id: id.0, name: name.into(), removed: true };
             Ok(Success::ok(&body).committed(&answer))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),

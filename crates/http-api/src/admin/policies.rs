@@ -5,7 +5,6 @@
 use axum::http::HeaderValue;
 use axum::http::header::ETAG;
 use ledger::{AgentRow, PolicyHead, PolicySourceRow, Read, SourceFile, query};
-use serde_json::{Value, json};
 use types::limits::{PAGE_ROWS_DEFAULT, POLICY_VERSIONS_PAGE_MAX};
 use types::{Digest, NamespaceId, Role};
 
@@ -20,26 +19,23 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
     let (body, point) = call
         .read(|state, _, _| {
             let Some(head) = query::policy_head(state, namespace)? else {
-                return Ok(json!({
-                    "policies": [], "version": 0, "digest": null, "applied_at": null,
-                }));
+                return Ok(api::PolicyList::default());
             };
             let set = state.compiled(namespace, head.version)?;
-            let ids: Vec<&str> = set.documents.iter().map(|file| file.id.as_str()).collect();
-            let gates: Vec<&str> = set.gates.iter().map(|gate| gate.name.as_str()).collect();
-            Ok(json!({
-                "policies": ids,
-                "version": head.version,
-                "digest": head.digest.to_string(),
-                "applied_at": iso(head.applied_at),
-                "applied_by": head.by.to_string(),
-                "origin": head.origin,
-                "gates": gates,
-            }))
+            let ids = set.documents.iter().map(|file| file.id.clone()).collect();
+            let gates = set.gates.iter().map(|gate| gate.name.clone()).collect();
+            Ok(api::PolicyList {
+                policies: ids,
+                version: head.version,
+                digest: Some(head.digest.to_string()),
+                applied_at: Some(iso(head.applied_at)),
+                applied_by: Some(head.by.to_string()),
+                origin: Some(head.origin.clone()),
+                gates: Some(gates),
+            })
         })
         .await?;
-    let version = body["version"].as_u64().unwrap_or(0);
-    Ok(Success::ok(&body).at(point).header(ETAG, etag(version)))
+    Ok(Success::ok(&body).at(point).header(ETAG, etag(body.version)))
 }
 
 /// `GET /v1/policies/{id}`.
@@ -50,14 +46,14 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
             may_read_rules(reader)?;
             let row = in_force(state, namespace)?.ok_or_else(unknown)?;
             let file = document(&row.files, call.path("id")).ok_or_else(unknown)?;
-            let body = json!({
-                "id": call.path("id"),
-                "file": file.name,
-                "yaml": String::from_utf8_lossy(&file.bytes),
-                "version": row.head.version,
-                "digest": Digest::of(&file.bytes).to_string(),
-                "applied_at": iso(row.head.applied_at),
-            });
+            let body = api::Policy {
+                id: call.path("id").into(),
+                file: file.name.clone(),
+                yaml: String::from_utf8_lossy(&file.bytes).into(),
+                version: row.head.version,
+                digest: Digest::of(&file.bytes).to_string(),
+                applied_at: iso(row.head.applied_at),
+            };
             Ok((body, row.head.version))
         })
         .await?;
@@ -78,7 +74,7 @@ pub(crate) async fn versions(call: Authed) -> Result<Success, Problem> {
             before.map_or(head.version, |before| head.version.min(before.saturating_sub(1)));
         let page = history(state, namespace, &id, newest, limit)?;
         // An empty first page is a 404; later pages may be empty.
-        let is_unknown = before.is_none() && page["count"] == 0 && page["next"].is_null();
+        let is_unknown = before.is_none() && page.count == 0 && page.next.is_none();
         if is_unknown { Err(unknown()) } else { Ok(page) }
     })
     .await
@@ -90,9 +86,9 @@ fn history(
     id: &str,
     newest: u64,
     limit: usize,
-) -> Result<Value, Problem> {
+) -> Result<api::PolicyVersions, Problem> {
     let oldest = newest.saturating_sub(limit as u64);
-    let mut changes: Vec<Value> = Vec::new();
+    let mut changes: Vec<_> = Vec::new();
     let mut newer: Option<(PolicyHead, Option<Digest>)> = None;
     // One version more than the page shows, to tell whether its last one changed the document.
     for version in (oldest..=newest).rev() {
@@ -106,15 +102,15 @@ fn history(
         if let Some((head, shown)) = newer
             && shown != digest
         {
-            changes.push(json!({
-                "version": head.version,
-                "digest": shown.map(|digest| digest.to_string()),
-                "deleted": shown.is_none(),
-                "set_digest": head.digest.to_string(),
-                "applied_at": iso(head.applied_at),
-                "applied_by": head.by.to_string(),
-                "origin": head.origin,
-            }));
+            changes.push(api::PolicyVersion {
+                version: head.version,
+                digest: shown.map(|digest| digest.to_string()),
+                deleted: shown.is_none(),
+                set_digest: head.digest.to_string(),
+                applied_at: iso(head.applied_at),
+                applied_by: head.by.to_string(),
+                origin: head.origin,
+            });
         }
         newer = row.map(|row| (row.head, digest));
         if newer.is_none() {
@@ -122,7 +118,7 @@ fn history(
         }
     }
     let next = (oldest > 0).then_some(oldest + 1);
-    Ok(json!({ "id": id, "versions": changes, "count": changes.len(), "next": next }))
+    Ok(api::PolicyVersions { id: id.into(), count: changes.len(), versions: changes, next })
 }
 
 /// The active documents.

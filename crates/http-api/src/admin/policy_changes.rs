@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use axum::http::header::ETAG;
 use gate::{NewPolicies, PolicyChange};
 use ledger::{Refusal, Reply, SourceFile};
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::Role;
 
 use crate::admin::policies::{etag, unknown};
@@ -38,7 +38,7 @@ pub(crate) async fn put_all(
         files.into_iter().map(|file| SourceFile { name: file.name, bytes: file.bytes }).collect();
     let ids: Vec<String> = files.iter().map(|file| stem(&file.name).to_owned()).collect();
     let applied = app.gate.apply_policies(&call.caller, files, if_version, origin).await?;
-    let more = json!({ "policies": ids });
+    let more = api::PoliciesApplied { policies: Some(ids), ..Default::default() };
     answer(&applied, StatusCode::OK, more)
 }
 
@@ -69,7 +69,7 @@ pub(crate) async fn put_one(
         PolicyChange { id: id.clone(), yaml: Some(body.document()), if_version: if_match(&call)? };
     let applied = app.gate.change_policy(&call.caller, change).await?;
     let status = if applied.created { StatusCode::CREATED } else { StatusCode::OK };
-    answer(&applied, status, json!({ "id": id }))
+    answer(&applied, status, api::PoliciesApplied { id: Some(id), ..Default::default() })
 }
 
 /// `DELETE /v1/policies/{id}`.
@@ -84,18 +84,26 @@ pub(crate) async fn delete_one(
         Err(gate::GateError::NotFound(_)) => return Err(unknown()),
         applied => applied?,
     };
-    answer(&applied, StatusCode::OK, json!({ "id": id, "deleted": true }))
+    answer(
+        &applied,
+        StatusCode::OK,
+        api::PoliciesApplied { id: Some(id), deleted: true, ..Default::default() },
+    )
 }
 
-fn answer(applied: &NewPolicies, status: StatusCode, mut body: Value) -> Result<Success, Problem> {
+fn answer(
+    applied: &NewPolicies,
+    status: StatusCode,
+    mut body: api::PoliciesApplied,
+) -> Result<Success, Problem> {
     let committed = &applied.answer;
     match &committed.reply {
         Reply::Policies { version, digest, changed } => {
-            body["version"] = json!(version);
-            body["digest"] = json!(digest.to_string());
-            body["changed"] = json!(changed);
-            body["gates"] = json!(applied.gates);
-            body["warnings"] = places(&applied.warnings).into();
+            body.version = *version;
+            body.digest = digest.to_string();
+            body.changed = *changed;
+            body.gates.clone_from(&applied.gates);
+            body.warnings = places(&applied.warnings);
             Ok(Success::new(status, &body).committed(committed).header(ETAG, etag(*version)))
         }
         Reply::Refused(Refusal::Role { .. }) => {

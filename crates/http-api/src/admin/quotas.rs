@@ -1,9 +1,10 @@
 //! Quotas with what is used of them, and who sends most.
 
+use std::collections::BTreeMap;
+
 use axum::extract::State;
 use gate::{Caller, Sent, ids::unix_ms};
 use ledger::{QuotaRow, Read, Reply, query};
-use serde_json::{Value, json};
 use types::limits::{PAGE_ROWS_DEFAULT, QUOTA_MAX};
 use types::{AgentId, LogTime, NamespaceId, Quota, QuotaSubject, Role};
 
@@ -49,7 +50,7 @@ pub(crate) async fn put(
         _ => return Err(Problem::field("$", "name one of `agent`, `owner` and `namespace`")),
     };
     let quota = Quota::of(limits);
-    let shown = audit_json::quota(&subject, quota);
+    let shown = quota_view(&subject, quota);
     let answer = app.gate.set_quota(&call.caller, namespace, QuotaRow { subject, quota }).await?;
     match &answer.reply {
         Reply::Done => Ok(Success::ok(&shown).committed(&answer)),
@@ -88,29 +89,47 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
         }
         let quotas = in_force(state, namespace, named)?;
         let (now, mut rows) = (progress.time.max(LogTime(unix_ms())), Vec::new());
+        let rates = rates(&app, state, namespace)?;
         for (subject, quota) in quotas {
-            let mut row = audit_json::quota(&subject, quota);
-            if quota.is_daily() {
-                let used = query::used_today(state, namespace, &subject, now)?;
-                row["intents_today"] = used.intents.into();
-                row["stored_bytes_today"] = used.stored_bytes.into();
-                row["resets_at"] = iso(used.ends_at).into();
-            }
-            rows.push((subject, row));
+            let used = quota.is_daily().then(|| query::used_today(state, namespace, &subject, now));
+            let used = used.transpose()?;
+            let (requests, bytes) = rates.get(&subject).copied().unwrap_or_default();
+            rows.push(api::QuotaUsage {
+                quota: quota_view(&subject, quota),
+                intents_today: used.as_ref().map(|used| used.intents),
+                stored_bytes_today: used.as_ref().map(|used| used.stored_bytes),
+                resets_at: used.map(|used| iso(used.ends_at)),
+                requests_last_minute: requests,
+                bytes_last_minute: bytes,
+            });
         }
-        add_rates(&app, state, namespace, &mut rows)?;
-        let rows: Vec<Value> = rows.into_iter().map(|(_, row)| row).collect();
         let written = query::policy_set(state, namespace)?.quotas.unwrap_or_default();
         let defaults = [("agent", written.per_agent), ("owner", written.per_owner)];
         let defaults = defaults.into_iter().filter(|(_, quota)| !quota.is_empty());
-        let defaults = defaults.map(|(scope, quota)| {
-            let mut row = audit_json::quota(&QuotaSubject::Namespace, quota);
-            row["scope"] = scope.into();
-            row
+        let defaults = defaults.map(|(scope, quota)| api::Quota {
+            scope: scope.into(),
+            ..quota_view(&QuotaSubject::Namespace, quota)
         });
-        Ok(json!({ "quotas": rows, "defaults": defaults.collect::<Vec<_>>() }))
+        Ok(api::QuotaList { quotas: rows, defaults: defaults.collect::<Vec<_>>() })
     })
     .await
+}
+
+fn quota_view(subject: &QuotaSubject, quota: Quota) -> api::Quota {
+    let (agent, owner) = match subject {
+        QuotaSubject::Namespace => (None, None),
+        QuotaSubject::Owner(owner) => (None, Some(owner.clone())),
+        QuotaSubject::Agent(id) => (Some(id.to_string()), None),
+    };
+    api::Quota {
+        scope: subject.kind().into(),
+        agent,
+        owner,
+        requests_per_second: quota.requests_per_second,
+        bytes_per_second: quota.bytes_per_second,
+        intents_per_day: quota.intents_per_day,
+        stored_bytes_per_day: quota.stored_bytes_per_day,
+    }
 }
 
 fn may_look(role: Role) -> bool {
@@ -138,14 +157,13 @@ fn in_force(
     Ok(all)
 }
 
-/// Adds what each subject has sent to this node in the last minute.
-fn add_rates(
+/// The requests and bytes that each subject has sent to this node in the last minute.
+fn rates(
     app: &App,
     state: &dyn Read,
     namespace: NamespaceId,
-    rows: &mut [(QuotaSubject, Value)],
-) -> Result<(), Problem> {
-    let mut sums = std::collections::BTreeMap::<QuotaSubject, (u64, u64)>::new();
+) -> Result<BTreeMap<QuotaSubject, (u64, u64)>, Problem> {
+    let mut sums = BTreeMap::<QuotaSubject, (u64, u64)>::new();
     for (_, id, sent) in app.gate.traffic().last_minute(Some(namespace)) {
         let agent = query::agent(state, namespace, id)?.filter(|agent| agent.role == Role::Agent);
         let Some(agent) = agent else { continue };
@@ -155,11 +173,7 @@ fn add_rates(
             (*requests, *bytes) = (*requests + sent.requests, bytes.saturating_add(sent.bytes));
         }
     }
-    for (subject, row) in rows {
-        let (requests, bytes) = sums.get(subject).copied().unwrap_or_default();
-        (row["requests_last_minute"], row["bytes_last_minute"]) = (requests.into(), bytes.into());
-    }
-    Ok(())
+    Ok(sums)
 }
 
 /// `GET /v1/agents/top`: of all namespaces for an admin of `default`. Needs no quorum, since it is
@@ -185,14 +199,18 @@ pub(crate) async fn top(State(app): State<App>, mut call: Authed) -> Result<Succ
         let mut rows = Vec::new();
         for (namespace, id, Sent { requests, bytes, refused }) in all {
             let Some(agent) = query::agent(state, namespace, id)? else { continue };
-            rows.push(json!({
-                "id": id.to_string(), "name": agent.name, "owner": agent.owner,
-                "namespace": query::namespace(state, namespace)?.map(|row| row.name),
-                "requests": requests, "bytes": bytes, "refused": refused,
-            }));
+            rows.push(api::TopAgent {
+                id: id.to_string(),
+                name: agent.name,
+                owner: agent.owner,
+                namespace: query::namespace(state, namespace)?.map(|row| row.name),
+                requests,
+                bytes,
+                refused,
+            });
         }
         Ok(rows)
     });
     let (agents, _) = named.await?;
-    Ok(Success::ok(&json!({ "node_id": app.gate.log().status().node.0, "agents": agents })))
+    Ok(Success::ok(&api::TopAgents { node_id: app.gate.log().status().node.0, agents }))
 }

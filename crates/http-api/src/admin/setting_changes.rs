@@ -8,7 +8,8 @@ use axum::http::StatusCode;
 use axum::http::header::ETAG;
 use gate::{GateError, NewSettings, SettingChange};
 use ledger::{Refusal, Reply};
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 use types::{Digest, Role};
 
 use crate::admin::policies::etag;
@@ -25,6 +26,14 @@ use crate::server::state::App;
 
 pub(crate) const FORBIDDEN: &str = "changing these documents needs a key of role admin";
 
+/// What the answer says about a document that was put.
+#[derive(Clone, Copy)]
+pub(crate) struct SavedDocument {
+    pub(crate) kind: &'static str,
+    pub(crate) promise: Option<&'static str>,
+    pub(crate) digest: Digest,
+}
+
 /// `PUT /v1/destinations`.
 pub(crate) async fn put_destinations(
     State(app): State<App>,
@@ -34,7 +43,7 @@ pub(crate) async fn put_destinations(
     call.need(Role::may_administer, FORBIDDEN).await?;
     let (if_version, set) = (if_match(&call)?, documents(body, "destinations")?);
     let applied = app.gate.apply_destinations(&call.caller, set, if_version).await?;
-    whole("destinations", &applied)
+    whole(applied, |destinations, set| api::DestinationsApplied { destinations, set })
 }
 
 /// `PUT /v1/channels`.
@@ -46,7 +55,7 @@ pub(crate) async fn put_channels(
     call.need(Role::may_administer, FORBIDDEN).await?;
     let (if_version, set) = (if_match(&call)?, documents(body, "channels")?);
     let applied = app.gate.apply_channels(&call.caller, set, if_version).await?;
-    whole("channels", &applied)
+    whole(applied, |channels, set| api::ChannelsApplied { channels, set })
 }
 
 /// `PUT /v1/destinations/{name}`.
@@ -58,12 +67,12 @@ pub(crate) async fn put_destination(
     call.need(Role::may_administer, FORBIDDEN).await?;
     let change = change(&call, Some(body))?;
     let applied = app.gate.change_destination(&call.caller, change).await?;
-    let mut more = json!({ "name": call.path("name") });
-    if let Some(document) = &applied.document {
-        more["kind"] = json!(document.connector.kind());
-        more["promise"] = json!(promise(document));
-    }
-    one(&applied.answer, applied.created, applied.document.map(|found| found.digest), more)
+    let saved = applied.document.map(|found| SavedDocument {
+        kind: found.connector.kind(),
+        promise: Some(promise(&found)),
+        digest: found.digest,
+    });
+    one(&call, &applied.answer, applied.created, saved)
 }
 
 /// `PUT /v1/channels/{name}`.
@@ -75,11 +84,12 @@ pub(crate) async fn put_channel(
     call.need(Role::may_administer, FORBIDDEN).await?;
     let change = change(&call, Some(body))?;
     let applied = app.gate.change_channel(&call.caller, change).await?;
-    let mut more = json!({ "name": call.path("name") });
-    if let Some(document) = &applied.document {
-        more["kind"] = json!(document.kind.name());
-    }
-    one(&applied.answer, applied.created, applied.document.map(|found| found.digest), more)
+    let saved = applied.document.map(|found| SavedDocument {
+        kind: found.kind.name(),
+        promise: None,
+        digest: found.digest,
+    });
+    one(&call, &applied.answer, applied.created, saved)
 }
 
 /// `DELETE /v1/destinations/{name}`.
@@ -133,39 +143,55 @@ pub(crate) fn change(call: &Authed, body: Option<RawBody>) -> Result<SettingChan
 
 /// The response to a put document.
 pub(crate) fn one(
+    call: &Authed,
     committed: &gate::CommandReply,
     created: bool,
-    digest: Option<Digest>,
-    mut body: Value,
+    saved: Option<SavedDocument>,
 ) -> Result<Success, Problem> {
     let status = if created { StatusCode::CREATED } else { StatusCode::OK };
-    body["digest"] = json!(digest.map(|digest| digest.to_string()));
-    answer(committed, status, body, "set_digest")
+    answer(committed, status, |set| api::DocumentSaved {
+        name: call.path("name").into(),
+        kind: saved.map(|saved| saved.kind.into()),
+        promise: saved.and_then(|saved| saved.promise).map(Into::into),
+        digest: saved.map(|saved| saved.digest.to_string()),
+        version: set.version,
+        set_digest: set.digest,
+        changed: set.changed,
+    })
 }
 
 /// The response to a deleted document.
 pub(crate) fn deleted(call: &Authed, committed: &gate::CommandReply) -> Result<Success, Problem> {
-    let body = json!({ "name": call.path("name"), "deleted": true });
-    answer(committed, StatusCode::OK, body, "set_digest")
+    answer(committed, StatusCode::OK, |set| api::DocumentDeleted {
+        name: call.path("name").into(),
+        deleted: true,
+        version: set.version,
+        set_digest: set.digest,
+        changed: set.changed,
+    })
 }
 
 /// The response to a replaced set.
-pub(crate) fn whole(what: &str, applied: &NewSettings) -> Result<Success, Problem> {
-    answer(&applied.answer, StatusCode::OK, json!({ what: applied.names }), "digest")
+pub(crate) fn whole<T: Serialize>(
+    applied: NewSettings,
+    body: fn(Vec<String>, api::SetApplied) -> T,
+) -> Result<Success, Problem> {
+    answer(&applied.answer, StatusCode::OK, |set| body(applied.names, set))
 }
 
-/// The set's version and digest, the latter under the route's name for it, and further members.
-fn answer(
+/// The response to a change, with a body that is made from the new version of the set.
+fn answer<T: Serialize>(
     committed: &gate::CommandReply,
     status: StatusCode,
-    mut body: Value,
-    digest_name: &str,
+    body: impl FnOnce(api::SetApplied) -> T,
 ) -> Result<Success, Problem> {
     match &committed.reply {
         Reply::Policies { version, digest, changed } => {
-            body["version"] = json!(version);
-            body[digest_name] = json!(digest.to_string());
-            body["changed"] = json!(changed);
+            let body = body(api::SetApplied {
+                version: *version,
+                digest: digest.to_string(),
+                changed: *changed,
+            });
             Ok(Success::new(status, &body).committed(committed).header(ETAG, etag(*version)))
         }
         Reply::Refused(Refusal::Role { .. }) => {
@@ -174,7 +200,7 @@ fn answer(
         Reply::Refused(refusal @ Refusal::VersionMismatch { current }) => {
             let status = StatusCode::PRECONDITION_FAILED;
             let problem = Problem::new(status, "settings_version_mismatch", refusal.to_string());
-            Err(problem.with("current", *current).committed(committed))
+            Err(problem.with(|body| &mut body.current, *current).committed(committed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(committed)),
         other => Err(unexpected(other)),

@@ -3,9 +3,9 @@
 //! Texts are shown as written: they contain only the names of secrets.
 
 use ledger::BreakerRow;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use types::{
-    AnswerCheck, Channel, ChannelKind, ChannelSettings, Connector, Destination, HttpTarget, Notice,
+    AnswerCheck, Channel, ChannelKind, ChannelSettings, Connector, Destination, HttpTarget,
     Operation, PostgresTarget, RestResults, RestTarget, SmtpLogin, SmtpTarget, SmtpTls,
     StatusRange,
 };
@@ -67,34 +67,34 @@ pub(crate) fn destination_row(
     destination: &Destination,
     version: u64,
     breaker: Option<&BreakerRow>,
-) -> Value {
+) -> api::ListedDestination {
     let execute = destination.has_connector().then(|| destination.execute.name());
-    json!({
-        "name": destination.name,
-        "kind": destination.connector.kind(),
-        "execute": execute,
-        "environment": destination.environment,
-        "idempotency": idempotency(destination),
-        "promise": promise(destination),
-        "digest": destination.digest.to_string(),
-        "version": version,
-        "paused": breaker.map(paused),
-    })
+    api::ListedDestination {
+        name: destination.name.clone(),
+        kind: destination.connector.kind().into(),
+        execute: execute.map(Into::into),
+        environment: destination.environment.clone(),
+        idempotency: idempotency(destination).map(Into::into),
+        promise: promise(destination).into(),
+        digest: destination.digest.to_string(),
+        version,
+        paused: breaker.map(paused),
+    }
 }
 
 /// The state of an open circuit breaker: why nothing is sent, and until when.
-pub(crate) fn paused(breaker: &BreakerRow) -> Value {
-    json!({
-        "since": iso(breaker.since),
-        "next_try_at": iso(breaker.probe_at),
-        "times": breaker.times,
-        "why": breaker.why,
-    })
+pub(crate) fn paused(breaker: &BreakerRow) -> api::CircuitBreaker {
+    api::CircuitBreaker {
+        since: iso(breaker.since),
+        next_try_at: iso(breaker.probe_at),
+        times: breaker.times,
+        why: breaker.why.clone(),
+    }
 }
 
 /// What an approval triggers: who executes the intent, when, and with which guarantee. The URL is
 /// shown as written, with templates and the names of secrets.
-pub(crate) fn carried_out_by(destination: &Destination) -> Value {
+pub(crate) fn carried_out_by(destination: &Destination) -> api::CarriedOutBy {
     let (method, url) = match destination.writer() {
         Connector::Http(target) => (Some(target.method.as_str()), Some(target.url.clone())),
         Connector::Postgres(target) => (Some(verbs(target)), Some(place(target))),
@@ -104,128 +104,141 @@ pub(crate) fn carried_out_by(destination: &Destination) -> Value {
         }
         Connector::Worker => (None, None),
     };
-    let mut shown = json!({
-        "name": destination.name,
-        "kind": destination.writer().kind(),
-        "execute": destination.has_connector().then(|| destination.execute.name()),
-        "method": method,
-        "url": url,
-        "promise": promise(destination),
-        "partial_failure": partial_failure(destination),
-    });
-    if let Connector::Smtp(target) = &destination.connector {
-        shown["from"] = json!(target.from);
+    let from = match &destination.connector {
+        Connector::Smtp(target) => Some(target.from.clone()),
+        _ => None,
+    };
+    api::CarriedOutBy {
+        name: destination.name.clone(),
+        kind: destination.writer().kind().into(),
+        execute: destination.has_connector().then(|| destination.execute.name().into()),
+        method: method.map(Into::into),
+        url,
+        promise: promise(destination).into(),
+        partial_failure: partial_failure(destination).map(Into::into),
+        from,
     }
-    shown
 }
 
 /// A destination as compiled, with all defaults.
-pub(crate) fn destination_compiled(destination: &Destination) -> Value {
+pub(crate) fn destination_compiled(destination: &Destination) -> api::CompiledDestination {
     if destination.read_only { read_only(destination) } else { writable(destination) }
 }
 
-fn read_only(destination: &Destination) -> Value {
-    let mut shown = json!({
-        "kind": destination.connector.kind(),
-        "environment": destination.environment,
-        "read_only": true,
-        "concurrency": destination.concurrency,
-    });
+fn read_only(destination: &Destination) -> api::CompiledDestination {
+    let mut shown = api::CompiledDestination {
+        kind: destination.connector.kind().into(),
+        environment: destination.environment.clone(),
+        read_only: true,
+        concurrency: Some(destination.concurrency),
+        ..Default::default()
+    };
     if let Connector::Http(target) = &destination.connector {
-        shown["request"] = request(target);
+        shown.request = Some(request(target));
     }
     if let Connector::Postgres(target) = &destination.connector {
-        shown["connect"] = connect(target);
-        shown["table"] = json!(target.has_table().then(|| target.table.to_string()));
-        shown["key"] = json!(target.has_table().then_some(&target.key));
-        shown["statement_timeout_ms"] = json!(target.statement_timeout_ms);
-        shown["lock_timeout_ms"] = json!(target.lock_timeout_ms);
+        shown.connect = Some(connect(target));
+        shown.table = Some(target.has_table().then(|| target.table.to_string()));
+        shown.key = Some(target.has_table().then(|| target.key.clone()));
+        shown.statement_timeout_ms = Some(target.statement_timeout_ms);
+        shown.lock_timeout_ms = Some(target.lock_timeout_ms);
     }
     shown
 }
 
-fn writable(destination: &Destination) -> Value {
-    let mut shown = Map::new();
-    shown.insert("kind".into(), json!(destination.connector.kind()));
-    shown.insert("environment".into(), json!(destination.environment));
-    if let Some(path) = &destination.order_by {
-        shown.insert("order_by".into(), json!(path));
+fn writable(destination: &Destination) -> api::CompiledDestination {
+    let settings = match &destination.connector {
+        Connector::Worker => api::CompiledDestination::default(),
+        Connector::Http(target) => http_settings(target),
+        Connector::Rest(target) => rest_settings(target),
+        Connector::Postgres(target) => postgres_settings(target),
+        Connector::Smtp(target) => {
+            api::CompiledDestination { mail: Some(mail(target)), ..Default::default() }
+        }
+    };
+    api::CompiledDestination {
+        kind: destination.connector.kind().into(),
+        environment: destination.environment.clone(),
+        order_by: destination.order_by.clone(),
+        partial_failure: partial_failure(destination).map(Into::into),
+        execute: destination.has_connector().then(|| destination.execute.name().into()),
+        idempotency: idempotency(destination).map(Into::into),
+        concurrency: destination.has_connector().then_some(destination.concurrency),
+        ..settings
     }
-    if let Some(mode) = partial_failure(destination) {
-        shown.insert("partial_failure".into(), json!(mode));
+}
+
+fn http_settings(target: &HttpTarget) -> api::CompiledDestination {
+    api::CompiledDestination {
+        request: Some(request(target)),
+        success: Some(ranges(&target.success)),
+        failed_without_effect: Some(ranges(&target.failed_without_effect)),
+        success_when: target.success_when.as_deref().map(answer_checks),
+        failed_without_effect_when: (!target.failed_when.is_empty())
+            .then(|| answer_checks(&target.failed_when)),
+        retry: Some(ranges(&target.retry)),
+        ..Default::default()
     }
-    if let Connector::Http(target) = &destination.connector {
-        shown.insert("execute".into(), json!(destination.execute.name()));
-        shown.insert("request".into(), request(target));
-        shown.insert("idempotency".into(), json!(idempotency(destination)));
-        shown.insert("success".into(), ranges(&target.success));
-        shown.insert("failed_without_effect".into(), ranges(&target.failed_without_effect));
-        if let Some(checks) = &target.success_when {
-            shown.insert("success_when".into(), answer_checks(checks));
-        }
-        if !target.failed_when.is_empty() {
-            shown.insert("failed_without_effect_when".into(), answer_checks(&target.failed_when));
-        }
-        shown.insert("retry".into(), ranges(&target.retry));
-        shown.insert("concurrency".into(), json!(destination.concurrency));
+}
+
+fn rest_settings(target: &RestTarget) -> api::CompiledDestination {
+    let RestTarget { read, write, written_at_a_time, has_versions, .. } = target;
+    let results = |RestResults { list, id, when }: &RestResults| api::RestResults {
+        list: list.clone(),
+        id: id.clone(),
+        when: answer_checks(when),
+    };
+    api::CompiledDestination {
+        names: (!target.names.is_empty()).then(|| text_map(&target.names)),
+        reads_late_ms: Some(target.reads_late_ms).filter(|ms| *ms > 0),
+        read: Some(api::RestRead {
+            request: request(&read.request),
+            records_at_a_time: read.at_a_time,
+            list: read.list.clone(),
+            id: (read.at_a_time > 1).then(|| read.id.clone()),
+            fields: read.fields.clone(),
+        }),
+        write: Some(api::RestWrite {
+            request: request(write),
+            records_at_a_time: *written_at_a_time,
+            results: target.results.as_ref().map(results),
+        }),
+        drift: Some(drift(target.whole_rows).into()),
+        precondition: Some(if *has_versions { "etag" } else { "none" }.into()),
+        ..Default::default()
     }
-    if let Connector::Rest(target) = &destination.connector {
-        let RestTarget { read, write, written_at_a_time, has_versions, .. } = target.as_ref();
-        let mut reads = request(&read.request);
-        reads["records_at_a_time"] = json!(read.at_a_time);
-        reads["list"] = json!(read.list);
-        reads["id"] = json!((read.at_a_time > 1).then_some(&read.id));
-        reads["fields"] = json!(read.fields);
-        let mut writes = request(write);
-        writes["records_at_a_time"] = json!(written_at_a_time);
-        if let Some(RestResults { list, id, when }) = &target.results {
-            writes["results"] = json!({ "list": list, "id": id, "when": answer_checks(when) });
-        }
-        if !target.names.is_empty() {
-            let names = target.names.iter().map(|(ours, theirs)| (ours.clone(), json!(theirs)));
-            shown.insert("names".into(), Value::Object(names.collect()));
-        }
-        if target.reads_late_ms > 0 {
-            shown.insert("reads_late_ms".into(), json!(target.reads_late_ms));
-        }
-        shown.insert("execute".into(), json!(destination.execute.name()));
-        shown.insert("read".into(), reads);
-        shown.insert("write".into(), writes);
-        shown.insert("drift".into(), json!(drift(target.whole_rows)));
-        shown.insert("precondition".into(), json!(if *has_versions { "etag" } else { "none" }));
-        shown.insert("idempotency".into(), json!(idempotency(destination)));
-        shown.insert("concurrency".into(), json!(destination.concurrency));
+}
+
+fn postgres_settings(target: &PostgresTarget) -> api::CompiledDestination {
+    let verbs = || {
+        (!target.operations.is_empty())
+            .then(|| target.operations.iter().map(|one| one.name().into()).collect())
+    };
+    let columns = || (!target.columns.is_empty()).then(|| target.columns.clone());
+    api::CompiledDestination {
+        connect: Some(connect(target)),
+        table: target.has_table().then(|| Some(target.table.to_string())),
+        key: target.has_table().then(|| Some(target.key.clone())),
+        columns: target.has_table().then(columns),
+        operations: verbs().filter(|_| !target.takes_statements),
+        statements: verbs().filter(|_| target.takes_statements),
+        effects: Some(target.effects.to_string()),
+        statement_timeout_ms: Some(target.statement_timeout_ms),
+        lock_timeout_ms: Some(target.lock_timeout_ms),
+        drift: Some(drift(target.whole_rows).into()),
+        ..Default::default()
     }
-    if let Connector::Postgres(target) = &destination.connector {
-        shown.insert("execute".into(), json!(destination.execute.name()));
-        shown.insert("connect".into(), connect(target));
-        if target.has_table() {
-            shown.insert("table".into(), json!(target.table.to_string()));
-            shown.insert("key".into(), json!(target.key));
-            let columns = (!target.columns.is_empty()).then_some(&target.columns);
-            shown.insert("columns".into(), json!(columns));
-        }
-        if let Some(key) = target.key_of_level_9() {
-            shown.insert(key.into(), target.operations.iter().map(|one| one.name()).collect());
-        }
-        shown.insert("effects".into(), json!(target.effects.to_string()));
-        shown.insert("statement_timeout_ms".into(), json!(target.statement_timeout_ms));
-        shown.insert("lock_timeout_ms".into(), json!(target.lock_timeout_ms));
-        shown.insert("drift".into(), json!(drift(target.whole_rows)));
-        shown.insert("concurrency".into(), json!(destination.concurrency));
-    }
-    if let Connector::Smtp(target) = &destination.connector {
-        shown.insert("execute".into(), json!(destination.execute.name()));
-        shown.extend(mail(target));
-        shown.insert("concurrency".into(), json!(destination.concurrency));
-    }
-    Value::Object(shown)
+}
+
+/// Pairs as a map of strings that keeps their order.
+fn text_map(pairs: &[(String, impl ToString)]) -> Map<String, Value> {
+    pairs.iter().map(|(name, value)| (name.clone(), value.to_string().into())).collect()
 }
 
 /// Paths in a response, with their values.
-fn answer_checks(checks: &[AnswerCheck]) -> Value {
+fn answer_checks(checks: &[AnswerCheck]) -> Map<String, Value> {
     let value = |text: &str| serde_json::from_str(text).unwrap_or(Value::Null);
-    Value::Object(checks.iter().map(|one| (one.path.clone(), value(&one.value))).collect())
+    checks.iter().map(|one| (one.path.clone(), value(&one.value))).collect()
 }
 
 /// Columns that may change between the preview and the write.
@@ -251,15 +264,15 @@ fn verbs(target: &PostgresTarget) -> &'static str {
     }
 }
 
-fn connect(target: &PostgresTarget) -> Value {
-    json!({
-        "host": target.host,
-        "port": target.port,
-        "database": target.database,
-        "user": target.user,
-        "password": target.password,
-        "tls": if target.tls { "require" } else { "off" },
-    })
+fn connect(target: &PostgresTarget) -> api::PostgresServer {
+    api::PostgresServer {
+        host: target.host.clone(),
+        port: target.port,
+        database: target.database.clone(),
+        user: target.user.clone(),
+        password: target.password.clone(),
+        tls: if target.tls { "require" } else { "off" }.into(),
+    }
 }
 
 /// A mail server as a URL.
@@ -269,91 +282,88 @@ fn server(host: &str, port: u16, tls: SmtpTls) -> String {
     format!("{scheme}://{host}:{port}")
 }
 
-fn mail_server(host: &str, port: u16, tls: SmtpTls, login: Option<&SmtpLogin>) -> Value {
-    json!({
-        "host": host,
-        "port": port,
-        "tls": tls.name(),
-        "user": login.map(|login| &login.user),
-        "password": login.map(|login| &login.password),
-    })
+fn mail_server(host: &str, port: u16, tls: SmtpTls, login: Option<&SmtpLogin>) -> api::MailServer {
+    api::MailServer {
+        host: host.into(),
+        port,
+        tls: tls.name().into(),
+        user: login.map(|login| login.user.clone()),
+        password: login.map(|login| login.password.clone()),
+    }
 }
 
-fn mail(target: &SmtpTarget) -> Map<String, Value> {
-    let members = [
-        ("server", mail_server(&target.host, target.port, target.tls, target.login.as_ref())),
-        ("from", json!(target.from)),
-        ("each", json!(target.each)),
-        ("to", json!(target.to)),
-        ("subject", json!(target.subject)),
-        ("text", json!(target.text)),
-        ("html", json!(target.html)),
-        ("timeout_ms", json!(target.timeout_ms)),
-    ];
-    members.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+fn mail(target: &SmtpTarget) -> api::MailTemplate {
+    api::MailTemplate {
+        server: mail_server(&target.host, target.port, target.tls, target.login.as_ref()),
+        from: target.from.clone(),
+        each: target.each.clone(),
+        to: target.to.clone(),
+        subject: target.subject.clone(),
+        text: target.text.clone(),
+        html: target.html.clone(),
+        timeout_ms: target.timeout_ms,
+    }
 }
 
-fn request(target: &HttpTarget) -> Value {
-    let headers: Map<String, Value> =
-        target.headers.iter().map(|(name, value)| (name.clone(), json!(value))).collect();
-    json!({
-        "method": target.method,
-        "url": target.url,
-        "headers": headers,
-        "body": target.body,
-        "timeout_ms": target.timeout_ms,
-    })
+fn request(target: &HttpTarget) -> api::HttpRequest {
+    api::HttpRequest {
+        method: target.method.clone(),
+        url: target.url.clone(),
+        headers: text_map(&target.headers),
+        body: target.body.clone(),
+        timeout_ms: target.timeout_ms,
+    }
 }
 
-fn ranges(ranges: &[StatusRange]) -> Value {
+fn ranges(ranges: &[StatusRange]) -> Vec<api::StatusRange> {
     let shown = |range: &StatusRange| match range.first == range.last {
-        true => json!(range.first),
-        false => json!(format!("{}-{}", range.first, range.last)),
+        true => api::StatusRange::One(range.first),
+        false => api::StatusRange::Range(format!("{}-{}", range.first, range.last)),
     };
     ranges.iter().map(shown).collect()
 }
 
 /// A channel in a list.
-pub(crate) fn channel_row(channel: &Channel, version: u64) -> Value {
-    let mut row = channel_compiled(channel);
-    row["name"] = json!(channel.name);
-    row["digest"] = json!(channel.digest.to_string());
-    row["version"] = json!(version);
-    row
+pub(crate) fn channel_row(channel: &Channel, version: u64) -> api::ListedChannel {
+    api::ListedChannel {
+        compiled: channel_compiled(channel),
+        name: channel.name.clone(),
+        digest: channel.digest.to_string(),
+        version,
+    }
 }
 
 /// A channel as compiled.
-pub(crate) fn channel_compiled(channel: &Channel) -> Value {
-    let events: Vec<&str> = channel.events.iter().copied().map(Notice::name).collect();
-    let mut shown = json!({
-        "kind": channel.kind.name(),
-        "url": channel.url,
-        "signed": channel.secret.is_some(),
-        "events": events,
-        "resources": channel.resources,
-        "groups": channel.groups.as_deref().unwrap_or_default(),
-    });
+pub(crate) fn channel_compiled(channel: &Channel) -> api::CompiledChannel {
+    let mut shown = api::CompiledChannel {
+        kind: channel.kind.name().into(),
+        url: channel.url.clone(),
+        signed: channel.secret.is_some(),
+        events: channel.events.iter().map(|event| event.name().into()).collect(),
+        resources: channel.resources.clone(),
+        groups: channel.groups.clone().unwrap_or_default(),
+        ..Default::default()
+    };
     if matches!(channel.kind, ChannelKind::Slack | ChannelKind::SlackApp | ChannelKind::Email) {
-        shown["show_values"] = json!(channel.shows_values);
+        shown.show_values = Some(channel.shows_values);
     }
     match channel.settings.as_deref() {
         None => {}
         Some(ChannelSettings::SlackApp(app)) => {
-            let users = app.users.iter().map(|(user, id)| (user.clone(), json!(id.to_string())));
-            shown["channel"] = json!(app.conversation);
-            shown["users"] = Value::Object(users.collect());
+            shown.channel = Some(app.conversation.clone());
+            shown.users = Some(text_map(&app.users));
         }
         Some(ChannelSettings::Email(email)) => {
-            shown["url"] = json!(server(&email.host, email.port, email.tls));
-            shown["server"] = mail_server(&email.host, email.port, email.tls, email.login.as_ref());
-            shown["from"] = json!(email.from);
-            shown["to"] = json!(email.to);
+            shown.url = server(&email.host, email.port, email.tls);
+            shown.server =
+                Some(mail_server(&email.host, email.port, email.tls, email.login.as_ref()));
+            shown.from = Some(email.from.clone());
+            shown.to = Some(email.to.clone());
         }
         Some(ChannelSettings::Json(json)) => {
-            let headers = json.headers.iter().map(|(name, value)| (name.clone(), json!(value)));
-            shown["headers"] = Value::Object(headers.collect());
-            shown["body"] = json!(json.body);
-            shown["merge"] = json!(json.merges);
+            shown.headers = Some(text_map(&json.headers));
+            shown.body = Some(json.body.clone());
+            shown.merge = Some(json.merges);
         }
     }
     shown

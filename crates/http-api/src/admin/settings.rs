@@ -3,7 +3,7 @@
 use axum::http::header::ETAG;
 use gate::log::ReadPoint;
 use ledger::{AgentRow, Read, SetHead, query};
-use serde_json::{Value, json};
+use serde::Serialize;
 use types::{Channel, Destination, NamespaceId, Role};
 
 use crate::admin::policies::etag;
@@ -33,7 +33,7 @@ pub(crate) async fn destinations(call: Authed) -> Result<Success, Problem> {
             Ok((rows, Some(head)))
         })
         .await?;
-    Ok(list("destinations", found))
+    Ok(list(found, |destinations, set| api::DestinationList { destinations, set }))
 }
 
 /// `GET /v1/destinations/{name}`.
@@ -44,11 +44,13 @@ pub(crate) async fn destination(call: Authed) -> Result<Success, Problem> {
             may_read(reader)?;
             let found = destination_in_force(state, namespace, call.path("name"))?;
             let (found, head) = found.ok_or_else(unknown_destination)?;
-            let mut body = document(&head, &found.name, &found.source, &found.digest.to_string());
-            body["kind"] = json!(found.connector.kind());
-            body["promise"] = json!(promise(&found));
-            body["compiled"] = destination_compiled(&found);
-            body["paused"] = json!(query::breaker(state, namespace, &found)?.as_ref().map(paused));
+            let body = api::Destination {
+                document: document(&head, &found.name, &found.source, &found.digest.to_string()),
+                kind: found.connector.kind().into(),
+                promise: promise(&found).into(),
+                compiled: destination_compiled(&found),
+                paused: query::breaker(state, namespace, &found)?.as_ref().map(paused),
+            };
             Ok((body, head))
         })
         .await?;
@@ -69,7 +71,7 @@ pub(crate) async fn channels(call: Authed) -> Result<Success, Problem> {
             Ok((rows, Some(head)))
         })
         .await?;
-    Ok(list("channels", found))
+    Ok(list(found, |channels, set| api::ChannelList { channels, set }))
 }
 
 /// `GET /v1/channels/{name}`.
@@ -80,9 +82,11 @@ pub(crate) async fn channel(call: Authed) -> Result<Success, Problem> {
             may_read(reader)?;
             let found = channel_in_force(state, namespace, call.path("name"))?;
             let (found, head) = found.ok_or_else(unknown_channel)?;
-            let mut body = document(&head, &found.name, &found.source, &found.digest.to_string());
-            body["kind"] = json!(found.kind.name());
-            body["compiled"] = channel_compiled(&found);
+            let body = api::Channel {
+                document: document(&head, &found.name, &found.source, &found.digest.to_string()),
+                kind: found.kind.name().into(),
+                compiled: channel_compiled(&found),
+            };
             Ok((body, head))
         })
         .await?;
@@ -110,30 +114,32 @@ pub(crate) fn channel_in_force(
 }
 
 /// Members that documents of all kinds share.
-pub(crate) fn document(head: &SetHead, name: &str, source: &[u8], digest: &str) -> Value {
-    json!({
-        "name": name,
-        "yaml": String::from_utf8_lossy(source),
-        "version": head.version,
-        "digest": digest,
-        "applied_at": iso(head.applied_at),
-        "applied_by": head.by.to_string(),
-    })
+pub(crate) fn document(head: &SetHead, name: &str, source: &[u8], digest: &str) -> api::Document {
+    api::Document {
+        name: name.into(),
+        yaml: String::from_utf8_lossy(source).into(),
+        version: head.version,
+        digest: digest.into(),
+        applied_at: iso(head.applied_at),
+        applied_by: head.by.to_string(),
+    }
 }
 
 /// An active set.
-pub(crate) fn list(what: &str, found: ((Vec<Value>, Option<SetHead>), ReadPoint)) -> Success {
+pub(crate) fn list<R, T: Serialize>(
+    found: ((Vec<R>, Option<SetHead>), ReadPoint),
+    body: fn(Vec<R>, api::SetVersion) -> T,
+) -> Success {
     let ((rows, head), point) = found;
     let version = head.map_or(0, |head| head.version);
-    let body = json!({
-        what: rows,
-        "count": rows.len(),
-        "version": version,
-        "digest": head.map(|head| head.digest.to_string()),
-        "applied_at": head.map(|head| iso(head.applied_at)),
-        "applied_by": head.map(|head| head.by.to_string()),
-    });
-    Success::ok(&body).at(point).header(ETAG, etag(version))
+    let set = api::SetVersion {
+        count: rows.len(),
+        version,
+        digest: head.map(|head| head.digest.to_string()),
+        applied_at: head.map(|head| iso(head.applied_at)),
+        applied_by: head.map(|head| head.by.to_string()),
+    };
+    Success::ok(&body(rows, set)).at(point).header(ETAG, etag(version))
 }
 
 pub(crate) fn may_read(reader: &AgentRow) -> Result<(), Problem> {

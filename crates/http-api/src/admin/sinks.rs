@@ -4,12 +4,11 @@ use axum::extract::State;
 use axum::http::header::ETAG;
 use gate::GateError;
 use ledger::{Read, SetHead, query};
-use serde_json::{Value, json};
 use types::{NamespaceId, Role, Sink, SinkTarget};
 
 use crate::admin::policies::etag;
 use crate::admin::policy_changes::if_match;
-use crate::admin::setting_changes::{self, FORBIDDEN, change, deleted, whole};
+use crate::admin::setting_changes::{self, FORBIDDEN, SavedDocument, change, deleted, whole};
 use crate::admin::settings::{self, document, may_read};
 use crate::request::body::{JsonBody, RawBody};
 use crate::request::call::Authed;
@@ -27,12 +26,18 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
             let Some((head, set)) = in_force(state, namespace)? else {
                 return Ok((Vec::new(), None));
             };
-            let rows: Result<_, Problem> =
-                set.iter().map(|sink| row(state, namespace, sink)).collect();
+            let listed = |sink: &Sink| {
+                Ok(api::ListedSink {
+                    name: sink.name.clone(),
+                    state: row(state, namespace, sink)?,
+                    digest: sink.digest.to_string(),
+                })
+            };
+            let rows: Result<_, Problem> = set.iter().map(listed).collect();
             Ok((rows?, Some(head)))
         })
         .await?;
-    Ok(settings::list("sinks", found))
+    Ok(settings::list(found, |sinks, set| api::SinkList { sinks, set }))
 }
 
 /// `GET /v1/sinks/{name}`.
@@ -44,13 +49,8 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
             let (head, set) = in_force(state, namespace)?.ok_or_else(unknown)?;
             let found = set.iter().find(|sink| sink.name == call.path("name"));
             let found = found.ok_or_else(unknown)?;
-            let mut body = document(&head, &found.name, &found.source, &found.digest.to_string());
-            if let (Value::Object(body), Value::Object(row)) =
-                (&mut body, row(state, namespace, found)?)
-            {
-                body.extend(row);
-            }
-            Ok((body, head))
+            let document = document(&head, &found.name, &found.source, &found.digest.to_string());
+            Ok((api::Sink { document, state: row(state, namespace, found)? }, head))
         })
         .await?;
     Ok(Success::ok(&body).at(point).header(ETAG, etag(head.version)))
@@ -64,7 +64,8 @@ pub(crate) async fn put_all(
 ) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let (if_version, set) = (if_match(&call)?, setting_changes::documents(body, "sinks")?);
-    whole("sinks", &app.gate.apply_sinks(&call.caller, set, if_version).await?)
+    let applied = app.gate.apply_sinks(&call.caller, set, if_version).await?;
+    whole(applied, |sinks, set| api::SinksApplied { sinks, set })
 }
 
 /// `PUT /v1/sinks/{name}`.
@@ -75,12 +76,12 @@ pub(crate) async fn put_one(
 ) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let applied = app.gate.change_sink(&call.caller, change(&call, Some(body))?).await?;
-    let mut more = json!({ "name": call.path("name") });
-    if let Some(sink) = &applied.document {
-        more["kind"] = json!(sink.target.kind());
-    }
-    let digest = applied.document.map(|sink| sink.digest);
-    setting_changes::one(&applied.answer, applied.created, digest, more)
+    let saved = applied.document.map(|sink| SavedDocument {
+        kind: sink.target.kind(),
+        promise: None,
+        digest: sink.digest,
+    });
+    setting_changes::one(&call, &applied.answer, applied.created, saved)
 }
 
 /// `DELETE /v1/sinks/{name}`.
@@ -101,21 +102,19 @@ fn in_force(
 }
 
 /// A sink and its cursor.
-fn row(state: &dyn Read, namespace: NamespaceId, sink: &Sink) -> Result<Value, Problem> {
+fn row(state: &dyn Read, namespace: NamespaceId, sink: &Sink) -> Result<api::SinkState, Problem> {
     let standing = query::sink_row(state, namespace, &sink.name)?.ok_or_else(Problem::internal)?;
     let (lag, since) = query::sink_lag(state, &standing)?;
-    Ok(json!({
-        "name": sink.name,
-        "kind": sink.target.kind(),
-        "to": to(&sink.target),
-        "signed": matches!(&sink.target, SinkTarget::Webhook { secret: Some(_), .. }),
-        "from": if sink.from_now { "now" } else { "beginning" },
-        "next_leaf": standing.next,
-        "lag_leaves": lag,
-        "lag_since": since.map(iso),
-        "fault": standing.fault,
-        "digest": sink.digest.to_string(),
-    }))
+    Ok(api::SinkState {
+        kind: sink.target.kind().into(),
+        to: to(&sink.target),
+        signed: matches!(&sink.target, SinkTarget::Webhook { secret: Some(_), .. }),
+        from: if sink.from_now { "now" } else { "beginning" }.into(),
+        next_leaf: standing.next,
+        lag_leaves: lag,
+        lag_since: since.map(iso),
+        fault: standing.fault,
+    })
 }
 
 /// Its address as written in the document, with only the names of secrets.

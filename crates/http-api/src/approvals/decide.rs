@@ -7,7 +7,6 @@ use axum::http::StatusCode;
 use gate::log::Consistency;
 use gate::{DecideRequest, Freshness, Gate};
 use ledger::{Refusal, Reply, Vote, query};
-use serde_json::{Map, Value, json};
 use types::{Digest, IntentId, LogIndex, NamespaceId, Phase, Role};
 
 use crate::approvals::evidence::{EvidenceKey, approval_evidence, evidence};
@@ -232,7 +231,7 @@ async fn evidence_at(
     intent: IntentId,
     votes: &[Vote],
     min_index: LogIndex,
-) -> Option<Value> {
+) -> Option<api::Evidence> {
     let key = EvidenceKey::of(&app.gate);
     let freshness = Freshness { consistency: Consistency::Stale, min_index };
     let read = app.gate.read(freshness, |state, _| {
@@ -252,54 +251,46 @@ async fn evidence_at(
     }
 }
 
-fn decided(reply: &Reply, evidence: Option<Value>) -> Option<Value> {
-    match reply {
-        Reply::VoteRecorded { intent, votes, required, voted_by } => Some(json!({
-            "status": Phase::Held.status(),
-            "approvalState": approval_state(Phase::Held),
-            "intentId": intent.to_string(),
-            "votes": votes,
-            "requiredApprovals": required,
-            "votedBy": voted_by,
-            "phase": Phase::Held.name(),
-        })),
-        Reply::Approved { intent, at, already: true, .. } => Some(json!({
-            "status": Phase::Allowed.status(),
-            "approvedAt": iso(*at),
-            "intentId": intent.to_string(),
-            "phase": Phase::Allowed.name(),
-        })),
-        Reply::Approved { intent, at, already: false, .. } => Some(json!({
-            "status": Phase::Allowed.status(),
-            "approvalState": approval_state(Phase::Allowed),
-            "approvedAt": iso(*at),
-            "intentId": intent.to_string(),
-            "autoDeliver": false,
-            "gate_exec": false,
-            "approvalEvidence": evidence,
-            "phase": Phase::Allowed.name(),
-        })),
-        Reply::Ended { intent, phase, reason } => {
-            Some(ended(*intent, *phase, reason.as_deref(), evidence))
+fn decided(reply: &Reply, evidence: Option<api::Evidence>) -> Option<api::DecideAnswer> {
+    Some(match reply {
+        Reply::VoteRecorded { intent, votes, required, voted_by } => api::DecideAnswer {
+            votes: Some(*votes),
+            required_approvals: Some(*required),
+            voted_by: Some(voted_by.clone()),
+            ..in_phase(*intent, Phase::Held)
+        },
+        Reply::Approved { intent, at, already, .. } => {
+            let mut body = in_phase(*intent, Phase::Allowed);
+            body.approved_at = Some(iso(*at));
+            if *already {
+                body.legacy.approval_state = None;
+            } else {
+                body.approval_evidence = Some(evidence);
+                (body.legacy.auto_deliver, body.legacy.gate_exec) = (Some(false), Some(false));
+            }
+            body
         }
-        _ => None,
-    }
+        Reply::Ended { intent, phase, reason } => api::DecideAnswer {
+            // A rejection without a reason omits the member; a cancellation has null.
+            reason: (reason.is_some() || *phase == Phase::Cancelled).then(|| reason.clone()),
+            approval_evidence: (*phase == Phase::Rejected).then_some(evidence),
+            ..in_phase(*intent, *phase)
+        },
+        _ => return None,
+    })
 }
 
-fn ended(intent: IntentId, phase: Phase, reason: Option<&str>, evidence: Option<Value>) -> Value {
-    let mut body = Map::new();
-    body.insert("status".into(), json!(phase.status()));
-    body.insert("approvalState".into(), json!(approval_state(phase)));
-    // A rejection without a reason omits the member; a cancellation has null.
-    if reason.is_some() || phase == Phase::Cancelled {
-        body.insert("reason".into(), json!(reason));
+fn in_phase(intent: IntentId, phase: Phase) -> api::DecideAnswer {
+    api::DecideAnswer {
+        intent_id: intent.to_string(),
+        status: phase.status().into(),
+        phase: phase.name().into(),
+        legacy: api::legacy::LegacyDecideAnswer {
+            approval_state: Some(approval_state(phase).into()),
+            ..Default::default()
+        },
+        ..Default::default()
     }
-    if phase == Phase::Rejected {
-        body.insert("approvalEvidence".into(), evidence.unwrap_or_default());
-    }
-    body.insert("intentId".into(), json!(intent.to_string()));
-    body.insert("phase".into(), json!(phase.name()));
-    Value::Object(body)
 }
 
 fn policy_changed(intent: IntentId, digest: Digest) -> Problem {
@@ -308,7 +299,7 @@ fn policy_changed(intent: IntentId, digest: Digest) -> Problem {
          objects to it now, so earlier votes are void; read it again and decide on digest {digest}"
     );
     Problem::new(StatusCode::CONFLICT, "policy_changed", message)
-        .with("approval_digest", digest.to_string())
+        .with(|body| &mut body.approval_digest, digest.to_string())
 }
 
 /// A refusal in the format of this verb's routes.
@@ -331,13 +322,13 @@ fn not_held(refusal: &Refusal, phase: Phase, verb: Verb) -> Problem {
     };
     let with_phase = |status| {
         Problem::new(status, code, refusal.to_string())
-            .with("phase", phase.name())
-            .with("status", phase.status())
+            .with(|body| &mut body.phase, phase.name())
+            .with(|body| &mut body.status, phase.status())
     };
     if matches!(verb, Verb::Cancel | Verb::Withdraw) {
         return with_phase(StatusCode::CONFLICT)
             .says("cannot_cancel")
-            .with("approvalState", approval_state(phase));
+            .with(|body| &mut body.legacy.approval_state, approval_state(phase));
     }
     match (phase, verb) {
         (Phase::Delivered, Verb::Approve) => {
@@ -361,6 +352,6 @@ fn not_held(refusal: &Refusal, phase: Phase, verb: Verb) -> Problem {
             with_phase(StatusCode::CONFLICT)
                 .says(format!("Cannot reject proposal with status: {known}"))
         }
-        _ => with_phase(StatusCode::CONFLICT).with("decision", "APPROVE"),
+        _ => with_phase(StatusCode::CONFLICT).with(|body| &mut body.legacy.decision, "APPROVE"),
     }
 }

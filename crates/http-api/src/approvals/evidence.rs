@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use gate::Gate;
 use gate::seal::{DataKey, mac};
 use ledger::{Content, Fault, Head, OrderRow, Read, Vote, query};
-use serde_json::{Value, json};
+use serde_json::json;
 use types::{Digest, IntentId, LogTime, NamespaceId, PayloadKind, Phase};
 
 use crate::intents::view::{factor, message_id, profile_fields_hash, rejected_through};
@@ -49,9 +49,9 @@ struct Verdict<'a> {
     actor: &'a str,
     factor: &'static str,
     /// Set if several approvals were required.
-    voted_by: Option<Vec<&'a str>>,
+    voted_by: Option<Vec<String>>,
     /// Set if the last approval was given in the place of another person.
-    delegation: Option<Value>,
+    delegation: Option<api::EvidenceDelegation>,
 }
 
 /// The current evidence of an intent, with the order that used it.
@@ -61,7 +61,7 @@ pub(crate) fn read_evidence(
     namespace: NamespaceId,
     head: &Head,
     content: &Content,
-) -> Result<Option<Value>, Fault> {
+) -> Result<Option<api::Evidence>, Fault> {
     if verdict(head).is_none() {
         return Ok(None);
     }
@@ -79,7 +79,7 @@ pub(crate) fn evidence(
     head: &Head,
     content: &Content,
     order: Option<&OrderRow>,
-) -> Option<Value> {
+) -> Option<api::Evidence> {
     let verdict = verdict(head).filter(|_| content.redacted.is_none())?;
     Some(signed(key, head, content, &verdict, order))
 }
@@ -90,7 +90,7 @@ pub(crate) fn approval_evidence(
     head: &Head,
     content: &Content,
     votes: &[Vote],
-) -> Option<Value> {
+) -> Option<api::Evidence> {
     let verdict = approval(votes).filter(|_| content.redacted.is_none())?;
     Some(signed(key, head, content, &verdict, None))
 }
@@ -101,7 +101,7 @@ fn signed(
     content: &Content,
     verdict: &Verdict<'_>,
     order: Option<&OrderRow>,
-) -> Value {
+) -> api::Evidence {
     let (interaction, message) = (interaction_id(head.id), message_id(head.id));
     let hash = approved_intent_hash(head, content);
     let words = json!({
@@ -115,24 +115,24 @@ fn signed(
     });
     let fields_hash = profile_fields_hash(&content.proposal);
     let profile = content.proposal.profile.as_deref();
-    json!({
-        "protocol": PROTOCOL,
-        "interaction_id": interaction,
-        "request_jws": null,
-        "response_jws": sign(&key.text(), &policy::json::canonical(&words)),
-        "responds_to": message,
-        "decision": verdict.word,
-        "decided_at": iso(verdict.at),
-        "factor": verdict.factor,
-        "proof": {
-            "actor": verdict.actor,
-            "profile": profile.map(|id| json!({ "id": id, "fields_hash": fields_hash })),
-            "delegation": verdict.delegation,
-            "voted_by": verdict.voted_by,
+    api::Evidence {
+        protocol: PROTOCOL.into(),
+        interaction_id: interaction,
+        request_jws: None,
+        response_jws: sign(&key.text(), &policy::json::canonical(&words)),
+        responds_to: message,
+        decision: verdict.word.into(),
+        decided_at: iso(verdict.at),
+        factor: verdict.factor.into(),
+        proof: api::EvidenceProof {
+            actor: verdict.actor.into(),
+            profile: profile.map(|id| api::EvidenceProfile { id: id.into(), fields_hash }),
+            delegation: verdict.delegation.clone(),
+            voted_by: verdict.voted_by.clone(),
         },
-        "approved_intent_hash": hash,
-        "consumed_at": order.map(|order| iso(order.issued_at)),
-    })
+        approved_intent_hash: hash,
+        consumed_at: order.map(|order| iso(order.issued_at)),
+    }
 }
 
 /// SHA-256 of the decided content, with the fields of existing clients.
@@ -177,18 +177,17 @@ fn verdict(head: &Head) -> Option<Verdict<'_>> {
 /// No vote is accepted after the last required one, so several votes mean that several were needed.
 fn approval(votes: &[Vote]) -> Option<Verdict<'_>> {
     let last = votes.last()?;
-    let names = || votes.iter().map(Vote::shown_name).collect();
+    let names = || votes.iter().map(|vote| vote.shown_name().into()).collect();
     Some(Verdict {
         word: "APPROVE",
         at: last.at,
         actor: last.shown_name(),
         factor: factor(last.factor),
         voted_by: (votes.len() > 1).then(names),
-        delegation: last.delegated.as_ref().map(|used| {
-            json!({
-                "delegation_id": used.id.to_string(), "principal_id": used.agent.to_string(),
-                "delegate_agent_id": last.agent.to_string(),
-            })
+        delegation: last.delegated.as_ref().map(|used| api::EvidenceDelegation {
+            delegation_id: used.id.to_string(),
+            principal_id: used.agent.to_string(),
+            delegate_agent_id: last.agent.to_string(),
         }),
     })
 }

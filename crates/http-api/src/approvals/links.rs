@@ -15,9 +15,6 @@ use gate::{Audience, Freshness, OpenedLink, describe};
 use ledger::{Fault, LinkRow, Read, Refusal, Reply, query};
 use policy::PolicySet;
 use policy::listing::Placeholders;
-use serde::Serialize;
-use serde_json::value::RawValue;
-use serde_json::{Map, Value, json};
 use types::limits::PAGE_ROWS_MAX;
 use types::{LogTime, Role};
 
@@ -26,11 +23,13 @@ use crate::intents::budgets::clock;
 use crate::intents::detail::{payload_value, raw};
 use crate::intents::diff::{self, Source};
 use crate::intents::equals::refuse_unseen_repeat;
-use crate::intents::grounds::{GroundsRows, GroundsView};
-use crate::intents::payload_changes::{PayloadChanges, stored_value};
+use crate::intents::grounds::GroundsRows;
+use crate::intents::payload_changes::{changes_between, stored_value};
 use crate::intents::read::intent_id;
 use crate::intents::rejections::rejected_before;
-use crate::intents::view::{approval_state, explanation, message_id, score};
+use crate::intents::view::{
+    approval_state, description_view, explanation, message_id, payload_view, score,
+};
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call, bounded};
 use crate::request::fields::Fields;
@@ -38,31 +37,40 @@ use crate::response::answer::{Success, json_bytes};
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
-use crate::routes::route::{Access, DECIDED, DECIDER, Route, get, post};
+use crate::routes::route::{Access, DECIDER, Route, get, post};
 use crate::server::state::App;
 
 const LINK: Access = Access::Token("the approval link's token in the path");
 
 /// The routes of approval links.
 pub(crate) fn routes() -> Vec<Route> {
-    let decision = |route: Route| route.who(LINK).body("Decide").answers(DECIDED);
     vec![
         post("/v1/intents/{id}/approval-link", create, "Create a single-use approval link")
-            .who(DECIDER)
-            .answers(&[(200, "ApprovalLink")]),
+            .id("createApprovalLink")
+            .answer::<api::ApprovalLink>(200)
+            .who(DECIDER),
         get(
             "/v1/intents/{id}/approval-link",
             create_by_get,
             "Create an approval link, as POST does",
         )
-        .who(DECIDER)
-        .answers(&[(200, "ApprovalLink")]),
+        .id("getApprovalLink")
+        .answer::<api::ApprovalLink>(200)
+        .deprecated()
+        .who(DECIDER),
         get("/v1/approval-links/{token}", show, "Read what an approval link decides")
+            .id("readApprovalLink")
+            .answer::<api::LinkView>(200)
             .who(LINK)
-            .query(&["consistency", "min_index"])
-            .answers(&[(200, "LinkView")]),
-        decision(post("/v1/approval-links/{token}/approve", approve, "Approve by link")),
-        decision(post("/v1/approval-links/{token}/reject", reject, "Reject by link")),
+            .query(&["consistency", "min_index"]),
+        post("/v1/approval-links/{token}/approve", approve, "Approve by link")
+            .id("approveByLink")
+            .who(LINK)
+            .decision(),
+        post("/v1/approval-links/{token}/reject", reject, "Reject by link")
+            .id("rejectByLink")
+            .who(LINK)
+            .decision(),
     ]
 }
 
@@ -109,15 +117,15 @@ async fn issue(app: App, mut call: Authed) -> Result<Success, Problem> {
     let token = issued.token.ok_or_else(|| {
         Problem::internal().because(&"cannot decrypt the link's token with this data key")
     })?;
-    let body = json!({
-        "approvalLinkToken": token,
-        "intentId": row.intent.to_string(),
-        "expiresAt": iso(row.expires_at),
-        "expires_at": iso(row.expires_at),
-        "path": format!("/v1/approval-links/{token}"),
+    let body = api::ApprovalLink {
+        approval_link_token: token.clone(),
+        intent_id: row.intent.to_string(),
+        expires_at: iso(row.expires_at),
+        path: format!("/v1/approval-links/{token}"),
         // Browsers do not send the part after `#` to servers.
-        "page": format!("/#/link/{token}"),
-    });
+        page: format!("/#/link/{token}"),
+        legacy: api::legacy::LegacyExpiry { expires_at: iso(row.expires_at) },
+    };
     Ok(Success::ok(&body).committed(&issued.answer))
 }
 
@@ -158,45 +166,26 @@ pub(crate) async fn show(State(app): State<App>, good: GoodLink) -> Result<Succe
     let (link, now) = (good.link.row, clock(&app.gate));
     let reader = (link.namespace, Some(link.reviewer));
     let read = app.gate.read_aside(reader, move |_, state, progress| {
-        let view = LinkView::read(state, &link, now.max(progress.time))?;
+        let view = LinkRows::read(state, &link, now.max(progress.time))?;
         Ok(view.map(|view| view.print()).transpose()?)
     });
     let body = read.await?.ok_or_else(|| refused(&Refusal::UnknownLink))?;
     Ok(Success::bytes(StatusCode::OK, body).at(good.point))
 }
 
-/// The members of a link's answer. Those about the action are named as in the intent's detail.
-#[derive(Serialize)]
-struct LinkBody<'a> {
-    #[serde(flatten)]
-    overview: Value,
-    #[serde(flatten)]
-    description: Map<String, Value>,
-    payload: Box<RawValue>,
-    /// The placeholders in the payload that were not filled in.
-    unfilled: Vec<String>,
-    revised: Option<&'a PayloadChanges>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    rejected_before: Option<&'a Value>,
-    metadata: Box<RawValue>,
-    context: Box<RawValue>,
-    #[serde(flatten)]
-    grounds: GroundsView<'a>,
-}
-
 /// What the bearer of a link sees: the action as it was sent, and what it was judged with.
-struct LinkView {
+struct LinkRows {
     source: Source,
     policies: Arc<PolicySet>,
-    revised: Option<PayloadChanges>,
-    rejected_before: Option<Value>,
+    revised: Option<api::PayloadChanges>,
+    rejected_before: Option<api::RejectedBefore>,
     grounds: GroundsRows,
     agent_name: Option<String>,
     reviewer_name: Option<String>,
     destination_kind: Option<&'static str>,
 }
 
-impl LinkView {
+impl LinkRows {
     fn read(state: &dyn Read, link: &LinkRow, now: LogTime) -> Result<Option<Self>, Fault> {
         let namespace = link.namespace;
         let Some(head) = query::head(state, namespace, link.intent)? else { return Ok(None) };
@@ -211,7 +200,7 @@ impl LinkView {
         let revised = original.transpose()?.map(|(first, sent)| {
             let before = stored_value(first.proposal.payload_kind, sent.as_deref());
             let after = stored_value(content.proposal.payload_kind, payload.as_deref());
-            PayloadChanges::between(&before, &after)
+            changes_between(&before, &after)
         });
         let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
         let trail = query::trail_of(state, namespace, head, None, limit)?;
@@ -231,56 +220,57 @@ impl LinkView {
     }
 
     fn print(&self) -> Result<Vec<u8>, Fault> {
-        let (content, payload) = (&self.source.content, self.source.payload.as_deref());
+        let Source { head, content, preview, .. } = &self.source;
+        let payload = self.source.payload.as_deref();
         let description = describe((content, payload), &self.policies, Audience::Detail);
         let placeholders = Placeholders::of(&self.policies, &content.decision.reasons);
-        let body = LinkBody {
-            unfilled: placeholders.find(&stored_value(content.proposal.payload_kind, payload)),
-            overview: self.overview()?,
-            description: description.members_with_view(),
-            payload: payload_value(content.proposal.payload_kind, payload),
-            revised: self.revised.as_ref(),
-            rejected_before: self.rejected_before.as_ref(),
-            metadata: raw(content.proposal.metadata.clone()),
+        let proposal = &content.proposal;
+        let reasons = content.decision.reasons.iter().map(|reason| api::LinkReason {
+            rule: reason.rule.clone(),
+            outcome: reason.outcome.name().into(),
+            message: reason.message.clone(),
+        });
+        let body = api::LinkView {
+            intent_id: head.id.to_string(),
+            destination: proposal.destination.clone(),
+            action: proposal.action.clone(),
+            trigger: proposal.trigger.clone(),
+            on_behalf_of: proposal.on_behalf_of.clone(),
+            record_count: content.record_count,
+            policy: proposal.policy.clone(),
+            risk_score: score(&content.risk),
+            risk_level: content.risk.level.name().into(),
+            expires_at: iso(head.expires_at),
+            phase: head.phase.name().into(),
+            revision: head.revision,
+            approval_digest: head.approval.digest.to_string(),
+            estimated_records: proposal.record_count_claim.max(content.record_count),
+            reason_detail: explanation(&content.decision).map(Into::into),
+            reasons: reasons.collect(),
+            preview: diff::summary(preview.as_ref()),
+            summary: diff::overview(&self.source)?,
+            agent_name: self.agent_name.clone(),
+            reviewer_name: self.reviewer_name.clone(),
+            destination_kind: self.destination_kind.map(Into::into),
+            undoes: proposal.undoes.map(|id| id.to_string()),
+            description: description_view(&description),
+            view: payload_view(description),
+            payload: payload_value(proposal.payload_kind, payload),
+            unfilled: placeholders.find(&stored_value(proposal.payload_kind, payload)),
+            revised: self.revised.clone(),
+            rejected_before: self.rejected_before.clone(),
+            metadata: raw(proposal.metadata.clone()),
             context: raw(content.context.clone()),
-            grounds: self.grounds.view(),
+            judged_at: self.grounds.judged_at(),
+            lookups: self.grounds.lookups(),
+            lookups_before_run: self.grounds.lookups_before_run(),
+            budgets: self.grounds.budgets(),
+            legacy: api::legacy::LegacyLinkView {
+                message_id: message_id(head.id),
+                approval_state: approval_state(head.phase).into(),
+            },
         };
         Ok(json_bytes(&body, payload.map_or(0, <[u8]>::len) + self.grounds.bytes()))
-    }
-
-    fn overview(&self) -> Result<Value, Fault> {
-        let Source { head, content, preview, .. } = &self.source;
-        let proposal = &content.proposal;
-        let reasons = content.decision.reasons.iter().map(|reason| {
-            let outcome = reason.outcome.name();
-            json!({ "rule": reason.rule, "outcome": outcome, "message": reason.message })
-        });
-        Ok(json!({
-            "intentId": head.id.to_string(),
-            "messageId": message_id(head.id),
-            "destination": proposal.destination,
-            "action": proposal.action,
-            "trigger": proposal.trigger,
-            "on_behalf_of": proposal.on_behalf_of,
-            "record_count": content.record_count,
-            "policy": proposal.policy,
-            "riskScore": score(&content.risk),
-            "riskLevel": content.risk.level.name(),
-            "approvalState": approval_state(head.phase),
-            "expiresAt": iso(head.expires_at),
-            "phase": head.phase.name(),
-            "revision": head.revision,
-            "approval_digest": head.approval.digest.to_string(),
-            "estimated_records": proposal.record_count_claim.max(content.record_count),
-            "reason_detail": explanation(&content.decision),
-            "reasons": reasons.collect::<Value>(),
-            "preview": diff::summary(preview.as_ref()),
-            "summary": diff::overview(&self.source)?,
-            "agent_name": self.agent_name,
-            "reviewer_name": self.reviewer_name,
-            "destination_kind": self.destination_kind,
-            "undoes": proposal.undoes.map(|id| id.to_string()),
-        }))
     }
 }
 

@@ -4,7 +4,7 @@
 
 use gate::Gate;
 use ledger::{ClaimedTime, NonceClaim, ReplayGuard};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, wrong_type};
@@ -16,7 +16,11 @@ use crate::response::times::{iso, read_ms};
 pub(crate) async fn nonce(call: Authed) -> Result<Success, Problem> {
     let nonce = call.app.gate.issue_nonce()?;
     let expires_at = iso(nonce.expires_at);
-    let body = json!({ "nonce": nonce.text, "expiresAt": expires_at, "expires_at": expires_at });
+    let body = api::Nonce {
+        nonce: nonce.text,
+        expires_at: expires_at.clone(),
+        legacy: api::legacy::LegacyExpiry { expires_at },
+    };
     Ok(Success::ok(&body))
 }
 
@@ -45,6 +49,8 @@ fn claimed_time(value: &Value) -> ClaimedTime {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

@@ -2,23 +2,22 @@
 //!
 //! Invariant: `dry_run` changes nothing, and a revision decides nothing.
 
+use api::legacy::aliases::OF_REVISIONS;
 use axum::extract::State;
-use axum::http::StatusCode;
 use gate::ReviseRequest;
 use ledger::{Content, Reply, query};
 use policy::Payload;
-use serde::Serialize;
-use serde_json::value::RawValue;
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::limits::RECORD_COUNT_CLAIM_MAX;
 use types::{IntentId, Role};
 
 use crate::approvals::decide::parse_digest;
+use crate::compat::spellings::respell_by;
 use crate::intents::detail::payload_value;
-use crate::intents::payload_changes::{PayloadChanges, stored_value};
+use crate::intents::payload_changes::{changes_between, stored_value};
 use crate::intents::read::{intent_id, visible};
 use crate::intents::submit::take_payload;
-use crate::intents::view::ReasonView;
+use crate::intents::view::reason_views;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path};
@@ -41,7 +40,7 @@ pub(crate) async fn revise(
     let intent = intent_id(&call, UNKNOWN)?;
     let (request_key, body_bytes) = (request_key(&call, &body)?, body.bytes);
     let mut fields = Fields::of(body.value);
-    fields.respell("recordCount", "record_count")?;
+    respell_by(&mut fields, &OF_REVISIONS)?;
     let payload = take_payload(&mut fields, body.dense_payload);
     let digest = fields.words("digest")?.map(|text| parse_digest(&text));
     let reason = fields.words("reason")?;
@@ -60,12 +59,15 @@ pub(crate) async fn revise(
     match reply {
         Reply::Revised(open) => {
             let id = open.id.to_string();
-            let view = json!({
-                "intentId": id, "intent_id": id, "status": open.phase.status(),
-                "phase": open.phase.name(), "revision": open.revision,
-                "approval_digest": open.approval_digest.to_string(),
-                "required_approvals": open.required_approvals,
-            });
+            let view = api::Revised {
+                intent_id: id.clone(),
+                status: open.phase.status().into(),
+                phase: open.phase.name().into(),
+                revision: open.revision,
+                approval_digest: open.approval_digest.to_string(),
+                required_approvals: open.required_approvals,
+                legacy: api::legacy::LegacyIntentId { intent_id: id },
+            };
             Ok(Success::ok(&view).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
@@ -95,7 +97,7 @@ async fn dry_run(
             Payload::Text(text) | Payload::Dense(text) | Payload::Reference(text) => text.into(),
             Payload::Absent => Value::Null,
         };
-        PayloadChanges::between(&before, &after)
+        changes_between(&before, &after)
     };
     Ok(Success::ok(&call.app.gate.pool().run(bytes, compare).await?).at(point))
 }
@@ -111,36 +113,25 @@ pub(crate) async fn revision(call: Authed) -> Result<Success, Problem> {
             return Err(Problem::not_found("Revision not found", message));
         }
         let (content, payload) = query::content_and_payload(state, namespace, id, number)?;
-        Ok(RevisionView::print(id, number, &content, payload.as_deref()))
+        Ok(Success::ok(&revision_view(id, number, &content, payload.as_deref())))
     });
     let (body, point) = read.await?;
-    Ok(Success::bytes(StatusCode::OK, body).at(point))
+    Ok(body.at(point))
 }
 
-#[derive(Serialize)]
-struct RevisionView<'a> {
-    intent_id: String,
+fn revision_view(
+    id: IntentId,
     revision: u32,
-    payload: Box<RawValue>,
-    payload_hash: Option<String>,
-    record_count: Option<u64>,
-    reasons: Vec<ReasonView<'a>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    redacted: Option<Value>,
-}
-
-impl RevisionView<'_> {
-    fn print(id: IntentId, revision: u32, content: &Content, payload: Option<&[u8]>) -> Vec<u8> {
-        let view = RevisionView {
-            intent_id: id.to_string(),
-            revision,
-            payload: payload_value(content.proposal.payload_kind, payload),
-            payload_hash: content.proposal.payload_digest.map(|digest| digest.to_string()),
-            record_count: content.record_count,
-            reasons: content.decision.reasons.iter().map(ReasonView::of).collect(),
-            redacted: content.redacted.as_ref().map(redaction_view),
-        };
-        // Wire types have string keys only and cannot fail otherwise.
-        serde_json::to_vec(&view).unwrap_or_default()
+    content: &Content,
+    payload: Option<&[u8]>,
+) -> api::Revision {
+    api::Revision {
+        intent_id: id.to_string(),
+        revision,
+        payload: payload_value(content.proposal.payload_kind, payload),
+        payload_hash: content.proposal.payload_digest.map(|digest| digest.to_string()),
+        record_count: content.record_count,
+        reasons: reason_views(&content.decision.reasons),
+        redacted: content.redacted.as_ref().map(redaction_view),
     }
 }

@@ -4,7 +4,6 @@
 //! before the first request. Leaves of other namespaces are hashes.
 
 use ledger::{ExportHead, ExportedLeaf, Leaf, Read, query};
-use serde_json::{Value, json};
 use types::codec::decode;
 use types::limits::{PAGE_BYTES_MAX, PAGE_ROWS_DEFAULT};
 use types::{NamespaceId, Role};
@@ -48,7 +47,7 @@ fn page(
     namespaces: &[NamespaceId],
     (from, to): (u64, u64),
     limit: u64,
-) -> Result<Value, Problem> {
+) -> Result<api::AuditExport, Problem> {
     signed(state, Some(to), "to")?;
     if from > to {
         let message = format!("the export ends at {to}; use that or less");
@@ -69,8 +68,11 @@ fn page(
     let head = query::head_with(state, to, 0)?.filter(|signed| signed.head.size == to);
     let cluster = cluster(state)?;
     let note = head.map(|signed| signed.note(&cluster).to_string());
-    Ok(json!({
-        "head": begins.to_string(), "lines": lines, "to": to, "note": note,
-        "next": (end < to).then_some(end),
-    }))
+    Ok(api::AuditExport {
+        head: begins.to_string(),
+        lines,
+        to,
+        note,
+        next: (end < to).then_some(end),
+    })
 }

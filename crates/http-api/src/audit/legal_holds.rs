@@ -1,10 +1,8 @@
 //! Legal holds protect possible evidence from redaction.
 
-use audit_json::legal_scope;
 use axum::extract::State;
 use axum::http::StatusCode;
 use ledger::{LegalHold, LegalScope, Refusal, Reply, query};
-use serde_json::{Value, json};
 use types::limits::DESTINATION_NAME_CHARS_MAX;
 use types::{LegalHoldId, LogTime, Role};
 
@@ -96,8 +94,8 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
             return Err(Problem::forbidden(message));
         }
         let holds = query::legal_holds(state, namespace)?;
-        let holds: Vec<Value> = holds.iter().map(view).collect();
-        Ok(json!({ "legal_holds": holds, "count": holds.len() }))
+        let holds: Vec<_> = holds.iter().map(view).collect();
+        Ok(api::LegalHoldList { count: holds.len(), legal_holds: holds })
     })
     .await
 }
@@ -126,13 +124,19 @@ pub(crate) async fn lift(
     }
 }
 
-fn view(hold: &LegalHold) -> Value {
-    let mut body = legal_scope(&hold.scope);
-    body["id"] = hold.id.to_string().into();
-    body["reason"] = hold.reason.clone().into();
-    body["by"] = hold.by.to_string().into();
-    body["by_name"] = hold.name.clone().into();
-    body["placed_at"] = iso(hold.at).into();
-    body["index"] = hold.index.0.into();
-    body
+fn view(hold: &LegalHold) -> api::LegalHold {
+    let scope = &hold.scope;
+    api::LegalHold {
+        intent: scope.intent.map(|id| id.to_string()),
+        agent: scope.agent.map(|id| id.to_string()),
+        resource: scope.resource.clone(),
+        since: scope.since.map(iso),
+        until: scope.until.map(iso),
+        id: hold.id.to_string(),
+        reason: hold.reason.clone(),
+        by: hold.by.to_string(),
+        by_name: hold.name.clone(),
+        placed_at: iso(hold.at),
+        index: hold.index.0,
+    }
 }

@@ -4,7 +4,6 @@ use axum::Extension;
 use axum::response::IntoResponse;
 pub(crate) use ledger::query::shown_to;
 use ledger::{CosignedRow, Read, WitnessKey, query};
-use serde_json::{Value, json};
 use types::limits::{PAGE_ROWS_DEFAULT, PAGE_ROWS_MAX};
 use types::{IntentId, Role};
 
@@ -42,19 +41,16 @@ pub(crate) async fn trail(call: Authed) -> Result<Success, Problem> {
         let content = query::content(state, namespace, id, 1)?;
         let page = query::trail(state, namespace, id, after, limit)?;
         let events = audit_rows(id, &content, &page.entries);
-        let mut view = json!({
-            "proposalId": id.to_string(),
-            "intentId": id.to_string(),
-            "count": events.len(),
-            "events": events,
-            "truncated": page.next.is_some() || limit == 0,
-            "next": page.next,
-            "approval_evidence": evidence,
-        });
-        if let Some(redaction) = &content.redacted {
-            view["redacted"] = redaction_view(redaction);
-        }
-        Ok(view)
+        Ok(api::AuditTrail {
+            intent_id: id.to_string(),
+            count: events.len(),
+            events,
+            truncated: page.next.is_some() || limit == 0,
+            next: page.next,
+            approval_evidence: evidence,
+            redacted: content.redacted.as_ref().map(redaction_view),
+            legacy: api::legacy::LegacyProposalId { proposal_id: id.to_string() },
+        })
     })
     .await
 }
@@ -70,14 +66,14 @@ pub(crate) async fn entries(mut call: Authed) -> Result<impl IntoResponse, Probl
             return Err(Problem::forbidden(FORBIDDEN));
         }
         let Page { found, size, cursor } = question.page(state, &shown, limit)?;
-        Ok(json!({
-            "entries": entry_rows(&found.entries),
-            "count": found.entries.len(),
-            "next": found.next.filter(|_| question.continues_by_leaf()),
-            "cursor": cursor,
-            "size": size,
-            "index": progress.index.0,
-        }))
+        Ok(api::AuditEntries {
+            entries: entry_rows(&found.entries),
+            count: found.entries.len(),
+            next: found.next.filter(|_| question.continues_by_leaf()),
+            cursor,
+            size,
+            index: progress.index.0,
+        })
     });
     // The gRPC API converts the page with the same share.
     Ok((Extension(call.long_reads()), page.await?))
@@ -91,30 +87,32 @@ pub(crate) async fn checkpoint(call: Authed) -> Result<Success, Problem> {
             let newest = query::checkpoint(state)?.map_or(0, |head| head.size);
             let signed = query::head_with(state, newest, 0)?;
             let cosigned = query::cosigned(state)?;
-            Ok(json!({
-                "size": size, "root": root.to_string(), "index": progress.index.0,
-                "signed": signed.map(|row| head(state, &row)).transpose()?,
-                "witnesses": witnesses(&call.app.gate.settings().witnesses, cosigned.as_ref()),
-                "cosigned": cosigned.map(|row| head(state, &row)).transpose()?,
-            }))
+            Ok(api::Checkpoint {
+                size,
+                root: root.to_string(),
+                index: progress.index.0,
+                signed: signed.map(|row| head(state, &row)).transpose()?,
+                witnesses: witnesses(&call.app.gate.settings().witnesses, cosigned.as_ref()),
+                cosigned: cosigned.map(|row| head(state, &row)).transpose()?,
+            })
         })
         .await?;
     Ok(Success::ok(&body).at(point))
 }
 
-fn head(state: &dyn Read, row: &CosignedRow) -> Result<Value, Problem> {
+fn head(state: &dyn Read, row: &CosignedRow) -> Result<api::SignedHead, Problem> {
     let note = row.note(&cluster(state)?).to_string();
-    Ok(json!({ "size": row.head.size, "at": iso(row.head.at), "note": note }))
+    Ok(api::SignedHead { size: row.head.size, at: iso(row.head.at), note })
 }
 
 /// Witnesses of the newest cosigned head, and configured ones that are missing; null without any.
-fn witnesses(asked: &[WitnessKey], cosigned: Option<&CosignedRow>) -> Value {
+fn witnesses(asked: &[WitnessKey], cosigned: Option<&CosignedRow>) -> Option<api::Witnesses> {
     let rows = cosigned.map_or(&[][..], |row| row.witnesses.as_slice());
     if asked.is_empty() && rows.is_empty() {
-        return Value::Null;
+        return None;
     }
-    let names: Vec<&str> = rows.iter().map(|one| one.name.as_str()).collect();
+    let names = rows.iter().map(|one| one.name.clone()).collect();
     let has_not = |key: &&WitnessKey| !cosigned.is_some_and(|row| row.is_by(key));
-    let missing: Vec<&str> = asked.iter().filter(has_not).map(|key| key.name.as_str()).collect();
-    json!({ "cosigned": names, "missing": missing })
+    let missing = asked.iter().filter(has_not).map(|key| key.name.clone()).collect();
+    Some(api::Witnesses { cosigned: names, missing })
 }

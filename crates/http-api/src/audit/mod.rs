@@ -7,5 +7,6 @@ pub(crate) mod log;
 pub(crate) mod proofs;
 pub(crate) mod query;
 pub(crate) mod redactions;
+pub(crate) mod routes;
 pub(crate) mod stream;
 pub(crate) mod tiles;

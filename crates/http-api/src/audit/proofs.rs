@@ -12,7 +12,7 @@ use gate::log::ReadPoint;
 use ledger::{
     AgentRow, CheckpointRow, ClusterRow, ProofError, ProvenLeaf, Read, Receipt, origin, query,
 };
-use serde_json::{Value, json};
+use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout_at};
 use types::limits::{
     CHECKPOINT_WAIT_MS_MAX, COSIGNED_WAIT_MS_MAX, PAGE_BYTES_MAX, RECEIPT_LEAVES_MAX, WITNESSES_MAX,
@@ -35,14 +35,16 @@ pub(crate) async fn keys(call: Authed) -> Result<Success, Problem> {
     let (body, point) = once_signed(&call, |state, _| {
         let rows = query::audit_keys(state)?;
         let cluster = cluster(state)?;
-        let keys = rows.iter().map(|row| {
-            json!({
-                "key": row.verifier(&cluster).to_string(), "node_id": row.node.0,
-                "since_leaf": row.since, "until_leaf": row.until, "at": iso(row.at),
-            })
+        let keys = rows.iter().map(|row| api::AuditKey {
+            key: row.verifier(&cluster).to_string(),
+            node_id: row.node.0,
+            since_leaf: row.since,
+            until_leaf: row.until,
+            at: iso(row.at),
         });
-        let keys: Vec<Value> = keys.collect();
-        let body = json!({ "origin": origin(&cluster), "keys": keys, "count": keys.len() });
+
+        let body =
+            api::AuditKeys { origin: origin(&cluster), keys: keys.collect(), count: rows.len() };
         Ok((!rows.is_empty()).then_some(body))
     })
     .await?;
@@ -63,23 +65,30 @@ pub(crate) async fn inclusion(call: Authed) -> Result<Success, Problem> {
     Ok(Success::ok(&body).at(point))
 }
 
-fn proof(state: &dyn Read, leaf: u64, (size, root): (u64, Digest)) -> Result<Value, Problem> {
+fn proof(
+    state: &dyn Read,
+    leaf: u64,
+    (size, root): (u64, Digest),
+) -> Result<api::InclusionProof, Problem> {
     let proven = proven(state, leaf, size)?;
-    Ok(json!({
-        "leaf": leaf, "size": size, "root": root.to_string(),
-        "leaf_hash": base64(&[ledger::leaf_hash(&proven.bytes)])[0],
-        "proof": base64(&proven.proof),
-    }))
+    Ok(api::InclusionProof {
+        leaf,
+        size,
+        root: root.to_string(),
+        leaf_hash: BASE64_STANDARD.encode(ledger::leaf_hash(&proven.bytes)),
+        proof: base64(&proven.proof),
+        checkpoint: None,
+    })
 }
 
 /// The inclusion proof of a leaf for the first signed head that covers it, with that head; `None`
 /// if no node signs in time, although the leaf is committed.
-pub(crate) async fn proof_of(call: &Authed, leaf: u64) -> Option<Value> {
+pub(crate) async fn proof_of(call: &Authed, leaf: u64) -> Option<api::InclusionProof> {
     let found = once_signed(call, |state, _| {
         let covers = leaf.saturating_add(1);
         let Some(signed) = query::head_with(state, covers, 0)? else { return Ok(None) };
         let mut proof = proof(state, leaf, (signed.head.size, signed.head.root))?;
-        proof["checkpoint"] = json!(signed.note(&cluster(state)?).to_string());
+        proof.checkpoint = Some(signed.note(&cluster(state)?).to_string());
         Ok(Some(proof))
     });
     found.await.ok().map(|(proof, _)| proof)
@@ -98,10 +107,12 @@ pub(crate) async fn consistency(call: Authed) -> Result<Success, Problem> {
                 ProofError::Nodes(fault) => fault.into(),
                 other => Problem::field("from", other.to_string()),
             })?;
-            Ok(json!({
-                "from": from, "to": to, "root": root(state, to, &head)?.to_string(),
-                "proof": base64(&proof),
-            }))
+            Ok(api::ConsistencyProof {
+                from,
+                to,
+                root: root(state, to, &head)?.to_string(),
+                proof: base64(&proof),
+            })
         })
         .await?;
     Ok(Success::ok(&body).at(point))
@@ -114,7 +125,7 @@ pub(crate) async fn receipt(call: Authed) -> Result<Success, Problem> {
     once_cosigned(&call, witnesses, move |state, reader| {
         visible(state, namespace, reader, id)?;
         let receipt = receipt_of(state, namespace, id, witnesses)?.map(|found| found.to_string());
-        Ok(receipt.map(|receipt| json!({ "intent_id": id.to_string(), "receipt": receipt })))
+        Ok(receipt.map(|receipt| api::Receipt { intent_id: id.to_string(), receipt }))
     })
     .await
 }
@@ -137,13 +148,13 @@ pub(crate) async fn once_signed<T>(
 }
 
 /// Repeats a long read for as long as cosignatures may take, and answers with its result.
-pub(crate) async fn once_cosigned<R>(
+pub(crate) async fn once_cosigned<R, T: Serialize>(
     call: &Authed,
     witnesses: usize,
     read: R,
 ) -> Result<Success, Problem>
 where
-    R: Fn(&dyn Read, &AgentRow) -> Result<Option<Value>, Problem> + Clone + Send + 'static,
+    R: Fn(&dyn Read, &AgentRow) -> Result<Option<T>, Problem> + Clone + Send + 'static,
 {
     let freshness = call.freshness()?;
     let attempt = move || {

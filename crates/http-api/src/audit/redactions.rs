@@ -4,7 +4,6 @@
 
 use axum::extract::State;
 use ledger::{Redacted, Reply};
-use serde_json::{Value, json};
 use types::Role;
 use types::limits::{LOG_KEPT_ENTRIES, SNAPSHOT_ENTRIES};
 
@@ -37,11 +36,11 @@ pub(crate) async fn redact(
     let (reply, replayed) = answer.unwrapped();
     match reply {
         Reply::Redacted(found) => {
-            let view = json!({
-                "intent_id": found.intent.to_string(),
-                "redacted": redaction_view(&found.redaction),
-                "still_in": still_in(found),
-            });
+            let view = api::Redacted {
+                intent_id: found.intent.to_string(),
+                redacted: redaction_view(&found.redaction),
+                still_in: still_in(found),
+            };
             Ok(Success::ok(&view).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => {
@@ -52,7 +51,7 @@ pub(crate) async fn redact(
 }
 
 /// Where unreachable copies of the erased bytes remain, and until when.
-fn still_in(found: &Redacted) -> Vec<Value> {
+fn still_in(found: &Redacted) -> Vec<api::RemainingCopy> {
     let (first, last) = (found.since.0, found.redaction.index.0);
     let log = format!("entries {first} to {last} of the replicated log, on each node");
     let purged = format!(
@@ -80,12 +79,17 @@ fn still_in(found: &Redacted) -> Vec<Value> {
         let ids: Vec<String> = found.copies.iter().map(ToString::to_string).collect();
         let what = "payloads of the intent's rollbacks, or of the intent that it rolls back";
         let mut intents = place("intents", what, "they are redacted as well");
-        intents["intents"] = ids.into();
+        intents.intents = Some(ids);
         places.push(intents);
     }
     places
 }
 
-fn place(place: &str, what: &str, until: &str) -> Value {
-    json!({ "place": place, "what": what, "until": until })
+fn place(place: &str, what: &str, until: &str) -> api::RemainingCopy {
+    api::RemainingCopy {
+        place: place.into(),
+        what: what.into(),
+        until: until.into(),
+        intents: None,
+    }
 }

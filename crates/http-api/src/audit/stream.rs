@@ -14,7 +14,6 @@ use futures::stream;
 use gate::Freshness;
 use gate::log::{Consistency, Progress};
 use ledger::{Direction, query};
-use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use types::limits::{PAGE_ROWS_DEFAULT, STREAM_SIGN_MS};
@@ -157,7 +156,7 @@ impl Tail {
         };
         self.ask_at = Instant::now() + Duration::from_millis(STREAM_SIGN_MS);
         // Newer leaves were sent already, and a client that resumes must not get them again.
-        let data = json!({ "index": index.0, "size": self.from });
+        let data = api::AuditProgress { index: index.0, size: self.from };
         write_event(events, Some("index"), self.from.checked_sub(1), &data);
     }
 }

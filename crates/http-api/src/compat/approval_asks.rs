@@ -49,20 +49,21 @@ pub(crate) fn refuse_unmet(fields: &mut Fields) -> Result<(), Problem> {
         let message = "required levels and factors are not supported: an approval counts the same \
                        with a key and by a link; leave it out";
         return Err(unmet("unsupported_factor", &format!("$.assurance.{name}"), message)
-            .with("provider", PROVIDER)
-            .with("capabilities", vec![factor(None)])
+            .with(|body| &mut body.legacy.provider, PROVIDER)
+            .with(|body| &mut body.legacy.capabilities, [factor(None).to_owned()])
             // Refused before policy is evaluated.
-            .with("risk_level", Value::Null));
+            .with(|body| &mut body.legacy.risk_level, None));
     }
     Ok(())
 }
 
 fn unmet(code: &'static str, field: &str, message: impl std::fmt::Display) -> Problem {
-    Problem::new(StatusCode::BAD_REQUEST, code, format!("{field}: {message}")).with("field", field)
+    Problem::new(StatusCode::BAD_REQUEST, code, format!("{field}: {message}"))
+        .with(|body| &mut body.field, field)
 }
 
 fn invalid_principal(field: &str, message: &str) -> Problem {
-    unmet("invalid_principal", field, message).with("messages", vec![message])
+    unmet("invalid_principal", field, message).with(|body| &mut body.messages, [message.to_owned()])
 }
 
 fn says_nothing(value: &Value) -> bool {

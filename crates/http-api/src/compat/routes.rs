@@ -5,33 +5,43 @@ use crate::approvals::decide;
 use crate::audit::log;
 use crate::compat::webhooks;
 use crate::intents::{listing, read, submit};
-use crate::routes::route::{
-    Access, DECIDED, DECIDER, LIST, OWN, PROPOSED, Route, TRAIL, get, post,
-};
+use crate::routes::route::{Access, DECIDER, LIST, OWN, Route, TRAIL, get, post};
 
 pub(crate) fn routes() -> Vec<Route> {
-    let decision = |route: Route| route.who(DECIDER).body("Decide").answers(DECIDED);
     vec![
         post("/v1/propose", submit::propose, "Submit an intent (legacy route)")
+            .id("propose")
+            .body::<api::SubmitRequest>()
+            .answer::<api::SubmitAnswer>(200)
+            .answer::<api::DuplicateAnswer>(409)
             .who(Access::Key("agent or admin"))
-            .query(&["proof"])
-            .body("Propose")
-            .answers(PROPOSED),
+            .query(&["proof"]),
         get("/v1/proposals", listing::proposals, "List intents (legacy route)")
-            .query(LIST)
-            .answers(&[(200, "IntentList")]),
+            .id("listProposals")
+            .answer::<api::legacy::ProposalList>(200)
+            .query(LIST),
         get("/v1/proposals/{id}", read::one, "Read an intent (legacy route)")
+            .id("getProposal")
+            .answer::<api::Intent>(200)
             .who(OWN)
-            .query(&["wait", "until", "consistency", "min_index"])
-            .answers(&[(200, "Intent")]),
+            .query(&["wait", "until", "consistency", "min_index"]),
         get("/v1/audit/{id}", log::trail, "Audit trail of an intent (legacy route)")
+            .id("getProposalTrail")
+            .answer::<api::AuditTrail>(200)
             .who(OWN)
-            .query(TRAIL)
-            .answers(&[(200, "AuditTrail")]),
-        decision(post("/v1/approve", decide::approve, "Approve (legacy route)")),
-        decision(post("/v1/reject", decide::reject, "Reject (legacy route)")),
+            .query(TRAIL),
+        post("/v1/approve", decide::approve, "Approve (legacy route)")
+            .id("approveProposal")
+            .who(DECIDER)
+            .decision(),
+        post("/v1/reject", decide::reject, "Reject (legacy route)")
+            .id("rejectProposal")
+            .who(DECIDER)
+            .decision(),
         post("/v1/webhooks/register", webhooks::register, "Register a webhook for a decision")
-            .who(Access::Key("the intent's own agent, or reviewer or admin"))
-            .body("Webhook"),
+            .id("registerWebhook")
+            .body::<api::legacy::WebhookRequest>()
+            .answer::<api::legacy::WebhookRegistered>(200)
+            .who(Access::Key("the intent's own agent, or reviewer or admin")),
     ]
 }

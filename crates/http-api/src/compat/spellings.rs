@@ -3,43 +3,10 @@
 //! Existing clients use `camelCase` and `snake_case`: both are accepted. Unknown fields are
 //! ignored, but one that resembles a known field is refused, or a misspelled count would be lost.
 
+use api::legacy::aliases::{OF_INTENTS, OF_SUBMITS};
+
 use crate::request::fields::{Fields, misspelled, nearest};
 use crate::response::problem::Problem;
-
-/// Fields and their aliases.
-const BOTH: [(&str, &str); 11] = [
-    ("recordCount", "record_count"),
-    ("estimated_value_usd", "estimatedValueUsd"),
-    ("sensitivity_tags", "sensitivityTags"),
-    ("idempotency_key", "idempotencyKey"),
-    ("on_behalf_of", "onBehalfOf"),
-    ("expiresIn", "expires_in"),
-    ("principal_id", "principalId"),
-    ("approval_provider", "approvalProvider"),
-    ("approval_channel", "approvalChannel"),
-    ("runId", "run_id"),
-    ("request_key", "requestKey"),
-];
-/// Aliases that only `POST /v1/intents` accepts.
-const ALIASES: [(&str, &str); 4] = [
-    ("policy", "policy_id"),
-    ("policy", "policyId"),
-    ("recordCount", "estimated_records"),
-    ("recordCount", "estimatedRecords"),
-];
-/// The same of a registration.
-pub(crate) const OF_PRINCIPALS: [(&str, &str); 3] = [
-    ("riskTier", "risk_tier"),
-    ("allowed_policies", "allowedPolicies"),
-    ("allowed_destinations", "allowedDestinations"),
-];
-/// The same of the rotation of a key.
-pub(crate) const OF_ROTATIONS: [(&str, &str); 1] = [("overlap_seconds", "overlapSeconds")];
-/// The same of a webhook.
-pub(crate) const OF_WEBHOOKS: [(&str, &str); 3] =
-    [("intentId", "proposalId"), ("intentId", "intent_id"), ("intentId", "proposal_id")];
-/// The same of a worker's report.
-pub(crate) const OF_REPORTS: [(&str, &str); 1] = [("executed_at", "executedAt")];
 
 /// Fields without an alias.
 const PLAIN: [&str; 9] = [
@@ -59,8 +26,8 @@ const PLAIN: [&str; 9] = [
 /// # Errors
 /// 400 if a field and its alias conflict.
 pub(crate) fn respell(fields: &mut Fields, takes_aliases: bool) -> Result<(), Problem> {
-    let aliases: &[_] = if takes_aliases { &ALIASES } else { &[] };
-    BOTH.iter().chain(aliases).try_for_each(|(known, other)| fields.respell(known, other))
+    let aliases: &[_] = if takes_aliases { &OF_INTENTS } else { &[] };
+    OF_SUBMITS.iter().chain(aliases).try_for_each(|(known, other)| fields.respell(known, other))
 }
 
 /// The same by the table of another request.
@@ -89,7 +56,7 @@ pub(crate) fn refuse_misspelled(fields: &Fields) -> Result<(), Problem> {
 
 /// The known field that this name resembles.
 fn nearly(name: &str) -> Option<&'static str> {
-    let spelled = BOTH.iter().chain(&ALIASES).flat_map(|(known, other)| [*known, *other]);
+    let spelled = OF_SUBMITS.iter().chain(&OF_INTENTS).flat_map(|(known, other)| [*known, *other]);
     nearest(name, spelled.chain(PLAIN))
 }
 

@@ -2,35 +2,22 @@
 //!
 //! New events get new names; every row has the hash of the leaf that it comes from.
 
+use api::EventDetails;
 use audit_json::{of_a_preview, of_a_revision, of_retention};
 use ledger::{Content, Leaf, LeafBody, LeafDetail};
-use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::{IntentId, Outcome, Phase};
 
 use crate::intents::view::explanation;
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
 
-/// One row.
-#[derive(Debug, Serialize)]
-pub(crate) struct AuditRow {
-    id: String,
-    proposal_id: String,
-    event_type: &'static str,
-    actor: String,
-    metadata: Value,
-    created_at: String,
-    sequence: u64,
-    index: u64,
-}
-
 /// The rows of an intent's trail, oldest first.
 pub(crate) fn audit_rows(
     intent: IntentId,
     content: &Content,
     trail: &[(Leaf, LeafDetail)],
-) -> Vec<AuditRow> {
+) -> Vec<api::AuditEvent> {
     let mut rows = Vec::with_capacity(trail.len() * 3);
     let mut allowed = false;
     let was_judged_again =
@@ -57,12 +44,12 @@ pub(crate) fn audit_rows(
         }
         for (number, mut line) in lines.into_iter().enumerate() {
             if let Some(redaction) = &detail.redacted {
-                line.metadata["redacted"] = redaction_view(redaction);
+                line.metadata.redacted = Some(redaction_view(redaction));
             }
-            rows.push(AuditRow {
+            rows.push(api::AuditEvent {
                 id: event_id(leaf.sequence, number),
                 proposal_id: intent.to_string(),
-                event_type: line.event,
+                event_type: line.event.into(),
                 actor: line.actor,
                 metadata: line.metadata,
                 created_at: iso(leaf.time),
@@ -83,15 +70,26 @@ fn event_id(sequence: u64, number: usize) -> String {
 struct Line {
     event: &'static str,
     actor: String,
-    metadata: Value,
+    metadata: EventDetails,
 }
 
-fn line(event: &'static str, actor: &str, metadata: Value) -> Line {
+fn line(event: &'static str, actor: &str, metadata: EventDetails) -> Line {
     Line { event, actor: actor.to_owned(), metadata }
 }
 
+/// Details that are the same as in the audit log.
+fn from_leaf(metadata: Value) -> EventDetails {
+    let Value::Object(leaf) = metadata else { return EventDetails::default() };
+    EventDetails { leaf, ..Default::default() }
+}
+
 fn state_changed(actor: &str, previous: &str, next: &str, reason: Option<&str>) -> Line {
-    let metadata = json!({ "previous": previous, "next": next, "reason": reason });
+    let metadata = EventDetails {
+        previous: Some(previous.into()),
+        next: Some(next.into()),
+        reason: Some(reason.map(Into::into)),
+        ..Default::default()
+    };
     line("approval_state_changed", actor, metadata)
 }
 
@@ -109,114 +107,169 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
             submitted(*phase, actor, content, (explanation(decision), decision.policy_version))
         }
         LeafBody::DuplicateRefused { gate, .. } => {
-            let metadata = json!({ "gate": gate, "rule": "idempotency_key" });
+            let metadata = EventDetails {
+                gate: Some(gate.clone()),
+                rule: Some("idempotency_key".into()),
+                ..Default::default()
+            };
             vec![line("duplicate_refused", actor, metadata)]
         }
         LeafBody::Approved { .. } => approved(&leaf.body, actor, detail),
         LeafBody::Allowed => {
-            vec![line("approved", actor, json!({ "approver": actor }))]
+            vec![line(
+                "approved",
+                actor,
+                EventDetails { approver: Some(actor.into()), ..Default::default() },
+            )]
         }
         LeafBody::LinkIssued(expires_at) => {
-            vec![line(leaf.body.kind(), actor, json!({ "expires_at": iso(*expires_at) }))]
+            vec![line(
+                leaf.body.kind(),
+                actor,
+                EventDetails { expires_at: Some(iso(*expires_at)), ..Default::default() },
+            )]
         }
         LeafBody::LinkUsed(..) => {
             let issued_to = leaf.actor.map(|id| id.to_string());
-            vec![line(leaf.body.kind(), actor, json!({ "issued_to": issued_to }))]
+            vec![line(
+                leaf.body.kind(),
+                actor,
+                EventDetails { issued_to: Some(issued_to), ..Default::default() },
+            )]
         }
         LeafBody::Ended { phase, .. } => ended(*phase, actor, reason),
         LeafBody::PolicyChanged { policy_version, outcome, approval_digest, .. } => {
-            let metadata = json!({
-                "policy_version": policy_version,
-                "outcome": outcome.name(),
-                "approval_digest": approval_digest.to_string(),
-            });
+            let metadata = EventDetails {
+                outcome: Some(Some(outcome.name().into())),
+                policy_version: Some(*policy_version),
+                approval_digest: Some(Some(approval_digest.to_string())),
+                ..Default::default()
+            };
             vec![line("policy_changed", SYSTEM, metadata)]
         }
         LeafBody::OrderIssued { execution, attempt, fence, mode, .. } => {
-            let metadata = json!({
-                "executionId": execution.to_string(), "mode": mode, "attempt": attempt,
-                "fence": fence.0,
-            });
+            let metadata = EventDetails {
+                execution_id: Some(execution.to_string()),
+                mode: Some(mode.clone()),
+                attempt: Some(*attempt),
+                fence: Some(fence.0),
+                ..Default::default()
+            };
             let kind = if actor == EXECUTOR { "execution_claimed" } else { "execution_requested" };
             vec![line(kind, actor, metadata)]
         }
         LeafBody::ExecutionClaimed { execution, .. } => {
-            let metadata = json!({ "executionId": execution.to_string() });
+            let metadata =
+                EventDetails { execution_id: Some(execution.to_string()), ..Default::default() };
             vec![line(leaf.body.kind(), actor, metadata)]
         }
         LeafBody::GivenBack { execution, .. } => {
-            let metadata = json!({ "executionId": execution.to_string(), "reason": reason });
+            let metadata = EventDetails {
+                execution_id: Some(execution.to_string()),
+                reason: Some(reason.map(Into::into)),
+                ..Default::default()
+            };
             vec![line(leaf.body.kind(), actor, metadata)]
         }
         LeafBody::Reported { execution, effect, rules_out, .. } => {
-            let result: Option<Value> = reason.and_then(|text| serde_json::from_str(text).ok());
-            let mut metadata = json!({
-                "executionId": execution.to_string(), "result": result,
-                "effect": effect.map(types::Effect::name),
-            });
+            let result = reason.and_then(|text| serde_json::from_str(text).ok());
+            let mut metadata = EventDetails {
+                execution_id: Some(execution.to_string()),
+                result: Some(result),
+                effect: Some(effect.map(types::Effect::name).map(Into::into)),
+                ..Default::default()
+            };
             if *rules_out == Some(true) {
-                metadata["earlier_attempts"] = json!("ruled_out");
+                metadata.earlier_attempts = Some("ruled_out".into());
             }
             let kind = leaf.body.kind();
             vec![line(kind, detail.actor_name.as_deref().unwrap_or("runner"), metadata)]
         }
         LeafBody::ReportedLate(late) => {
-            let metadata = json!({
-                "executionId": late.execution.to_string(), "fence": late.fence.0,
-                "said": late.ended.name(), "reason": reason,
-            });
+            let metadata = EventDetails {
+                execution_id: Some(late.execution.to_string()),
+                fence: Some(late.fence.0),
+                said: Some(late.ended.name().into()),
+                reason: Some(reason.map(Into::into)),
+                ..Default::default()
+            };
             vec![line(leaf.body.kind(), actor, metadata)]
         }
         LeafBody::DoubtBegan { execution, .. } => {
-            let metadata = json!({ "executionId": execution.to_string(), "reason": reason });
+            let metadata = EventDetails {
+                execution_id: Some(execution.to_string()),
+                reason: Some(reason.map(Into::into)),
+                ..Default::default()
+            };
             vec![line("execution_in_doubt", SYSTEM, metadata)]
         }
         LeafBody::Resolved { phase, effect, .. } => {
-            let metadata = json!({
-                "outcome": phase.name(), "effect": effect.map(types::Effect::name),
-                "reason": reason,
-            });
+            let metadata = EventDetails {
+                outcome: Some(Some(phase.name().into())),
+                effect: Some(effect.map(types::Effect::name).map(Into::into)),
+                reason: Some(reason.map(Into::into)),
+                ..Default::default()
+            };
             vec![line("execution_resolved", actor, metadata)]
         }
         LeafBody::Restored(_) => {
-            vec![line(leaf.body.kind(), SYSTEM, json!({ "reason": reason }))]
+            vec![line(
+                leaf.body.kind(),
+                SYSTEM,
+                EventDetails { reason: Some(reason.map(Into::into)), ..Default::default() },
+            )]
         }
         LeafBody::WebhookRegistered { webhook, .. } => {
-            let metadata = json!({ "webhookId": webhook.to_string() });
+            let metadata =
+                EventDetails { webhook_id: Some(webhook.to_string()), ..Default::default() };
             vec![line("webhook_registered", actor, metadata)]
         }
         LeafBody::DeliveryReported { delivery, channel, notice, attempts, .. } => {
-            let metadata = json!({
-                "deliveryId": delivery.to_string(), "channel": channel, "event": notice.name(),
-                "attempts": attempts, "error": reason,
-            });
+            let metadata = EventDetails {
+                delivery_id: Some(delivery.to_string()),
+                channel: Some(channel.clone()),
+                event: Some(notice.name().into()),
+                attempts: Some(*attempts),
+                error: Some(reason.map(Into::into)),
+                ..Default::default()
+            };
             vec![line(leaf.body.kind(), SYSTEM, metadata)]
         }
         LeafBody::RowsRead(_) | LeafBody::Drifted(..) => {
-            let mut metadata = of_a_preview(&leaf.body);
-            metadata["reason"] = reason.into();
+            let metadata = EventDetails {
+                reason: Some(reason.map(Into::into)),
+                ..from_leaf(of_a_preview(&leaf.body))
+            };
             vec![line(leaf.body.kind(), actor, metadata)]
         }
         LeafBody::Revised(revised) => {
-            let mut metadata = of_a_revision(revised);
-            metadata["reason"] = reason.into();
+            let metadata = EventDetails {
+                reason: Some(reason.map(Into::into)),
+                ..from_leaf(of_a_revision(revised))
+            };
             vec![line(leaf.body.kind(), actor, metadata)]
         }
         LeafBody::RollbackBegan(rollback) => {
-            vec![line(leaf.body.kind(), actor, json!({ "rollback": rollback.to_string() }))]
+            vec![line(
+                leaf.body.kind(),
+                actor,
+                EventDetails { rollback: Some(rollback.to_string()), ..Default::default() },
+            )]
         }
         LeafBody::Retention(kept) => {
-            let mut metadata = of_retention(kept);
-            metadata["reason"] = reason.into();
+            let metadata = EventDetails {
+                reason: Some(reason.map(Into::into)),
+                ..from_leaf(of_retention(kept))
+            };
             vec![line(leaf.body.kind(), actor, metadata)]
         }
         LeafBody::People(people) => {
-            vec![line(leaf.body.kind(), actor, audit_json::of_people(people))]
+            vec![line(leaf.body.kind(), actor, from_leaf(audit_json::of_people(people)))]
         }
         LeafBody::Evidence(evidence) => {
-            vec![line(leaf.body.kind(), actor, audit_json::of_evidence(evidence))]
+            vec![line(leaf.body.kind(), actor, from_leaf(audit_json::of_evidence(evidence)))]
         }
-        other => vec![line(other.kind(), actor, json!({}))],
+        other => vec![line(other.kind(), actor, EventDetails::default())],
     }
 }
 
@@ -224,21 +277,27 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
 fn approved(body: &LeafBody, actor: &str, detail: &LeafDetail) -> Vec<Line> {
     let LeafBody::Approved { digest, votes, required, .. } = body else { return Vec::new() };
     let (digest, reason) = (digest.to_string(), detail.reason.as_deref());
-    let counts = json!({
-        "votes": votes, "required": required, "reason": reason, "approval_digest": digest,
-        "votedBy": detail.voters,
-    });
+    let counts = EventDetails {
+        votes: Some(*votes),
+        required: Some(*required),
+        reason: Some(reason.map(Into::into)),
+        approval_digest: Some(Some(digest)),
+        voted_by: Some(detail.voters.clone()),
+        ..Default::default()
+    };
     let mut lines = Vec::new();
     if *required > 1 {
-        lines.push(line(
-            "approval_vote_recorded",
-            actor,
-            audit_json::votes::with_origin_of(body, counts),
-        ));
+        let origin = from_leaf(audit_json::votes::with_origin_of(body, Value::Null));
+        let metadata = EventDetails { leaf: origin.leaf, ..counts };
+        lines.push(line("approval_vote_recorded", actor, metadata));
     }
     if votes >= required {
         if *required > 1 {
-            let counts = json!({ "votes": votes, "required": required });
+            let counts = EventDetails {
+                votes: Some(*votes),
+                required: Some(*required),
+                ..Default::default()
+            };
             lines.push(line("approval_quorum_reached", actor, counts));
         }
         lines.push(state_changed(actor, "waiting_input", "answered", reason));
@@ -262,28 +321,38 @@ fn submitted(
     lines.push(line(
         "proposed",
         agent,
-        json!({
-            "destination": proposal.destination,
-            "policy": proposal.policy,
-            "on_behalf_of": proposal.on_behalf_of,
-            "trigger": proposal.trigger,
-        }),
+        EventDetails {
+            destination: Some(proposal.destination.clone()),
+            policy: Some(proposal.policy.clone()),
+            on_behalf_of: Some(proposal.on_behalf_of.clone()),
+            trigger: Some(proposal.trigger.clone()),
+            ..Default::default()
+        },
     ));
     lines.push(line(
         "policy_checked",
         SYSTEM,
-        json!({
-            "result": phase.status(),
-            "reason": explained,
-            "policy_version": policy_version,
-        }),
+        EventDetails {
+            result: Some(Some(phase.status().into())),
+            reason: Some(explained.map(Into::into)),
+            policy_version: Some(policy_version),
+            ..Default::default()
+        },
     ));
     match phase {
         Phase::Allowed => {
-            let metadata = json!({ "policy": proposal.policy, "auto": true });
+            let metadata = EventDetails {
+                policy: Some(proposal.policy.clone()),
+                auto: Some(true),
+                ..Default::default()
+            };
             lines.push(line("approved", SYSTEM, metadata));
         }
-        Phase::Blocked => lines.push(line("blocked", SYSTEM, json!({ "reason": explained }))),
+        Phase::Blocked => lines.push(line(
+            "blocked",
+            SYSTEM,
+            EventDetails { reason: Some(explained.map(Into::into)), ..Default::default() },
+        )),
         _ => {}
     }
     lines
@@ -292,20 +361,44 @@ fn submitted(
 /// A cancellation after the approval request, if any, was answered.
 fn withdrawn(detail: &LeafDetail) -> Vec<Line> {
     let actor = detail.actor_name.as_deref().unwrap_or(SYSTEM);
-    vec![line("cancelled", actor, json!({ "reason": detail.reason }))]
+    vec![line(
+        "cancelled",
+        actor,
+        EventDetails { reason: Some(detail.reason.clone()), ..Default::default() },
+    )]
 }
 
 fn ended(phase: Phase, actor: &str, reason: Option<&str>) -> Vec<Line> {
     match phase {
         Phase::Rejected => vec![
             state_changed(actor, "waiting_input", "answered", reason),
-            line("rejected", actor, json!({ "reason": reason, "rejector": actor })),
+            line(
+                "rejected",
+                actor,
+                EventDetails {
+                    reason: Some(reason.map(Into::into)),
+                    rejector: Some(actor.into()),
+                    ..Default::default()
+                },
+            ),
         ],
         Phase::Cancelled => vec![
             state_changed(actor, "waiting_input", "cancelled", reason),
-            line("approval_cancelled", actor, json!({ "reason": reason })),
+            line(
+                "approval_cancelled",
+                actor,
+                EventDetails { reason: Some(reason.map(Into::into)), ..Default::default() },
+            ),
         ],
-        Phase::Expired => vec![line("expired", SYSTEM, json!({ "on_no_response": "reject" }))],
-        other => vec![line(other.name(), actor, json!({ "reason": reason }))],
+        Phase::Expired => vec![line(
+            "expired",
+            SYSTEM,
+            EventDetails { on_no_response: Some("reject".into()), ..Default::default() },
+        )],
+        other => vec![line(
+            other.name(),
+            actor,
+            EventDetails { reason: Some(reason.map(Into::into)), ..Default::default() },
+        )],
     }
 }

@@ -3,14 +3,14 @@
 //! Invariant: URL and secret are used literally; they cannot refer to a secret of the gate. An IP
 //! address in the URL is checked here, a host name after it is resolved for sending.
 
+use api::legacy::aliases::OF_WEBHOOKS;
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use gate::WebhookRequest;
 use ledger::{Refusal, Reply, WebhookRow};
-use serde_json::json;
 use types::{IntentId, Notice};
 
-use crate::compat::spellings::{OF_WEBHOOKS, respell_by};
+use crate::compat::spellings::respell_by;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, path};
@@ -58,12 +58,12 @@ pub(crate) async fn register(
         Reply::Refused(refusal) => return Err(refused(refusal).committed(&answer)),
         reply => return Err(unexpected(reply)),
     };
-    let body = json!({
-        "registered": true,
-        "webhookId": webhook.to_string(),
-        "intentId": intent.to_string(),
-        "url": url,
-    });
+    let body = api::legacy::WebhookRegistered {
+        registered: true,
+        webhook_id: webhook.to_string(),
+        intent_id: intent.to_string(),
+        url,
+    };
     Ok(Success::ok(&body).committed(&answer).replayed(replayed))
 }
 

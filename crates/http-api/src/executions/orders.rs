@@ -4,16 +4,17 @@
 //! Invariant: a token is shown only to callers that may report without it: an admin, and the
 //! intent's agent or, for an order that a worker has claimed, that worker.
 
+use api::legacy::aliases::OF_REPORTS;
 use axum::extract::{FromRequestParts, State};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
 use gate::{ReportRequest, TOKEN_PREFIX};
 use ledger::{Head, OrderRow, Read, Refusal, Reply, Resolve, USUAL_MODE, query};
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::{Effect, ExecutionId, NamespaceId, Phase, Role};
 
 use crate::approvals::evidence::{EvidenceKey, evidence};
-use crate::compat::spellings::{OF_REPORTS, respell_by};
+use crate::compat::spellings::respell_by;
 use crate::executions::work::{Work, order_view, read_lease};
 use crate::intents::read::intent_id;
 use crate::request::body::JsonBody;
@@ -55,8 +56,8 @@ pub(crate) async fn execute(
             let message = "policies, destinations or the answers of look-ups changed since this \
                            was allowed, and it is held again; read the intent for the reasons";
             return Err(Problem::new(StatusCode::CONFLICT, "policy_changed", message)
-                .with("status", Phase::Held.status())
-                .with("approval_digest", digest.to_string())
+                .with(|body| &mut body.status, Phase::Held.status())
+                .with(|body| &mut body.approval_digest, digest.to_string())
                 .committed(&issued.answer));
         }
         reply => return Err(unexpected(reply)),
@@ -74,7 +75,7 @@ pub(crate) async fn execute(
         })
         .await?;
     let evidence = evidence(&EvidenceKey::of(&app.gate), &head, &content, Some(order));
-    let view = order_view(order, &content, issued.token.as_deref(), evidence.as_ref());
+    let view = order_view(order, &content, issued.token.as_deref(), evidence);
     let work = Work { view, revision: head.revision, content, payload };
     Ok(work.answer(&app).await?.committed(&issued.answer).replayed(replayed))
 }
@@ -103,10 +104,10 @@ pub(crate) async fn order(State(app): State<App>, call: Authed) -> Result<Succes
     // A used token is no longer valid, and is not shown.
     let is_open = order.report.is_none();
     let token = if may_report && is_open { app.gate.token_of(&order) } else { None };
-    let mut view = order_view(&order, &content, token.as_deref(), evidence.as_ref());
+    let mut view = order_view(&order, &content, token.as_deref(), evidence);
     // The agent needs its result unchanged, because a repeated call returns it.
-    if !is_own {
-        policy::mask::value(&mut view["result"]);
+    if let Some(result) = view.result.as_mut().filter(|_| !is_own) {
+        policy::mask::value(result);
     }
     Ok(Success::ok(&view).at(point))
 }
@@ -198,10 +199,13 @@ pub(crate) async fn resolve(
     let (reply, replayed) = answer.unwrapped();
     match reply {
         Reply::Ended { intent, phase, reason } => {
-            let view = json!({
-                "intentId": intent.to_string(), "status": phase.status(), "phase": phase.name(),
-                "effect": effect.map(Effect::name), "reason": reason,
-            });
+            let view = api::Resolved {
+                intent_id: intent.to_string(),
+                status: phase.status().into(),
+                phase: phase.name().into(),
+                effect: effect.map(Effect::name).map(Into::into),
+                reason: reason.clone(),
+            };
             Ok(Success::ok(&view).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
@@ -289,22 +293,22 @@ async fn reported(app: &App, answer: &gate::CommandReply) -> Result<Success, Pro
         .await?;
     let (head, content) = found.ok_or_else(Problem::internal)?;
     let evidence = evidence(&EvidenceKey::of(&app.gate), &head, &content, Some(order));
-    let view = order_view(order, &content, None, evidence.as_ref());
+    let view = order_view(order, &content, None, evidence);
     Ok(Success::ok(&view).committed(answer).replayed(replayed))
 }
 
 fn not_issued(refusal: &Refusal) -> Problem {
     match refusal {
         Refusal::UnknownIntent { .. } => refused(refusal).says(UNKNOWN_INTENT),
-        Refusal::Expired { .. } => {
-            refused(refusal).says("Intent expired").with("status", Phase::Expired.status())
-        }
+        Refusal::Expired { .. } => refused(refusal)
+            .says("Intent expired")
+            .with(|body| &mut body.status, Phase::Expired.status()),
         Refusal::NotAllowed { phase, .. } => {
             let status = phase.status();
             let says = format!("Intent cannot be executed — current status: {status}");
-            let problem = refused(refusal).says(says).with("status", status);
+            let problem = refused(refusal).says(says).with(|body| &mut body.status, status);
             if *phase == Phase::Held {
-                problem.with("hint", "approve the intent first")
+                problem.with(|body| &mut body.legacy.hint, "approve the intent first")
             } else {
                 problem
             }

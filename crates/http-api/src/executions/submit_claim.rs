@@ -16,7 +16,6 @@ use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::executions::work::{LEASE_EXPECTED, Work, order_view};
 use crate::request::call::only_one;
 use crate::request::spans::lease_ms;
-use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::server::state::App;
 
@@ -62,13 +61,13 @@ impl ClaimHeaders {
         Ok(app.gate.new_submit_claim(nonce, self.lease_ms)?)
     }
 
-    /// Adds `order` to the answer of a submit, if this caller has claimed the intent.
-    pub(crate) async fn with_order(
+    /// The order for the answer of a submit, if this caller has claimed the intent.
+    pub(crate) fn work(
         &self,
         app: &App,
-        (namespace, reply): (NamespaceId, &Reply),
-        said: Success,
-    ) -> Result<Success, Problem> {
+        namespace: NamespaceId,
+        reply: &Reply,
+    ) -> Result<Option<Box<Work>>, Problem> {
         let found = match (self.nonce, reply) {
             (Some(nonce), Reply::Submitted(head, _)) => {
                 app.gate.order_of_submit((namespace, head.id), nonce)?
@@ -78,10 +77,10 @@ impl ClaimHeaders {
             }
             _ => None,
         };
-        let Some(SubmitOrder { order, head, content, payload }) = found else { return Ok(said) };
+        let Some(SubmitOrder { order, head, content, payload }) = found else { return Ok(None) };
         let evidence = evidence(&EvidenceKey::of(&app.gate), &head, &content, Some(&order));
         let token = app.gate.token_of(&order);
-        let view = order_view(&order, &content, token.as_deref(), evidence.as_ref());
-        Work { view, revision: head.revision, content, payload }.add_to(app, said).await
+        let view = order_view(&order, &content, token.as_deref(), evidence);
+        Ok(Some(Box::new(Work { view, revision: head.revision, content, payload })))
     }
 }

@@ -4,9 +4,7 @@
 
 use axum::http::StatusCode;
 use ledger::{Content, OrderRow, OrderStatus};
-use serde::Serialize;
-use serde_json::value::RawValue;
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::LogTime;
 
 use crate::intents::detail::{payload_value, raw};
@@ -23,21 +21,10 @@ pub(crate) const LEASE_EXPECTED: &str = "expected a span from 5s to 15m, such as
 
 /// An order with the data to execute it.
 pub(crate) struct Work {
-    pub(crate) view: Value,
+    pub(crate) view: api::Order,
     pub(crate) revision: u32,
     pub(crate) content: Content,
     pub(crate) payload: Option<Vec<u8>>,
-}
-
-#[derive(Serialize)]
-struct WorkView<'a> {
-    #[serde(flatten)]
-    order: &'a Value,
-    resource: &'a str,
-    revision: u32,
-    payload: Box<RawValue>,
-    metadata: Box<RawValue>,
-    record_count: Option<u64>,
 }
 
 impl Work {
@@ -45,24 +32,19 @@ impl Work {
     pub(crate) async fn answer(self, app: &App) -> Result<Success, Problem> {
         let bytes = self.bytes();
         // Wire types have string keys only and cannot fail otherwise.
-        let print = move || serde_json::to_vec(&self.view()).unwrap_or_default();
+        let print = move || serde_json::to_vec(&self.into_view()).unwrap_or_default();
         Ok(Success::bytes(StatusCode::CREATED, app.gate.pool().run(bytes, print).await?))
     }
 
-    /// Adds all of it to another answer, as `order`.
-    pub(crate) async fn add_to(self, app: &App, said: Success) -> Result<Success, Problem> {
-        Ok(app.gate.pool().run(self.bytes(), move || said.with("order", &self.view())).await?)
-    }
-
-    fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.payload.as_ref().map_or(0, Vec::len)
     }
 
-    fn view(&self) -> WorkView<'_> {
+    pub(crate) fn into_view(self) -> api::ClaimedOrder {
         let proposal = &self.content.proposal;
-        WorkView {
-            order: &self.view,
-            resource: &proposal.destination,
+        api::ClaimedOrder {
+            order: self.view,
+            resource: proposal.destination.clone(),
             revision: self.revision,
             payload: payload_value(proposal.payload_kind, self.payload.as_deref()),
             metadata: raw(proposal.metadata.clone()),
@@ -81,8 +63,8 @@ pub(crate) fn order_view(
     order: &OrderRow,
     content: &Content,
     token: Option<&str>,
-    evidence: Option<&Value>,
-) -> Value {
+    evidence: Option<api::Evidence>,
+) -> api::Order {
     let proposal = &content.proposal;
     let report = order.report.as_ref();
     // Also known while the intent is in doubt.
@@ -90,31 +72,30 @@ pub(crate) fn order_view(
     let result = report.map_or(account, |report| report.result.as_deref());
     let result: Option<Value> = result.and_then(|result| serde_json::from_str(result).ok());
     let executed_at = report.map(|report| report.executed_at.map_or(report.at, LogTime));
-    let mut view = json!({
-        "executionId": order.id.to_string(),
-        "execution_id": order.id.to_string(),
-        "intent_id": order.intent.to_string(),
-        "mode": order.mode,
-        "run_by": if order.executor.is_some() { "gate" } else { "caller" },
-        "destination": proposal.destination,
-        "action": proposal.action,
-        "payload_ref": format!("/v1/intents/{}", order.intent),
-        "payload_hash": proposal.payload_digest.map(|digest| digest.to_string()),
-        "execution_token": token,
-        // An order is valid for one attempt: a second one needs a person to resolve the first.
-        "retry_policy": { "max_attempts": 1, "backoff_seconds": 0 },
-        "status": order.status.name(),
-        "issued_at": iso(order.issued_at),
-        "expires_at": iso(order.last()),
-        "lease_expires_at": order.lease.map(|_| iso(order.expires_at)),
-        "executed_at": executed_at.map(iso),
-        "result": result,
-        "approval_evidence": evidence,
-        "attempt": order.attempt,
-        "fence": order.fence.0,
-    });
-    if let Some(redaction) = &content.redacted {
-        view["redacted"] = redaction_view(redaction);
+    api::Order {
+        execution_id: order.id.to_string(),
+        intent_id: order.intent.to_string(),
+        mode: order.mode.clone(),
+        run_by: if order.executor.is_some() { "gate" } else { "caller" }.into(),
+        destination: proposal.destination.clone(),
+        action: proposal.action.clone(),
+        payload_ref: format!("/v1/intents/{}", order.intent),
+        payload_hash: proposal.payload_digest.map(|digest| digest.to_string()),
+        execution_token: token.map(Into::into),
+        status: order.status.name().into(),
+        issued_at: iso(order.issued_at),
+        expires_at: iso(order.last()),
+        lease_expires_at: order.lease.map(|_| iso(order.expires_at)),
+        executed_at: executed_at.map(iso),
+        result,
+        approval_evidence: evidence,
+        attempt: order.attempt,
+        fence: order.fence.0,
+        redacted: content.redacted.as_ref().map(redaction_view),
+        legacy: api::legacy::LegacyOrder {
+            execution_id: order.id.to_string(),
+            // An order is valid for one attempt: a second one needs a person to resolve the first.
+            retry_policy: api::legacy::RetryPolicy { max_attempts: 1, backoff_seconds: 0 },
+        },
     }
-    view
 }

@@ -10,7 +10,7 @@ use axum::http::StatusCode;
 use gate::ClaimRequest;
 use gate::log::Consistency;
 use ledger::{AgentRow, OrderRow, OrderStatus, Refusal, Reply, query};
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::limits::{CLAIM_DESTINATIONS_MAX, DESTINATION_NAME_CHARS_MAX, LEASE_MS_DEFAULT};
 use types::{Role, glob};
 
@@ -72,7 +72,7 @@ pub(crate) async fn claim(
                 query::content_and_payload(state, namespace, head.id, head.revision)?;
             let evidence = evidence(&key, &head, &content, Some(&order));
             let token = issued.token.as_deref();
-            let view = order_view(&order, &content, token, evidence.as_ref());
+            let view = order_view(&order, &content, token, evidence);
             Ok(Work { view, revision: head.revision, content, payload })
         })
         .await?;
@@ -115,14 +115,14 @@ pub(crate) async fn heartbeat(
     }
 }
 
-fn signs_of_life(order: &OrderRow) -> Value {
-    json!({
-        "execution_id": order.id.to_string(),
-        "intent_id": order.intent.to_string(),
-        "status": order.status.name(),
-        "lease_expires_at": order.lease.map(|_| iso(order.expires_at)),
-        "expires_at": iso(order.last()),
-    })
+fn signs_of_life(order: &OrderRow) -> api::Heartbeat {
+    api::Heartbeat {
+        execution_id: order.id.to_string(),
+        intent_id: order.intent.to_string(),
+        status: order.status.name().into(),
+        lease_expires_at: order.lease.map(|_| iso(order.expires_at)),
+        expires_at: iso(order.last()),
+    }
 }
 
 fn read_claim(body: Value) -> Result<(ClaimRequest, Duration), Problem> {

@@ -18,17 +18,13 @@ use bytes::Bytes;
 use futures::stream;
 use gate::{Charge, Gate, NotJudged, Piece, SubmitRequest};
 use parking_lot::Mutex;
-use serde_json::Value;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tracing::{Instrument, Span};
 use types::limits::{INLINE_BYTES_MAX, INTENT_BATCH_LINES_MAX, INTENT_PIECE_LINES_MAX};
 use types::{NamespaceId, Role};
 
-use crate::intents::submit::{
-    NEEDS, Spelling, keeps_context, read_named, told, warnings, with_warnings,
-};
-use crate::intents::submitted::Embedding;
+use crate::intents::submit::{NEEDS, Spelling, keeps_context, read_named, told, warning};
 use crate::request::admission::charge;
 use crate::request::body::{JsonBody, LinesBody, NDJSON, malformed, plain};
 use crate::request::call::Authed;
@@ -40,7 +36,7 @@ use crate::server::state::App;
 type Judged = gate::Judged<Problem>;
 
 /// The warnings of lines that were read and are not answered yet, by their numbers.
-type Warnings = Arc<Mutex<BTreeMap<usize, Value>>>;
+type Warnings = Arc<Mutex<BTreeMap<usize, api::FieldWarning>>>;
 
 /// Consecutive lines.
 struct Lines {
@@ -117,7 +113,7 @@ fn cut(body: &Bytes, together: usize) -> Result<Vec<Piece<Lines>>, Problem> {
         if lines > INTENT_BATCH_LINES_MAX {
             let message = format!("more than {INTENT_BATCH_LINES_MAX} lines; nothing was done");
             let problem = Problem::field("body", message);
-            return Err(problem.with("limit_lines", INTENT_BATCH_LINES_MAX));
+            return Err(problem.with(|body| &mut body.limit_lines, INTENT_BATCH_LINES_MAX));
         }
         let after = end + line.len() + 1;
         if items == together || (items > 0 && after - start > INLINE_BYTES_MAX) {
@@ -171,8 +167,8 @@ fn read_line(
     if !body.value.is_object() {
         return Err(Problem::field("$", "expected an object"));
     }
-    if let Some(warnings) = warnings(&body.value) {
-        noted.lock().insert(number, warnings);
+    if let Some(warning) = warning(&body.value) {
+        noted.lock().insert(number, warning);
     }
     read_named((scope, None), body, Spelling::Intents, keeps_context)
 }
@@ -222,20 +218,23 @@ impl Answers {
         while text.len() < INLINE_BYTES_MAX
             && let Some(judged) = self.buffer.pop_front()
         {
-            let warnings = self.warnings.lock().remove(&self.next);
-            let problem = match judged {
-                Ok(answer) => told(&self.gate, self.namespace, &answer, Embedding::Line)
-                    .map(|told| with_warnings(told, warnings.as_ref()).write_line(&mut text)),
+            let warning = self.warnings.lock().remove(&self.next);
+            let line = match judged {
+                Ok(answer) => told(&self.gate, self.namespace, &answer)
+                    .map(|outcome| outcome.with_warning(warning).into_line(&answer)),
                 Err(NotJudged::Unread(problem)) => Err(problem),
                 Err(NotJudged::Failed(error)) => Err(error.into()),
             };
-            if let Err(problem) = problem {
+            let line = line.unwrap_or_else(|problem| {
                 if let Some(cause) = problem.cause() {
                     let line = self.next;
                     self.span.in_scope(|| tracing::error!(cause, line, "a line failed"));
                 }
-                problem.write_line(self.request_id.text(), self.next, &mut text);
-            }
+                problem.line(self.request_id.text(), self.next)
+            });
+            // Wire types have string keys only and cannot fail otherwise.
+            let _ = serde_json::to_writer(&mut text, &line);
+            text.push(b'\n');
             self.next += 1;
         }
         text.into()

@@ -5,7 +5,6 @@
 use gate::Gate;
 use gate::ids::unix_ms;
 use ledger::{BudgetPage, BudgetState, query};
-use serde::Serialize;
 use types::{Digest, LogTime, Role};
 
 use crate::approvals::decide::parse_digest;
@@ -22,46 +21,21 @@ const NEEDS: &str = "budgets need a key of role reviewer, auditor or admin";
 const PAGE_ROWS: u64 = 100;
 
 /// One key of one budget.
-#[derive(Serialize)]
-pub(crate) struct BudgetView<'a> {
-    gate: &'a str,
-    budget: &'a str,
-    key: Option<&'a str>,
-    used: String,
-    asked: Option<String>,
-    max: Option<String>,
-    unit: Option<&'a str>,
-    window: String,
-    exceeded: bool,
-    room_at: Option<String>,
-    outcome: &'static str,
-    file: &'a str,
-    line: u32,
-}
-
-#[derive(Serialize)]
-struct BudgetList<'a> {
-    budgets: Vec<BudgetView<'a>>,
-    next: Option<String>,
-}
-
-impl<'a> BudgetView<'a> {
-    pub(crate) fn new(state: &'a BudgetState) -> Self {
-        Self {
-            gate: &state.gate,
-            budget: &state.budget.name,
-            key: state.key.as_deref(),
-            used: state.used.to_string(),
-            asked: state.asked.map(|asked| asked.to_string()),
-            max: state.max.map(|max| max.to_string()),
-            unit: state.budget.unit(),
-            window: state.budget.window.to_string(),
-            exceeded: state.is_exceeded,
-            room_at: state.room_at.map(iso),
-            outcome: if state.budget.blocks { "block" } else { "hold" },
-            file: &state.place.file,
-            line: state.place.line,
-        }
+pub(crate) fn budget_view(state: &BudgetState) -> api::Budget {
+    api::Budget {
+        gate: state.gate.clone(),
+        budget: state.budget.name.clone(),
+        key: state.key.clone(),
+        used: state.used.to_string(),
+        asked: state.asked.map(|asked| asked.to_string()),
+        max: state.max.map(|max| max.to_string()),
+        unit: state.budget.unit().map(Into::into),
+        window: state.budget.window.to_string(),
+        exceeded: state.is_exceeded,
+        room_at: state.room_at.map(iso),
+        outcome: if state.budget.blocks { "block" } else { "hold" }.into(),
+        file: state.place.file.clone(),
+        line: state.place.line,
     }
 }
 
@@ -90,8 +64,8 @@ pub(crate) async fn list(mut call: Authed) -> Result<Success, Problem> {
             }
             None => BudgetPage::default(),
         };
-        let budgets = page.states.iter().map(BudgetView::new).collect();
-        Ok(Success::ok(&BudgetList { budgets, next: page.next.map(|next| next.to_string()) }))
+        let budgets = page.states.iter().map(budget_view).collect();
+        Ok(Success::ok(&api::BudgetList { budgets, next: page.next.map(|next| next.to_string()) }))
     });
     read.await.map(|(answer, point)| answer.at(point))
 }

@@ -1,17 +1,26 @@
 //! The policy's decision about an intent, rule by rule.
 
 use ledger::{Content, Head, query};
-use serde_json::{Value, json};
+use serde::Serialize;
 use types::{Outcome, Phase};
 
 use crate::approvals::evidence::{EvidenceKey, read_evidence};
 use crate::intents::read::{intent_id, visible};
-use crate::intents::view::{ReasonView, decision_id, explanation, reason_code, score};
+use crate::intents::view::{
+    decision_id, explanation, legacy_verdict, reason_code, reason_views, score,
+};
 use crate::request::call::Authed;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
+
+/// What `policy_snapshot` has as text.
+#[derive(Serialize)]
+struct PolicySnapshot<'a> {
+    policy: Option<&'a str>,
+    destination: &'a str,
+}
 
 /// `GET /v1/intents/{id}/decision`.
 pub(crate) async fn decision(call: Authed) -> Result<Success, Problem> {
@@ -25,13 +34,13 @@ pub(crate) async fn decision(call: Authed) -> Result<Success, Problem> {
                 .map_err(|problem| problem.instead_of_unknown(UNKNOWN))?;
             let content = query::content(state, namespace, id, head.revision)?;
             let evidence = read_evidence(state, &key, namespace, &head, &content)?;
-            Ok(decision_view(&head, &content, evidence.as_ref()))
+            Ok(decision_view(&head, &content, evidence))
         })
         .await?;
     Ok(Success::ok(&body).at(point))
 }
 
-fn decision_view(head: &Head, content: &Content, evidence: Option<&Value>) -> Value {
+fn decision_view(head: &Head, content: &Content, evidence: Option<api::Evidence>) -> api::Decision {
     let decision = &content.decision;
     let decided = match decision.outcome {
         Outcome::Allow => Phase::Allowed,
@@ -42,36 +51,33 @@ fn decision_view(head: &Head, content: &Content, evidence: Option<&Value>) -> Va
     let explained = explanation(decision);
     let objection = explained.filter(|_| decided != Phase::Allowed);
     let proposal = &content.proposal;
-    let snapshot = json!({ "policy": proposal.policy, "destination": proposal.destination });
-    let reasons: Vec<_> = decision.reasons.iter().map(ReasonView::of).collect();
-    let mut view = json!({
-        "id": decision_id(head.id),
-        "intent_id": head.id.to_string(),
-        "status": decided.status(),
-        "reason_code": reason_code(decision),
-        "reason_detail": explained,
-        "risk_score": score(&content.risk),
-        "risk_level": content.risk.level.name(),
-        "policy_snapshot": snapshot.to_string(),
-        "required_approvals": if held { head.approval.rule.count.max(1) } else { 0 },
-        "evaluated_at": iso(decision.at),
-        "approval_evidence": evidence,
-        "phase": head.phase.name(),
-        "outcome": decision.outcome.name(),
-        "reasons": reasons,
-        "blockReason": objection,
-        "block_reason": objection,
-        "policy_version": decision.policy_version,
-        "policy_digest": decision.policy_digest.map(|digest| digest.to_string()),
-        "rules_digest": decision.rules_digest.to_string(),
-        "approval_digest": head.approval.digest.to_string(),
-        "revision": head.revision,
-        "riskScore": score(&content.risk),
-        "riskLevel": content.risk.level.name(),
-        "risk_factors": content.risk.factors,
-    });
-    if let Some(redaction) = &content.redacted {
-        view["redacted"] = redaction_view(redaction);
+    let snapshot =
+        PolicySnapshot { policy: proposal.policy.as_deref(), destination: &proposal.destination };
+    api::Decision {
+        id: decision_id(head.id),
+        intent_id: head.id.to_string(),
+        status: decided.status().into(),
+        reason_code: reason_code(decision).into(),
+        reason_detail: explained.map(Into::into),
+        risk_score: score(&content.risk),
+        risk_level: content.risk.level.name().into(),
+        required_approvals: if held { head.approval.rule.count.max(1) } else { 0 },
+        evaluated_at: iso(decision.at),
+        approval_evidence: evidence,
+        phase: head.phase.name().into(),
+        outcome: decision.outcome.name().into(),
+        reasons: reason_views(&decision.reasons),
+        block_reason: objection.map(Into::into),
+        policy_version: decision.policy_version,
+        policy_digest: decision.policy_digest.map(|digest| digest.to_string()),
+        rules_digest: decision.rules_digest.to_string(),
+        approval_digest: head.approval.digest.to_string(),
+        revision: head.revision,
+        risk_factors: content.risk.factors.clone(),
+        redacted: content.redacted.as_ref().map(redaction_view),
+        legacy: api::legacy::LegacyDecision {
+            policy_snapshot: serde_json::to_string(&snapshot).unwrap_or_default(),
+            verdict: legacy_verdict(objection, &content.risk),
+        },
     }
-    view
 }

@@ -4,23 +4,22 @@
 
 use std::sync::Arc;
 
-use audit_json::votes::{with_origin, with_rejection};
 use gate::{Audience, describe, outline};
 use ledger::query::{Holdup, TrailPage};
-use ledger::{Content, Delegated, Head, Vote};
+use ledger::{Content, Delegated, Head, NO_KEY, Vote, VoteOrigin};
 use policy::PolicySet;
-use serde::Serialize;
+use serde_json::Value;
 use serde_json::value::RawValue;
-use serde_json::{Map, Value, json};
-use types::{IntentId, Outcome, PayloadKind, Phase};
+use types::{IntentId, KeyId, Outcome, PayloadKind, Phase};
 
-use crate::compat::trail::{AuditRow, audit_rows};
+use crate::compat::trail::audit_rows;
 use crate::intents::equals;
-use crate::intents::grounds::{GroundsRows, GroundsView};
-use crate::intents::payload_changes::{PayloadChanges, stored_value};
+use crate::intents::grounds::GroundsRows;
+use crate::intents::payload_changes::{changes_between, stored_value};
 use crate::intents::submitted::profile_summary;
 use crate::intents::view::{
-    ReasonView, Row, approval_interaction_id, approval_state, factor, message_id, rejected_through,
+    approval_interaction_id, approval_state, description_view, factor, message_id, payload_view,
+    reason_views, rejected_through, summary,
 };
 use crate::response::answer::json_bytes;
 use crate::response::times::iso;
@@ -38,21 +37,21 @@ pub(crate) struct Rows {
     /// What the agent sent, if people have revised it.
     pub(crate) original: Option<(Content, Option<Vec<u8>>)>,
     pub(crate) trail: TrailPage,
-    pub(crate) evidence: Option<Value>,
+    pub(crate) evidence: Option<api::Evidence>,
     /// The state of its preview.
-    pub(crate) preview: Option<Value>,
+    pub(crate) preview: Option<api::Preview>,
     /// The rollback of this intent.
     pub(crate) rolled_back_by: Option<IntentId>,
     /// The agent's equal intents.
     pub(crate) equal: Vec<Head>,
     /// The rejection of an equal request.
-    pub(crate) rejected_before: Option<Value>,
+    pub(crate) rejected_before: Option<api::RejectedBefore>,
     /// Approvals that are no longer valid.
     pub(crate) void_votes: Vec<Vote>,
     /// Set if fewer people may approve it than required.
-    pub(crate) too_few: Option<Value>,
+    pub(crate) too_few: Option<api::TooFewApprovers>,
     /// How far its approval has come, while it is held.
-    pub(crate) approval: Option<Value>,
+    pub(crate) approval: Option<api::ApprovalProgress>,
     /// Why the caller's approval would not be accepted; `None` if it would.
     pub(crate) why_not: Option<String>,
     /// Whether the cluster's feature level has requests for changes.
@@ -64,72 +63,11 @@ pub(crate) struct Rows {
     /// What prevents its execution.
     pub(crate) holdup: Holdup,
     /// The destination that serves the resource, for callers that may read destinations.
-    pub(crate) carried_out_by: Option<Value>,
+    pub(crate) carried_out_by: Option<api::CarriedOutBy>,
     /// Whether the caller is its agent or may read all. A worker does not get the context.
     pub(crate) shows_context: bool,
     /// Its look-ups and budgets, for callers that may read all.
     pub(crate) grounds: Option<GroundsRows>,
-}
-
-/// One intent with all related data.
-#[derive(Serialize)]
-struct IntentDetail<'a> {
-    #[serde(flatten)]
-    row: Row<'a>,
-    #[serde(rename = "intentId")]
-    intent_id: String,
-    /// The title, the key fields and the view.
-    #[serde(flatten)]
-    description: Map<String, Value>,
-    payload: Box<RawValue>,
-    /// How the payload differs from what the agent sent, if people have revised it.
-    revised: Option<PayloadChanges>,
-    metadata: Box<RawValue>,
-    /// What the agent says about the call.
-    context: Box<RawValue>,
-    #[serde(flatten)]
-    grounds: Option<GroundsView<'a>>,
-    profile: Option<&'a str>,
-    #[serde(rename = "profileSummary")]
-    profile_summary: Option<String>,
-    reasons: Vec<ReasonView<'a>>,
-    votes: Vec<Value>,
-    /// Approvals of people who were suspended or revoked since, or have another role.
-    void_votes: Vec<Value>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    too_few_approvers: Option<&'a Value>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    approval: Option<&'a Value>,
-    you_may_approve: bool,
-    may_request_changes: bool,
-    /// Whether it is held, and a standing approval can cover intents of its kind.
-    is_coverable: bool,
-    why_not: Option<&'a str>,
-    decided: Option<Value>,
-    /// What prevents its execution, whatever people decide.
-    held_back: Option<&'static str>,
-    /// The freeze, if that is the reason.
-    frozen_by: Option<String>,
-    /// The newest order.
-    execution_id: Option<String>,
-    attempts: u32,
-    carried_out_by: Option<&'a Value>,
-    /// The intent that it rolls back.
-    undoes: Option<String>,
-    rolled_back_by: Option<String>,
-    /// Equal intents of the agent that were held at the same time.
-    equal_intents: Value,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    rejected_before: Option<&'a Value>,
-    /// `GET …/diff` returns it record by record.
-    preview: Option<&'a Value>,
-    manifest: Option<Value>,
-    approval_evidence: Option<&'a Value>,
-    approval_interactions: Vec<Value>,
-    #[serde(rename = "auditTrail")]
-    audit_trail: Vec<AuditRow>,
-    /// Where the trail continues; `GET …/audit?after=` reads it.
-    audit_next: Option<u64>,
 }
 
 impl Rows {
@@ -138,65 +76,77 @@ impl Rows {
         let Self { head, content, payload, trail, evidence, carried_out_by, .. } = self;
         let proposal = &content.proposal;
         let reference = reference(content, payload.as_deref());
-        let decided = |decided: &ledger::Decided| {
-            let known = json!({
-                "at": iso(decided.at),
-                "by": decided.by.map(|by| by.to_string()),
-                "name": decided.name,
-                "agent_name": decided.by.map(|_| self.decider.as_ref().unwrap_or(&decided.name)),
-                "factor": (head.phase == Phase::Rejected).then(|| factor(rejected_through(head))),
-                "reason": decided.reason,
-            });
-            with_rejection(decided.rejection, known)
-        };
+
         let votes = head.approval.votes.iter();
         let description = describe((content, payload.as_deref()), &self.policies, Audience::Detail);
-        let view = IntentDetail {
-            row: Row::of(head, content, reference.as_deref()),
-            intent_id: head.id.to_string(),
-            description: description.members_with_view(),
+        let view = api::Intent {
+            summary: summary(head, content, reference, |at| api::LinkTime::Text(iso(at))),
+            description: description_view(&description),
+            view: payload_view(description),
             payload: payload_value(proposal.payload_kind, payload.as_deref()),
             revised: self.revised(),
             metadata: raw(proposal.metadata.clone()),
             context: raw(content.context.clone().filter(|_| self.shows_context)),
-            grounds: self.grounds.as_ref().map(GroundsRows::view),
-            profile: proposal.profile.as_deref(),
+            judged_at: self.grounds.as_ref().map(GroundsRows::judged_at),
+            lookups: self.grounds.as_ref().map(GroundsRows::lookups),
+            lookups_before_run: self.grounds.as_ref().map(GroundsRows::lookups_before_run),
+            budgets: self.grounds.as_ref().map(GroundsRows::budgets),
+            profile: proposal.profile.clone(),
             profile_summary: profile_summary(proposal).filter(|_| head.revised.is_none()),
-            reasons: content.decision.reasons.iter().map(ReasonView::of).collect(),
+            reasons: reason_views(&content.decision.reasons),
             votes: votes.filter(|vote| !self.void_votes.contains(vote)).map(vote).collect(),
             void_votes: self.void_votes.iter().map(vote).collect(),
-            too_few_approvers: self.too_few.as_ref(),
-            approval: self.approval.as_ref(),
+            too_few_approvers: self.too_few.clone(),
+            approval: self.approval.clone(),
+            you_may_approve: self.why_not.is_none(),
             may_request_changes: self.may_request_changes,
             is_coverable: self.may_be_coverable
                 && outline(proposal, payload.as_deref().unwrap_or_default()).shape.is_counted,
-            you_may_approve: self.why_not.is_none(),
-            why_not: self.why_not.as_deref(),
-            decided: head.decided.as_ref().map(decided),
-            held_back: self.holdup.reason,
+            why_not: self.why_not.clone(),
+            decided: head.decided.as_ref().map(|decided| self.decided(decided)),
+            held_back: self.holdup.reason.map(Into::into),
             frozen_by: self.holdup.frozen_by.map(|id| id.to_string()),
             execution_id: head.execution.map(|id| id.to_string()),
             attempts: head.attempts,
-            carried_out_by: carried_out_by.as_ref(),
+            carried_out_by: carried_out_by.clone(),
             undoes: proposal.undoes.map(|id| id.to_string()),
             rolled_back_by: self.rolled_back_by.map(|id| id.to_string()),
             equal_intents: equals::view(&self.equal),
-            rejected_before: self.rejected_before.as_ref(),
-            preview: self.preview.as_ref(),
-            manifest: None,
-            approval_evidence: evidence.as_ref(),
-            approval_interactions: interactions(head, content, evidence.as_ref()),
+            rejected_before: self.rejected_before.clone(),
+            preview: self.preview.clone(),
+            approval_evidence: evidence.clone(),
             audit_trail: audit_rows(head.id, content, &trail.entries),
             audit_next: trail.next,
+            legacy: api::legacy::LegacyIntentDetail {
+                manifest: None,
+                approval_interactions: interactions(head, content, evidence.as_ref()),
+            },
         };
         json_bytes(&view, VIEW_BYTES + self.bytes())
     }
 
-    fn revised(&self) -> Option<PayloadChanges> {
+    fn decided(&self, decided: &ledger::Decided) -> api::Decided {
+        let (head, rejection) = (&self.head, decided.rejection);
+        let origin = rejection.map(|one| origin_view(one.credential, Some(one.origin)));
+        api::Decided {
+            at: iso(decided.at),
+            by: decided.by.map(|by| by.to_string()),
+            name: decided.name.clone(),
+            agent_name: decided.by.map(|_| self.decider.as_ref().unwrap_or(&decided.name).clone()),
+            factor: (head.phase == Phase::Rejected).then(|| factor(rejected_through(head)).into()),
+            reason: decided.reason.clone(),
+            changes_requested: rejection.map(|one| one.requests_changes),
+            channel: origin.as_ref().map(|origin| origin.channel.clone()),
+            key_id: origin.as_ref().map(|origin| origin.key_id.clone()),
+            named_digest: origin.map(|origin| origin.named_digest),
+        }
+    }
+
+    fn revised(&self) -> Option<api::PayloadChanges> {
         let (content, payload) = self.original.as_ref()?;
         let before = stored_value(content.proposal.payload_kind, payload.as_deref());
         let after = stored_value(self.content.proposal.payload_kind, self.payload.as_deref());
-        Some(PayloadChanges::between(&before, &after))
+        Some(changes_between(&before, &after))
     }
 
     /// Bytes of the payloads and look-ups that printing it works on.
@@ -207,17 +157,29 @@ impl Rows {
     }
 }
 
-fn vote(vote: &Vote) -> Value {
-    let from = |from: &Delegated| json!({ "agent_id": from.agent.to_string(), "name": from.name });
-    let known = json!({
-        "agent_id": vote.agent.to_string(),
-        "name": vote.shown_name(),
-        "agent_name": vote.name,
-        "at": iso(vote.at),
-        "factor": factor(vote.factor),
-        "on_behalf_of": vote.delegated.as_deref().map(from),
-    });
-    with_origin(vote.credential, vote.origin, known)
+fn vote(vote: &Vote) -> api::Vote {
+    let from = |from: &Delegated| api::PersonRef {
+        agent_id: from.agent.to_string(),
+        name: Some(from.name.clone()),
+    };
+    api::Vote {
+        agent_id: vote.agent.to_string(),
+        name: vote.shown_name().into(),
+        agent_name: vote.name.clone(),
+        at: iso(vote.at),
+        factor: factor(vote.factor).into(),
+        on_behalf_of: vote.delegated.as_deref().map(from),
+        origin: origin_view(vote.credential, vote.origin),
+    }
+}
+
+/// How a decision reached the gate.
+pub(crate) fn origin_view(key: KeyId, origin: Option<VoteOrigin>) -> api::VoteOrigin {
+    api::VoteOrigin {
+        channel: origin.map(|origin| origin.channel.name().into()),
+        key_id: (key != NO_KEY).then(|| key.to_string()),
+        named_digest: origin.map(|origin| origin.named_digest),
+    }
 }
 
 /// A payload as it was sent.
@@ -245,32 +207,30 @@ pub(crate) fn reference(content: &Content, payload: Option<&[u8]>) -> Option<Str
 }
 
 /// The approval request, if policy held the intent.
-fn interactions(head: &Head, content: &Content, evidence: Option<&Value>) -> Vec<Value> {
+fn interactions(
+    head: &Head,
+    content: &Content,
+    evidence: Option<&api::Evidence>,
+) -> Vec<api::legacy::ApprovalInteraction> {
     if content.decision.outcome != Outcome::Hold {
         return Vec::new();
     }
     let said = head.decided.as_ref().filter(|decided| decided.by.is_some());
     let answered_at = match evidence {
         // A later resolution of the execution is not an answer to the approval request.
-        Some(evidence) => evidence["decided_at"].clone(),
-        None => json!(said.map(|decided| iso(decided.at))),
+        Some(evidence) => Some(evidence.decided_at.clone()),
+        None => said.map(|decided| iso(decided.at)),
     };
-    vec![json!({
-        "id": approval_interaction_id(head.id),
-        "intentId": head.id.to_string(),
-        "provider": "dashboard",
-        "providerInteractionId": null,
-        "messageId": message_id(head.id),
-        "state": approval_state(head.phase),
-        "principalId": null,
-        "channelType": null,
-        "channelAddressRedacted": null,
-        "approvedIntentHash": evidence.map(|evidence| &evidence["approved_intent_hash"]),
-        "requiredFactors": [],
-        "assuranceLevel": null,
-        "evidence": null,
-        "createdAt": iso(head.submitted_at),
-        "expiresAt": iso(head.expires_at),
-        "answeredAt": answered_at,
-    })]
+    vec![api::legacy::ApprovalInteraction {
+        id: approval_interaction_id(head.id),
+        intent_id: head.id.to_string(),
+        provider: "dashboard".into(),
+        message_id: message_id(head.id),
+        state: approval_state(head.phase).into(),
+        approved_intent_hash: evidence.map(|evidence| evidence.approved_intent_hash.clone()),
+        created_at: iso(head.submitted_at),
+        expires_at: iso(head.expires_at),
+        answered_at,
+        ..Default::default()
+    }]
 }

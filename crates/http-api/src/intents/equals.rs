@@ -8,7 +8,6 @@ use axum::http::StatusCode;
 use gate::log::Consistency;
 use gate::{Freshness, Gate, GateError, may_approve};
 use ledger::{Content, Head, Read};
-use serde_json::{Value, json};
 use types::{IntentId, LogIndex, NamespaceId, Phase};
 
 use crate::intents::rejections::rejected_before;
@@ -16,10 +15,10 @@ use crate::request::call::bounded;
 use crate::response::problem::Problem;
 
 /// Equal intents in responses.
-pub(crate) fn view(equal: &[Head]) -> Value {
+pub(crate) fn view(equal: &[Head]) -> Vec<api::EqualIntent> {
     let shown = |head: &Head| {
         let (phase, status) = (head.phase.name(), head.phase.status());
-        json!({ "id": head.id.to_string(), "phase": phase, "status": status })
+        api::EqualIntent { id: head.id.to_string(), phase: phase.into(), status: status.into() }
     };
     equal.iter().map(shown).collect()
 }
@@ -32,20 +31,21 @@ pub(crate) async fn notes_at(
     head: &Head,
     content: &Content,
     min_index: LogIndex,
-) -> Vec<(&'static str, Value)> {
+) -> api::ReviewNotes {
     if head.phase != Phase::Held {
-        return Vec::new();
+        return api::ReviewNotes::default();
     }
     let freshness = Freshness { consistency: Consistency::Stale, min_index };
     let read = gate.read(freshness, |state, progress| {
         let equal = gate.equals().of(state, namespace, (head, content)).unwrap_or_default();
         let rejected = rejected_before(state, (namespace, progress.time), head, content)?;
-        Ok((equal, rejected, too_few(state, namespace, head, content)?))
+        Ok(api::ReviewNotes {
+            equal_intents: view(&equal),
+            rejected_before: rejected,
+            too_few_approvers: too_few(state, namespace, head, content)?,
+        })
     });
-    let Ok(((equal, rejected, too_few), _)) = bounded(read).await else { return Vec::new() };
-    let equal = (!equal.is_empty()).then(|| ("equal_intents", view(&equal)));
-    let rejected = rejected.map(|rejected| ("rejected_before", rejected));
-    equal.into_iter().chain(rejected).chain(too_few.map(|few| ("too_few_approvers", few))).collect()
+    bounded(read).await.map(|(notes, _)| notes).unwrap_or_default()
 }
 
 /// How many people may approve a held intent, if fewer than required.
@@ -54,14 +54,14 @@ pub(crate) fn too_few(
     namespace: NamespaceId,
     head: &Head,
     content: &Content,
-) -> Result<Option<Value>, GateError> {
+) -> Result<Option<api::TooFewApprovers>, GateError> {
     if head.phase != Phase::Held {
         return Ok(None);
     }
     let needed = head.approval.rule.count.max(1);
     let found = may_approve(state, namespace, head, content)?;
     let few = found.filter(|found| *found < needed);
-    Ok(few.map(|found| json!({ "needed": needed, "possible": found })))
+    Ok(few.map(|found| api::TooFewApprovers { needed, possible: found }))
 }
 
 /// Refuses to approve a held intent if an equal one was approved while it was held.
@@ -82,8 +82,8 @@ pub(crate) async fn refuse_unseen_repeat(
                  to execute this one too, or reject it"
             );
             Err(Problem::new(StatusCode::CONFLICT, "equal_intent_approved", message)
-                .with("equal_intent", other.to_string())
-                .with("phase", phase.name()))
+                .with(|body| &mut body.equal_intent, other.to_string())
+                .with(|body| &mut body.phase, phase.name()))
         }
     }
 }

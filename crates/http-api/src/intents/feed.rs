@@ -11,7 +11,6 @@ use futures::{StreamExt as _, stream};
 use gate::Freshness;
 use gate::log::{Consistency, ReadPoint};
 use ledger::query::{self, FeedPage, PhaseChange};
-use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 use types::limits::{PAGE_ROWS_DEFAULT, STREAM_SIGN_MS};
 
@@ -134,28 +133,33 @@ impl Feed {
     }
 }
 
-fn view(change: &PhaseChange) -> Value {
-    json!({
-        "sequence": change.sequence,
-        "index": change.index.0,
-        "at": iso(change.at),
-        "intent_id": change.intent.to_string(),
-        "event": change.event,
-        "phase": change.phase.name(),
-        "status": change.phase.status(),
-    })
+fn view(change: &PhaseChange) -> api::Change {
+    api::Change {
+        sequence: change.sequence,
+        index: change.index.0,
+        at: iso(change.at),
+        intent_id: change.intent.to_string(),
+        event: change.event.into(),
+        phase: change.phase.name().into(),
+        status: change.phase.status().into(),
+    }
 }
 
 fn document(page: &FeedPage) -> Vec<u8> {
-    let changes: Vec<Value> = page.changes.iter().map(view).collect();
-    json_bytes(&json!({ "changes": changes, "next": page.next }), 0)
+    let changes: Vec<_> = page.changes.iter().map(view).collect();
+    json_bytes(&api::Changes { changes, next: page.next }, 0)
 }
 
 /// One event for each change; without any, one that keeps the stream alive and moves its cursor.
 fn events(page: &FeedPage) -> Vec<u8> {
     let mut events = Vec::new();
     if page.changes.is_empty() {
-        write_event(&mut events, Some("cursor"), Some(page.next), &json!({ "next": page.next }));
+        write_event(
+            &mut events,
+            Some("cursor"),
+            Some(page.next),
+            &api::ChangeCursor { next: page.next },
+        );
     }
     for change in &page.changes {
         write_event(&mut events, None, Some(change.sequence), &view(change));

@@ -7,13 +7,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ledger::query::TrailPage;
 use ledger::{BudgetState, Content, Fault, Head, LeafBody, LookupsRow, Read, query};
-use serde::Serialize;
-use serde_json::value::RawValue;
-use serde_json::{Value, json};
 use types::limits::BUDGET_KEYS_MAX;
 use types::{LogTime, LookupAnswer, LookupResult, NamespaceId};
 
-use crate::intents::budgets::BudgetView;
+use crate::intents::budgets::budget_view;
 use crate::response::times::iso;
 
 /// The ledger's rows of what an intent was judged with.
@@ -25,34 +22,6 @@ pub(crate) struct GroundsRows {
     /// A newer reading with other answers.
     lookups_before_run: Option<LookupsRow>,
     budgets: Vec<BudgetState>,
-}
-
-/// The members of an intent's view that its agent does not get.
-#[derive(Serialize)]
-pub(crate) struct GroundsView<'a> {
-    judged_at: Option<String>,
-    lookups: Option<ReadingView<'a>>,
-    lookups_before_run: Option<ReadingView<'a>>,
-    budgets: Vec<BudgetView<'a>>,
-}
-
-#[derive(Serialize)]
-struct ReadingView<'a> {
-    read_at: String,
-    now: Option<String>,
-    digest: String,
-    leaf: u64,
-    answers: Vec<LookupView<'a>>,
-}
-
-#[derive(Serialize)]
-struct LookupView<'a> {
-    name: &'a str,
-    destination: &'a str,
-    keys: &'a [String],
-    status: &'static str,
-    value: Option<&'a RawValue>,
-    error: Option<&'a str>,
 }
 
 impl GroundsRows {
@@ -84,35 +53,36 @@ impl GroundsRows {
         })
     }
 
-    pub(crate) fn view<'a>(&'a self) -> GroundsView<'a> {
-        let reading = |row: &'a LookupsRow| ReadingView {
-            read_at: iso(row.at),
-            now: self.judged_at.map(iso),
-            digest: row.digest.to_string(),
-            leaf: row.leaf,
-            answers: row.answers.iter().map(LookupView::new).collect(),
-        };
-        GroundsView {
-            judged_at: self.judged_at.map(iso),
-            lookups: self.lookups.as_ref().map(reading),
-            lookups_before_run: self.lookups_before_run.as_ref().map(reading),
-            budgets: self.budgets.iter().map(BudgetView::new).collect(),
-        }
+    /// The value of `now` in the rules.
+    pub(crate) fn judged_at(&self) -> Option<String> {
+        self.judged_at.map(iso)
+    }
+
+    pub(crate) fn lookups(&self) -> Option<api::Lookups> {
+        self.lookups.as_ref().map(|row| self.reading_view(row))
+    }
+
+    pub(crate) fn lookups_before_run(&self) -> Option<api::Lookups> {
+        self.lookups_before_run.as_ref().map(|row| self.reading_view(row))
+    }
+
+    pub(crate) fn budgets(&self) -> Vec<api::Budget> {
+        self.budgets.iter().map(budget_view).collect()
     }
 
     /// The salt and the exact bytes that the intent's audit leaves commit to.
-    pub(crate) fn commitments(&self, head: &Head, content: &Content) -> Value {
+    pub(crate) fn commitments(&self, head: &Head, content: &Content) -> api::Commitments {
         let reading = |row: &LookupsRow| {
             let encoded = STANDARD.encode(types::codec::encode(&row.answers));
-            json!({ "leaf": row.leaf, "digest": row.digest.to_string(), "encoded": encoded })
+            api::EncodedLookups { leaf: row.leaf, digest: row.digest.to_string(), encoded }
         };
-        json!({
-            "intent_id": head.id.to_string(),
-            "salt": content.redacted.is_none().then(|| types::hex(&content.salt.0)),
-            "payload_hash": content.proposal.payload_digest.map(|digest| digest.to_string()),
-            "context": content.context,
-            "lookups": self.readings().map(reading).collect::<Vec<_>>(),
-        })
+        api::Commitments {
+            intent_id: head.id.to_string(),
+            salt: content.redacted.is_none().then(|| types::hex(&content.salt.0)),
+            payload_hash: content.proposal.payload_digest.map(|digest| digest.to_string()),
+            context: content.context.clone(),
+            lookups: self.readings().map(reading).collect::<Vec<_>>(),
+        }
     }
 
     /// The bytes of the records that printing works on.
@@ -124,19 +94,33 @@ impl GroundsRows {
         self.readings().flat_map(|row| &row.answers).map(size).sum()
     }
 
+    fn reading_view(&self, row: &LookupsRow) -> api::Lookups {
+        api::Lookups {
+            read_at: iso(row.at),
+            now: self.judged_at(),
+            digest: row.digest.to_string(),
+            leaf: row.leaf,
+            answers: row.answers.iter().map(lookup_view).collect(),
+        }
+    }
+
     fn readings(&self) -> impl Iterator<Item = &LookupsRow> {
         self.lookups.iter().chain(&self.lookups_before_run)
     }
 }
 
-impl<'a> LookupView<'a> {
-    fn new(LookupAnswer { request, result }: &'a LookupAnswer) -> Self {
-        let (status, value, error) = match result {
-            LookupResult::Found(text) => ("found", serde_json::from_str(text).ok(), None),
-            LookupResult::NotFound => ("not_found", None, None),
-            LookupResult::Failed(why) => ("failed", None, Some(why.as_str())),
-        };
-        let (name, destination, keys) = (&request.name, &request.destination, &request.keys);
-        Self { name, destination, keys, status, value, error }
+fn lookup_view(LookupAnswer { request, result }: &LookupAnswer) -> api::Lookup {
+    let (status, value, error) = match result {
+        LookupResult::Found(text) => ("found", serde_json::from_str(text).ok(), None),
+        LookupResult::NotFound => ("not_found", None, None),
+        LookupResult::Failed(why) => ("failed", None, Some(why.clone())),
+    };
+    api::Lookup {
+        name: request.name.clone(),
+        destination: request.destination.clone(),
+        keys: request.keys.clone(),
+        status: status.into(),
+        value: value.unwrap_or_default(),
+        error,
     }
 }

@@ -11,13 +11,12 @@ use ledger::query::{IntentFilter, IntentPage};
 use ledger::{Content, Fault, Head, Read, query};
 use policy::PolicySet;
 use serde::Serialize;
-use serde_json::{Map, Value, json};
 use types::limits::{LIST_DESCRIBED_BYTES_MAX, PAGE_ROWS_DEFAULT};
 use types::{AgentId, IntentId, NamespaceId, PayloadKind, Phase};
 
 use crate::intents::detail::reference;
 use crate::intents::search::Search;
-use crate::intents::view::Row;
+use crate::intents::view::{description_view, summary};
 use crate::request::call::Authed;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -64,29 +63,26 @@ impl Listed {
     }
 }
 
-/// One intent of a list, as shown.
-#[derive(Serialize)]
-struct ListedRow<'a> {
-    #[serde(flatten)]
-    row: Row<'a>,
-    #[serde(flatten)]
-    description: Map<String, Value>,
-    agent_name: Option<&'a str>,
-    #[serde(rename = "intentId", skip_serializing_if = "Option::is_none")]
-    intent_id: Option<String>,
-}
-
 /// `GET /v1/intents`.
 pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
-    listed(&call, "intents").await
+    listed(&call, |list| list).await
 }
 
 /// `GET /v1/proposals`.
 pub(crate) async fn proposals(call: Authed) -> Result<Success, Problem> {
-    listed(&call, "proposals").await
+    listed(&call, |api::IntentList { count, next, intents: mut proposals }| {
+        for proposal in &mut proposals {
+            proposal.summary.legacy.intent_id = None;
+        }
+        api::legacy::ProposalList { count, next, proposals }
+    })
+    .await
 }
 
-async fn listed(call: &Authed, name: &'static str) -> Result<Success, Problem> {
+async fn listed<T: Serialize + 'static>(
+    call: &Authed,
+    body: fn(api::IntentList) -> T,
+) -> Result<Success, Problem> {
     let limit = call.limit(PAGE_ROWS_DEFAULT)?;
     let phases = phases(call)?;
     let agent: Option<AgentId> = call.query_id("agent")?;
@@ -116,29 +112,25 @@ async fn listed(call: &Authed, name: &'static str) -> Result<Success, Problem> {
                 let agent = query::agent(state, namespace, head.agent)?;
                 name.insert(agent.map(|agent| agent.name));
             }
-            rows.push(Listed::read(state, (namespace, &policies), head, &mut bytes_left)?);
+            rows.push(show(
+                &Listed::read(state, (namespace, &policies), head, &mut bytes_left)?,
+                &names,
+            ));
         }
-        let shown: Vec<Value> = rows.iter().map(|listed| show(listed, name, &names)).collect();
-        let mut body = Map::new();
-        body.insert("count".into(), json!(shown.len()));
-        body.insert("next".into(), json!(next.map(|next| next.to_string())));
-        body.insert(name.into(), Value::Array(shown));
-        Ok(body)
+        let next = next.map(|next| next.to_string());
+        Ok(body(api::IntentList { count: rows.len(), next, intents: rows }))
     })
     .await
 }
 
-fn show(listed: &Listed, list: &str, names: &HashMap<AgentId, Option<String>>) -> Value {
+fn show(listed: &Listed, names: &HashMap<AgentId, Option<String>>) -> api::ListedIntent {
     let Listed { head, content, payload, description } = listed;
     let reference = reference(content, payload.as_deref());
-    let row = ListedRow {
-        row: Row::of(head, content, reference.as_deref()).in_list(head),
-        description: description.members(),
-        agent_name: names.get(&head.agent).and_then(Option::as_deref),
-        intent_id: (list == "intents").then(|| head.id.to_string()),
-    };
-    // Wire types have string keys only and cannot fail otherwise.
-    serde_json::to_value(row).unwrap_or_default()
+    api::ListedIntent {
+        summary: summary(head, content, reference, |at| api::LinkTime::UnixMs(at.0)),
+        description: description_view(description),
+        agent_name: names.get(&head.agent).cloned().flatten(),
+    }
 }
 
 /// The phases that match `status` and `phase`; `None` if there is none.

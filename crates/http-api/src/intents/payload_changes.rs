@@ -5,8 +5,8 @@
 
 use std::collections::HashMap;
 
+use api::{PayloadChange, PayloadChanges};
 use policy::json::{canonical, is_dense};
-use serde::Serialize;
 use serde_json::Value;
 use types::PayloadKind;
 
@@ -17,19 +17,11 @@ const VALUE_CHARS_MAX: usize = 300;
 /// Characters that two long texts have in common, which are shown before they differ.
 const CONTEXT_CHARS: usize = 40;
 
-/// What differs.
-#[derive(Debug, Default, Serialize)]
-pub(crate) struct PayloadChanges {
-    changes: Vec<Change>,
+/// The differences that were found so far.
+#[derive(Default)]
+struct Comparison {
+    changes: Vec<PayloadChange>,
     changes_total: usize,
-}
-
-/// One place, with its values as JSON text; `None` where it does not exist.
-#[derive(Debug, Serialize)]
-struct Change {
-    path: String,
-    before: Option<String>,
-    after: Option<String>,
 }
 
 /// A stored payload as a value; null if there is none. Dense JSON is compared as text.
@@ -40,13 +32,14 @@ pub(crate) fn stored_value(kind: PayloadKind, bytes: Option<&[u8]>) -> Value {
     parsed.flatten().unwrap_or_else(|| String::from_utf8_lossy(bytes).into())
 }
 
-impl PayloadChanges {
-    pub(crate) fn between(before: &Value, after: &Value) -> Self {
-        let mut found = Self::default();
-        found.compare(&mut "$".to_owned(), Some(before), Some(after));
-        found
-    }
+/// What differs between two payloads.
+pub(crate) fn changes_between(before: &Value, after: &Value) -> PayloadChanges {
+    let mut found = Comparison::default();
+    found.compare(&mut "$".to_owned(), Some(before), Some(after));
+    PayloadChanges { changes: found.changes, changes_total: found.changes_total }
+}
 
+impl Comparison {
     fn compare(&mut self, path: &mut String, before: Option<&Value>, after: Option<&Value>) {
         match (before, after) {
             (Some(Value::Object(before)), Some(Value::Object(after))) => {
@@ -103,7 +96,11 @@ impl PayloadChanges {
         let is_far = common + CONTEXT_CHARS > VALUE_CHARS_MAX;
         let skipped = if is_far { common - CONTEXT_CHARS } else { 0 };
         let shown = |text: Option<String>| text.map(|text| excerpt(&text, skipped));
-        self.changes.push(Change { path: path.into(), before: shown(before), after: shown(after) });
+        self.changes.push(PayloadChange {
+            path: path.into(),
+            before: shown(before),
+            after: shown(after),
+        });
     }
 }
 
@@ -161,10 +158,10 @@ mod tests {
     use super::*;
 
     fn lines(before: &Value, after: &Value) -> Vec<String> {
-        let line = |Change { path, before, after }| {
+        let line = |PayloadChange { path, before, after }| {
             format!("{path}: {} > {}", before.unwrap_or_default(), after.unwrap_or_default())
         };
-        PayloadChanges::between(before, after).changes.into_iter().map(line).collect()
+        changes_between(before, after).changes.into_iter().map(line).collect()
     }
 
     #[test]
@@ -194,7 +191,7 @@ mod tests {
         let text = |end: &str| json!(format!("{}{end}{}", "ä".repeat(5_000), "z".repeat(5_000)));
         let [line] = &lines(&text("old"), &text("new"))[..] else { panic!("one change") };
         assert!(line.contains("äold") && line.contains("änew") && line.len() < 1_000, "{line}");
-        let found = PayloadChanges::between(&(0..1_000).collect::<Value>(), &json!([]));
+        let found = changes_between(&(0..1_000).collect::<Value>(), &json!([]));
         assert_eq!((found.changes.len(), found.changes_total), (LISTED_MAX, 1_000));
     }
 }

@@ -9,7 +9,6 @@ use axum::http::StatusCode;
 use gate::log::Consistency;
 use gate::{Freshness, Until};
 use ledger::{AgentRow, Head, Read, query};
-use serde_json::Value;
 use types::limits::PAGE_ROWS_MAX;
 use types::{IntentId, NamespaceId, Phase};
 
@@ -21,7 +20,7 @@ use crate::intents::diff;
 use crate::intents::equals;
 use crate::intents::grounds::GroundsRows;
 use crate::intents::rejections::rejected_before;
-use crate::intents::status::StatusView;
+use crate::intents::status::read_status;
 use crate::people::progress as people;
 use crate::request::call::{Authed, bounded, read_problem};
 use crate::request::spans::wait_ms;
@@ -90,7 +89,7 @@ async fn show(
             let namespace = call.namespace();
             let read = call.read_at(freshness, |state, reader, progress| {
                 let head = visible(state, namespace, reader, id)?;
-                StatusView::read(state, namespace, &head, progress.time)
+                read_status(state, namespace, &head, progress.time)
             });
             read.await.map(|(status, point)| Success::ok(&status).at(point))
         }
@@ -142,7 +141,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
             let serving = serving.filter(|_| reader.role.may_read_all());
             let carried_out_by = serving.map(|found| carried_out_by(&found));
             let preview = query::preview(state, namespace, head.id)?;
-            let preview = preview.map(|row| Value::Object(diff::summary(Some(&row))));
+            let preview = preview.map(|row| diff::summary(Some(&row)));
             let rolled_back_by = query::rolled_back_by(state, namespace, &head)?;
             let about = (&head, &content);
             let (approval, why_not) =

@@ -5,7 +5,6 @@
 
 use gate::{Freshness, Gate, GateError};
 use ledger::{Content, Fault, Head, Read, RequestDigests, query};
-use serde_json::{Value, json};
 use types::{IntentId, LogTime, NamespaceId, Outcome, Phase};
 
 use crate::intents::view::changes_requested;
@@ -20,7 +19,7 @@ pub(crate) fn rejected_before(
     (namespace, now): (NamespaceId, LogTime),
     head: &Head,
     content: &Content,
-) -> Result<Option<Value>, Fault> {
+) -> Result<Option<api::RejectedBefore>, Fault> {
     if content.decision.outcome != Outcome::Hold || content.redacted.is_some() {
         return Ok(None);
     }
@@ -35,14 +34,14 @@ pub(crate) fn rejected_before(
     let Some(decided) = rejected.decided else { return Ok(None) };
     // A rejection through an approval link is stored under the link's name.
     let person = decided.by.map(|by| query::agent(state, namespace, by)).transpose()?.flatten();
-    Ok(Some(json!({
-        "intent": id.to_string(),
-        "by": decided.by.map(|by| by.to_string()),
-        "by_name": person.map_or(decided.name, |person| person.name),
-        "at": iso(decided.at),
-        "reason": decided.reason,
-        "changes_requested": changes_requested,
-    })))
+    Ok(Some(api::RejectedBefore {
+        intent: id.to_string(),
+        by: decided.by.map(|by| by.to_string()),
+        by_name: person.map_or(decided.name, |person| person.name),
+        at: iso(decided.at),
+        reason: decided.reason,
+        changes_requested,
+    }))
 }
 
 /// The rejected intent that a held one is equal to.

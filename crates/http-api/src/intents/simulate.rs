@@ -16,13 +16,13 @@ use policy::{
     Context, Engine, Facts, Inputs, LedgerView, OpenWindow, PolicySet, Problem as PolicyProblem,
     Subject,
 };
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::{Digest, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Role};
 
 use crate::admin::policy_changes::documents;
 use crate::intents::budgets::clock;
 use crate::intents::submit::{Spelling, read};
-use crate::intents::submitted::reason_views;
+use crate::intents::view::{reason_views, score};
 use crate::request::body::{JsonBody, Unparsed};
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, misspelled, nearest};
@@ -48,7 +48,7 @@ struct Trial {
     environment: Option<String>,
     /// The kind of destination that would execute it, and when. Agents may see only this; details
     /// of the destination need a role that may read all.
-    carried_out: Option<Value>,
+    carried_out: Option<api::SimulatedExecution>,
 }
 
 /// The policies that a simulation judges with.
@@ -90,7 +90,10 @@ pub(crate) async fn simulate(
             let serving = query::serving(state, namespace, &resource)?;
             let carried_out = serving.as_ref().map(|found| {
                 let execute = found.has_connector().then(|| found.execute.name());
-                json!({ "kind": found.writer().kind(), "execute": execute })
+                api::SimulatedExecution {
+                    kind: found.writer().kind().into(),
+                    execute: execute.map(Into::into),
+                }
             });
             let environment = serving.and_then(|found| found.environment.clone());
             Ok((version, set, environment, carried_out))
@@ -119,7 +122,7 @@ pub(crate) async fn simulate(
 /// The intent, without the documents to evaluate.
 fn split(mut body: JsonBody) -> Result<(JsonBody, Option<Vec<policy::SourceFile>>), Problem> {
     let documents = match body.take("policies") {
-        Some(policies) => documents(&mut Fields::of(json!({ "policies": policies })))?,
+        Some(policies) => documents(&mut Fields::of(Value::from_iter([("policies", policies)])))?,
         None => None,
     };
     // If misspelled documents were ignored, the active ones would be silently used instead.
@@ -178,7 +181,7 @@ fn judged(
     now: LogTime,
     (trial, rules): (&Trial, &Rules),
     facts: &Facts,
-) -> Result<Value, Problem> {
+) -> Result<api::Simulation, Problem> {
     if let Some(fault) = &facts.profile_fault {
         return Err(refused(&Refusal::Profile(fault.clone())));
     }
@@ -201,28 +204,28 @@ fn judged(
     let held = phase == Phase::Held;
     let required = if held { judgement.approvals.count.max(1) } else { 0 };
     let first = judgement.reasons.first().map(|reason| reason.message.as_str());
-    Ok(json!({
-        "outcome": judgement.outcome.name(),
-        "status": phase.status(),
-        "phase": phase.name(),
-        "reasons": reason_views(&judgement.reasons),
-        "reason_detail": first,
-        "block_reason": first.filter(|_| phase != Phase::Allowed),
-        "required_approvals": required,
-        "covered": facts.covered,
-        "record_count": facts.record_count,
-        "counted": facts.counted,
-        "carried_out": trial.carried_out,
-        "policy_version": rules.version,
-        "policy_digest": set.digest.to_string(),
-        "windows_it_would_open": judgement.windows.len(),
-        "risk_score": crate::intents::view::score(&facts.risk),
-        "risk_level": facts.risk.level.name(),
-        "warnings": places(&rules.warnings),
-        "stored": false,
-        "not_consulted": not_consulted,
-        "note": note,
-    }))
+    Ok(api::Simulation {
+        outcome: judgement.outcome.name().into(),
+        status: phase.status().into(),
+        phase: phase.name().into(),
+        reasons: reason_views(&judgement.reasons),
+        reason_detail: first.map(Into::into),
+        block_reason: first.filter(|_| phase != Phase::Allowed).map(Into::into),
+        required_approvals: required,
+        covered: facts.covered,
+        record_count: facts.record_count,
+        counted: facts.counted.clone(),
+        carried_out: trial.carried_out.clone(),
+        policy_version: rules.version,
+        policy_digest: set.digest.to_string(),
+        windows_it_would_open: judgement.windows.len(),
+        risk_score: score(&facts.risk),
+        risk_level: facts.risk.level.name().into(),
+        warnings: places(&rules.warnings),
+        stored: false,
+        not_consulted: not_consulted.into_iter().map(Into::into).collect(),
+        note,
+    })
 }
 
 /// A ledger without dedup windows and submits.

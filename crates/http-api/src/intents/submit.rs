@@ -7,7 +7,7 @@ use gate::{Gate, SubmitRequest};
 use ledger::Reply;
 use ledger::query::Holdup;
 use policy::Payload;
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::limits::{
     CONTEXT_BYTES_MAX, EXPIRES_IN_MS_DEFAULT, METADATA_BYTES_MAX, RECORD_COUNT_CLAIM_MAX,
 };
@@ -18,7 +18,7 @@ use crate::compat::approval_asks::refuse_unmet;
 use crate::compat::spellings::{refuse_misspelled, respell};
 use crate::executions::submit_claim::ClaimHeaders;
 use crate::intents::equals::notes_at;
-use crate::intents::submitted::{Embedding, accepted, duplicate, joined, twins_open};
+use crate::intents::submitted::{SubmitOutcome, accepted, duplicate, joined, twins_open};
 use crate::request::admission::delayed;
 use crate::request::body::{JsonBody, Unparsed};
 use crate::request::call::Authed;
@@ -103,7 +103,7 @@ async fn submit(
     }
     let header = header.map(|header| header.as_bytes().to_vec());
     let keeps_context = body.value.get(CONTEXT).is_some() && keeps_context(&app.gate)?;
-    let warnings = warnings(&body.value);
+    let warning = warning(&body.value);
     let reading = move || read_named((scope, header.as_deref()), body, spelling, keeps_context);
     let request = app.gate.pool().run(bytes, reading).await??;
     let request = SubmitRequest { claim: headers.claim(&app)?, refuses_twins, ..request };
@@ -115,19 +115,27 @@ async fn submit(
         }
     };
     turn.answered();
-    let said = told(&app.gate, call.namespace(), &answer, Embedding::Body)?;
-    let said = with_warnings(said, warnings.as_ref());
-    let said = headers.with_order(&app, (call.namespace(), answer.unwrapped().0), said).await?;
-    let (Reply::Submitted(head, content), replayed) = answer.unwrapped() else { return Ok(said) };
-    let notes = match replayed {
-        true => Vec::new(),
-        false => notes_at(&app.gate, call.namespace(), head, content, answer.index).await,
-    };
-    let said = notes.iter().fold(said, |said, (name, note)| said.with(name, note));
-    if wants_proof {
-        return Ok(said.with("audit_proof", &proof_of(&call, head.first_leaf).await));
+    let (namespace, (reply, replayed)) = (call.namespace(), answer.unwrapped());
+    // Boxed, so that the future of a submit stays small.
+    let mut outcome = Box::new(told(&app.gate, namespace, &answer)?.with_warning(warning));
+    let work = headers.work(&app, namespace, reply)?;
+    if let (SubmitOutcome::Intent(body), Reply::Submitted(head, content)) = (&mut *outcome, reply) {
+        if !replayed {
+            body.notes = notes_at(&app.gate, namespace, head, content, answer.index).await;
+        }
+        if wants_proof {
+            body.audit_proof = Some(proof_of(&call, head.first_leaf).await);
+        }
     }
-    Ok(said)
+    let Some(work) = work else { return Ok(outcome.response(&answer)) };
+    // The order has the payload, which may be too large to print on this thread.
+    let printed = app.gate.pool().run(work.bytes(), move || {
+        if let SubmitOutcome::Intent(body) = &mut *outcome {
+            body.order = Some(work.into_view());
+        }
+        outcome.response(&answer)
+    });
+    Ok(printed.await?)
 }
 
 /// The ledger's answer to a submit.
@@ -138,58 +146,46 @@ pub(crate) fn told(
     gate: &Gate,
     namespace: NamespaceId,
     answer: &gate::CommandReply,
-    place: Embedding,
-) -> Result<Success, Problem> {
+) -> Result<SubmitOutcome, Problem> {
     let (reply, replayed) = answer.unwrapped();
-    let said = match reply {
+    Ok(match reply {
         Reply::Submitted(head, content) => {
             let was_allowed = replayed && head.phase == Phase::Allowed;
-            with_holdup(accepted(head, content, place), gate, (namespace, head.id), was_allowed)
+            with_holdup(accepted(head, content), gate, (namespace, head.id), was_allowed)
         }
-        Reply::Duplicate(found) => duplicate(found, place),
-        Reply::Joined(open) => with_holdup(joined(open, place), gate, (namespace, open.id), false),
+        Reply::Duplicate(found) => SubmitOutcome::Duplicate(duplicate(found)),
+        Reply::Joined(open) => with_holdup(joined(open), gate, (namespace, open.id), false),
         Reply::Twins { twins, is_complete } => {
             return Err(twins_open(twins, *is_complete).committed(answer));
         }
         Reply::Refused(refusal) => return Err(refused(refusal).committed(answer)),
         other => return Err(unexpected(other)),
-    };
-    Ok(said.committed(answer).replayed(replayed))
+    })
 }
 
 /// What is wrong with a request that is accepted nevertheless.
-pub(crate) fn warnings(body: &Value) -> Option<Value> {
+pub(crate) fn warning(body: &Value) -> Option<api::FieldWarning> {
     let sent = |name| Some((name, body.get(name)?.as_str()?));
     let (name, text) = sent("expiresIn").or_else(|| sent("expires_in"))?;
     let message = expires_in_ms(text)?.1?;
-    Some(json!([{ "field": format!("$.{name}"), "message": message }]))
-}
-
-/// Adds the [`warnings`] of a request to its answer.
-pub(crate) fn with_warnings(said: Success, warnings: Option<&Value>) -> Success {
-    match warnings {
-        Some(warnings) => said.with("warnings", warnings),
-        None => said,
-    }
+    Some(api::FieldWarning { field: format!("$.{name}"), message: message.into() })
 }
 
 /// Adds `held_back` as it is now, also to a replay. The intent is stored, so a failed read is no
 /// error; but it must not say that nothing holds it back.
 fn with_holdup(
-    said: Success,
+    mut body: api::SubmitAnswer,
     gate: &Gate,
     (namespace, id): (NamespaceId, IntentId),
     was_allowed: bool,
-) -> Success {
+) -> SubmitOutcome {
     let holdup = gate.holdup_of_submit(namespace, id, was_allowed).unwrap_or_else(|error| {
         tracing::warn!(%error, intent = %id, "cannot read whether an intent is held back");
         Holdup { reason: Some("unknown"), frozen_by: None }
     });
-    let said = said.with("held_back", &holdup.reason);
-    match holdup.frozen_by {
-        Some(freeze) => said.with("frozen_by", &freeze.to_string()),
-        None => said,
-    }
+    body.intent.held_back = holdup.reason.map(Into::into);
+    body.intent.frozen_by = holdup.frozen_by.map(|id| id.to_string());
+    SubmitOutcome::Intent(body)
 }
 
 /// Whether the cluster stores a `context`. Older nodes ignore that member, so until all are

@@ -2,159 +2,118 @@
 //!
 //! Invariant: built from the state at which the intent was accepted, so that a replay is identical.
 
+use api::legacy::{LegacyCreated, LegacyDuplicate, LegacyIds};
 use axum::http::StatusCode;
 use ledger::{Content, Duplicate, Head, OpenIntent};
-use serde::Serialize;
-use types::{IntentId, Phase, Proposal, Reason};
+use types::{IntentId, Phase, Proposal};
 
 use crate::compat::approval_asks::PROVIDER;
 use crate::intents::view::{
-    ReasonView, approval_interaction_id, explanation, message_id, profile_metadata, reason_code,
-    score,
+    approval_interaction_id, explanation, legacy_verdict, message_id, profile_metadata,
+    reason_code, reason_views, score,
 };
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
 
-/// Where the response is embedded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Embedding {
-    /// As the body.
-    Body,
-    /// As a line of a batch's response, where `status` is the HTTP status and its own is renamed.
-    Line,
+/// The answer to a submit, before it becomes a response or a line of a batch.
+#[expect(clippy::large_enum_variant, reason = "the large variant is the usual one")]
+pub(crate) enum SubmitOutcome {
+    Intent(api::SubmitAnswer),
+    Duplicate(api::DuplicateAnswer),
 }
 
-/// The status of existing clients, under its name in this place.
-#[derive(Serialize)]
-struct Word {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    status: Option<&'static str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    answer_status: Option<&'static str>,
-}
-
-impl Word {
-    fn at(place: Embedding, word: &'static str) -> Self {
-        let (status, answer_status) = match place {
-            Embedding::Body => (Some(word), None),
-            Embedding::Line => (None, Some(word)),
-        };
-        Self { status, answer_status }
+impl SubmitOutcome {
+    /// Adds a warning about the request.
+    pub(crate) fn with_warning(mut self, warning: Option<api::FieldWarning>) -> Self {
+        match &mut self {
+            Self::Intent(body) => body.intent.warnings.extend(warning),
+            Self::Duplicate(body) => body.duplicate.warnings.extend(warning),
+        }
+        self
     }
-}
 
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Accepted<'a> {
-    proposal_id: &'a str,
-    intent_id: &'a str,
-    message_id: &'a str,
-    #[serde(flatten)]
-    word: Word,
-    phase: &'static str,
-    approval_state: Option<&'static str>,
-    approval_link_token: Option<&'a str>,
-    approval_interaction_id: Option<String>,
-    approval_provider: Option<&'static str>,
-    required_approval_factors: [&'a str; 0],
-    assurance_level: Option<&'a str>,
-    profile: Option<&'a str>,
-    profile_summary: Option<String>,
-    standing_approval_id: Option<String>,
-    required_approvals: u32,
-    block_reason: Option<&'a str>,
-    expires_at: &'a str,
-    risk_score: f64,
-    risk_level: &'static str,
-    risk_factors: &'a [String],
-    #[serde(flatten)]
-    ours: NativeFields<'a>,
-}
+    /// As the response to a single request.
+    pub(crate) fn response(&self, answer: &gate::CommandReply) -> Success {
+        let response = match self {
+            Self::Intent(body) => Success::ok(body),
+            Self::Duplicate(body) => Success::new(StatusCode::CONFLICT, body),
+        };
+        response.committed(answer).replayed(answer.unwrapped().1)
+    }
 
-/// The same in snake case, and members that existing clients do not know.
-#[derive(Serialize)]
-struct NativeFields<'a> {
-    intent_id: &'a str,
-    message_id: &'a str,
-    required_approvals: u32,
-    risk_factors: &'a [String],
-    revision: u32,
-    resource: &'a str,
-    trigger: Option<&'a str>,
-    policy_version: u64,
-    audit_leaf: u64,
-    approval_digest: String,
-    record_count: Option<u64>,
-    reasons: Vec<ReasonView<'a>>,
-    reason_code: &'a str,
-    reason_detail: Option<&'a str>,
-    block_reason: Option<&'a str>,
-    risk_score: f64,
-    risk_level: &'static str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    rate_limit_ends_at: Option<String>,
-    created_at: String,
-    expires_at: &'a str,
+    /// As a line of a batch's response, with its status and headers as members.
+    pub(crate) fn into_line(self, answer: &gate::CommandReply) -> api::BatchLine {
+        let (status, answer_status, intent, duplicate) = match self {
+            Self::Intent(body) => (StatusCode::OK, body.status, Some(body.intent), None),
+            Self::Duplicate(body) => {
+                (StatusCode::CONFLICT, body.status, None, Some(body.duplicate))
+            }
+        };
+        api::BatchLine {
+            status: status.as_u16(),
+            idempotency_replayed: answer.unwrapped().1,
+            retry_after: None,
+            gate_index: Some(answer.index.0),
+            gate_term: Some(answer.term),
+            answer_status: Some(answer_status),
+            intent,
+            duplicate,
+            problem: None,
+        }
+    }
 }
 
 /// 200: the intent was created, whatever was decided.
-pub(crate) fn accepted(head: &Head, content: &Content, place: Embedding) -> Success {
-    let (id, message_id) = (head.id.to_string(), message_id(head.id));
-    let decision = &content.decision;
-    let held = head.phase == Phase::Held;
+pub(crate) fn accepted(head: &Head, content: &Content) -> api::SubmitAnswer {
+    let mut answer = answer_about(&OpenIntent {
+        id: head.id,
+        phase: head.phase,
+        revision: head.revision,
+        approval_digest: head.approval.digest,
+        required_approvals: head.approval.rule.count.max(1),
+        expires_at: head.expires_at,
+    });
+    let Content { decision, proposal, risk, .. } = content;
+    let (held, message_id) = (head.phase == Phase::Held, message_id(head.id));
     let explained = explanation(decision);
     let objection = explained.filter(|_| head.phase != Phase::Allowed);
-    let expires_at = iso(head.expires_at);
-    let answer = Success::ok(&Accepted {
-        proposal_id: &id,
-        intent_id: &id,
-        message_id: &message_id,
-        word: Word::at(place, head.phase.status()),
-        phase: head.phase.name(),
-        approval_state: held.then_some("waiting_input"),
-        approval_link_token: None,
-        approval_interaction_id: held.then(|| approval_interaction_id(head.id)),
-        approval_provider: held.then_some(PROVIDER),
-        required_approval_factors: [],
-        assurance_level: None,
-        profile: content.proposal.profile.as_deref(),
-        profile_summary: profile_summary(&content.proposal),
+    answer.intent.created = Some(api::Created {
+        message_id: message_id.clone(),
+        resource: proposal.destination.clone(),
+        trigger: proposal.trigger.clone(),
+        profile: proposal.profile.clone(),
+        profile_summary: profile_summary(proposal),
         standing_approval_id: head.standing.map(|id| id.to_string()),
-        required_approvals: head.approval.rule.count.max(1),
-        block_reason: objection,
-        expires_at: &expires_at,
-        risk_score: score(&content.risk),
-        risk_level: content.risk.level.name(),
-        risk_factors: &content.risk.factors,
-        ours: NativeFields {
-            intent_id: &id,
-            message_id: &message_id,
-            required_approvals: head.approval.rule.count.max(1),
-            risk_factors: &content.risk.factors,
-            revision: head.revision,
-            resource: &content.proposal.destination,
-            trigger: content.proposal.trigger.as_deref(),
-            policy_version: decision.policy_version,
-            audit_leaf: head.first_leaf,
-            approval_digest: head.approval.digest.to_string(),
-            record_count: content.record_count,
-            reasons: decision.reasons.iter().map(ReasonView::of).collect(),
-            reason_code: reason_code(decision),
-            reason_detail: explained,
-            rate_limit_ends_at: decision.rate_limit_ends_at.map(iso),
-            block_reason: objection,
-            risk_score: score(&content.risk),
-            risk_level: content.risk.level.name(),
-            created_at: iso(head.submitted_at),
-            expires_at: &expires_at,
+        policy_version: decision.policy_version,
+        audit_leaf: head.first_leaf,
+        record_count: content.record_count,
+        reasons: reason_views(&decision.reasons),
+        reason_code: reason_code(decision).into(),
+        reason_detail: explained.map(Into::into),
+        block_reason: objection.map(Into::into),
+        risk_score: score(risk),
+        risk_level: risk.level.name().into(),
+        risk_factors: risk.factors.clone(),
+        rate_limit_ends_at: decision.rate_limit_ends_at.map(iso),
+        created_at: iso(head.submitted_at),
+        redacted: content.redacted.as_ref().map(redaction_view),
+        legacy: LegacyCreated {
+            message_id,
+            approval_state: held.then(|| "waiting_input".into()),
+            approval_link_token: None,
+            approval_interaction_id: held.then(|| approval_interaction_id(head.id)),
+            approval_provider: held.then(|| PROVIDER.into()),
+            required_approval_factors: Vec::new(),
+            assurance_level: None,
+            required_approvals: answer.intent.required_approvals,
+            expires_at: answer.intent.expires_at.clone(),
+            risk_factors: risk.factors.clone(),
+            verdict: legacy_verdict(objection, risk),
         },
     });
-    match &content.redacted {
-        None => answer,
-        Some(redaction) => answer.with("redacted", &redaction_view(redaction)),
-    }
+    answer
 }
 
 /// The description of the action for people.
@@ -163,81 +122,33 @@ pub(crate) fn profile_summary(proposal: &Proposal) -> Option<String> {
     policy::profiles::summary(profile, profile_metadata(proposal).as_ref())
 }
 
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Repeated<'a> {
-    proposal_id: &'a str,
-    intent_id: &'a str,
-    #[serde(flatten)]
-    word: Word,
-    block_reason: &'a str,
-    existing_status: &'static str,
-    /// Status and phase are those of the first intent.
-    #[serde(rename = "duplicate_of")]
-    duplicate_of: &'a str,
-    phase: &'static str,
-    gate: Option<&'a str>,
-    rule: &'a str,
-    window_ends_at: Option<String>,
-    #[serde(rename = "block_reason")]
-    block_reason_snake: &'a str,
-}
-
 /// 409: a duplicate; the ids are those of the first intent.
-pub(crate) fn duplicate(found: &Duplicate, place: Embedding) -> Success {
+pub(crate) fn duplicate(found: &Duplicate) -> api::DuplicateAnswer {
     let id = found.first.to_string();
-    Success::new(
-        StatusCode::CONFLICT,
-        &Repeated {
-            proposal_id: &id,
-            intent_id: &id,
-            word: Word::at(place, "duplicate_blocked"),
-            block_reason: &found.message,
-            existing_status: found.phase.status(),
-            duplicate_of: &id,
-            phase: found.phase.name(),
-            gate: found.gate.as_deref(),
-            rule: &found.rule,
-            window_ends_at: found.window_ends_at.map(iso),
-            block_reason_snake: &found.message,
+    let duplicate = api::Duplicate {
+        duplicate_of: id.clone(),
+        phase: found.phase.name().into(),
+        gate: found.gate.clone(),
+        rule: found.rule.clone(),
+        window_ends_at: found.window_ends_at.map(iso),
+        block_reason: found.message.clone(),
+        warnings: Vec::new(),
+        legacy: LegacyDuplicate {
+            ids: LegacyIds { proposal_id: id.clone(), intent_id: id },
+            block_reason: found.message.clone(),
+            existing_status: found.phase.status().into(),
         },
-    )
-}
-
-#[derive(Serialize)]
-struct Joined<'a> {
-    joined: bool,
-    #[serde(rename = "proposalId")]
-    proposal_id: &'a str,
-    #[serde(rename = "intentId")]
-    intent_id_camel: &'a str,
-    intent_id: &'a str,
-    #[serde(flatten)]
-    word: Word,
-    phase: &'static str,
-    revision: u32,
-    approval_digest: String,
-    required_approvals: u32,
-    expires_at: String,
-    message: String,
+    };
+    api::DuplicateAnswer { status: "duplicate_blocked".into(), duplicate }
 }
 
 /// 200: no intent was created, since an equal one is open.
-pub(crate) fn joined(open: &OpenIntent, place: Embedding) -> Success {
-    let (id, phase) = (open.id.to_string(), open.phase.name());
-    Success::ok(&Joined {
-        joined: true,
-        proposal_id: &id,
-        intent_id_camel: &id,
-        intent_id: &id,
-        word: Word::at(place, open.phase.status()),
-        phase,
-        revision: open.revision,
-        approval_digest: open.approval_digest.to_string(),
-        required_approvals: open.required_approvals,
-        expires_at: iso(open.expires_at),
-        message: format!("joined the equal intent {id}, which is {phase}; no new one was created"),
-    })
+pub(crate) fn joined(open: &OpenIntent) -> api::SubmitAnswer {
+    let (id, phase, mut answer) = (open.id, open.phase.name(), answer_about(open));
+    answer.intent.joined = true;
+    answer.intent.message =
+        Some(format!("joined the equal intent {id}, which is {phase}; no new one was created"));
+    answer
 }
 
 /// 409: no intent was created, since the submit refuses twins and may have some.
@@ -250,11 +161,32 @@ pub(crate) fn twins_open(twins: &[IntentId], is_complete: bool) -> Problem {
     };
     let message = format!("{cause}; if this call is not a retry, submit it again without `twins`");
     Problem::new(StatusCode::CONFLICT, "twins_open", message)
-        .with("twins", twins.iter().map(ToString::to_string).collect::<Vec<_>>())
-        .with("complete", is_complete)
+        .with(|body| &mut body.twins, twins.iter().map(ToString::to_string).collect::<Vec<_>>())
+        .with(|body| &mut body.complete, is_complete)
 }
 
-/// A simulated decision, with its reasons as in [`accepted`].
-pub(crate) fn reason_views(reasons: &[Reason]) -> Vec<ReasonView<'_>> {
-    reasons.iter().map(ReasonView::of).collect()
+/// The members that a created and a joined intent share.
+fn answer_about(open: &OpenIntent) -> api::SubmitAnswer {
+    let id = open.id.to_string();
+    api::SubmitAnswer {
+        status: open.phase.status().into(),
+        intent: api::Submitted {
+            intent_id: id.clone(),
+            phase: open.phase.name().into(),
+            revision: open.revision,
+            approval_digest: open.approval_digest.to_string(),
+            required_approvals: open.required_approvals,
+            expires_at: iso(open.expires_at),
+            created: None,
+            joined: false,
+            message: None,
+            held_back: None,
+            frozen_by: None,
+            warnings: Vec::new(),
+            legacy: LegacyIds { proposal_id: id.clone(), intent_id: id },
+        },
+        order: None,
+        notes: api::ReviewNotes::default(),
+        audit_proof: None,
+    }
 }

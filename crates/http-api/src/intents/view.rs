@@ -2,73 +2,56 @@
 //!
 //! Invariant: no server paths, link tokens or keys; unknown values are null.
 
+use gate::Description;
 use ledger::{Content, Decision, Factor, Head};
-use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Number, Value};
 use types::limits::HITS_MAX;
-use types::{Digest, IntentId, Outcome, PayloadKind, Phase, Proposal, Reason, Risk, RuleSource};
+use types::{
+    Digest, IntentId, LogTime, Outcome, PayloadKind, Phase, Proposal, Reason, Risk, RuleSource,
+};
 
 use crate::request::money::dollars;
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
 
-/// The finding of one rule.
-#[derive(Serialize)]
-pub(crate) struct ReasonView<'a> {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    gate: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    policy: Option<&'a str>,
-    rule: &'a str,
-    outcome: &'static str,
-    message: &'a str,
-    file: Option<&'a str>,
-    line: Option<u32>,
-    hits: Vec<HitView<'a>>,
-    hits_total: u64,
+/// The findings of rules.
+pub(crate) fn reason_views(reasons: &[Reason]) -> Vec<api::Reason> {
+    reasons.iter().map(reason_view).collect()
 }
 
-#[derive(Serialize)]
-struct HitView<'a> {
-    path: &'a str,
-    excerpt: &'a str,
-}
-
-impl<'a> ReasonView<'a> {
-    pub(crate) fn of(reason: &'a Reason) -> Self {
-        let (gate, policy) = match &reason.source {
-            RuleSource::Gate(name) => (Some(name.as_str()), None),
-            RuleSource::Policy(name) => (None, Some(name.as_str())),
-            RuleSource::Default => (None, Some("default_policy")),
-            RuleSource::System => (None, None),
-        };
-        let place = &reason.place;
-        let placed = !place.file.is_empty();
-        let (hits, again) = hits_of(reason);
-        Self {
-            gate,
-            policy,
-            rule: &reason.rule,
-            outcome: reason.outcome.name(),
-            message: &reason.message,
-            file: placed.then_some(place.file.as_str()),
-            line: placed.then_some(place.line),
-            hits,
-            hits_total: reason.hits_total.saturating_sub(again),
-        }
+fn reason_view(reason: &Reason) -> api::Reason {
+    let (gate, policy) = match &reason.source {
+        RuleSource::Gate(name) => (Some(name.as_str()), None),
+        RuleSource::Policy(name) => (None, Some(name.as_str())),
+        RuleSource::Default => (None, Some("default_policy")),
+        RuleSource::System => (None, None),
+    };
+    let place = &reason.place;
+    let placed = !place.file.is_empty();
+    let (hits, again) = hits_of(reason);
+    api::Reason {
+        gate: gate.map(Into::into),
+        policy: policy.map(Into::into),
+        rule: reason.rule.clone(),
+        outcome: reason.outcome.name().into(),
+        message: reason.message.clone(),
+        file: placed.then(|| place.file.clone()),
+        line: placed.then_some(place.line),
+        hits,
+        hits_total: reason.hits_total.saturating_sub(again),
     }
 }
 
 /// The hits of a reason without repetitions, and the number of those: a record whose key has two
 /// fingerprints is found by both.
-fn hits_of(reason: &Reason) -> (Vec<HitView<'_>>, u64) {
+fn hits_of(reason: &Reason) -> (Vec<api::Hit>, u64) {
     let by_keys = reason.rule == "idempotency_key";
     let (mut shown, mut again) = (Vec::new(), 0);
     for hit in reason.hits.iter().take(HITS_MAX) {
-        if by_keys && shown.iter().any(|shown: &HitView<'_>| shown.path == hit.path) {
+        if by_keys && shown.iter().any(|shown: &api::Hit| shown.path == hit.path) {
             again += 1;
         } else {
-            shown.push(HitView { path: &hit.path, excerpt: &hit.excerpt });
+            shown.push(api::Hit { path: hit.path.clone(), excerpt: hit.excerpt.clone() });
         }
     }
     (shown, again)
@@ -101,8 +84,21 @@ pub(crate) fn reason_code(decision: &Decision) -> &str {
 }
 
 /// A score from 0 to 1 for existing clients.
-pub(crate) fn score(risk: &Risk) -> f64 {
-    f64::from(risk.score_hundredths) / 100.0
+pub(crate) fn score(risk: &Risk) -> Number {
+    // The quotient is finite, so it is a JSON number.
+    Number::from_f64(f64::from(risk.score_hundredths) / 100.0).unwrap_or_else(|| 0.into())
+}
+
+/// The members of a decision under their older names.
+pub(crate) fn legacy_verdict(
+    block_reason: Option<&str>,
+    risk: &Risk,
+) -> api::legacy::LegacyVerdict {
+    api::legacy::LegacyVerdict {
+        block_reason: block_reason.map(Into::into),
+        risk_score: score(risk),
+        risk_level: risk.level.name().into(),
+    }
 }
 
 /// The message id of an intent: derived, so that it is the same on every node.
@@ -153,139 +149,98 @@ pub(crate) fn approval_state(phase: Phase) -> &'static str {
     }
 }
 
-/// The row of an intent.
-#[derive(Serialize)]
-pub(crate) struct Row<'a> {
-    id: String,
-    sender_agent_id: String,
-    payload_path: Option<&'a str>,
-    payload_hash: Option<String>,
-    payload_type: Option<&'a str>,
-    destination: &'a str,
-    policy_id: Option<&'a str>,
-    status: &'static str,
-    block_reason: Option<&'a str>,
-    created_at: String,
-    expires_at: String,
-    /// Set if it was rejected with a request for changes, which `block_reason` describes.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    changes_requested: bool,
-    on_behalf_of: Option<&'a str>,
-    idempotency_key: Option<&'a str>,
-    risk_score: f64,
-    risk_level: &'static str,
-    sensitivity_tags: String,
-    estimated_records: Option<u64>,
-    estimated_value_usd: Option<serde_json::Number>,
-    action: &'a str,
-    approved_at: Option<String>,
-    message_id: String,
-    approval_state: &'static str,
-    approval_link_expires_at: Option<Value>,
-    approval_link_used_at: Option<Value>,
-    profile_id: Option<&'a str>,
-    profile_fields_hash: Option<String>,
-    required_approvals: u32,
-    standing_approval_id: Option<String>,
-    has_approval_link: bool,
-    phase: &'static str,
-    revision: u32,
-    resource: &'a str,
-    trigger: Option<&'a str>,
-    record_count: Option<u64>,
-    /// How that count came about.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    counted: Option<&'a str>,
-    approval_digest: String,
-    policy_version: u64,
-    reason_code: &'a str,
-    reason_detail: Option<&'a str>,
-    #[serde(rename = "blockReason")]
-    block_reason_camel: Option<&'a str>,
-    #[serde(rename = "riskScore")]
-    risk_score_camel: f64,
-    #[serde(rename = "riskLevel")]
-    risk_level_camel: &'static str,
-    #[serde(rename = "expiresAt")]
-    expires_at_camel: String,
-    effect: Option<&'static str>,
-    changed_at: String,
-    /// Set if payload and texts are erased: when, and by whom.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    redacted: Option<Value>,
-}
-
-impl<'a> Row<'a> {
-    /// The row, with the reference if the payload is one.
-    pub(crate) fn of(head: &'a Head, content: &'a Content, reference: Option<&'a str>) -> Self {
-        let proposal = &content.proposal;
-        let reason = block_reason(head, content);
-        let expires_at = iso(head.expires_at);
-        let hash = proposal.payload_digest;
-        let used_at = head.link.and_then(|mark| mark.used_at);
-        let hash = hash.filter(|_| proposal.payload_kind != PayloadKind::Reference);
-        // The estimate was about the agent's own payload. Older revisions have kept it.
-        let value = proposal.value_usd_micros.filter(|_| head.revised.is_none());
-        Self {
-            id: head.id.to_string(),
-            sender_agent_id: head.agent.to_string(),
-            payload_path: reference,
-            payload_hash: hash.map(|digest| digest.to_string()),
-            payload_type: proposal.payload_type.as_deref(),
-            destination: &proposal.destination,
-            policy_id: proposal.policy.as_deref(),
-            status: head.phase.status(),
-            block_reason: reason,
-            changes_requested: changes_requested(head),
-            created_at: iso(head.submitted_at),
-            expires_at: expires_at.clone(),
-            on_behalf_of: proposal.on_behalf_of.as_deref(),
-            idempotency_key: proposal.idempotency_key.as_deref(),
-            risk_score: score(&content.risk),
-            risk_level: content.risk.level.name(),
-            sensitivity_tags: tags(proposal),
-            estimated_records: proposal.record_count_claim.max(content.record_count),
-            estimated_value_usd: value.map(dollars),
-            action: &proposal.action,
-            approved_at: head.allowed_at.map(iso),
-            message_id: message_id(head.id),
-            approval_state: approval_state(head.phase),
-            approval_link_expires_at: head.link.map(|_| iso(head.expires_at).into()),
-            approval_link_used_at: used_at.map(|at| iso(at).into()),
-            profile_id: proposal.profile.as_deref(),
-            profile_fields_hash: profile_fields_hash(proposal),
-            required_approvals: head.approval.rule.count.max(1),
-            standing_approval_id: head.standing.map(|id| id.to_string()),
-            has_approval_link: head.link.is_some(),
-            phase: head.phase.name(),
-            revision: head.revision,
-            resource: &proposal.destination,
-            trigger: proposal.trigger.as_deref(),
-            record_count: content.record_count,
-            counted: content.counted.as_deref(),
-            approval_digest: head.approval.digest.to_string(),
-            policy_version: content.decision.policy_version,
-            reason_code: reason_code(&content.decision),
-            reason_detail: explanation(&content.decision),
-            block_reason_camel: reason,
-            risk_score_camel: score(&content.risk),
-            risk_level_camel: content.risk.level.name(),
-            expires_at_camel: expires_at,
-            effect: head.effect.map(types::Effect::name),
-            changed_at: iso(head.changed_at),
-            redacted: content.redacted.as_ref().map(redaction_view),
-        }
+/// The summary of an intent, with the reference if the payload is one. Lists and single intents
+/// differ in how they write the times of approval links.
+pub(crate) fn summary(
+    head: &Head,
+    content: &Content,
+    reference: Option<String>,
+    link_time: fn(LogTime) -> api::LinkTime,
+) -> api::IntentSummary {
+    let proposal = &content.proposal;
+    let reason = block_reason(head, content);
+    let expires_at = iso(head.expires_at);
+    let hash = proposal.payload_digest;
+    let used_at = head.link.and_then(|mark| mark.used_at);
+    let hash = hash.filter(|_| proposal.payload_kind != PayloadKind::Reference);
+    // The estimate was about the agent's own payload. Older revisions have kept it.
+    let value = proposal.value_usd_micros.filter(|_| head.revised.is_none());
+    api::IntentSummary {
+        id: head.id.to_string(),
+        sender_agent_id: head.agent.to_string(),
+        payload_path: reference,
+        payload_hash: hash.map(|digest| digest.to_string()),
+        payload_type: proposal.payload_type.clone(),
+        policy_id: proposal.policy.clone(),
+        status: head.phase.status().into(),
+        block_reason: reason.map(Into::into),
+        created_at: iso(head.submitted_at),
+        expires_at: expires_at.clone(),
+        changes_requested: changes_requested(head),
+        on_behalf_of: proposal.on_behalf_of.clone(),
+        idempotency_key: proposal.idempotency_key.clone(),
+        risk_score: score(&content.risk),
+        risk_level: content.risk.level.name().into(),
+        sensitivity_tags: tags(proposal),
+        estimated_records: proposal.record_count_claim.max(content.record_count),
+        estimated_value_usd: value.map(dollars),
+        action: proposal.action.clone(),
+        approved_at: head.allowed_at.map(iso),
+        message_id: message_id(head.id),
+        approval_link_expires_at: head.link.map(|_| link_time(head.expires_at)),
+        approval_link_used_at: used_at.map(link_time),
+        profile_id: proposal.profile.clone(),
+        profile_fields_hash: profile_fields_hash(proposal),
+        required_approvals: head.approval.rule.count.max(1),
+        standing_approval_id: head.standing.map(|id| id.to_string()),
+        has_approval_link: head.link.is_some(),
+        phase: head.phase.name().into(),
+        revision: head.revision,
+        resource: proposal.destination.clone(),
+        trigger: proposal.trigger.clone(),
+        record_count: content.record_count,
+        counted: content.counted.clone(),
+        approval_digest: head.approval.digest.to_string(),
+        policy_version: content.decision.policy_version,
+        reason_code: reason_code(&content.decision).into(),
+        reason_detail: explanation(&content.decision).map(Into::into),
+        effect: head.effect.map(types::Effect::name).map(Into::into),
+        changed_at: iso(head.changed_at),
+        redacted: content.redacted.as_ref().map(redaction_view),
+        legacy: api::legacy::LegacyIntent {
+            intent_id: Some(head.id.to_string()),
+            destination: proposal.destination.clone(),
+            approval_state: approval_state(head.phase).into(),
+            expires_at,
+            verdict: legacy_verdict(reason, &content.risk),
+        },
     }
 }
 
-impl Row<'_> {
-    /// The row for lists of existing clients: link times in milliseconds.
-    pub(crate) fn in_list(mut self, head: &Head) -> Self {
-        self.approval_link_expires_at = head.link.map(|_| head.expires_at.0.into());
-        let used_at = head.link.and_then(|mark| mark.used_at);
-        self.approval_link_used_at = used_at.map(|at| at.0.into());
-        self
+/// The title and the key fields of an intent.
+pub(crate) fn description_view(description: &Description) -> api::Description {
+    let key_fields = description.key_fields.iter().map(|field| api::KeyField {
+        name: field.name.clone(),
+        value: field.value.clone(),
+        omitted_characters: Some(field.omitted_chars).filter(|count| *count > 0),
+    });
+    api::Description {
+        title: description.title.clone(),
+        key_fields: key_fields.collect(),
+        more_fields: description.more_fields,
+        is_destructive: description.is_destructive,
     }
+}
+
+/// The layout of an intent's payload.
+pub(crate) fn payload_view(Description { view, .. }: Description) -> api::PayloadView {
+    let parts = view.parts.into_iter().map(|(role, pointer)| (role.into(), pointer.into()));
+    let marks = view.marks.iter().map(|mark| api::Mark {
+        start: mark.start,
+        end: mark.end,
+        kind: mark.kind.name().into(),
+    });
+    api::PayloadView { kind: view.kind.into(), parts: parts.collect(), marks: marks.collect() }
 }
 
 /// Whether the intent was rejected with a request to change it and submit it again.
@@ -345,7 +300,7 @@ mod tests {
         };
         for (rule, shown, total) in [("idempotency_key", 2, 2), ("block_if_terms", 3, 3)] {
             let reason = reason(rule);
-            let view = ReasonView::of(&reason);
+            let view = reason_view(&reason);
             assert_eq!((view.hits.len(), view.hits_total), (shown, total), "{rule}");
         }
     }

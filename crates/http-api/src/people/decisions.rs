@@ -10,7 +10,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use gate::{DecideRequest, GateError, Sameness, approved_since, has_effect};
 use ledger::{Counted, Head, Read, Refusal, Reply, query};
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::limits::SELECTION_MAX;
 use types::{Digest, IntentId, NamespaceId, Phase, Role};
 
@@ -75,8 +75,8 @@ pub(super) async fn decide(
     let (reply, replayed) = answer.unwrapped();
     match reply {
         Reply::DecidedMany(all) => {
-            let intents: Value = all.iter().map(counted_view).collect();
-            let body = json!({ "decided": all.len(), "intents": intents });
+            let intents = all.iter().map(counted_view).collect();
+            let body = api::DecidedMany { decided: all.len(), intents };
             Ok(Success::ok(&body).committed(&answer).replayed(replayed))
         }
         Reply::Refused(Refusal::SelectionChanged(all)) => {
@@ -124,26 +124,29 @@ fn read_list(value: Option<Value>) -> Result<Vec<Listed>, Problem> {
     items.into_iter().enumerate().map(read).collect()
 }
 
-fn counted_view(one: &Counted) -> Value {
+fn counted_view(one: &Counted) -> api::DecidedIntent {
     let counts = (one.phase != Phase::Rejected).then_some(one);
-    json!({
-        "id": one.id.to_string(), "phase": one.phase.name(), "votes": counts.map(|one| one.votes),
-        "required_approvals": counts.map(|one| one.required),
-    })
+    api::DecidedIntent {
+        id: one.id.to_string(),
+        phase: one.phase.name().into(),
+        votes: counts.map(|one| one.votes),
+        required_approvals: counts.map(|one| one.required),
+    }
 }
 
-fn changed(id: IntentId, code: &str, message: &str) -> Value {
-    json!({ "id": id.to_string(), "code": code, "message": message })
+fn changed(id: IntentId, code: &str, message: &str) -> api::ChangedIntent {
+    api::ChangedIntent { id: id.to_string(), code: code.into(), message: message.into() }
 }
 
-fn selection_changed(changed: Vec<Value>) -> Problem {
-    let first = changed.first().and_then(|one| one["message"].as_str()).unwrap_or_default();
+fn selection_changed(changed: Vec<api::ChangedIntent>) -> Problem {
+    let first = changed.first().map_or("", |one| &one.message);
     let message = format!(
         "nothing was decided, since {} of these intents cannot be decided as listed; the first: \
          {first}",
         changed.len()
     );
-    Problem::new(StatusCode::CONFLICT, "selection_changed", message).with("changed", changed)
+    Problem::new(StatusCode::CONFLICT, "selection_changed", message)
+        .with(|body| &mut body.changed, changed)
 }
 
 async fn refuse_unseen_repeats(call: &Authed, listed: Vec<Listed>) -> Result<(), Problem> {
@@ -165,11 +168,11 @@ async fn refuse_unseen_repeats(call: &Authed, listed: Vec<Listed>) -> Result<(),
         );
         changed(*id, "equal_intent_approved", &message)
     };
-    let all: Vec<Value> = found.iter().map(one).chain(rejected).collect();
+    let all: Vec<_> = found.iter().map(one).chain(rejected).collect();
     if all.is_empty() { Ok(()) } else { Err(selection_changed(all)) }
 }
 
-fn equal_to_rejected(id: IntentId, other: IntentId) -> Value {
+fn equal_to_rejected(id: IntentId, other: IntentId) -> api::ChangedIntent {
     let message = format!(
         "{id} is equal to {other}, which was rejected; review it on its own, or list it with \
          `despite_rejection: true`"

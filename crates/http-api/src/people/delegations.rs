@@ -6,7 +6,6 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use gate::CommandReply;
 use ledger::{DelegationRow, Read, Reply, Roster, query};
-use serde_json::{Value, json};
 use types::LogTime;
 
 use crate::people::grants::{
@@ -31,7 +30,7 @@ pub(super) async fn list(call: Authed) -> Result<Success, Problem> {
         let mut rows = query::delegations(state, namespace, None)?;
         rows.sort_by_key(|row| Reverse(row.id));
         let shown = rows.iter().map(|row| view(&mut roster, row, progress.time));
-        Ok(json!({ "delegations": shown.collect::<Result<Vec<_>, _>>()? }))
+        Ok(api::DelegationList { delegations: shown.collect::<Result<Vec<_>, _>>()? })
     })
     .await
 }
@@ -83,23 +82,23 @@ fn view(
     roster: &mut Roster<'_, dyn Read + '_>,
     row: &DelegationRow,
     now: LogTime,
-) -> Result<Value, Problem> {
+) -> Result<api::Delegation, Problem> {
     let state = match roster.is_in_force(row)? {
         false => "revoked",
         true if now >= row.until => "expired",
         true => "active",
     };
-    Ok(json!({
-        "id": row.id.to_string(),
-        "state": state,
-        "from_id": row.from.to_string(),
-        "from_name": name_of(roster, row.from)?,
-        "to_id": row.to.to_string(),
-        "to_name": name_of(roster, row.to)?,
-        "resources": row.resources,
-        "until": iso(row.until),
-        "created_at": iso(row.created_at),
-        "revoked_at": row.revoked_at.map(iso),
-        "reason": row.reason,
-    }))
+    Ok(api::Delegation {
+        id: row.id.to_string(),
+        state: state.into(),
+        from_id: row.from.to_string(),
+        from_name: name_of(roster, row.from)?,
+        to_id: row.to.to_string(),
+        to_name: name_of(roster, row.to)?,
+        resources: row.resources.clone(),
+        until: iso(row.until),
+        created_at: iso(row.created_at),
+        revoked_at: row.revoked_at.map(iso),
+        reason: row.reason.clone(),
+    })
 }

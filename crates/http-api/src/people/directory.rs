@@ -2,7 +2,6 @@
 
 use gate::{Directory, Membership};
 use ledger::{AgentRow, SuspendedBy};
-use serde_json::{Value, json};
 use types::limits::PAGE_ROWS_MAX;
 use types::{AgentId, LogTime};
 
@@ -27,41 +26,42 @@ pub(super) async fn list(call: Authed) -> Result<Success, Problem> {
         let mut rest = directory.people().filter(|row| Some(row.id) > after);
         let page: Vec<&AgentRow> = rest.by_ref().take(limit).collect();
         let next = rest.next().and(page.last()).map(|row| row.id.to_string());
-        let people: Value = page.iter().map(|row| view(&directory, row, progress.time)).collect();
-        Ok(json!({ "people": people, "next": next }))
+        let people = page.iter().map(|row| view(&directory, row, progress.time)).collect();
+        Ok(api::People { people, next })
     })
     .await
 }
 
-fn view(directory: &Directory, row: &AgentRow, now: LogTime) -> Value {
+fn view(directory: &Directory, row: &AgentRow, now: LogTime) -> api::Person {
     let identity = row.identity.as_deref();
     let former = identity.and_then(|known| known.former.clone()).unwrap_or_default();
-    let group = |Membership { group, claim, expires_at }: Membership<'_>| {
-        json!({
-            "name": group,
-            "claim": claim,
-            "expires_at": expires_at.filter(|ends| now < *ends).map(iso),
-            "expired": expires_at.is_some_and(|ends| now >= ends),
-        })
+    let group = |Membership { group, claim, expires_at }: Membership<'_>| api::Membership {
+        name: group.into(),
+        claim: claim.map(Into::into),
+        expires_at: expires_at.filter(|ends| now < *ends).map(iso),
+        expired: expires_at.is_some_and(|ends| now >= ends),
     };
-    let other = |one: &AgentRow| json!({ "agent_id": one.id.to_string(), "name": one.name });
+    let other = |one: &AgentRow| api::PersonRef {
+        agent_id: one.id.to_string(),
+        name: Some(one.name.clone()),
+    };
     let same = directory.same_as(row.id).into_iter().take(SAME_SHOWN_MAX).map(other);
-    json!({
-        "id": row.id.to_string(),
-        "name": row.name,
-        "owner": row.owner,
-        "former_owners": former.addresses,
-        "role": row.role.name(),
-        "status": row.status.name(),
-        "suspended_by": row.suspended_by.map(|by| match by {
-            SuspendedBy::Admin => "admin",
-            SuspendedBy::Reviewer => "reviewer",
-            SuspendedBy::Provider => "provider",
+    api::Person {
+        id: row.id.to_string(),
+        name: row.name.clone(),
+        owner: row.owner.clone(),
+        former_owners: former.addresses,
+        role: row.role.name().into(),
+        status: row.status.name().into(),
+        suspended_by: row.suspended_by.map(|by| match by {
+            SuspendedBy::Admin => "admin".into(),
+            SuspendedBy::Reviewer => "reviewer".into(),
+            SuspendedBy::Provider => "provider".into(),
         }),
-        "signs_in_with": if identity.is_some() { "oidc" } else { "api_key" },
-        "last_sign_in_at": identity.and_then(|known| known.confirmed_at).map(iso),
-        "groups": directory.groups_of(row).map(group).collect::<Value>(),
-        "same_person_as": same.collect::<Value>(),
-        "warnings": Vec::from_iter(directory.warning(row)),
-    })
+        signs_in_with: if identity.is_some() { "oidc" } else { "api_key" }.into(),
+        last_sign_in_at: identity.and_then(|known| known.confirmed_at).map(iso),
+        groups: directory.groups_of(row).map(group).collect(),
+        same_person_as: same.collect(),
+        warnings: Vec::from_iter(directory.warning(row)),
+    }
 }

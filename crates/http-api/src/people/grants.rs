@@ -5,7 +5,7 @@ use std::str::FromStr;
 use gate::log::Consistency;
 use gate::{CommandReply, Freshness, GrantRequest};
 use ledger::{Read, Roster};
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::{AgentId, LogTime, Role};
 
 use crate::request::body::JsonBody;
@@ -70,6 +70,6 @@ pub(super) fn name_of(
 pub(super) fn person_view(
     roster: &mut Roster<'_, dyn Read + '_>,
     id: AgentId,
-) -> Result<Value, Problem> {
-    Ok(json!({ "agent_id": id.to_string(), "name": name_of(roster, id)? }))
+) -> Result<api::PersonRef, Problem> {
+    Ok(api::PersonRef { agent_id: id.to_string(), name: name_of(roster, id)? })
 }

@@ -2,7 +2,8 @@
 
 use axum::extract::State;
 use ledger::{AgentRow, ChangeGroup, GroupRow, Reply, Roster, query};
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
 use types::group::{GROUP_NAME, is_group_name};
 use types::limits::{CLAIMS_AGE_SECONDS_MAX, GROUP_MEMBERS_MAX};
 use types::{AgentId, AgentStatus, Role};
@@ -33,18 +34,24 @@ pub(super) async fn list(call: Authed) -> Result<Success, Problem> {
                 one.identity.as_ref().is_some_and(|known| row.admits(known, progress.time))
             };
             let claimed = people.iter().filter(is_admitted).take(GROUP_MEMBERS_MAX);
-            let claimed: Value = claimed
-                .map(|one| json!({ "agent_id": one.id.to_string(), "name": one.name }))
+            let claimed = claimed
+                .map(|one| api::PersonRef {
+                    agent_id: one.id.to_string(),
+                    name: Some(one.name.clone()),
+                })
                 .collect();
             let GroupRow { name, members, claims, claims_max_age_seconds } = row;
             let members = members.into_iter().map(|id| person_view(&mut roster, id));
             let members = members.collect::<Result<Vec<_>, _>>()?;
-            groups.push(json!({
-                "name": name, "members": members, "claims": claims, "members_by_claim": claimed,
-                "claims_max_age_seconds": claims_max_age_seconds,
-            }));
+            groups.push(api::Group {
+                name,
+                members,
+                claims,
+                members_by_claim: claimed,
+                claims_max_age_seconds,
+            });
         }
-        Ok(json!({ "groups": groups }))
+        Ok(api::GroupList { groups })
     })
     .await
 }
@@ -65,12 +72,11 @@ pub(super) async fn put(
     members.dedup();
     claims.sort_unstable();
     claims.dedup();
-    let ids: Value = members.iter().map(AgentId::to_string).collect();
-    let body = json!({
-        "name": name, "members": ids, "claims": claims,
-        "claims_max_age_seconds": claims_max_age_seconds,
-    });
-    let row = GroupRow { name, members, claims, claims_max_age_seconds };
+    let ids = members.iter().map(AgentId::to_string).collect();
+    let row =
+        GroupRow { name: name.clone(), members, claims: claims.clone(), claims_max_age_seconds };
+    let body =
+        |warnings| api::GroupSaved { name, members: ids, claims, claims_max_age_seconds, warnings };
     change(&app, &call, ChangeGroup::Set(row), body).await
 }
 
@@ -78,8 +84,9 @@ pub(super) async fn put(
 pub(super) async fn delete(State(app): State<App>, mut call: Authed) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let name = name_of(&call)?;
-    let body = json!({ "name": name, "deleted": true });
-    change(&app, &call, ChangeGroup::Remove(name), body).await
+    let removal = ChangeGroup::Remove(name.clone());
+    change(&app, &call, removal, |warnings| api::GroupDeleted { name, deleted: true, warnings })
+        .await
 }
 
 fn name_of(call: &Authed) -> Result<String, Problem> {
@@ -97,19 +104,18 @@ fn read_members(value: Option<Value>) -> Result<Vec<AgentId>, Problem> {
 }
 
 /// Removing somebody is never refused; the answer warns of the rules that nobody can meet now.
-async fn change(
+async fn change<T: Serialize>(
     app: &App,
     call: &Authed,
     change: ChangeGroup,
-    mut body: Value,
+    body: impl FnOnce(Vec<api::Diagnostic>) -> T,
 ) -> Result<Success, Problem> {
     let answer = app.gate.change_group(&call.caller, change).await?;
     match &answer.reply {
         Reply::Done => {
             // The change is made, whether or not this read succeeds.
             let unmet = app.gate.unmet_rules(call.namespace()).await.unwrap_or_default();
-            body["warnings"] = places(&unmet).into();
-            Ok(Success::ok(&body).committed(&answer))
+            Ok(Success::ok(&body(places(&unmet))).committed(&answer))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),
         other => Err(unexpected(other)),

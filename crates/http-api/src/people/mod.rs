@@ -14,63 +14,88 @@ mod queue_order;
 mod queue_view;
 mod standing;
 
-use crate::routes::route::{Access, DECIDER, Route, delete, get, post, put};
+use crate::routes::route::{Access, DECIDER, READ, Route, delete, get, post, put};
 
-const READ: &[&str] = &["consistency", "min_index"];
 const READERS: Access = Access::Key("reviewer, auditor or admin");
 
 /// Its routes.
 pub(crate) fn routes() -> Vec<Route> {
-    let list = |route: Route| route.who(READERS).query(READ);
-    let revoke = |route: Route| route.who(Access::Key("reviewer or admin")).body("Revoke");
     vec![
-        get("/v1/nodes", nodes::list, "List the addresses of the nodes"),
+        get("/v1/nodes", nodes::list, "List the addresses of the nodes")
+            .id("listNodes")
+            .answer::<api::NodeList>(200),
         get("/v1/queue", queue::kinds, "List held intents by kind")
+            .id("getQueue")
+            .answer::<api::Queue>(200)
             .who(READERS)
-            .query(&queue::QUERY)
-            .answers(&[(200, "Queue")]),
+            .query(&queue::QUERY),
         get("/v1/queue/intents", queue::intents, "List held intents with their amounts")
+            .id("listQueueIntents")
+            .answer::<api::QueueIntents>(200)
             .who(READERS)
-            .query(&queue::QUERY)
-            .answers(&[(200, "QueueIntents")]),
+            .query(&queue::QUERY),
         post("/v1/decisions", decisions::decide, "Approve or reject up to 1,000 intents, or none")
-            .who(DECIDER)
-            .body("DecideMany")
-            .answers(&[(200, "DecidedMany")]),
+            .id("decideMany")
+            .body::<api::DecideManyRequest>()
+            .answer::<api::DecidedMany>(200)
+            .who(DECIDER),
         get("/v1/people", directory::list, "List people with their groups")
+            .id("listPeople")
+            .answer::<api::People>(200)
             .who(READERS)
-            .query(&["limit", "after", "consistency", "min_index"])
-            .answers(&[(200, "People")]),
-        list(get("/v1/groups", groups::list, "List groups of people")),
+            .query(&["limit", "after", "consistency", "min_index"]),
+        get("/v1/groups", groups::list, "List groups of people")
+            .id("listGroups")
+            .answer::<api::GroupList>(200)
+            .who(READERS)
+            .query(READ),
         put("/v1/groups/{name}", groups::put, "Create or replace a group")
-            .who(Access::Key("admin"))
-            .body("Group"),
-        delete("/v1/groups/{name}", groups::delete, "Delete a group").who(Access::Key("admin")),
-        list(get("/v1/standing-approvals", standing::list, "List standing approvals")),
+            .id("putGroup")
+            .body::<api::GroupRequest>()
+            .answer::<api::GroupSaved>(200)
+            .who(Access::Key("admin")),
+        delete("/v1/groups/{name}", groups::delete, "Delete a group")
+            .id("deleteGroup")
+            .answer::<api::GroupDeleted>(200)
+            .who(Access::Key("admin")),
+        get("/v1/standing-approvals", standing::list, "List standing approvals")
+            .id("listStandingApprovals")
+            .answer::<api::StandingApprovalList>(200)
+            .who(READERS)
+            .query(READ),
         post("/v1/standing-approvals", standing::create, "Approve later intents of one kind")
-            .who(DECIDER)
-            .body("NewStandingApproval")
-            .answers(&[(201, "StandingApproval")]),
+            .id("createStandingApproval")
+            .body::<api::StandingApprovalRequest>()
+            .answer::<api::StandingApproval>(201)
+            .who(DECIDER),
         post(
             "/v1/standing-approvals/{id}/approve",
             standing::approve,
             "Approve a standing approval",
         )
-        .who(DECIDER)
-        .body("Object")
-        .answers(&[(200, "StandingApproval")]),
-        revoke(post(
-            "/v1/standing-approvals/{id}/revoke",
-            standing::revoke,
-            "Revoke a standing approval",
-        ))
-        .answers(&[(200, "StandingApproval")]),
-        list(get("/v1/delegations", delegations::list, "List delegations")),
+        .id("approveStandingApproval")
+        .body::<api::Empty>()
+        .answer::<api::StandingApproval>(200)
+        .who(DECIDER),
+        post("/v1/standing-approvals/{id}/revoke", standing::revoke, "Revoke a standing approval")
+            .id("revokeStandingApproval")
+            .body::<api::OptionalReason>()
+            .answer::<api::StandingApproval>(200)
+            .who(Access::Key("reviewer or admin")),
+        get("/v1/delegations", delegations::list, "List delegations")
+            .id("listDelegations")
+            .answer::<api::DelegationList>(200)
+            .who(READERS)
+            .query(READ),
         post("/v1/delegations", delegations::create, "Let another reviewer approve in one's place")
-            .who(Access::Key("reviewer or admin"))
-            .body("NewDelegation")
-            .answers(&[(201, "Delegation")]),
-        revoke(post("/v1/delegations/{id}/revoke", delegations::revoke, "Revoke a delegation"))
-            .answers(&[(200, "Delegation")]),
+            .id("createDelegation")
+            .body::<api::DelegationRequest>()
+            .answer::<api::Delegation>(201)
+            .who(Access::Key("reviewer or admin")),
+        post("/v1/delegations/{id}/revoke", delegations::revoke, "Revoke a delegation")
+            .id("revokeDelegation")
+            .body::<api::OptionalReason>()
+            .answer::<api::Delegation>(200)
+            .who(Access::Key("reviewer or admin")),
     ]
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use gate::{Approver, Caller};
 use ledger::{Content, Head, PeopleRefusal, Read, Refusal, query};
-use serde_json::{Value, json};
 use types::{AgentId, LogTime, Phase, Role};
 
 use crate::response::problem::Problem;
@@ -23,7 +22,7 @@ pub(crate) fn for_reader(
     (caller, role): (&Caller, Role),
     about: (&Head, &Content),
     now: LogTime,
-) -> Result<(Option<Value>, Option<String>), Problem> {
+) -> Result<(Option<api::ApprovalProgress>, Option<String>), Problem> {
     if about.0.phase != Phase::Held {
         return Ok((None, Some(NOT_HELD.into())));
     }
@@ -40,7 +39,7 @@ fn progress(
     caller: &Caller,
     (head, content): (&Head, &Content),
     now: LogTime,
-) -> Result<(Value, Option<String>), Problem> {
+) -> Result<(api::ApprovalProgress, Option<String>), Problem> {
     let (namespace, person) = (caller.namespace, caller.agent.id);
     let mut approver = Approver::new(state, namespace, person, caller.key)?;
     let about = (head, content.proposal.on_behalf_of.as_deref());
@@ -57,23 +56,23 @@ fn progress(
     let rule = &head.approval.rule;
     let needs = rule.all_of.iter().enumerate().map(|(at, need)| {
         let escalation = need.escalation.as_ref();
-        json!({
-            "group": need.group,
-            "count": need.count,
-            "approved": need.count.saturating_sub(part.tally.seats.free_in(at)),
-            "escalates_to": escalation.map(|one| &one.to),
-            "escalates_at": escalation.map(|one| iso(head.submitted_at.plus_ms(one.after_ms))),
-        })
+        api::GroupProgress {
+            group: need.group.clone(),
+            count: need.count,
+            approved: need.count.saturating_sub(part.tally.seats.free_in(at)),
+            escalates_to: escalation.map(|one| one.to.clone()),
+            escalates_at: escalation.map(|one| iso(head.submitted_at.plus_ms(one.after_ms))),
+        }
     });
-    let approval = json!({
-        "required": rule.count.max(1),
-        "approved": part.tally.seats.taken(),
-        "you_approved": part.has_approved,
-        "may_approve": part.may_approve,
-        "reviser_may_approve": !rule.excludes_revisers,
-        "needs": needs.collect::<Value>(),
-        "on_behalf_of": delegators_view(&delegators),
-    });
+    let approval = api::ApprovalProgress {
+        required: rule.count.max(1),
+        approved: part.tally.seats.taken(),
+        you_approved: part.has_approved,
+        may_approve: part.may_approve,
+        reviser_may_approve: !rule.excludes_revisers,
+        needs: needs.collect(),
+        on_behalf_of: delegators_view(&delegators),
+    };
     Ok((approval, why_not))
 }
 
@@ -100,7 +99,10 @@ fn sentence(refusal: &Refusal) -> String {
 }
 
 /// Those in whose place the caller may approve.
-pub(super) fn delegators_view(delegators: &BTreeMap<AgentId, String>) -> Value {
-    let one = |(id, name): (&AgentId, &String)| json!({ "agent_id": id.to_string(), "name": name });
+pub(super) fn delegators_view(delegators: &BTreeMap<AgentId, String>) -> Vec<api::PersonRef> {
+    let one = |(id, name): (&AgentId, &String)| api::PersonRef {
+        agent_id: id.to_string(),
+        name: Some(name.clone()),
+    };
     delegators.iter().map(one).collect()
 }

@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use gate::{Approver, GateError, Held, KindAmounts, Queue};
 use ledger::{Read, query};
-use serde_json::{Value, json};
+use serde::Serialize;
 use types::limits::PAGE_ROWS_DEFAULT;
 use types::{AgentId, Digest, NamespaceId, Role};
 
@@ -51,11 +51,14 @@ pub(super) async fn kinds(call: Authed) -> Result<Success, Problem> {
         let listed = filter.order.sort_kinds(entries, &kinds);
         let (page, next) = filter.page(&listed);
         let groups = page.iter().map(|kind| kind.view(source));
-        Ok(json!({
-            "held": queue.held, "matching": entries.len(), "unsorted": queue.unsorted,
-            "total": kinds.list.len(), "next": next,
-            "groups": groups.collect::<Result<Value, _>>()?,
-        }))
+        Ok(api::Queue {
+            held: queue.held,
+            matching: entries.len(),
+            unsorted: queue.unsorted,
+            total: kinds.list.len(),
+            next,
+            groups: groups.collect::<Result<_, _>>()?,
+        })
     })
     .await
 }
@@ -75,20 +78,27 @@ pub(super) async fn intents(call: Authed) -> Result<Success, Problem> {
         };
         let (differs, same) = differences(compared, amounts);
         let intents = page.iter().map(|entry| entry.view(source, kinds.amounts(entry)));
-        Ok(json!({
-            "total": entries.len(), "unsorted": queue.unsorted, "next": next,
-            "intents": intents.collect::<Result<Value, _>>()?,
-            "differs": differs, "same": same,
-            "amounts": amounts_view(amounts), "more_amounts": amounts.has_more,
-        }))
+        Ok(api::QueueIntents {
+            total: entries.len(),
+            unsorted: queue.unsorted,
+            next,
+            intents: intents.collect::<Result<_, _>>()?,
+            differs,
+            same,
+            amounts: amounts_view(amounts),
+            more_amounts: amounts.has_more,
+        })
     })
     .await
 }
 
 /// Makes the answer from the entries that the filter admits.
-type Show = for<'q> fn(Source<'_>, &'q Queue, &[Entry<'q>], &Filter) -> Result<Value, GateError>;
+type Show<T> = for<'q> fn(Source<'_>, &'q Queue, &[Entry<'q>], &Filter) -> Result<T, GateError>;
 
-async fn listed(mut call: Authed, show: Show) -> Result<Success, Problem> {
+async fn listed<T: Serialize + 'static>(
+    mut call: Authed,
+    show: Show<T>,
+) -> Result<Success, Problem> {
     call.need(Role::may_read_all, "the queue needs role reviewer, auditor or admin").await?;
     let filter = Filter::of(&call)?;
     let (namespace, person, key) = (call.namespace(), call.caller.agent.id, call.caller.key);

@@ -7,9 +7,10 @@ use std::rc::Rc;
 use gate::{Gate, GateError, Held, Impact, KindAmounts, Part, Queue, Similar};
 use ledger::{Read, query};
 use policy::{Amount, Number, Sample, Shown};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use types::{AgentId, NamespaceId, Reason, RuleSource};
 
+use crate::intents::view::description_view;
 use crate::people::progress::delegators_view;
 use crate::people::queue_amounts::{amounts_view, member_amounts_view, outlier_view};
 use crate::response::times::iso;
@@ -85,7 +86,7 @@ impl Kind<'_, '_> {
         self.filtered.get_or_init(|| KindAmounts::new(&members()))
     }
 
-    pub(super) fn view(&self, source: Source<'_>) -> Result<Value, GateError> {
+    pub(super) fn view(&self, source: Source<'_>) -> Result<api::QueueGroup, GateError> {
         let (members, amounts) = (&self.members, self.amounts());
         let Held { head, summary, .. } = members[0].held;
         let (mut impact, mut oldest) = (summary.impact, head.submitted_at);
@@ -100,31 +101,31 @@ impl Kind<'_, '_> {
         // The first, one from the middle and the last show more of a kind than three neighbours.
         let sample = BTreeSet::from([0, members.len() / 2, members.len() - 1]);
         let sample = sample.into_iter().map(|at| members[at].view(source, amounts));
-        Ok(json!({
-            "kind": summary.kind.to_string(),
-            "count": members.len(),
-            "may_approve": counts.may_approve,
-            "may_approve_on_behalf": counts.may_approve_on_behalf,
-            "you_approved": counts.you_approved,
-            "repeats": counts.repeats,
-            "rejected_before": counts.rejected_before,
-            "is_coverable": summary.is_coverable && has_current_rules,
-            "operations": summary.outline.operations,
-            "agent_id": head.agent.to_string(),
-            "agent_name": members[0].agent_name.as_deref(),
-            "resource": summary.resource,
-            "action": summary.action,
-            "trigger": summary.trigger,
-            "rules": summary.reasons.iter().map(rule_view).collect::<Value>(),
-            "fields": summary.outline.fields,
-            "fields_total": summary.outline.fields_total,
-            "impact": impact_view(impact),
-            "amounts": amounts_view(amounts),
-            "outliers": amounts.with_outliers,
-            "created_at": iso(oldest),
-            "expires_at": iso(head.expires_at),
-            "sample": sample.collect::<Result<Value, _>>()?,
-        }))
+        Ok(api::QueueGroup {
+            kind: summary.kind.to_string(),
+            count: members.len(),
+            may_approve: counts.may_approve,
+            may_approve_on_behalf: counts.may_approve_on_behalf,
+            you_approved: counts.you_approved,
+            repeats: counts.repeats,
+            rejected_before: counts.rejected_before,
+            is_coverable: summary.is_coverable && has_current_rules,
+            operations: summary.outline.operations.clone(),
+            agent_id: head.agent.to_string(),
+            agent_name: members[0].agent_name.as_deref().map(Into::into),
+            resource: summary.resource.clone(),
+            action: summary.action.clone(),
+            trigger: summary.trigger.clone(),
+            rules: summary.reasons.iter().map(rule_view).collect(),
+            fields: summary.outline.fields.clone(),
+            fields_total: summary.outline.fields_total,
+            impact: impact_view(impact),
+            amounts: amounts_view(amounts),
+            outliers: amounts.with_outliers,
+            created_at: iso(oldest),
+            expires_at: iso(head.expires_at),
+            sample: sample.collect::<Result<_, _>>()?,
+        })
     }
 }
 
@@ -183,39 +184,36 @@ impl<'q> Entry<'q> {
         &self,
         (_, state, namespace): Source<'_>,
         amounts: &KindAmounts,
-    ) -> Result<Value, GateError> {
+    ) -> Result<api::QueueIntent, GateError> {
         let Held { head, summary, repeats, rejected_before, .. } = self.held;
         let values = summary.outline.values.iter();
         let values = values.map(|one| (one.path.clone(), in_short(one).into()));
         let description = self.held.description(state, namespace)?;
-        let mut described = description.members();
-        Ok(json!({
-            "id": head.id.to_string(),
-            "title": described.remove("title"),
-            "key_fields": described.remove("key_fields"),
-            "more_fields": described.remove("more_fields"),
-            "has_all_key_values": description.is_complete,
-            "is_destructive": described.remove("is_destructive"),
-            "kind": summary.kind.to_string(),
-            "approval_digest": head.approval.digest.to_string(),
-            "agent_name": self.agent_name.as_deref(),
-            "resource": summary.resource,
-            "action": summary.action,
-            "trigger": summary.trigger,
-            "created_at": iso(head.submitted_at),
-            "expires_at": iso(head.expires_at),
-            "impact": impact_view(summary.impact),
-            "votes": self.votes,
-            "required_approvals": head.approval.rule.count.max(1),
-            "you_approved": self.has_approved,
-            "may_approve": self.may_approve,
-            "on_behalf_of": delegators_view(&self.delegators),
-            "repeats": repeats.map(|id| id.to_string()),
-            "rejected_before": rejected_before.map(|id| id.to_string()),
-            "amounts": member_amounts_view(amounts, summary),
-            "outliers": amounts.outliers(summary).map(outlier_view).collect::<Value>(),
-            "values": values.collect::<Map<_, _>>(),
-        }))
+
+        Ok(api::QueueIntent {
+            id: head.id.to_string(),
+            description: description_view(description),
+            has_all_key_values: description.is_complete,
+            kind: summary.kind.to_string(),
+            approval_digest: head.approval.digest.to_string(),
+            agent_name: self.agent_name.as_deref().map(Into::into),
+            resource: summary.resource.clone(),
+            action: summary.action.clone(),
+            trigger: summary.trigger.clone(),
+            created_at: iso(head.submitted_at),
+            expires_at: iso(head.expires_at),
+            impact: impact_view(summary.impact),
+            votes: self.votes,
+            required_approvals: head.approval.rule.count.max(1),
+            you_approved: self.has_approved,
+            may_approve: self.may_approve,
+            on_behalf_of: delegators_view(&self.delegators),
+            repeats: repeats.map(|id| id.to_string()),
+            rejected_before: rejected_before.map(|id| id.to_string()),
+            amounts: member_amounts_view(amounts, summary),
+            outliers: amounts.outliers(summary).map(outlier_view).collect(),
+            values: values.collect(),
+        })
     }
 }
 
@@ -233,12 +231,16 @@ fn in_short(sample: &Sample) -> String {
     format!("{}, {}, …{largest}", first.text, other.text)
 }
 
-fn rule_view(reason: &Reason) -> Value {
+fn rule_view(reason: &Reason) -> api::QueueRule {
     let gate = match &reason.source {
         RuleSource::Gate(name) | RuleSource::Policy(name) => Some(name),
         RuleSource::Default | RuleSource::System => None,
     };
-    json!({ "rule": reason.rule, "gate": gate, "message": reason.message })
+    api::QueueRule {
+        rule: reason.rule.clone(),
+        gate: gate.cloned(),
+        message: reason.message.clone(),
+    }
 }
 
 /// Unknown if a part is.
@@ -254,12 +256,15 @@ fn sum(one: Impact, other: Impact) -> Impact {
     }
 }
 
-fn impact_view(impact: Impact) -> Value {
-    json!({
-        "records": impact.records, "changed_fields": impact.changed_fields,
-        "cleared_fields": impact.cleared_fields, "missing_records": impact.missing_records,
-        "template_errors": impact.template_errors, "preview": impact.preview,
-    })
+fn impact_view(impact: Impact) -> api::Impact {
+    api::Impact {
+        records: impact.records,
+        changed_fields: impact.changed_fields,
+        cleared_fields: impact.cleared_fields,
+        missing_records: impact.missing_records,
+        template_errors: impact.template_errors,
+        preview: impact.preview.into(),
+    }
 }
 
 /// The fields whose values differ, and those that have one value in all records of these intents.
@@ -267,7 +272,7 @@ fn impact_view(impact: Impact) -> Value {
 pub(super) fn differences(
     entries: &[Entry<'_>],
     amounts: &KindAmounts,
-) -> (Vec<Value>, Map<String, Value>) {
+) -> (Vec<api::DifferingField>, Map<String, Value>) {
     let mut fields: Vec<Compared<'_>> = Vec::new();
     for sample in entries.iter().flat_map(|entry| &entry.held.summary.outline.values) {
         let at = fields.iter().position(|known| known.path == sample.path).unwrap_or(fields.len());
@@ -288,11 +293,14 @@ pub(super) fn differences(
     for Compared { path, having, values, examples, may_have_more, largest } in fields {
         match values.len() + usize::from(having < entries.len()) {
             1 => _ = same.insert(path.into(), examples.concat().into()),
-            distinct => differs.push(json!({
-                "field": path, "distinct": distinct, "may_have_more": may_have_more,
-                "examples": examples, "largest": largest.map(|largest| &largest.text),
-                "smallest": amounts.smallest(path).map(Number::to_string),
-            })),
+            distinct => differs.push(api::DifferingField {
+                field: path.into(),
+                distinct,
+                may_have_more,
+                examples: examples.into_iter().map(Into::into).collect(),
+                largest: largest.map(|largest| largest.text.clone()),
+                smallest: amounts.smallest(path).map(Number::to_string),
+            }),
         }
     }
     (differs, same)

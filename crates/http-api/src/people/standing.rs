@@ -2,16 +2,15 @@
 
 use std::cmp::Reverse;
 
-use audit_json::votes::with_origin;
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::{Approver, CommandReply};
 use ledger::{Ballot, Reply, StandingBounds, StandingLimits, StandingRow, StandingTotal, query};
 use policy::budgets::Quantity;
-use serde_json::{Value, json};
 use types::{AgentId, LogTime};
 
 use crate::approvals::decide::parse_digest;
+use crate::intents::detail::origin_view;
 use crate::people::grants::{
     NOT_A_READER, after, id_in_path, name_of, read_id, read_request, read_until,
 };
@@ -42,7 +41,7 @@ pub(super) async fn list(call: Authed) -> Result<Success, Problem> {
     });
     let (rows, point): (Vec<_>, _) = read.await?;
     let rows = with_outdated(&call, rows).await?;
-    Ok(Success::ok(&json!({ "standing_approvals": rows })).at(point))
+    Ok(Success::ok(&api::StandingApprovalList { standing_approvals: rows }).at(point))
 }
 
 /// `POST /v1/standing-approvals`.
@@ -142,14 +141,14 @@ async fn answered(
 /// The views, where those that have not ended say whether they are outdated.
 async fn with_outdated(
     call: &Authed,
-    rows: Vec<(Value, StandingRow)>,
-) -> Result<Vec<Value>, Problem> {
-    let is_open = |view: &Value| matches!(view["state"].as_str(), Some("active" | "pending"));
+    rows: Vec<(api::StandingApproval, StandingRow)>,
+) -> Result<Vec<api::StandingApproval>, Problem> {
+    let is_open =
+        |view: &api::StandingApproval| matches!(view.state.as_str(), "active" | "pending");
     let open = rows.iter().filter(|(view, _)| is_open(view)).map(|(_, row)| row.clone());
     let mut outdated = call.app.gate.outdated(call.namespace(), open.collect()).await?.into_iter();
-    let shown = |(mut view, _): (Value, _)| {
-        let found = if is_open(&view) { outdated.next().flatten() } else { None };
-        view["outdated"] = found.into();
+    let shown = |(mut view, _): (api::StandingApproval, _)| {
+        view.outdated = if is_open(&view) { outdated.next().flatten() } else { None };
         view
     };
     Ok(rows.into_iter().map(shown).collect())
@@ -160,7 +159,7 @@ fn view(
     approver: &mut Approver<'_>,
     row: &StandingRow,
     now: LogTime,
-) -> Result<Value, Problem> {
+) -> Result<api::StandingApproval, Problem> {
     let tally =
         approver.roster.tally(Ballot { rule: &row.rule, since: None, votes: &row.votes }, now)?;
     let state = match row {
@@ -172,36 +171,38 @@ fn view(
     };
     // Who has approved one that is over stays true, whatever became of them.
     let votes = if row.is_open(now) { &tally.counted } else { &row.votes };
-    let by = votes.iter().map(|vote| {
-        let person = json!({ "agent_id": vote.agent.to_string(), "name": vote.name });
-        with_origin(vote.credential, vote.origin, person)
+    let by = votes.iter().map(|vote| api::StandingVote {
+        agent_id: vote.agent.to_string(),
+        name: vote.name.clone(),
+        origin: origin_view(vote.credential, vote.origin),
     });
     let total = row.total().map(|StandingTotal { sum, max }| {
         let used = row.used_total.unwrap_or_default();
-        json!({ "sum": sum, "max": max.to_string(), "used": used.to_string() })
+        api::TotalUsed { sum: sum.clone(), max: max.to_string(), used: used.to_string() }
     });
     let may_approve = state == "pending" && approver.may_approve_standing(row, now)?;
-    Ok(json!({
-        "id": row.id.to_string(),
-        "state": state,
-        "like": row.like.to_string(),
-        "agent_id": row.agent.to_string(),
-        "agent_name": name_of(&mut approver.roster, row.agent)?,
-        "resource": row.resource,
-        "rules": row.rules,
-        "max_intents": row.limits.intents,
-        "used_intents": row.used_intents,
-        "max_records": row.limits.records,
-        "used_records": row.used_records,
-        "where": row.bounds.as_ref().and_then(|bounds| bounds.condition.as_ref()),
-        "total": total,
-        "until": iso(row.limits.until),
-        "created_at": iso(row.created_at),
-        "revoked_at": row.revoked_at.map(iso),
-        "reason": row.reason,
-        "required_approvals": row.rule.count.max(1),
-        "approved_by": by.collect::<Value>(),
-        "may_approve": may_approve,
-        "you_approved": approver.has_voted(votes, reader),
-    }))
+    Ok(api::StandingApproval {
+        id: row.id.to_string(),
+        state: state.into(),
+        like: row.like.to_string(),
+        agent_id: row.agent.to_string(),
+        agent_name: name_of(&mut approver.roster, row.agent)?,
+        resource: row.resource.clone(),
+        rules: row.rules.clone(),
+        max_intents: row.limits.intents,
+        used_intents: row.used_intents,
+        max_records: row.limits.records,
+        used_records: row.used_records,
+        condition: row.bounds.as_ref().and_then(|bounds| bounds.condition.clone()),
+        total,
+        until: iso(row.limits.until),
+        created_at: iso(row.created_at),
+        revoked_at: row.revoked_at.map(iso),
+        reason: row.reason.clone(),
+        required_approvals: row.rule.count.max(1),
+        approved_by: by.collect(),
+        may_approve,
+        you_approved: approver.has_voted(votes, reader),
+        outdated: None,
+    })
 }

@@ -187,9 +187,9 @@ fn is_type(declared: &HeaderValue, expected: &str) -> bool {
 /// 400 for invalid JSON, with its position.
 pub(crate) fn malformed(error: &JsonError) -> Problem {
     Problem::new(StatusCode::BAD_REQUEST, "invalid_request", error.to_string())
-        .with("field", error.path.as_str())
-        .with("line", error.line)
-        .with("column", error.column)
+        .with(|body| &mut body.field, error.path.as_str())
+        .with(|body| &mut body.line, error.line)
+        .with(|body| &mut body.column, error.column)
 }
 
 async fn read(request: Request, app: &App, bytes_max: usize) -> Result<Bytes, Problem> {
@@ -269,11 +269,11 @@ fn plainly_coded(headers: &HeaderMap) -> Result<(), Problem> {
 
 fn unsupported(header: &str, message: &str) -> Problem {
     let status = StatusCode::UNSUPPORTED_MEDIA_TYPE;
-    Problem::new(status, "invalid_request", message).with("field", header)
+    Problem::new(status, "invalid_request", message).with(|body| &mut body.field, header)
 }
 
 pub(crate) fn too_large(bytes_max: usize) -> Problem {
     let message = format!("a body has at most {bytes_max} bytes here");
     Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "body_too_large", message)
-        .with("limit_bytes", bytes_max)
+        .with(|body| &mut body.limit_bytes, bytes_max)
 }

@@ -286,7 +286,7 @@ pub(crate) fn nearest<'k>(name: &str, known: impl Iterator<Item = &'k str>) -> O
 /// 400 for a misspelled field.
 pub(crate) fn misspelled(name: &str, meant: &str) -> Problem {
     let message = format!("no such field; did you mean `{meant}`?");
-    Problem::field(path(name), message).with("nearest", meant)
+    Problem::field(path(name), message).with(|body| &mut body.nearest, meant.to_owned())
 }
 
 /// Edit distance between two names, ignoring case and separators.

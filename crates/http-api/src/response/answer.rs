@@ -48,18 +48,6 @@ impl Success {
         Self { status, body, at: None, replayed: false, headers: Vec::new() }
     }
 
-    /// Adds a member to a body that is an object with members.
-    pub(crate) fn with(mut self, name: &str, value: &impl Serialize) -> Self {
-        if self.body.pop() == Some(b'}') {
-            for part in [",\"", name, "\":"] {
-                self.body.extend_from_slice(part.as_bytes());
-            }
-            self.body.extend(serde_json::to_vec(value).unwrap_or_else(|_| b"null".to_vec()));
-        }
-        self.body.push(b'}');
-        self
-    }
-
     /// Adds the log position of a read.
     pub(crate) fn at(mut self, point: ReadPoint) -> Self {
         self.at = Some(point);
@@ -81,25 +69,6 @@ impl Success {
     pub(crate) fn header(mut self, name: HeaderName, value: HeaderValue) -> Self {
         self.headers.push((name, value));
         self
-    }
-
-    /// Writes the response as a line of a batch's response, with status and headers as members.
-    pub(crate) fn write_line(&self, line: &mut Vec<u8>) {
-        line.extend_from_slice(b"{\"status\":");
-        line.extend_from_slice(self.status.as_str().as_bytes());
-        if self.replayed {
-            line.extend_from_slice(b",\"idempotency_replayed\":true");
-        }
-        if let Some(ReadPoint { index: LogIndex(index), term }) = self.at {
-            line.extend_from_slice(b",\"gate_index\":");
-            line.extend_from_slice(index.to_string().as_bytes());
-            line.extend_from_slice(b",\"gate_term\":");
-            line.extend_from_slice(term.to_string().as_bytes());
-        }
-        // The body of a submit's answer is an object with members.
-        line.push(b',');
-        line.extend_from_slice(self.body.get(1..).unwrap_or(b"}"));
-        line.push(b'\n');
     }
 }
 

@@ -10,19 +10,27 @@ use axum::body::Body;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use futures::{Stream, StreamExt as _};
-use serde_json::Value;
+use serde::Serialize;
 
 use crate::server::finish::Streaming;
 
 /// Appends one event to a page. Compact JSON has no line breaks, so the data is one line.
-pub(crate) fn write_event(page: &mut Vec<u8>, name: Option<&str>, id: Option<u64>, data: &Value) {
+pub(crate) fn write_event(
+    page: &mut Vec<u8>,
+    name: Option<&str>,
+    id: Option<u64>,
+    data: &impl Serialize,
+) {
     if let Some(name) = name {
         page.extend_from_slice(format!("event: {name}\n").as_bytes());
     }
     if let Some(id) = id {
         page.extend_from_slice(format!("id: {id}\n").as_bytes());
     }
-    page.extend_from_slice(format!("data: {data}\n\n").as_bytes());
+    page.extend_from_slice(b"data: ");
+    // Wire types have string keys only and cannot fail otherwise.
+    let _ = serde_json::to_writer(&mut *page, data);
+    page.extend_from_slice(b"\n\n");
 }
 
 /// A response that sends these pages of events.

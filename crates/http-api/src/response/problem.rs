@@ -13,11 +13,9 @@ use axum::response::{IntoResponse, Response};
 use gate::GateError;
 use gate::log::{ChangeError, ProposeError, ReadPoint};
 use ledger::TreeFault;
-use serde_json::{Map, Value, json};
-use types::LogIndex;
 use types::limits::LOG_COMMAND_BYTES_MAX;
 
-use crate::response::answer::put_point;
+use crate::response::answer::{json_bytes, put_point};
 
 const OUT_OF_SERVICE: &str = "out_of_service";
 
@@ -31,7 +29,7 @@ struct Details {
     error: Cow<'static, str>,
     code: &'static str,
     message: String,
-    more: Map<String, Value>,
+    more: api::ProblemDetails,
     retry_after_s: Option<u32>,
     at: Option<ReadPoint>,
     /// Details for this node's log only.
@@ -47,7 +45,7 @@ impl Problem {
             error: Cow::Borrowed(code),
             code,
             message: message.into(),
-            more: Map::new(),
+            more: api::ProblemDetails::default(),
             retry_after_s: None,
             at: None,
             cause: None,
@@ -66,9 +64,13 @@ impl Problem {
         self
     }
 
-    /// Adds a member to the body.
-    pub(crate) fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
-        self.0.more.insert(name.to_owned(), value.into());
+    /// Sets one of the optional members of the body.
+    pub(crate) fn with<T>(
+        mut self,
+        member: fn(&mut api::ProblemDetails) -> &mut Option<T>,
+        value: impl Into<T>,
+    ) -> Self {
+        *member(&mut self.0.more) = Some(value.into());
         self
     }
 
@@ -87,7 +89,8 @@ impl Problem {
     pub(crate) fn field(field: impl Into<String>, message: impl Into<String>) -> Self {
         let field = field.into();
         let message = format!("{field}: {}", message.into());
-        Self::new(StatusCode::BAD_REQUEST, "invalid_request", message).with("field", field)
+        Self::new(StatusCode::BAD_REQUEST, "invalid_request", message)
+            .with(|body| &mut body.field, field)
     }
 
     /// The message, for use without HTTP.
@@ -126,7 +129,8 @@ impl Problem {
     /// 403 for a suspended or revoked principal.
     pub(crate) fn inactive(status: &'static str) -> Self {
         let message = GateError::Inactive(status).to_string();
-        Self::new(StatusCode::FORBIDDEN, "agent_inactive", message).with("status", status)
+        Self::new(StatusCode::FORBIDDEN, "agent_inactive", message)
+            .with(|body| &mut body.status, status)
     }
 
     /// 429: this key has too many requests in flight.
@@ -140,10 +144,10 @@ impl Problem {
     pub(crate) fn quota_exceeded(exhausted: &ledger::Exhausted) -> Self {
         Self::new(StatusCode::TOO_MANY_REQUESTS, "quota_exceeded", exhausted.to_string())
             .retry_after(u32::try_from(exhausted.wait_seconds()).unwrap_or(u32::MAX))
-            .with("scope", exhausted.subject.kind())
-            .with("quota", exhausted.name.as_str())
-            .with("limit", exhausted.limit)
-            .with("outcome", "none")
+            .with(|body| &mut body.scope, exhausted.subject.kind())
+            .with(|body| &mut body.quota, exhausted.name.as_str())
+            .with(|body| &mut body.limit, exhausted.limit)
+            .with(|body| &mut body.outcome, "none")
     }
 
     pub(crate) fn code(&self) -> &'static str {
@@ -194,7 +198,7 @@ impl Problem {
     fn unavailable(code: &'static str, message: impl Into<String>, outcome: &str) -> Self {
         let mut problem = Self::new(StatusCode::SERVICE_UNAVAILABLE, code, message);
         problem.0.retry_after_s = Some(1);
-        problem.with("outcome", outcome)
+        problem.with(|body| &mut body.outcome, outcome)
     }
 
     /// 503: this node is overloaded; nothing happened.
@@ -212,46 +216,34 @@ impl Problem {
         self.0.status == StatusCode::UNAUTHORIZED
     }
 
-    /// Writes the problem as a line of a batch's response, with status, headers and line number as
-    /// members.
-    pub(crate) fn write_line(&self, request_id: &str, number: usize, line: &mut Vec<u8>) {
-        let mut body = Map::new();
-        body.insert("status".into(), json!(self.0.status.as_u16()));
-        if let Some(seconds) = self.0.retry_after_s {
-            body.insert("retry_after".into(), json!(seconds));
+    /// The problem as a line of a batch's response, with its status and headers as members.
+    pub(crate) fn line(&self, request_id: &str, number: usize) -> api::BatchLine {
+        let mut problem = self.body(request_id);
+        problem.details.line = Some(number);
+        api::BatchLine {
+            status: self.0.status.as_u16(),
+            retry_after: self.0.retry_after_s,
+            gate_index: self.0.at.map(|at| at.index.0),
+            gate_term: self.0.at.map(|at| at.term),
+            answer_status: problem.details.status.take(),
+            problem: Some(problem),
+            ..Default::default()
         }
-        if let Some(ReadPoint { index: LogIndex(index), term }) = self.0.at {
-            body.insert("gate_index".into(), json!(index));
-            body.insert("gate_term".into(), json!(term));
-        }
-        for (name, value) in self.members(request_id) {
-            let name = if name == "status" { "answer_status".into() } else { name };
-            body.insert(name, value);
-        }
-        body.insert("line".into(), json!(number));
-        // A map of JSON values has string keys only and cannot fail otherwise.
-        let _ = serde_json::to_writer(&mut *line, &body);
-        line.push(b'\n');
     }
 
-    /// The members of the body.
-    fn members(&self, request_id: &str) -> Map<String, Value> {
-        let mut body = Map::new();
-        body.insert("error".into(), json!(self.0.error));
-        if self.0.error != self.0.code {
-            body.insert("code".into(), json!(self.0.code));
+    fn body(&self, request_id: &str) -> api::Problem {
+        api::Problem {
+            error: self.0.error.to_string(),
+            code: (self.0.error != self.0.code).then(|| self.0.code.into()),
+            message: self.0.message.clone(),
+            request_id: request_id.into(),
+            details: self.0.more.clone(),
         }
-        body.insert("message".into(), json!(self.0.message));
-        body.insert("request_id".into(), json!(request_id));
-        for (name, value) in &self.0.more {
-            body.insert(name.clone(), value.clone());
-        }
-        body
     }
 
     /// The body with this request id.
     pub(crate) fn render(&self, request_id: &str) -> Response {
-        let text = Value::Object(self.members(request_id)).to_string();
+        let text = json_bytes(&self.body(request_id), 0);
         let mut response = (self.0.status, text).into_response();
         let headers = response.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
@@ -306,7 +298,9 @@ impl From<GateError> for Problem {
             GateError::Log(ProposeError::TooLarge) => {
                 let status = StatusCode::PAYLOAD_TOO_LARGE;
                 let problem = Self::new(status, "body_too_large", error.to_string());
-                problem.with("limit_bytes", LOG_COMMAND_BYTES_MAX).with("outcome", "none")
+                problem
+                    .with(|body| &mut body.limit_bytes, LOG_COMMAND_BYTES_MAX)
+                    .with(|body| &mut body.outcome, "none")
             }
             GateError::Log(ProposeError::NoLeader) => {
                 Self::unavailable("no_quorum", error.to_string(), "none")
@@ -317,7 +311,7 @@ impl From<GateError> for Problem {
             GateError::Log(ProposeError::DiskFull) => {
                 let status = StatusCode::INSUFFICIENT_STORAGE;
                 let problem = Self::new(status, "disk_quota", error.to_string());
-                problem.retry_after(60).with("outcome", "none")
+                problem.retry_after(60).with(|body| &mut body.outcome, "none")
             }
             GateError::Log(ProposeError::Unknown) => {
                 Self::unavailable("outcome_unknown", error.to_string(), "unknown")
@@ -342,11 +336,11 @@ impl From<GateError> for Problem {
             }
             GateError::Unsettled(freeze) => {
                 Self::unavailable("freeze_unsettled", error.to_string(), "unknown")
-                    .with("freeze_id", freeze.to_string())
+                    .with(|body| &mut body.freeze_id, freeze.to_string())
             }
             GateError::FreezeEnded(freeze) => {
                 Self::new(StatusCode::CONFLICT, "freeze_ended", error.to_string())
-                    .with("freeze_id", freeze.to_string())
+                    .with(|body| &mut body.freeze_id, freeze.to_string())
             }
             GateError::Fault(fault) => Self::internal().because(&fault),
             GateError::NoKey => Self::no_key(),
@@ -360,7 +354,7 @@ impl From<GateError> for Problem {
             GateError::InvalidSink(problems) => invalid("invalid_sink", &problems),
             GateError::LevelTooLow { needed, .. } => {
                 Self::new(StatusCode::CONFLICT, "feature_level_too_low", error.to_string())
-                    .with("needed", needed)
+                    .with(|body| &mut body.needed, needed)
             }
             GateError::NotFound(message) => Self::not_found("not_found", message),
         }
@@ -382,25 +376,23 @@ fn invalid(code: &'static str, problems: &[policy::Problem]) -> Problem {
     let problem = Problem::new(StatusCode::BAD_REQUEST, code, message);
     let problem = match problems.first() {
         Some(first) => problem
-            .with("file", first.file.as_str())
-            .with("line", first.line)
-            .with("column", first.column)
-            .with("nearest", json!(first.nearest)),
+            .with(|body| &mut body.file, first.file.as_str())
+            .with(|body| &mut body.line, first.line as usize)
+            .with(|body| &mut body.column, first.column as usize)
+            .with(|body| &mut body.nearest, first.nearest.clone()),
         None => problem,
     };
-    problem.with("problems", places(problems))
+    problem.with(|body| &mut body.problems, places(problems))
 }
 
 /// Problems or warnings of documents as JSON.
-pub(crate) fn places(problems: &[policy::Problem]) -> Vec<Value> {
-    let place = |problem: &policy::Problem| {
-        json!({
-            "file": problem.file,
-            "line": problem.line,
-            "column": problem.column,
-            "message": problem.message,
-            "nearest": problem.nearest,
-        })
+pub(crate) fn places(problems: &[policy::Problem]) -> Vec<api::Diagnostic> {
+    let place = |problem: &policy::Problem| api::Diagnostic {
+        file: problem.file.clone(),
+        line: problem.line,
+        column: problem.column,
+        message: problem.message.clone(),
+        nearest: problem.nearest.clone(),
     };
     problems.iter().map(place).collect()
 }

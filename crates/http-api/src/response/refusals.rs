@@ -20,15 +20,16 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
         Refusal::Role { .. } => Problem::forbidden(message),
         Refusal::UnknownIntent { .. } => Problem::not_found("Proposal not found", message),
         Refusal::UnknownAgent { .. } => Problem::not_found("Agent not found", message),
-        Refusal::NotHeld { phase, .. } => conflict("already_answered").with("phase", phase.name()),
+        Refusal::NotHeld { phase, .. } => {
+            conflict("already_answered").with(|body| &mut body.phase, phase.name())
+        }
         Refusal::Expired { .. } => {
             Problem::new(StatusCode::GONE, "approval_expired", message).says("Proposal has expired")
         }
-        Refusal::DigestMismatch { current, .. } => {
-            conflict("approval_digest_mismatch").with("approval_digest", current.to_string())
-        }
+        Refusal::DigestMismatch { current, .. } => conflict("approval_digest_mismatch")
+            .with(|body| &mut body.approval_digest, current.to_string()),
         Refusal::DigestRequired { current, .. } => {
-            conflict("digest_required").with("approval_digest", current.to_string())
+            conflict("digest_required").with(|body| &mut body.approval_digest, current.to_string())
         }
         Refusal::SelfApproval { .. } => {
             Problem::new(StatusCode::FORBIDDEN, "self_approval", message)
@@ -43,22 +44,22 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
         Refusal::AlreadyInitialised => conflict("already_initialised"),
         Refusal::VersionMismatch { current } => {
             Problem::new(StatusCode::PRECONDITION_FAILED, "policy_version_mismatch", message)
-                .with("current", *current)
+                .with(|body| &mut body.current, *current)
         }
         Refusal::NamespaceExists => conflict("namespace_exists"),
         Refusal::NamespacesFull => conflict("namespaces_full"),
         Refusal::UnknownNamespace => Problem::not_found("Namespace not found", message),
         Refusal::NotTemporary => conflict("not_temporary"),
         Refusal::InTemporaryNamespace => conflict("temporary_namespace"),
-        Refusal::Revoked { .. } => conflict("revoked").with("status", "revoked"),
+        Refusal::Revoked { .. } => conflict("revoked").with(|body| &mut body.status, "revoked"),
         Refusal::LastAdmin => conflict("last_admin"),
         Refusal::SubmitterInactive { status, .. } => {
-            conflict("submitter_inactive").with("agent_status", status.name())
+            conflict("submitter_inactive").with(|body| &mut body.agent_status, status.name())
         }
         Refusal::KeysFull { .. } => conflict("too_many_keys"),
-        Refusal::Frozen { freeze, until, .. } => {
-            conflict("frozen").with("freeze_id", freeze.to_string()).with("until", until.map(iso))
-        }
+        Refusal::Frozen { freeze, until, .. } => conflict("frozen")
+            .with(|body| &mut body.freeze_id, freeze.to_string())
+            .with(|body| &mut body.until, until.map(iso)),
         Refusal::UnknownFreeze { .. } => Problem::not_found("Freeze not found", message),
         // The route names the field.
         Refusal::FreezeOver => Problem::field("$.until", message),
@@ -66,30 +67,32 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
         Refusal::NameTooLong => Problem::field("$", message),
         Refusal::FreezesFull => conflict("freezes_full"),
         Refusal::PreviewPending { .. } => conflict("preview_pending"),
-        Refusal::NothingWritten { phase, .. } => {
-            conflict("nothing_written").with("status", phase.status()).with("phase", phase.name())
+        Refusal::NothingWritten { phase, .. } => conflict("nothing_written")
+            .with(|body| &mut body.status, phase.status())
+            .with(|body| &mut body.phase, phase.name()),
+        Refusal::RolledBack { by, .. } => {
+            conflict("rolled_back").with(|body| &mut body.by, by.to_string())
         }
-        Refusal::RolledBack { by, .. } => conflict("rolled_back").with("by", by.to_string()),
         Refusal::NotRevised { .. } => conflict("not_revised"),
         Refusal::NoRows { .. } => conflict("no_rows"),
         Refusal::Retention(refusal) => kept(refusal, &message),
         Refusal::People(refusal) => of_people(refusal, &message),
         Refusal::SelectionChanged(_) => conflict("selection_changed"),
         Refusal::NotYours { .. } => Problem::forbidden(message),
-        Refusal::NotAllowed { phase, .. } => {
-            conflict("not_allowed").with("status", phase.status()).with("phase", phase.name())
-        }
+        Refusal::NotAllowed { phase, .. } => conflict("not_allowed")
+            .with(|body| &mut body.status, phase.status())
+            .with(|body| &mut body.phase, phase.name()),
         Refusal::WindowHeld { first, .. } => {
-            conflict("window_held").with("held_by", first.to_string())
+            conflict("window_held").with(|body| &mut body.held_by, first.to_string())
         }
-        Refusal::NotInDoubt { phase, .. } => {
-            conflict("not_in_doubt").with("status", phase.status()).with("phase", phase.name())
-        }
+        Refusal::NotInDoubt { phase, .. } => conflict("not_in_doubt")
+            .with(|body| &mut body.status, phase.status())
+            .with(|body| &mut body.phase, phase.name()),
         Refusal::UnknownExecution { .. } => Problem::not_found("Execution not found", message),
         Refusal::AlreadyReported { .. } => conflict("already_reported"),
-        Refusal::OrderOver { phase, .. } => {
-            conflict("order_over").with("status", phase.status()).with("phase", phase.name())
-        }
+        Refusal::OrderOver { phase, .. } => conflict("order_over")
+            .with(|body| &mut body.status, phase.status())
+            .with(|body| &mut body.phase, phase.name()),
         Refusal::SettingsFull => conflict("settings_full"),
         // Refusals of commands that only nodes send, never clients.
         Refusal::EpochOver | Refusal::UnknownSigner { .. } | Refusal::ForeignTree { .. } => {
@@ -102,7 +105,9 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
         // Refusal of a command that only the leader sends, for a joining node.
         Refusal::NodeIdUsed { .. } => conflict("cluster_change_refused"),
         Refusal::NothingCovers => uncovered(message),
-        Refusal::Replay { reason } => conflict("replay_rejected").with("reason", reason.name()),
+        Refusal::Replay { reason } => {
+            conflict("replay_rejected").with(|body| &mut body.reason, reason.name())
+        }
         Refusal::NoDelegation { .. } => {
             Problem::new(StatusCode::FORBIDDEN, "delegation_not_found", message)
         }
@@ -121,14 +126,14 @@ pub(crate) fn unfit_profile(fault: &ProfileFault, message: String) -> Problem {
     let problem = |code| Problem::new(StatusCode::BAD_REQUEST, code, message);
     match fault {
         ProfileFault::Required { required } => {
-            problem("profile_required").with("required_profile", required.as_str())
+            problem("profile_required").with(|body| &mut body.required_profile, required.as_str())
         }
         ProfileFault::Mismatch { required, sent } => problem("profile_mismatch")
-            .with("required_profile", required.as_str())
-            .with("profile", sent.as_str()),
+            .with(|body| &mut body.required_profile, required.as_str())
+            .with(|body| &mut body.profile, sent.as_str()),
         ProfileFault::Invalid { profile, messages } => problem("invalid_profile_payload")
-            .with("messages", messages.clone())
-            .with("profile", profile.as_str()),
+            .with(|body| &mut body.messages, messages.clone())
+            .with(|body| &mut body.profile, profile.as_str()),
     }
 }
 
@@ -145,13 +150,15 @@ fn kept(refusal: &RetentionRefusal, message: &str) -> Problem {
     let conflict = |code| Problem::new(StatusCode::CONFLICT, code, message);
     match refusal {
         RetentionRefusal::NotOver { id, phase } => conflict("not_over")
-            .with("intent_id", id.to_string())
-            .with("status", phase.status())
-            .with("phase", phase.name()),
-        RetentionRefusal::Redacted { at, .. } => conflict("redacted").with("at", iso(*at)),
+            .with(|body| &mut body.intent_id, id.to_string())
+            .with(|body| &mut body.status, phase.status())
+            .with(|body| &mut body.phase, phase.name()),
+        RetentionRefusal::Redacted { at, .. } => {
+            conflict("redacted").with(|body| &mut body.at, iso(*at))
+        }
         RetentionRefusal::Held { id, hold } => conflict("legal_hold")
-            .with("intent_id", id.to_string())
-            .with("legal_hold_id", hold.to_string()),
+            .with(|body| &mut body.intent_id, id.to_string())
+            .with(|body| &mut body.legal_hold_id, hold.to_string()),
         RetentionRefusal::HoldsFull => conflict("legal_holds_full"),
         RetentionRefusal::UnknownHold { .. } => Problem::not_found("Legal hold not found", message),
         RetentionRefusal::CoversNothing { .. } => Problem::field(path("intent"), message),

@@ -9,7 +9,6 @@ use gate::Freshness;
 use gate::log::Consistency;
 use ledger::{Factor, query};
 use policy::PolicySet;
-use serde_json::json;
 use types::limits::{
     DECISION_CLOCK_MS_MAX, DELIVERY_ATTEMPTS_MAX, DELIVERY_TIMEOUT_MS, IDEMPOTENCY_KEY_KEPT_MS,
     NONCE_MS, ORDER_MS, REQUEST_KEY_KEPT_MS,
@@ -57,46 +56,57 @@ pub(crate) async fn well_known(State(app): State<App>) -> Result<Success, Proble
     // The issuers for workloads may be internal names, and only their operators need them.
     let oidc::Issuers { provider, workloads } = &*app.outside.issuers;
     let settings = provider.as_ref().map(oidc::Provider::settings);
-    let auth = match settings.filter(|settings| !settings.audiences.is_empty()) {
-        Some(oidc::Settings { issuer, audiences, .. }) => {
-            json!({ "methods": ["api_key", "oidc"], "issuer": issuer, "audiences": audiences })
-        }
-        None if workloads.is_empty() => json!({ "methods": ["api_key"] }),
-        None => json!({ "methods": ["api_key", "oidc"] }),
+    let methods = |names: &[&str]| api::AuthMethods {
+        methods: names.iter().map(ToString::to_string).collect(),
+        issuer: None,
+        audiences: None,
     };
-    let body = json!({
-        "gate_supported": ["1.0"],
-        "auth": auth,
-        "approval_channels": ["webhook", "approval_link", "dashboard"],
-        "approval_providers": [PROVIDER],
-        "approval_provider_capabilities": { PROVIDER: [factor(None)] },
-        "evidence_factors": factors,
-        "max_execution_ttl_sec": ORDER_MS / 1_000,
-        "replay_protection": {
-            "idempotency_window_sec": IDEMPOTENCY_KEY_KEPT_MS / 1_000,
-            "idempotency_header": "Idempotency-Key",
-            "idempotency_header_window_sec": REQUEST_KEY_KEPT_MS / 1_000,
-            "timestamp_tolerance_sec": DECISION_CLOCK_MS_MAX / 1_000,
-            "nonce_endpoint": "/v1/nonce",
-            "nonce_ttl_sec": NONCE_MS / 1_000,
-            "single_use_approval_links": true,
+    let auth = match settings.filter(|settings| !settings.audiences.is_empty()) {
+        Some(oidc::Settings { issuer, audiences, .. }) => api::AuthMethods {
+            issuer: Some(issuer.clone()),
+            audiences: Some(audiences.clone()),
+            ..methods(&["api_key", "oidc"])
         },
-        "webhooks": {
-            "supported": true,
-            "retry_attempts": DELIVERY_ATTEMPTS_MAX,
-            "timeout_sec": DELIVERY_TIMEOUT_MS / 1_000,
+        None if workloads.is_empty() => methods(&["api_key"]),
+        None => methods(&["api_key", "oidc"]),
+    };
+    let body = api::Discovery {
+        gate_supported: vec!["1.0".into()],
+        auth,
+        approval_channels: vec!["webhook".into(), "approval_link".into(), "dashboard".into()],
+        evidence_factors: factors.map(Into::into).into(),
+        max_execution_ttl_sec: ORDER_MS / 1_000,
+        replay_protection: api::ReplayProtection {
+            idempotency_window_sec: IDEMPOTENCY_KEY_KEPT_MS / 1_000,
+            idempotency_header: "Idempotency-Key".into(),
+            idempotency_header_window_sec: REQUEST_KEY_KEPT_MS / 1_000,
+            timestamp_tolerance_sec: DECISION_CLOCK_MS_MAX / 1_000,
+            nonce_endpoint: "/v1/nonce".into(),
+            nonce_ttl_sec: NONCE_MS / 1_000,
+            single_use_approval_links: true,
         },
-        "approval_callback_endpoint": null,
-        "policy_features": set.as_deref().map(features).unwrap_or_default(),
-        "policies_available": set.map_or(0, |set| set.documents.len()),
-        "action_profiles": policy::profiles::IDS,
-    });
+        webhooks: api::WebhookSupport {
+            supported: true,
+            retry_attempts: DELIVERY_ATTEMPTS_MAX,
+            timeout_sec: DELIVERY_TIMEOUT_MS / 1_000,
+        },
+        policy_features: set.as_deref().map(features).unwrap_or_default(),
+        policies_available: set.map_or(0, |set| set.documents.len()),
+        action_profiles: policy::profiles::IDS.iter().map(ToString::to_string).collect(),
+        legacy: api::legacy::LegacyDiscovery {
+            approval_providers: vec![PROVIDER.into()],
+            approval_provider_capabilities: api::legacy::ProviderFactors {
+                dashboard: vec![factor(None).into()],
+            },
+            approval_callback_endpoint: None,
+        },
+    };
     let anyone = HeaderValue::from_static("*");
     Ok(Success::ok(&body).header(ACCESS_CONTROL_ALLOW_ORIGIN, anyone))
 }
 
 /// The features that the documents of a set use.
-fn features(set: &PolicySet) -> Vec<&'static str> {
+fn features(set: &PolicySet) -> Vec<String> {
     let gates = set.gates.iter().map(|gate| &gate.rules);
     let entries = set.resources.iter().map(|entry| &entry.rules);
     let named = set.named.iter().map(|policy| &policy.rules);
@@ -109,5 +119,5 @@ fn features(set: &PolicySet) -> Vec<&'static str> {
         }
     }
     let used = FEATURES.iter().filter(|(key, _)| used.contains(key));
-    used.map(|(_, feature)| *feature).collect()
+    used.map(|(_, feature)| (*feature).into()).collect()
 }

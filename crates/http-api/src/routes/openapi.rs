@@ -1,119 +1,110 @@
-//! The OpenAPI document, generated from the table of routes.
+//! The OpenAPI document, generated from the table of routes and the types of the `api` crate.
 
-use serde_json::{Map, Value, json};
+use std::collections::BTreeMap;
 
-use crate::request::body::NDJSON;
+use api::Schemas;
+use axum::http::{Method, StatusCode};
+use utoipa::openapi::path::Operation;
+use utoipa::openapi::request_body::RequestBody;
+use utoipa::openapi::schema::AnyOf;
+use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
+use utoipa::openapi::{
+    self, Components, Deprecated, HttpMethod, Info, OpenApi, Paths, Required, Response, Schema,
+    SecurityRequirement, Tag,
+};
+
+use crate::response::answer::json_bytes;
+use crate::routes::content::Content;
+use crate::routes::parameters::parameters;
 use crate::routes::route::{Access, Route};
-use crate::routes::schemas::schemas;
 
-/// The document as bytes.
-pub(crate) fn document(routes: Vec<Route>, version: &str) -> Vec<u8> {
-    let mut paths: Map<String, Value> = Map::new();
+const DESCRIPTION: &str = "An approval gate for the writes of AI agents. Later releases can add \
+                           members to any answer, so clients must ignore those they do not know.";
+/// The name of the security scheme.
+const KEY: &str = "key";
+
+/// The document as JSON.
+pub(crate) fn document(routes: &[Route], version: &str) -> Vec<u8> {
+    let (mut paths, mut schemas) = (Paths::new(), Schemas::default());
     for route in routes {
-        // OpenAPI has no wildcard parameters.
-        let methods = paths.entry(route.path.replace("{*", "{")).or_insert_with(|| json!({}));
-        methods[route.method.as_str().to_ascii_lowercase()] = operation(&route);
-    }
-    let document = json!({
-        "openapi": "3.1.0",
-        "info": {
-            "title": "Quorum Gate",
-            "version": version,
-            "description": "An approval gate for writes of AI agents. Errors are JSON: `error`, \
-                `message`, `request_id`, and further members by kind.",
-        },
-        "paths": paths,
-        "components": {
-            "securitySchemes": { "key": { "type": "http", "scheme": "bearer" } },
-            "schemas": schemas(),
-        },
-    });
-    // Values have string keys only and cannot fail otherwise.
-    serde_json::to_vec(&document).unwrap_or_default()
-}
-
-fn operation(route: &Route) -> Value {
-    let mut responses = Map::new();
-    for (status, schema) in route.answers {
-        let answer = match status {
-            204 => json!({ "description": "No content" }),
-            _ => response("Success", schema),
+        let method = match route.method {
+            Method::POST => HttpMethod::Post,
+            Method::PUT => HttpMethod::Put,
+            Method::DELETE => HttpMethod::Delete,
+            _ => HttpMethod::Get,
         };
-        responses.insert(status.to_string(), answer);
+        // OpenAPI has no wildcard parameters.
+        let path = route.path.replace("{*", "{");
+        paths.add_path_operation(path, vec![method], operation(route, &mut schemas));
     }
-    responses.insert("default".into(), response("An error", "Problem"));
-    let mut operation = json!({
-        "summary": route.summary,
-        "parameters": parameters(route),
-        "responses": responses,
+    let mut sections: Vec<_> = routes.iter().map(|route| route.section).collect();
+    sections.dedup();
+    let bearer = SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer));
+    let document = OpenApi::builder()
+        .info(Info::builder().title("Quorum Gate").version(version).description(Some(DESCRIPTION)))
+        .tags(Some(sections.into_iter().map(Tag::new)))
+        .paths(paths)
+        .components(Some(Components::builder().security_scheme(KEY, bearer).build()));
+    // The document has string keys only and cannot fail otherwise.
+    let mut document = serde_json::to_value(document.build()).unwrap_or_default();
+    document["components"]["schemas"] = schemas.finish().into_iter().collect();
+    json_bytes(&document, 0)
+}
+
+fn operation(route: &Route, schemas: &mut Schemas) -> Operation {
+    let key = SecurityRequirement::new(KEY, [""; 0]);
+    let (access, security) = match route.who {
+        Access::Open => ("Needs no credential.".into(), None),
+        Access::Token(which) => (format!("Needs {which}."), None),
+        Access::Key("any") => ("Accepts any key.".into(), Some(key)),
+        Access::Key(roles) => (format!("Needs a key: {roles}."), Some(key)),
+    };
+    let body = route.body.map(|body| {
+        let content = openapi::Content::new(Some((body.schema)(schemas)));
+        RequestBody::builder()
+            .description(body.note)
+            .required(Some(Required::True))
+            .content(body.media_type, content)
+            .build()
     });
-    match route.who {
-        Access::Open => operation["security"] = json!([]),
-        Access::Token(which) => {
-            operation["security"] = json!([]);
-            operation["description"] = format!("Needs {which}.").into();
+    let problem = Content::json::<api::Problem>();
+    let mut operation = Operation::builder()
+        .operation_id(Some(route.id))
+        .tag(route.section)
+        .summary(Some(route.summary))
+        .description(Some(access))
+        .deprecated(route.is_deprecated.then_some(Deprecated::True))
+        .securities(Some(security))
+        .parameters(Some(parameters(route)))
+        .request_body(body)
+        .response("default", response("An error", &[problem], schemas));
+    let mut answers = BTreeMap::<u16, Vec<Content>>::new();
+    for &(status, content) in &route.answers {
+        answers.entry(status).or_default().extend(content);
+    }
+    for (status, mut bodies) in answers {
+        // `default` does not apply to a status that is listed.
+        bodies.extend((status >= 400).then_some(problem));
+        let name = StatusCode::from_u16(status).ok().and_then(|status| status.canonical_reason());
+        let response = response(name.unwrap_or_default(), &bodies, schemas);
+        operation = operation.response(status.to_string(), response);
+    }
+    operation.build()
+}
+
+/// A response that has one of these bodies, which share a media type.
+fn response(description: &str, bodies: &[Content], schemas: &mut Schemas) -> Response {
+    let schema = match bodies {
+        [] => return Response::new(description),
+        [only] => (only.schema)(schemas),
+        _ => {
+            let choice =
+                bodies.iter().fold(AnyOf::builder(), |all, body| all.item((body.schema)(schemas)));
+            Schema::AnyOf(choice.build()).into()
         }
-        Access::Key(roles) => {
-            operation["security"] = json!([{ "key": [] }]);
-            operation["description"] = format!("Needs a key: {roles}.").into();
-        }
-    }
-    if let Some(schema) = route.body {
-        let kind = media_type(schema);
-        operation["requestBody"] = json!({ "content": { kind: { "schema": reference(schema) } } });
-    }
-    operation
-}
-
-fn response(description: &str, schema: &str) -> Value {
-    let content = json!({ media_type(schema): { "schema": reference(schema) } });
-    json!({ "description": description, "content": content })
-}
-
-fn media_type(schema: &str) -> &'static str {
-    match schema {
-        "LogoutForm" => "application/x-www-form-urlencoded",
-        "Yaml" => "application/yaml",
-        "File" => "*/*",
-        "Form" => "application/x-www-form-urlencoded",
-        // The schema is that of one line.
-        "ProposeLine" | "ProposeLineAnswer" => NDJSON,
-        _ => "application/json",
-    }
-}
-
-fn reference(schema: &str) -> Value {
-    json!({ "$ref": format!("#/components/schemas/{schema}") })
-}
-
-fn parameters(route: &Route) -> Vec<Value> {
-    let text = json!({ "type": "string" });
-    let in_path = route.path.split('/').filter_map(|part| {
-        let name = part.strip_prefix('{')?.strip_suffix('}')?.trim_start_matches('*');
-        Some(json!({ "name": name, "in": "path", "required": true, "schema": text }))
-    });
-    let in_query = route
-        .query
-        .iter()
-        .map(|name| json!({ "name": name, "in": "query", "required": false, "schema": text }));
-    let mut parameters: Vec<Value> = in_path.chain(in_query).collect();
-    if route.remembers_requests() {
-        parameters.push(json!({
-            "name": "Idempotency-Key", "in": "header", "required": false, "schema": text,
-        }));
-    }
-    if matches!((route.path, route.body), ("/v1/intents" | "/v1/propose", Some(_))) {
-        let header =
-            |name| json!({ "name": name, "in": "header", "required": false, "schema": text });
-        parameters.extend(["Gate-Claim", "Gate-Lease"].map(header));
-    }
-    if matches!(
-        route.body,
-        Some("Yaml" | "PolicySet" | "DestinationSet" | "ChannelSet" | "SinkSet")
-    ) {
-        parameters.push(json!({
-            "name": "If-Match", "in": "header", "required": false, "schema": text,
-        }));
-    }
-    parameters
+    };
+    Response::builder()
+        .description(bodies[0].note.unwrap_or(description))
+        .content(bodies[0].media_type, openapi::Content::new(Some(schema)))
+        .build()
 }

@@ -3,7 +3,9 @@
 use axum::handler::Handler;
 use axum::http::Method;
 use axum::routing::{MethodFilter, MethodRouter, on};
+use utoipa::ToSchema;
 
+use crate::routes::content::Content;
 use crate::server::state::App;
 
 /// Query parameters of lists of intents.
@@ -14,10 +16,10 @@ pub(crate) const LIST: &[&str] = &[
 ];
 /// Query parameters of the trail of one intent.
 pub(crate) const TRAIL: &[&str] = &["limit", "after", "consistency", "min_index"];
-/// Answers to a submit.
-pub(crate) const PROPOSED: &[(u16, &str)] = &[(200, "ProposeAnswer"), (409, "DuplicateAnswer")];
-/// Answers to a decision.
-pub(crate) const DECIDED: &[(u16, &str)] = &[(200, "DecideAnswer")];
+/// Query parameters of every read.
+pub(crate) const READ: &[&str] = &["consistency", "min_index"];
+/// Admins only.
+pub(crate) const ADMIN: Access = Access::Key("admin");
 /// Who reads one intent.
 pub(crate) const OWN: Access = Access::Key("the intent's own agent, or reviewer, auditor or admin");
 /// Who decides an intent.
@@ -40,22 +42,20 @@ pub(crate) struct Route {
     pub(crate) path: &'static str,
     pub(crate) summary: &'static str,
     pub(crate) who: Access,
-    /// Name of the request body's schema.
-    pub(crate) body: Option<&'static str>,
-    /// Status and schema of success responses.
-    pub(crate) answers: &'static [(u16, &'static str)],
+    /// The `operationId`, from which generated clients name their functions. It must not change.
+    pub(crate) id: &'static str,
+    pub(crate) section: &'static str,
+    pub(crate) is_deprecated: bool,
+    pub(crate) body: Option<Content>,
+    /// The answers other than errors. A status comes once for each body that it can have.
+    pub(crate) answers: Vec<(u16, Option<Content>)>,
     /// Names of query parameters.
     pub(crate) query: &'static [&'static str],
     pub(crate) handler: MethodRouter<App>,
 }
 
 impl Route {
-    pub(crate) fn new<H, T>(
-        method: Method,
-        path: &'static str,
-        handler: H,
-        summary: &'static str,
-    ) -> Self
+    fn new<H, T>(method: Method, path: &'static str, handler: H, summary: &'static str) -> Self
     where
         H: Handler<T, App>,
         T: 'static,
@@ -67,8 +67,11 @@ impl Route {
             path,
             summary,
             who: Access::Key("any"),
+            id: "",
+            section: "",
+            is_deprecated: false,
             body: None,
-            answers: &[(200, "Object")],
+            answers: Vec::new(),
             query: &[],
             handler: on(filter, handler),
         }
@@ -79,14 +82,54 @@ impl Route {
         self
     }
 
-    pub(crate) fn body(mut self, schema: &'static str) -> Self {
-        self.body = Some(schema);
+    pub(crate) fn id(mut self, id: &'static str) -> Self {
+        self.id = id;
         self
     }
 
-    pub(crate) fn answers(mut self, answers: &'static [(u16, &'static str)]) -> Self {
-        self.answers = answers;
+    pub(crate) fn deprecated(mut self) -> Self {
+        self.is_deprecated = true;
         self
+    }
+
+    /// Takes this type as JSON.
+    pub(crate) fn body<T: ToSchema>(self) -> Self {
+        self.body_as(Content::json::<T>())
+    }
+
+    pub(crate) fn body_as(mut self, content: Content) -> Self {
+        self.body = Some(content);
+        self
+    }
+
+    /// Can answer with this type as JSON.
+    pub(crate) fn answer<T: ToSchema>(self, status: u16) -> Self {
+        self.answer_as(status, Content::json::<T>())
+    }
+
+    pub(crate) fn answer_as(mut self, status: u16, content: Content) -> Self {
+        self.answers.push((status, Some(content)));
+        self
+    }
+
+    pub(crate) fn empty_answer(mut self, status: u16) -> Self {
+        self.answers.push((status, None));
+        self
+    }
+
+    /// Takes a decision about one intent.
+    pub(crate) fn decision(self) -> Self {
+        self.body::<api::DecideRequest>().answer::<api::DecideAnswer>(200)
+    }
+
+    /// Creates or replaces one YAML document, and answers with this type.
+    pub(crate) fn document<T: ToSchema>(self) -> Self {
+        self.body_as(Content::text("application/yaml")).answer::<T>(200).answer::<T>(201)
+    }
+
+    /// Serves a file that browsers cache.
+    pub(crate) fn page_file(self) -> Self {
+        self.answer_as(200, Content::text("*/*")).empty_answer(304)
     }
 
     /// Whether the route supports `Idempotency-Key`. Requests with a token are idempotent or

@@ -79,7 +79,7 @@ pub(crate) async fn unknown_route(uri: Uri) -> Problem {
 /// The same for a handler with a wildcard path.
 pub(crate) fn no_such_route(uri: &Uri) -> Problem {
     Problem::not_found("Not found", "no such route; /openapi.json lists all of them")
-        .with("path", uri.path())
+        .with(|body| &mut body.path, uri.path())
 }
 
 /// 405.
@@ -87,7 +87,7 @@ pub(crate) async fn unknown_method(uri: Uri) -> Problem {
     let message = "this route does not support this method; /openapi.json lists those it does";
     Problem::new(StatusCode::METHOD_NOT_ALLOWED, "invalid_request", message)
         .says("Method not allowed")
-        .with("path", uri.path())
+        .with(|body| &mut body.path, uri.path())
 }
 
 /// The response's `X-Request-Id`.

@@ -7,7 +7,6 @@ use axum::http::header::ACCESS_CONTROL_ALLOW_ORIGIN;
 use axum::http::{HeaderValue, StatusCode};
 use gate::log::Consistency;
 use ledger::query;
-use serde_json::{Map, Value, json};
 use types::limits::READY_WAIT_MS_MAX;
 use types::{LogIndex, Phase};
 
@@ -18,18 +17,18 @@ use crate::server::state::App;
 
 /// `GET /health`, in the format of existing clients.
 pub(crate) async fn health(State(app): State<App>) -> Success {
-    Success::ok(&json!({
-        "status": "ok",
-        "service": "quorum-gate",
-        "version": app.config.version,
-        "proxy": { "enabled": false },
-    }))
+    Success::ok(&api::Health {
+        status: "ok".into(),
+        service: "quorum-gate".into(),
+        version: app.config.version.into(),
+        legacy: api::legacy::LegacyHealth { proxy: api::legacy::ProxyStatus { enabled: false } },
+    })
     .header(ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"))
 }
 
 /// `GET /livez`: liveness.
 pub(crate) async fn live() -> Success {
-    Success::ok(&json!({ "status": "ok" }))
+    Success::ok(&api::Liveness { status: "ok".into() })
 }
 
 /// `GET /readyz`: whether this node can serve requests. `?verbose` lists the checks.
@@ -55,23 +54,22 @@ pub(crate) async fn ready(call: Call) -> Result<Success, Problem> {
         ("disk_has_room", status.has_room, "this node's disk is not full to its reserve or quota"),
     ];
     let passed = checks.iter().all(|(_, passed, _)| *passed);
-    let mut body = json!({ "status": if passed { "ok" } else { "unavailable" } });
-    if let Some((name, ..)) = checks.iter().find(|(_, passed, _)| !passed) {
-        body["message"] = format!("not ready: the check `{name}` failed").into();
-    }
-    let failed = lesser.iter().filter(|(_, passed, _)| !passed).map(|(name, _, _)| *name);
-    let failed: Vec<&str> = failed.collect();
-    if !failed.is_empty() {
-        body["degraded"] = failed.into();
-    }
-    if verbose {
-        let all = checks.iter().map(|check| (check, true));
-        let all = all.chain(lesser.iter().map(|check| (check, false)));
-        let listed = all.map(|((name, passed, means), required)| {
-            json!({ "name": name, "ok": passed, "means": means, "required": required })
-        });
-        body["checks"] = listed.collect();
-    }
+    let failed = checks.iter().find(|(_, passed, _)| !passed);
+    let degraded = lesser.iter().filter(|(_, passed, _)| !passed).map(|(name, ..)| (*name).into());
+    let all = checks.iter().map(|check| (check, true));
+    let all = all.chain(lesser.iter().map(|check| (check, false)));
+    let listed = all.map(|(&(name, ok, means), required)| api::ReadinessCheck {
+        name: name.into(),
+        ok,
+        means: means.into(),
+        required,
+    });
+    let body = api::Readiness {
+        status: if passed { "ok" } else { "unavailable" }.into(),
+        message: failed.map(|(name, ..)| format!("not ready: the check `{name}` failed")),
+        degraded: degraded.collect(),
+        checks: verbose.then(|| listed.collect()),
+    };
     let status = if passed { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     Ok(Success::new(status, &body))
 }
@@ -93,24 +91,24 @@ pub(crate) async fn metrics(call: Authed) -> Result<Success, Problem> {
     let in_phase = |wanted: Phase| -> u64 {
         counts.iter().filter(|(phase, _)| *phase == wanted).map(|(_, count)| count).sum()
     };
-    let phases: Map<String, Value> =
-        counts.iter().map(|(phase, count)| (phase.name().to_owned(), json!(count))).collect();
+    let phases =
+        counts.iter().map(|(phase, count)| (phase.name().to_owned(), (*count).into())).collect();
     let all: u64 = counts.iter().map(|(_, count)| count).sum();
-    let body = json!({
-        "actions_attempted": all,
-        "actions_blocked": with_status("blocked"),
-        "actions_pending": with_status("pending_approval"),
-        "actions_approved": with_status("approved"),
-        "actions_scheduled": with_status("scheduled"),
-        "actions_succeeded": with_status("succeeded"),
-        "actions_failed": with_status("failed"),
-        "actions_expired": with_status("expired"),
-        "actions_in_doubt": with_status("in_doubt"),
-        "duplicate_actions": duplicates,
-        "policy_violations": in_phase(Phase::Blocked),
-        "avg_approval_latency_ms": waits.average_ms(),
-        "period": "all_time",
-        "phases": phases,
-    });
+    let body = api::IntentCounts {
+        actions_attempted: all,
+        actions_blocked: with_status("blocked"),
+        actions_pending: with_status("pending_approval"),
+        actions_approved: with_status("approved"),
+        actions_scheduled: with_status("scheduled"),
+        actions_succeeded: with_status("succeeded"),
+        actions_failed: with_status("failed"),
+        actions_expired: with_status("expired"),
+        actions_in_doubt: with_status("in_doubt"),
+        duplicate_actions: duplicates,
+        policy_violations: in_phase(Phase::Blocked),
+        avg_approval_latency_ms: waits.average_ms(),
+        period: "all_time".into(),
+        phases,
+    };
     Ok(Success::ok(&body).at(point))
 }

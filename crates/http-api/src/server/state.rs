@@ -3,7 +3,7 @@
 //! Invariant: an in-flight slot is released when its request ends, however it ends.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use gate::Gate;
 use parking_lot::Mutex;
@@ -48,6 +48,8 @@ pub(crate) struct Shared {
     pub(crate) queries: QueryNames,
     pub(crate) bodies: Bodies,
     pub(crate) diffs: DiffCache,
+    /// The OpenAPI document, once it was requested.
+    pub(crate) openapi: OnceLock<Vec<u8>>,
     pub(crate) first_uses: FirstUses,
     in_flight: Mutex<HashMap<KeyId, usize>>,
     stopping: watch::Sender<bool>,
@@ -79,6 +81,7 @@ impl App {
             queries,
             bodies: Bodies::default(),
             diffs: DiffCache::default(),
+            openapi: OnceLock::new(),
             first_uses: FirstUses::default(),
             in_flight: Mutex::default(),
             stopping,

@@ -11,7 +11,7 @@ use axum::http::Uri;
 use gate::{GateError, ProviderLogout};
 use ledger::{Identity, RefusalCause, Reply};
 use oidc::{Issuer, LogoutToken, RefusedCaller, SignInError};
-use serde_json::{Value, json};
+use serde_json::Value;
 use types::Role;
 use types::limits::{JWT_BYTES_MAX, READ_WAIT_MS_MAX, REDACTED_SIGN_INS_MAX};
 
@@ -75,7 +75,7 @@ pub(super) async fn log_out(call: Call, request: Request) -> Result<Success, Pro
     let logout = ProviderLogout { issuer, id, subject, provider_session, expires_at };
     let ended = app.gate.log_out(&logout).await;
     ended.map_err(|error| failed(Problem::from(error).into_message()))?;
-    Ok(Success::ok(&json!({ "signed_out": true })))
+    Ok(Success::ok(&api::SignedOut { signed_out: true }))
 }
 
 /// Anybody may send the form, so it has less room and time than other bodies.
@@ -111,7 +111,8 @@ pub(super) async fn redact(
     entries.sort_unstable();
     entries.dedup();
     let missing = || Problem::field(path("reason"), "required; it stays in the audit log");
-    let (reason, body) = (reason.ok_or_else(missing)?, json!({ "redacted": entries }));
+    let (reason, body) =
+        (reason.ok_or_else(missing)?, api::RedactedSignIns { redacted: entries.clone() });
     let answer = app.gate.redact_refusals(&call.caller, entries, reason, request_key).await?;
     match answer.unwrapped() {
         (Reply::Done, replayed) => Ok(Success::ok(&body).committed(&answer).replayed(replayed)),

@@ -26,6 +26,7 @@ use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
 use crate::response::times::iso;
+use crate::routes::content::Content;
 use crate::routes::route::{Access, Route, delete, get, post};
 use crate::server::state::App;
 use crate::sign_in::access;
@@ -39,29 +40,38 @@ const SEALED_FOR: &str = "sign-in";
 pub(crate) fn routes() -> Vec<Route> {
     vec![
         get("/v1/sign-in", offer, "Name the identity provider, if people can sign in")
-            .who(Access::Open)
-            .answers(&[(200, "SignInOffer")]),
+            .id("getSignInOffer")
+            .answer::<api::SignInOffer>(200)
+            .who(Access::Open),
         post("/v1/sign-in", begin, "Begin a sign-in at the identity provider")
-            .who(Access::Token("the header `Gate-Session: cookie`"))
-            .answers(&[(200, "SignIn")]),
+            .id("beginSignIn")
+            .answer::<api::SignIn>(200)
+            .who(Access::Token("the header `Gate-Session: cookie`")),
         post("/v1/sessions", finish, "Finish a sign-in, and set the session's cookie")
-            .who(Access::Token("that header, and the cookie of `POST /v1/sign-in`"))
-            .body("NewSession")
-            .answers(&[(201, "Session")]),
+            .id("createSession")
+            .body::<api::SessionRequest>()
+            .answer::<api::Session>(201)
+            .who(Access::Token("that header, and the cookie of `POST /v1/sign-in`")),
         delete("/v1/sessions/current", sign_out, "Sign out on all nodes")
+            .id("signOut")
+            .answer::<api::SignedOut>(200)
             .who(Access::Token("the session's cookie, and the header `Gate-Session: cookie`")),
         post("/v1/sessions/backchannel-logout", access::log_out, "End sessions for the provider")
-            .who(Access::Token("a logout token of the identity provider"))
-            .body("LogoutForm"),
+            .id("backchannelLogout")
+            .body_as(Content::form::<api::LogoutForm>())
+            .answer::<api::SignedOut>(200)
+            .who(Access::Token("a logout token of the identity provider")),
         post("/v1/refused-sign-ins/redact", access::redact, "Erase the names in refused sign-ins")
-            .who(Access::Key("admin"))
-            .body("RedactSignIns"),
+            .id("redactRefusedSignIns")
+            .body::<api::RedactSignInsRequest>()
+            .answer::<api::RedactedSignIns>(200)
+            .who(Access::Key("admin")),
     ]
 }
 
 /// `GET /v1/sign-in`.
 async fn offer(call: Call) -> Success {
-    Success::ok(&json!({ "provider": for_people(&call.app).map(Provider::name) }))
+    Success::ok(&api::SignInOffer { provider: for_people(&call.app).map(Provider::name) })
 }
 
 /// `POST /v1/sign-in`.
@@ -74,7 +84,7 @@ async fn begin(call: Call, headers: HeaderMap) -> Result<Success, Problem> {
     let sealed = call.app.gate.settings().data_key.seal(SEALED_FOR, &text);
     let value = BASE64_URL_SAFE_NO_PAD.encode(sealed);
     let cookie = Cookie::SignIn.set(settings, &value, SIGN_IN_MS_MAX / 1_000)?;
-    Ok(Success::ok(&json!({ "authorization_url": url })).header(SET_COOKIE, cookie))
+    Ok(Success::ok(&api::SignIn { authorization_url: url }).header(SET_COOKIE, cookie))
 }
 
 /// `POST /v1/sessions`.
@@ -99,12 +109,12 @@ async fn finish(call: Call, request: Request) -> Result<Success, Problem> {
     let hash = cookie_hash(provider, &token);
     let (agent, answer) =
         open(app, provider.issuer(), (principal, false), hash, expires_at).await?;
-    let body = json!({
-        "agent_id": agent.id.to_string(),
-        "name": agent.name,
-        "role": agent.role.name(),
-        "expires_at": iso(expires_at),
-    });
+    let body = api::Session {
+        agent_id: agent.id.to_string(),
+        name: agent.name,
+        role: agent.role.name().into(),
+        expires_at: iso(expires_at),
+    };
     Ok(Success::new(StatusCode::CREATED, &body)
         .committed(&answer)
         .header(SET_COOKIE, Cookie::Session.set(settings, &token, settings.session_seconds)?)
@@ -125,7 +135,7 @@ async fn sign_out(call: Call) -> Result<Success, Problem> {
     let _place = enter_without_key(&app)?;
     let answer = app.gate.sign_out(&holder_of_session(&app, &hash).await?).await?;
     match &answer.reply {
-        Reply::Done => Ok(Success::ok(&json!({ "signed_out": true }))
+        Reply::Done => Ok(Success::ok(&api::SignedOut { signed_out: true })
             .committed(&answer)
             .header(SET_COOKIE, Cookie::Session.delete(provider.settings())?)),
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),

@@ -223,7 +223,7 @@ impl From<SignInError> for Problem {
             SignInError::Unavailable(_) => {
                 let status = StatusCode::SERVICE_UNAVAILABLE;
                 let problem = Self::new(status, "provider_unavailable", message);
-                problem.retry_after(3).with("outcome", "none")
+                problem.retry_after(3).with(|body| &mut body.outcome, "none")
             }
             SignInError::Invalid(_) => {
                 Self::new(StatusCode::BAD_REQUEST, "sign_in_failed", message)

@@ -17,7 +17,6 @@ use gate::ids::unix_ms;
 use gate::log::Consistency;
 use ledger::query;
 use notifier::{Context, Interaction, SlackSignature};
-use serde_json::json;
 use tokio::time::{Instant, timeout, timeout_at};
 use types::{KeyId, NamespaceId};
 
@@ -25,6 +24,7 @@ use crate::request::body::too_large;
 use crate::request::call::{Call, bounded};
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
+use crate::routes::content::Content;
 use crate::routes::route::{Access, Route, post};
 use crate::server::state::App;
 
@@ -47,8 +47,11 @@ const UNREADABLE: &str =
 
 /// Its routes.
 pub(crate) fn routes() -> Vec<Route> {
-    let route = post("/v1/slack/{namespace}/interactions", click, "Decide by a button in Slack");
-    vec![route.who(Access::Token("the signature of a Slack app of the namespace")).body("Form")]
+    let route = post("/v1/slack/{namespace}/interactions", click, "Decide by a button in Slack")
+        .id("handleSlackInteraction")
+        .body_as(Content::form::<api::SlackForm>())
+        .answer::<api::Empty>(200);
+    vec![route.who(Access::Token("the signature of a Slack app of the namespace"))]
 }
 
 /// `POST /v1/slack/{namespace}/interactions`.
@@ -67,7 +70,7 @@ async fn click(call: Call, request: Request) -> Result<Success, Problem> {
         timeout_at(acknowledged_at, verified).await.map_err(|_| busy())??;
     // Other interactions of the app are acknowledged, or Slack would show an error.
     let Some(interaction) = Interaction::from_form(&body) else {
-        return Ok(Success::ok(&json!({})));
+        return Ok(Success::ok(&api::Empty {}));
     };
     if interaction.click.as_ref().is_some_and(|click| !signers.contains(&click.channel)) {
         return Err(unsigned());
@@ -79,7 +82,7 @@ async fn click(call: Call, request: Request) -> Result<Success, Problem> {
         drop(place);
     });
     _ = timeout_at(acknowledged_at, answering).await;
-    Ok(Success::ok(&json!({})))
+    Ok(Success::ok(&api::Empty {}))
 }
 
 fn signature(headers: &HeaderMap) -> Option<SlackSignature> {

@@ -10,11 +10,9 @@ mod records;
 mod selection;
 mod totals;
 
-use audit_json::diff_counts;
 use axum::extract::State;
 use axum::http::StatusCode;
 use ledger::{PreviewRow, Reply};
-use serde_json::{Map, Value, json};
 use types::Role;
 
 pub(crate) use self::page::overview;
@@ -22,7 +20,6 @@ pub(crate) use self::records::Source;
 use self::selection::Selection;
 use crate::intents::read::{intent_id, visible};
 use crate::intents::submit::told;
-use crate::intents::submitted::Embedding;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::Fields;
@@ -55,20 +52,26 @@ pub(crate) async fn diff(call: Authed) -> Result<Success, Problem> {
 }
 
 /// The state of a preview, with its counts.
-pub(crate) fn summary(preview: Option<&PreviewRow>) -> Map<String, Value> {
+pub(crate) fn summary(preview: Option<&PreviewRow>) -> api::Preview {
     let state = match preview {
         None => "claimed",
         Some(PreviewRow { wanted: Some(_), .. }) => "pending",
         Some(PreviewRow { rows: Some(_), .. }) => "observed",
         Some(_) => "failed",
     };
-    let rows = preview.and_then(|row| row.rows);
-    let mut body = Map::new();
-    body.insert("state".into(), state.into());
-    body.insert("read_at".into(), preview.and_then(|row| row.at).map(iso).into());
-    body.insert("error".into(), preview.and_then(|row| row.fault.clone()).into());
-    body.insert("counts".into(), rows.map(|rows| diff_counts(&rows.counts)).into());
-    body
+    let counts = preview.and_then(|row| row.rows).map(|rows| api::PreviewCounts {
+        records: rows.counts.records,
+        unknown_records: rows.counts.unknown,
+        changed_records: rows.counts.changed_records,
+        changed_fields: rows.counts.changed_fields,
+        cleared_fields: rows.counts.cleared_fields,
+    });
+    api::Preview {
+        state: state.into(),
+        read_at: preview.and_then(|row| row.at).map(iso),
+        error: preview.and_then(|row| row.fault.clone()),
+        counts,
+    }
 }
 
 /// `POST /v1/intents/{id}/rollback`.
@@ -83,7 +86,7 @@ pub(crate) async fn roll_back(
     let reason = fields.words("reason")?;
     fields.nothing_else(&[])?;
     let answer = app.gate.roll_back(&call.caller, id, reason, request_key).await?;
-    told(&app.gate, call.namespace(), &answer, Embedding::Body)
+    Ok(told(&app.gate, call.namespace(), &answer)?.response(&answer))
 }
 
 /// `POST /v1/intents/{id}/preview`.
@@ -100,7 +103,7 @@ pub(crate) async fn refresh(
     let (reply, replayed) = answer.unwrapped();
     match reply {
         Reply::Done => {
-            let body = json!({ "intent_id": id.to_string(), "state": "pending" });
+            let body = api::PreviewRequested { intent_id: id.to_string(), state: "pending".into() };
             Ok(Success::new(StatusCode::ACCEPTED, &body).committed(&answer).replayed(replayed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(&answer)),

@@ -3,9 +3,8 @@
 //! Invariant: a request visits the records at most twice, and keeps only those of its page.
 
 use ledger::Fault;
-use serde::Serialize;
+use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
-use serde_json::{Map, Value};
 
 use super::records::{Record, Source};
 use super::selection::Selection;
@@ -26,60 +25,54 @@ struct Page {
     totals: Totals,
 }
 
-#[derive(Serialize)]
-struct ResponseBody {
-    #[serde(flatten)]
-    body: Map<String, Value>,
-    records: Vec<Box<RawValue>>,
-}
-
 /// Prints the body of an answer together with the selected records.
 pub(super) fn print(
     source: &Source,
     selection: &Selection,
-    mut body: Map<String, Value>,
+    mut preview: api::Preview,
 ) -> Result<Vec<u8>, Fault> {
     let Page { records, matching, total, rest, totals } = Page::of(source, selection)?;
     let (head, next) = (&source.head, selection.window.end);
-    body.insert("intent_id".into(), head.id.to_string().into());
-    body.insert("revision".into(), head.revision.into());
-    body.insert("approval_digest".into(), head.approval.digest.to_string().into());
-    body.insert("places".into(), records.iter().map(|(at, _)| at + 1).collect());
-    body.insert("next".into(), (next < matching).then_some(next).into());
-    body.insert("matching".into(), matching.into());
-    body.insert("total".into(), total.into());
-    body.insert("rest_unfilled".into(), source.rest_unfilled(&rest).into());
-    body.insert("rest".into(), rest);
-    if let Some(statement) = source.statement()? {
-        body.insert("statement".into(), statement);
+    let redacted = source.content.redacted.as_ref().map(redaction_view);
+    if redacted.is_some() {
+        preview.state = REDACTED.into();
     }
-    if selection.wants_summary {
-        body.insert("summary".into(), totals.print(true));
-    }
-    if let Some(redaction) = &source.content.redacted {
-        body.insert("state".into(), REDACTED.into());
-        body.insert(REDACTED.into(), redaction_view(redaction));
-    }
-    let records: Vec<_> = records.into_iter().map(|(_, record)| record).collect();
-    let room = records.iter().map(|record| record.get().len() + 1).sum::<usize>() + 1024;
-    Ok(json_bytes(&ResponseBody { body, records }, room))
+    let room = records.iter().map(|(_, record)| record.get().len() + 1).sum::<usize>() + 1024;
+    let (places, records) = records.into_iter().map(|(at, record)| (at + 1, record)).unzip();
+    let body = api::Diff {
+        preview,
+        intent_id: head.id.to_string(),
+        revision: head.revision,
+        approval_digest: head.approval.digest.to_string(),
+        places,
+        next: (next < matching).then_some(next),
+        matching,
+        total,
+        rest_unfilled: source.rest_unfilled(&rest),
+        rest,
+        statement: source.statement()?,
+        summary: selection.wants_summary.then(|| totals.print(true)),
+        redacted,
+        records,
+    };
+    Ok(json_bytes(&body, room))
 }
 
 /// The summary of a diff without anything that derives from values.
-pub(crate) fn overview(source: &Source) -> Result<Value, Fault> {
+pub(crate) fn overview(source: &Source) -> Result<api::DiffSummary, Fault> {
     Ok(Page::of(source, &Selection::summary())?.totals.print(false))
 }
 
 impl Page {
-    fn keep(&mut self, at: usize, record: &Record) {
+    fn keep(&mut self, at: usize, record: Record) {
         // A record has only string keys, so it always serialises.
-        self.records.push((at, to_raw_value(record).unwrap_or_default()));
+        self.records.push((at, to_raw_value(&record.into_view()).unwrap_or_default()));
     }
 
     fn of(source: &Source, selection: &Selection) -> Result<Self, Fault> {
         let (mut page, window) = (Self::default(), &selection.window);
         if !selection.needs_all() {
-            let mut keep = |at, record| page.keep(at, &record);
+            let mut keep = |at, record| page.keep(at, record);
             (page.total, page.rest) = source.visit(window.clone(), &mut keep)?;
             page.matching = page.total;
             return Ok(page);
@@ -97,7 +90,7 @@ impl Page {
                 return later.push(at);
             }
             if window.contains(&page.matching) {
-                page.keep(at, &record);
+                page.keep(at, record);
             }
             page.matching += 1;
         })?;
@@ -106,7 +99,7 @@ impl Page {
         if let Some((first, last)) = wanted.first().zip(wanted.last()) {
             source.visit(*first..last + 1, &mut |at, record| {
                 if wanted.binary_search(&at).is_ok() {
-                    page.keep(at, &record);
+                    page.keep(at, record);
                 }
             })?;
         }

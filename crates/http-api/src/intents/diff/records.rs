@@ -11,9 +11,9 @@ use ledger::{Content, Fault, Head, PreviewRow, Read, TargetRow, TargetRows, quer
 use policy::Payload;
 use policy::diff::{needs_row, operation, record_changes};
 use policy::listing::{self, Listing, Placeholders};
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::value::RawValue;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use types::codec::{decode, encode};
 use types::limits::INLINE_BYTES_MAX;
 use types::{Digest, NamespaceId, Operation};
@@ -37,37 +37,29 @@ pub(crate) struct Source {
 }
 
 /// One record.
-#[derive(Serialize)]
 #[cfg_attr(test, derive(Debug, PartialEq))]
 pub(super) struct Record {
     pub(super) id: Value,
     /// `insert` or `delete`, at a destination that reads its target.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) op: Option<String>,
     /// Unknown unless the target was read.
     pub(super) exists: Option<bool>,
-    #[serde(skip)]
     pub(super) needs_row: bool,
     pub(super) fields: Vec<Field>,
     /// Where policy found it, unless it is an update.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) path: Option<String>,
 }
 
 /// One value that a record changes.
-#[derive(Serialize)]
 #[cfg_attr(test, derive(Debug, PartialEq))]
 pub(super) struct Field {
-    #[serde(rename = "field")]
     pub(super) name: String,
     pub(super) before: Option<Value>,
     pub(super) after: Value,
     pub(super) clears: bool,
     /// Others changed it since, so a rollback leaves it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) stays: bool,
     /// Placeholders in its new value.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) unfilled: Vec<String>,
 }
 
@@ -189,19 +181,20 @@ impl Source {
     }
 
     /// The rows that a SQL statement affects, once they were counted.
-    pub(super) fn statement(&self) -> Result<Option<Value>, Fault> {
+    pub(super) fn statement(&self) -> Result<Option<api::StatementPreview>, Fault> {
         let [bytes] = self.chunks.as_slice() else { return Ok(None) };
         let chunk: TargetRows =
             decode(bytes, "preview chunk").map_err(|error| Fault(error.to_string()))?;
         let Some(rows) = chunk.affected() else { return Ok(None) };
-        let tables = chunk
-            .tables
-            .iter()
-            .map(|one| json!({ "table": one.name, "rows": one.rows, "measured": one.is_measured }));
+        let tables = chunk.tables.iter().map(|one| api::AffectedTable {
+            table: one.name.clone(),
+            rows: one.rows,
+            measured: one.is_measured,
+        });
         let sample =
             chunk.rows.iter().filter_map(|row| serde_json::from_str(row.before.as_ref()?).ok());
-        let (tables, sample): (Vec<Value>, Vec<Value>) = (tables.collect(), sample.collect());
-        Ok(Some(json!({ "rows": rows, "tables": tables, "sample": sample })))
+
+        Ok(Some(api::StatementPreview { rows, tables: tables.collect(), sample: sample.collect() }))
     }
 
     /// The target's rows for some records.
@@ -287,6 +280,19 @@ impl Source {
 }
 
 impl Record {
+    pub(super) fn into_view(self) -> api::DiffRecord {
+        let Self { id, op, exists, fields, path, .. } = self;
+        let field = |Field { name, before, after, clears, stays, unfilled }| api::DiffField {
+            field: name,
+            before: before.unwrap_or_default(),
+            after,
+            clears,
+            stays,
+            unfilled,
+        };
+        api::DiffRecord { id, op, exists, fields: fields.into_iter().map(field).collect(), path }
+    }
+
     /// The target was read, and does not have it although it should.
     pub(super) fn is_missing(&self) -> bool {
         self.exists == Some(false) && self.needs_row

@@ -7,9 +7,6 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use serde::Serialize;
-use serde_json::{Value, json};
-
 use super::records::Record;
 
 /// Fields that a summary names; `fields_total` counts all that are tallied.
@@ -18,16 +15,9 @@ const SUMMARY_FIELDS_MAX: usize = 100;
 const TALLIED_FIELDS_MAX: usize = 50_000;
 
 /// Counts of the records so far.
-#[derive(Default, Serialize)]
+#[derive(Default)]
 pub(super) struct Totals {
-    records: usize,
-    changed_records: usize,
-    cleared_records: usize,
-    missing_records: usize,
-    unfilled_records: usize,
-    changed_fields: usize,
-    cleared_fields: usize,
-    #[serde(skip)]
+    sums: api::DiffSummary,
     fields: HashMap<String, FieldTotals>,
 }
 
@@ -54,17 +44,17 @@ impl Totals {
             totals.unfilled += usize::from(!field.unfilled.is_empty());
             (&record.id, &field.before, &field.after).hash(&mut totals.values);
         }
-        self.records += 1;
-        self.changed_records += usize::from(changed > 0);
-        self.cleared_records += usize::from(cleared > 0);
-        self.missing_records += usize::from(record.is_missing());
-        self.unfilled_records += usize::from(record.is_unfilled());
-        self.changed_fields += changed;
-        self.cleared_fields += cleared;
+        self.sums.records += 1;
+        self.sums.changed_records += usize::from(changed > 0);
+        self.sums.cleared_records += usize::from(cleared > 0);
+        self.sums.missing_records += usize::from(record.is_missing());
+        self.sums.unfilled_records += usize::from(record.is_unfilled());
+        self.sums.changed_fields += changed;
+        self.sums.cleared_fields += cleared;
     }
 
     /// The `summary` of a diff. A field's `checksum` differs once one of its values does.
-    pub(super) fn print(&self, has_checksums: bool) -> Value {
+    pub(super) fn print(&self, has_checksums: bool) -> api::DiffSummary {
         let mut fields: Vec<_> = self.fields.iter().collect();
         let rank = |of: &FieldTotals| Reverse((of.cleared, of.unfilled, of.changed));
         let order = |one: &(&String, &FieldTotals), other: &(&String, &FieldTotals)| {
@@ -77,17 +67,18 @@ impl Totals {
         fields.sort_unstable_by(order);
         let field = |(name, totals): (&String, &FieldTotals)| {
             let FieldTotals { changed, cleared, unfilled, values } = totals;
-            let mut shown = json!({
-                "field": name, "changed": changed, "cleared": cleared, "unfilled": unfilled,
-            });
-            if has_checksums {
-                shown["checksum"] = format!("{:016x}", values.finish()).into();
+            api::FieldSummary {
+                field: name.clone(),
+                changed: *changed,
+                cleared: *cleared,
+                unfilled: *unfilled,
+                checksum: has_checksums.then(|| format!("{:016x}", values.finish())),
             }
-            shown
         };
-        let mut summary = json!(self);
-        summary["fields"] = fields.into_iter().map(field).collect();
-        summary["fields_total"] = self.fields.len().into();
-        summary
+        api::DiffSummary {
+            fields: fields.into_iter().map(field).collect(),
+            fields_total: self.fields.len(),
+            ..self.sums
+        }
     }
 }

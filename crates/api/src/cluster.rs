@@ -1,0 +1,245 @@
+//! The cluster and changes to it.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The cluster as one node knows it.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Cluster {
+    /// The id of the cluster.
+    pub cluster_id: String,
+    /// The id of the node that answered.
+    pub node_id: u64,
+    /// The id of the leader, if one is known.
+    #[schema(required)]
+    pub leader_id: Option<u64>,
+    /// The current Raft term.
+    pub term: u64,
+    /// The index of the last committed entry.
+    pub committed_index: u64,
+    /// The index of the last entry that the node has applied.
+    pub applied_index: u64,
+    /// Whether a change of membership is in progress.
+    pub changing: bool,
+    /// The timing profile, such as `lan`.
+    pub profile: String,
+    /// The certificates of this node.
+    pub certificates: Vec<Certificate>,
+    /// The members of the cluster.
+    pub nodes: Vec<Node>,
+    /// The last time that this node gave up leadership.
+    #[schema(required)]
+    pub lead_given_away: Option<LeaderTransfer>,
+    /// What an operator should look at.
+    pub warnings: Vec<ClusterWarning>,
+    /// The active feature level.
+    #[schema(required)]
+    pub feature_level: Option<u32>,
+}
+
+/// A member of the cluster. Its measurements are null if it does not answer.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Node {
+    /// The id of the node.
+    pub id: u64,
+    /// `voter` or `learner`.
+    pub role: String,
+    /// The node's region.
+    pub region: String,
+    /// The node's priority for leadership.
+    pub priority: u32,
+    /// The address of its HTTP API.
+    pub http: String,
+    /// The address at which other nodes reach it.
+    pub peer: String,
+    /// The last entry that the leader knows the node to have.
+    #[schema(required)]
+    pub matched_index: Option<u64>,
+    /// Whether the node works and is up to date.
+    #[schema(required)]
+    pub healthy: Option<bool>,
+    /// Whether it is catching up.
+    #[schema(required)]
+    pub behind: Option<bool>,
+    /// The index of the last entry that the node has applied.
+    #[schema(required)]
+    pub applied_index: Option<u64>,
+    /// The number of entries that it has yet to apply.
+    #[schema(required)]
+    pub lag: Option<u64>,
+    /// The round-trip time to the node, in microseconds.
+    #[schema(required)]
+    pub round_trip_us: Option<u64>,
+    /// The offset of its clock, in microseconds.
+    #[schema(required)]
+    pub clock_offset_us: Option<i64>,
+    /// The free space on its disk.
+    #[schema(required)]
+    pub disk_free_bytes: Option<u64>,
+    /// The size of its disk.
+    #[schema(required)]
+    pub disk_size_bytes: Option<u64>,
+    /// Whether the disk has reached its reserve or quota.
+    #[schema(required)]
+    pub disk_full: Option<bool>,
+    /// Whether the disk is slow.
+    #[schema(required)]
+    pub disk_slow: Option<bool>,
+    /// How long a sync to the disk takes, in microseconds.
+    #[schema(required)]
+    pub sync_us: Option<u64>,
+    /// The timing profile, such as `lan`.
+    #[schema(required)]
+    pub profile: Option<String>,
+    /// The highest feature level that its build supports.
+    #[schema(required)]
+    pub feature_level: Option<u32>,
+    /// The version of its build.
+    #[schema(required)]
+    pub version: Option<String>,
+}
+
+/// A certificate that a node uses.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Certificate {
+    /// What the certificate is for.
+    pub name: String,
+    /// When it expires.
+    #[schema(format = DateTime)]
+    pub expires_at: String,
+}
+
+/// A transfer of leadership.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct LeaderTransfer {
+    /// The cause of the transfer.
+    pub why: String,
+    /// The id of the chosen successor.
+    #[schema(required)]
+    pub to: Option<u64>,
+    /// How long ago it happened.
+    pub seconds_ago: u64,
+}
+
+/// A problem in the cluster.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ClusterWarning {
+    /// A stable name for the problem.
+    pub code: String,
+    /// `warning` or `info`.
+    pub level: String,
+    /// The id of the node.
+    #[schema(required)]
+    pub node: Option<u64>,
+    /// An explanation for people.
+    pub message: String,
+}
+
+/// The addresses at which clients can reach the cluster.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct NodeList {
+    /// The id of the node that answered.
+    pub node_id: u64,
+    /// The members of the cluster.
+    pub nodes: Vec<NodeAddress>,
+}
+
+/// The address of a node.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct NodeAddress {
+    /// The id of the node.
+    pub id: u64,
+    /// The address of its HTTP API.
+    pub http: String,
+}
+
+/// The node to promote, demote or remove.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct NodeRequest {
+    /// The id of the node.
+    pub node: u64,
+}
+
+/// A request for another leader.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct TransferLeaderRequest {
+    /// The id of the new leader. By default the cluster chooses one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<u64>,
+}
+
+/// A completed change of the cluster.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ClusterChanged {
+    /// The name of the change.
+    pub change: String,
+    /// The id of the node.
+    #[schema(required)]
+    pub node: Option<u64>,
+    /// The id of the leader, if one is known.
+    #[schema(required)]
+    pub leader_id: Option<u64>,
+    /// The index of the entry in the replicated log.
+    pub index: u64,
+}
+
+/// A request to raise the feature level.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct RaiseLevelRequest {
+    /// The new level. The default is the highest that every node supports.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub level: Option<u32>,
+}
+
+/// The feature level after it was raised.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct RaisedLevel {
+    /// Always `raise_level`.
+    pub change: String,
+    /// The active feature level.
+    pub feature_level: u32,
+    /// The index of the entry in the replicated log.
+    pub index: u64,
+}
+
+/// A request for a join token.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct JoinTokenRequest {
+    /// How long the token is valid.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub valid_seconds: Option<u64>,
+}
+
+/// A token with which a node joins the cluster.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct JoinToken {
+    /// The secret token.
+    pub token: String,
+    /// When the token expires.
+    #[schema(format = DateTime)]
+    pub expires_at: String,
+    /// The id of the cluster.
+    pub cluster_id: String,
+    /// The index of the entry in the replicated log.
+    pub index: u64,
+}
+
+/// A backup on the disk of one node.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Backup {
+    /// The path of the backup on that node.
+    pub path: String,
+    /// The id of the node that answered.
+    pub node_id: u64,
+    /// The index of the last entry in the backup.
+    pub index: u64,
+    /// The digest of the state.
+    pub state_hash: String,
+    /// The number of audit leaves.
+    pub tree_size: u64,
+    /// The root hash of the audit tree.
+    pub tree_root: String,
+    /// The latest signed head of the audit tree.
+    #[schema(required)]
+    pub checkpoint: Option<String>,
+}

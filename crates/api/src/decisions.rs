@@ -1,0 +1,268 @@
+//! What policy has decided about an intent, and why.
+
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use serde_json::{Map, Number, Value};
+use utoipa::ToSchema;
+
+use crate::approvals::Evidence;
+use crate::audit::Redaction;
+use crate::common::Diagnostic;
+use crate::legacy::members::LegacyDecision;
+use crate::submit::IntentFields;
+
+/// The finding of one rule.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Reason {
+    /// The gate that has the rule.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub gate: Option<String>,
+    /// The named policy that has the rule.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub policy: Option<String>,
+    /// The rule's key in the policy, such as `require_approval_over`.
+    pub rule: String,
+    /// One of `allow`, `hold`, `block` and `duplicate`.
+    pub outcome: String,
+    /// An explanation for people.
+    pub message: String,
+    /// The policy file that has the rule.
+    #[schema(required)]
+    pub file: Option<String>,
+    /// The line in that file, counted from 1.
+    #[schema(required)]
+    pub line: Option<u32>,
+    /// The first places in the payload that the rule matched.
+    pub hits: Vec<Hit>,
+    /// The number of places that the rule matched.
+    pub hits_total: u64,
+}
+
+/// A place in a payload that a rule matched.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Hit {
+    /// The JSON path of the value.
+    pub path: String,
+    /// The part of the value that matched.
+    pub excerpt: String,
+}
+
+/// The decision of policy about an intent, rule by rule.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Decision {
+    /// The id of the decision.
+    pub id: String,
+    /// The id of the intent.
+    pub intent_id: String,
+    /// The status that policy gave the intent.
+    pub status: String,
+    /// A code for the most severe finding.
+    pub reason_code: String,
+    /// The message of the most severe finding.
+    #[schema(required)]
+    pub reason_detail: Option<String>,
+    /// The estimated risk, from 0 to 1.
+    #[schema(value_type = f64)]
+    pub risk_score: Number,
+    /// The name of the range that the risk score is in.
+    pub risk_level: String,
+    /// The number of approvals that a held intent needs.
+    pub required_approvals: u32,
+    /// When policy made the decision.
+    #[schema(format = DateTime)]
+    pub evaluated_at: String,
+    /// The signed record of the reviewers' decision, if people decided.
+    #[schema(required)]
+    pub approval_evidence: Option<Evidence>,
+    /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
+    pub phase: String,
+    /// One of `allow`, `hold`, `block` and `duplicate`.
+    pub outcome: String,
+    /// The findings of the rules, the most severe first.
+    pub reasons: Vec<Reason>,
+    /// Why the intent was held or stopped.
+    #[schema(required)]
+    pub block_reason: Option<String>,
+    /// The version of the policies that judged the intent.
+    pub policy_version: u64,
+    /// The digest of those policies.
+    #[schema(required)]
+    pub policy_digest: Option<String>,
+    /// The digest of the rules that apply to the intent.
+    pub rules_digest: String,
+    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    pub approval_digest: String,
+    /// The revision of the payload. The agent's own payload is revision 1.
+    pub revision: u32,
+    /// What contributed to the risk score.
+    pub risk_factors: Vec<String>,
+    /// Present if the intent's payload and texts were erased.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub redacted: Option<Redaction>,
+    /// The older members of a policy decision.
+    #[serde(flatten)]
+    pub legacy: LegacyDecision,
+}
+
+/// An intent to evaluate without storing it.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct SimulateRequest {
+    /// The members of a new intent other than its payload.
+    #[serde(flatten)]
+    pub intent: IntentFields,
+    /// The data that the agent wants to write, as any JSON value.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Value)]
+    pub payload: Option<Box<RawValue>>,
+    /// YAML documents by id, to use instead of the active policies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = HashMap<String, String>)]
+    pub policies: Option<Map<String, Value>>,
+}
+
+/// What policy would decide about an intent.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Simulation {
+    /// One of `allow`, `hold`, `block` and `duplicate`.
+    pub outcome: String,
+    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    pub status: String,
+    /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
+    pub phase: String,
+    /// The findings of the rules, the most severe first.
+    pub reasons: Vec<Reason>,
+    /// The message of the most severe finding.
+    #[schema(required)]
+    pub reason_detail: Option<String>,
+    /// Why the intent was held or stopped.
+    #[schema(required)]
+    pub block_reason: Option<String>,
+    /// The number of approvals that a held intent needs.
+    pub required_approvals: u32,
+    /// Whether any policy covers the intent.
+    pub covered: bool,
+    /// The number of records, if the gate can count them.
+    #[schema(required)]
+    pub record_count: Option<u64>,
+    /// How the gate counted the records.
+    #[schema(required)]
+    pub counted: Option<String>,
+    /// How the intent would run, if a destination serves its resource.
+    #[schema(required)]
+    pub carried_out: Option<SimulatedExecution>,
+    /// The version of the policies, or null for the caller's own documents.
+    #[schema(required)]
+    pub policy_version: Option<u64>,
+    /// The digest of those policies.
+    pub policy_digest: String,
+    /// The number of dedup windows that the intent would open.
+    pub windows_it_would_open: usize,
+    /// The estimated risk, from 0 to 1.
+    #[schema(value_type = f64)]
+    pub risk_score: Number,
+    /// The name of the range that the risk score is in.
+    pub risk_level: String,
+    /// Warnings about the caller's own documents.
+    pub warnings: Vec<Diagnostic>,
+    /// Always false.
+    pub stored: bool,
+    /// The checks that the simulation skipped.
+    pub not_consulted: Vec<String>,
+    /// The limits of the simulation, in a sentence.
+    pub note: String,
+}
+
+/// How a simulated intent would run.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct SimulatedExecution {
+    /// The kind of the destination, such as `http` or `postgres`.
+    pub kind: String,
+    /// When the gate runs an allowed intent. It is null if a caller runs it.
+    #[schema(required)]
+    pub execute: Option<String>,
+}
+
+/// The look-ups that the gate read for an intent at one time.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Lookups {
+    /// When the gate read the destination.
+    #[schema(format = DateTime)]
+    pub read_at: String,
+    /// The value of `now` in the rules.
+    #[schema(required, format = DateTime)]
+    pub now: Option<String>,
+    /// The digest of the answers.
+    pub digest: String,
+    /// The sequence number of the audit leaf that commits to the answers.
+    pub leaf: u64,
+    /// The answer to each look-up.
+    pub answers: Vec<Lookup>,
+}
+
+/// The answer to one look-up.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Lookup {
+    /// The name of the look-up in the policy.
+    pub name: String,
+    /// The destination that was read.
+    pub destination: String,
+    /// The keys that were looked up.
+    pub keys: Vec<String>,
+    /// One of `found`, `not_found` and `failed`.
+    pub status: String,
+    /// The record that was found, or null.
+    #[schema(value_type = Value)]
+    pub value: Box<RawValue>,
+    /// Why the read failed.
+    #[schema(required)]
+    pub error: Option<String>,
+}
+
+/// The use of a budget by one key. Amounts are exact decimal strings.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Budget {
+    /// The gate that has the rule.
+    pub gate: String,
+    /// The name of the budget.
+    pub budget: String,
+    /// The values of the budget's `per` expressions.
+    #[schema(required)]
+    pub key: Option<String>,
+    /// The amount that is used in the current window.
+    pub used: String,
+    /// The amount that the intent adds.
+    #[schema(required)]
+    pub asked: Option<String>,
+    /// The limit, if it is known.
+    #[schema(required)]
+    pub max: Option<String>,
+    /// The unit of the amounts.
+    #[schema(required)]
+    pub unit: Option<String>,
+    /// The period that the budget covers.
+    pub window: String,
+    /// Whether the limit is exceeded.
+    pub exceeded: bool,
+    /// When the budget will have room again.
+    #[schema(required, format = DateTime)]
+    pub room_at: Option<String>,
+    /// What happens over the limit: `hold` or `block`.
+    pub outcome: String,
+    /// The policy file that has the rule.
+    pub file: String,
+    /// The line in that file, counted from 1.
+    pub line: u32,
+}
+
+/// A page of budgets.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct BudgetList {
+    /// One item for each key of each budget.
+    pub budgets: Vec<Budget>,
+    /// Send this as `after` to get the next page. It is null on the last page.
+    #[schema(required)]
+    pub next: Option<String>,
+}

@@ -1,0 +1,177 @@
+//! Execution orders and their outcomes.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use serde_json::value::RawValue;
+use utoipa::ToSchema;
+
+use crate::approvals::Evidence;
+use crate::audit::Redaction;
+use crate::legacy::members::LegacyOrder;
+
+/// A request for the execution order of an allowed intent.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct ExecuteRequest {
+    /// A label for the way in which the order is run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mode: Option<String>,
+    /// How long the order lasts without a heartbeat, from `5s` to `15m`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lease: Option<String>,
+}
+
+/// A worker's request for an allowed intent.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct ClaimRequest {
+    /// The names or patterns of the resources that the worker serves.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub destinations: Option<Vec<String>>,
+    /// How long to wait for an intent, up to `60s`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wait: Option<String>,
+    /// How long the order lasts without a heartbeat, from `5s` to `15m`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lease: Option<String>,
+}
+
+/// The permission to run an intent once.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Order {
+    /// The id of the execution order.
+    pub execution_id: String,
+    /// The id of the intent.
+    pub intent_id: String,
+    /// A label for the way in which the order is run.
+    pub mode: String,
+    /// Who runs the order: `gate` or `caller`.
+    pub run_by: String,
+    /// The intent's resource.
+    pub destination: String,
+    /// What the agent wants to do. The default is the resource.
+    pub action: String,
+    /// The path at which the intent can be read.
+    pub payload_ref: String,
+    /// The SHA-256 digest of the payload.
+    #[schema(required)]
+    pub payload_hash: Option<String>,
+    /// The secret with which to report the outcome, if the caller may do so.
+    #[schema(required)]
+    pub execution_token: Option<String>,
+    /// The status of the order, such as `scheduled` or `succeeded`.
+    pub status: String,
+    /// When the order was issued.
+    #[schema(format = DateTime)]
+    pub issued_at: String,
+    /// When the order expires, even with heartbeats.
+    #[schema(format = DateTime)]
+    pub expires_at: String,
+    /// When the order expires without another heartbeat.
+    #[schema(required, format = DateTime)]
+    pub lease_expires_at: Option<String>,
+    /// When the action ran.
+    #[schema(required, format = DateTime)]
+    pub executed_at: Option<String>,
+    /// What the action returned.
+    #[schema(value_type = Option<Object>, required)]
+    pub result: Option<Value>,
+    /// The signed record of the reviewers' decision, if people decided.
+    #[schema(required)]
+    pub approval_evidence: Option<Evidence>,
+    /// The number of this attempt, counted from 1.
+    pub attempt: u32,
+    /// A fencing token. A later order has a larger one.
+    pub fence: u64,
+    /// Present if the intent's payload and texts were erased.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub redacted: Option<Redaction>,
+    /// The older members of an execution order.
+    #[serde(flatten)]
+    pub legacy: LegacyOrder,
+}
+
+/// An execution order with the data that is needed to run it.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ClaimedOrder {
+    /// The permission to run an intent once.
+    #[serde(flatten)]
+    pub order: Order,
+    /// What the agent wants to write to, such as `crm.contacts`.
+    pub resource: String,
+    /// The revision of the payload. The agent's own payload is revision 1.
+    pub revision: u32,
+    /// The approved payload, which a reviewer may have revised.
+    #[schema(value_type = Value)]
+    pub payload: Box<RawValue>,
+    /// Additional data that is stored with the intent.
+    #[schema(value_type = Value)]
+    pub metadata: Box<RawValue>,
+    /// The number of records, if the gate can count them.
+    #[schema(required)]
+    pub record_count: Option<u64>,
+}
+
+/// An order after its lease was extended.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Heartbeat {
+    /// The id of the execution order.
+    pub execution_id: String,
+    /// The id of the intent.
+    pub intent_id: String,
+    /// The status of the order.
+    pub status: String,
+    /// When the order expires without another heartbeat.
+    #[schema(required, format = DateTime)]
+    pub lease_expires_at: Option<String>,
+    /// When the order expires, even with heartbeats.
+    #[schema(format = DateTime)]
+    pub expires_at: String,
+}
+
+/// The outcome of an execution order.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct ReportRequest {
+    /// One of `succeeded`, `failed` and `in_doubt`.
+    pub status: String,
+    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub effect: Option<String>,
+    /// What the action returned.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Object)]
+    pub result: Option<Value>,
+    /// When the action ran.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub executed_at: Option<String>,
+}
+
+/// A reviewer's finding about an intent in doubt.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct ResolveRequest {
+    /// `succeeded` or `failed`.
+    pub outcome: String,
+    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub effect: Option<String>,
+    /// How the reviewer determined the outcome.
+    pub reason: String,
+}
+
+/// An intent that is no longer in doubt.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Resolved {
+    /// The id of the intent.
+    pub intent_id: String,
+    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    pub status: String,
+    /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
+    pub phase: String,
+    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    #[schema(required)]
+    pub effect: Option<String>,
+    /// The reason, which is recorded in the audit log.
+    #[schema(required)]
+    pub reason: Option<String>,
+}

@@ -1,0 +1,96 @@
+//! Freezes, which stop allowed intents from running.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// A new freeze.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct FreezeRequest {
+    /// One of `all`, `namespace`, `agent`, `resource`, `destination` and `environment`.
+    pub scope: String,
+    /// The agent, resource, destination or environment to freeze.
+    #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
+    pub matches: Option<String>,
+    /// The reason, which is recorded in the audit log.
+    pub reason: String,
+    /// When it ends.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub until: Option<String>,
+}
+
+/// A freeze.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Freeze {
+    /// The id of the freeze.
+    pub id: String,
+    /// One of `all`, `namespace`, `agent`, `resource`, `destination` and `environment`.
+    pub scope: String,
+    /// The agent, resource, destination or environment to freeze.
+    #[serde(rename = "match")]
+    #[schema(required)]
+    pub matches: Option<String>,
+    /// The reason, which is recorded in the audit log.
+    pub reason: String,
+    /// The id of the principal who did it.
+    #[schema(required)]
+    pub by: Option<String>,
+    /// The name of that principal.
+    pub by_name: String,
+    /// When it began.
+    #[schema(format = DateTime)]
+    pub since: String,
+    /// When it ends.
+    #[schema(required, format = DateTime)]
+    pub until: Option<String>,
+    /// The index of the entry in the replicated log.
+    pub index: u64,
+    /// Whether it is certain that nothing under the freeze can start.
+    pub settled: bool,
+    /// The number of people who must agree to end it.
+    pub persons_to_unfreeze: u32,
+    /// The votes to end it.
+    pub votes: Vec<UnfreezeVote>,
+    /// The orders that started before the freeze and have not ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub running: Option<Vec<RunningOrder>>,
+    /// Whether more orders may be running than are listed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub running_more: Option<bool>,
+    /// After a vote to unfreeze, whether the freeze has ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub ended: Option<bool>,
+}
+
+/// A vote to end a freeze.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct UnfreezeVote {
+    /// The id of the principal.
+    pub agent_id: String,
+    /// The name of the principal.
+    pub name: String,
+    /// When it happened.
+    #[schema(format = DateTime)]
+    pub at: String,
+}
+
+/// An order that is still running.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct RunningOrder {
+    /// The id of the execution order.
+    pub execution_id: String,
+    /// The id of the intent.
+    pub intent_id: String,
+}
+
+/// The active freezes.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct FreezeList {
+    /// The freezes.
+    pub freezes: Vec<Freeze>,
+    /// The number of items in this answer.
+    pub count: usize,
+}

@@ -1,0 +1,391 @@
+//! Reading and listing intents.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Number;
+use serde_json::value::RawValue;
+use utoipa::ToSchema;
+
+use crate::approvals::{
+    ApprovalProgress, Decided, Evidence, RejectedBefore, TooFewApprovers, Vote,
+};
+use crate::audit::Redaction;
+use crate::common::present;
+use crate::decisions::{Budget, Lookups, Reason};
+use crate::destinations::CarriedOutBy;
+use crate::legacy::members::{LegacyIntent, LegacyIntentDetail};
+use crate::payloads::{Description, PayloadChanges, PayloadView, Preview};
+use crate::trail::AuditEvent;
+
+/// The members that an intent has both in a list and on its own.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct IntentSummary {
+    /// The id of the intent.
+    pub id: String,
+    /// The id of the agent that submitted the intent.
+    pub sender_agent_id: String,
+    /// The agent's reference to a file. The gate never opens it.
+    #[schema(required)]
+    pub payload_path: Option<String>,
+    /// The SHA-256 digest of the payload.
+    #[schema(required)]
+    pub payload_hash: Option<String>,
+    /// The format of the payload, such as `json` or `csv`.
+    #[schema(required)]
+    pub payload_type: Option<String>,
+    /// The named policy that the agent asked for.
+    #[schema(required)]
+    pub policy_id: Option<String>,
+    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    pub status: String,
+    /// Why the intent was held or stopped.
+    #[schema(required)]
+    pub block_reason: Option<String>,
+    /// When it was created.
+    #[schema(format = DateTime)]
+    pub created_at: String,
+    /// When the intent expires.
+    #[schema(format = DateTime)]
+    pub expires_at: String,
+    /// Whether the reviewer asked the agent to change the intent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub changes_requested: bool,
+    /// The person for whom the agent acts.
+    #[schema(required)]
+    pub on_behalf_of: Option<String>,
+    /// A key by which the gate refuses duplicates of the intent.
+    #[schema(required)]
+    pub idempotency_key: Option<String>,
+    /// The estimated risk, from 0 to 1.
+    #[schema(value_type = f64)]
+    pub risk_score: Number,
+    /// The name of the range that the risk score is in.
+    pub risk_level: String,
+    /// The agent's labels, as a JSON list inside a string.
+    pub sensitivity_tags: String,
+    /// The larger of the agent's count and the gate's count of records.
+    #[schema(required)]
+    pub estimated_records: Option<u64>,
+    /// The agent's estimate of the value, in US dollars.
+    #[schema(value_type = Option<f64>, required)]
+    pub estimated_value_usd: Option<Number>,
+    /// What the agent wants to do. The default is the resource.
+    pub action: String,
+    /// When the intent was allowed.
+    #[schema(required, format = DateTime)]
+    pub approved_at: Option<String>,
+    /// The id that approval evidence responds to.
+    pub message_id: String,
+    /// When its approval links expire.
+    #[schema(required)]
+    pub approval_link_expires_at: Option<LinkTime>,
+    /// When an approval link was used.
+    #[schema(required)]
+    pub approval_link_used_at: Option<LinkTime>,
+    /// The typed profile that the metadata follows.
+    #[schema(required)]
+    pub profile_id: Option<String>,
+    /// The digest of the fields that the profile requires.
+    #[schema(required)]
+    pub profile_fields_hash: Option<String>,
+    /// The number of approvals that a held intent needs.
+    pub required_approvals: u32,
+    /// The id of the standing approval that allowed the intent.
+    #[schema(required)]
+    pub standing_approval_id: Option<String>,
+    /// Whether an approval link was issued.
+    pub has_approval_link: bool,
+    /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
+    pub phase: String,
+    /// The revision of the payload. The agent's own payload is revision 1.
+    pub revision: u32,
+    /// What the agent wants to write to, such as `crm.contacts`.
+    pub resource: String,
+    /// What caused the action. Gates can match it.
+    #[schema(required)]
+    pub trigger: Option<String>,
+    /// The number of records, if the gate can count them.
+    #[schema(required)]
+    pub record_count: Option<u64>,
+    /// How the gate counted the records.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub counted: Option<String>,
+    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    pub approval_digest: String,
+    /// The version of the policies that judged the intent.
+    pub policy_version: u64,
+    /// A code for the most severe finding.
+    pub reason_code: String,
+    /// The message of the most severe finding.
+    #[schema(required)]
+    pub reason_detail: Option<String>,
+    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    #[schema(required)]
+    pub effect: Option<String>,
+    /// When the intent last changed.
+    #[schema(format = DateTime)]
+    pub changed_at: String,
+    /// Present if the intent's payload and texts were erased.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub redacted: Option<Redaction>,
+    /// The older members of an intent.
+    #[serde(flatten)]
+    pub legacy: LegacyIntent,
+}
+
+/// A time of an approval link.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(untagged)]
+pub enum LinkTime {
+    /// An RFC 3339 time, in a single intent.
+    Text(String),
+    /// Unix milliseconds, in a list.
+    UnixMs(u64),
+}
+
+/// An intent with its payload, its approvals and its audit trail. Agents do not see look-ups and
+/// budgets.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Intent {
+    /// The members that an intent has both in a list and on its own.
+    #[serde(flatten)]
+    pub summary: IntentSummary,
+    /// A short description of an intent for people.
+    #[serde(flatten)]
+    pub description: Description,
+    /// How to lay out the payload.
+    pub view: PayloadView,
+    /// The data that the agent wants to write, as any JSON value.
+    #[schema(value_type = Value)]
+    pub payload: Box<RawValue>,
+    /// What reviewers have changed in the agent's payload.
+    #[schema(required)]
+    pub revised: Option<PayloadChanges>,
+    /// Additional data that is stored with the intent.
+    #[schema(value_type = Value)]
+    pub metadata: Box<RawValue>,
+    /// What the agent says about the call. Rules can read it.
+    #[schema(value_type = Value)]
+    pub context: Box<RawValue>,
+    /// The value of `now` in the rules.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub judged_at: Option<Option<String>>,
+    /// The look-ups that the decision used.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Lookups>)]
+    pub lookups: Option<Option<Lookups>>,
+    /// Later look-ups, if their answers differed.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Lookups>)]
+    pub lookups_before_run: Option<Option<Lookups>>,
+    /// The budgets that the intent counts against.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub budgets: Option<Vec<Budget>>,
+    /// The typed profile that the metadata follows.
+    #[schema(required)]
+    pub profile: Option<String>,
+    /// The action in one sentence, if it has a typed profile.
+    #[serde(rename = "profileSummary")]
+    #[schema(required)]
+    pub profile_summary: Option<String>,
+    /// The findings of the rules, the most severe first.
+    pub reasons: Vec<Reason>,
+    /// The approvals that count.
+    pub votes: Vec<Vote>,
+    /// The approvals of people who may no longer approve.
+    pub void_votes: Vec<Vote>,
+    /// Present if too few people are able to approve.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub too_few_approvers: Option<TooFewApprovers>,
+    /// The progress of the approval, while the intent is held.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub approval: Option<ApprovalProgress>,
+    /// Whether the gate would accept the caller's approval.
+    pub you_may_approve: bool,
+    /// Whether the caller can ask the agent for changes.
+    pub may_request_changes: bool,
+    /// Whether a standing approval can cover intents of this kind.
+    pub is_coverable: bool,
+    /// Why the caller cannot approve.
+    #[schema(required)]
+    pub why_not: Option<String>,
+    /// Who ended the review, and when.
+    #[schema(required)]
+    pub decided: Option<Decided>,
+    /// What prevents the execution, whatever reviewers decide.
+    #[schema(required)]
+    pub held_back: Option<String>,
+    /// The id of the freeze that prevents the execution.
+    #[schema(required)]
+    pub frozen_by: Option<String>,
+    /// The id of the execution order.
+    #[schema(required)]
+    pub execution_id: Option<String>,
+    /// The number of attempts so far.
+    pub attempts: u32,
+    /// The destination that serves the resource. Agents get null.
+    #[schema(required)]
+    pub carried_out_by: Option<CarriedOutBy>,
+    /// The id of the intent that this one rolls back.
+    #[schema(required)]
+    pub undoes: Option<String>,
+    /// The id of the intent that rolls this one back.
+    #[schema(required)]
+    pub rolled_back_by: Option<String>,
+    /// The agent's equal intents that were held at the same time.
+    pub equal_intents: Vec<EqualIntent>,
+    /// The latest rejection of an equal request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub rejected_before: Option<RejectedBefore>,
+    /// What the gate has read from the target.
+    #[schema(required)]
+    pub preview: Option<Preview>,
+    /// The signed record of the reviewers' decision, if people decided.
+    #[schema(required)]
+    pub approval_evidence: Option<Evidence>,
+    /// The first events of the intent, oldest first.
+    #[serde(rename = "auditTrail")]
+    pub audit_trail: Vec<AuditEvent>,
+    /// If there are more events, send this as `after` to the intent's audit route.
+    #[schema(required)]
+    pub audit_next: Option<u64>,
+    /// The older members of an intent that lists leave out.
+    #[serde(flatten)]
+    pub legacy: LegacyIntentDetail,
+}
+
+/// The answer to `view=status`: the members that change during an intent's life.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct IntentStatus {
+    /// The id of the intent.
+    pub id: String,
+    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    pub status: String,
+    /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
+    pub phase: String,
+    /// The revision of the payload. The agent's own payload is revision 1.
+    pub revision: u32,
+    /// When the intent expires.
+    #[schema(format = DateTime)]
+    pub expires_at: String,
+    /// What prevents the execution, whatever reviewers decide.
+    #[schema(required)]
+    pub held_back: Option<String>,
+    /// The id of the freeze that prevents the execution.
+    #[schema(required)]
+    pub frozen_by: Option<String>,
+    /// The id of the execution order.
+    #[schema(required)]
+    pub execution_id: Option<String>,
+    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    #[schema(required)]
+    pub effect: Option<String>,
+}
+
+/// The answer to `view=commitments`: the data that the intent's audit leaves commit to.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Commitments {
+    /// The id of the intent.
+    pub intent_id: String,
+    /// The salt of the commitments, in hexadecimal. Redaction erases it.
+    #[schema(required)]
+    pub salt: Option<String>,
+    /// The SHA-256 digest of the payload.
+    #[schema(required)]
+    pub payload_hash: Option<String>,
+    /// The context as canonical JSON.
+    #[schema(required)]
+    pub context: Option<String>,
+    /// The answers of look-ups.
+    pub lookups: Vec<EncodedLookups>,
+}
+
+/// The exact bytes of the answers to look-ups.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct EncodedLookups {
+    /// The sequence number of the audit leaf that commits to the answers.
+    pub leaf: u64,
+    /// The digest of the answers.
+    pub digest: String,
+    /// The bytes, in base64.
+    pub encoded: String,
+}
+
+/// An intent in a list.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ListedIntent {
+    /// The members that an intent has both in a list and on its own.
+    #[serde(flatten)]
+    pub summary: IntentSummary,
+    /// A short description of an intent for people.
+    #[serde(flatten)]
+    pub description: Description,
+    /// The name of the agent.
+    #[schema(required)]
+    pub agent_name: Option<String>,
+}
+
+/// A page of intents. A filtered page can be empty and still have a next page.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct IntentList {
+    /// The number of items in this answer.
+    pub count: usize,
+    /// Send this as `before` to get the next page. It is null on the last page.
+    #[schema(required)]
+    pub next: Option<String>,
+    /// The intents, newest first.
+    pub intents: Vec<ListedIntent>,
+}
+
+/// Another intent with the same content.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct EqualIntent {
+    /// The id of the intent.
+    pub id: String,
+    /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
+    pub phase: String,
+    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    pub status: String,
+}
+
+/// A page of phase changes of the caller's intents.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Changes {
+    /// The changes, oldest first.
+    pub changes: Vec<Change>,
+    /// Send this as `after` to get later changes.
+    pub next: u64,
+}
+
+/// A change of an intent's phase.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Change {
+    /// The sequence number of the audit leaf.
+    pub sequence: u64,
+    /// The index of the entry in the replicated log.
+    pub index: u64,
+    /// When it happened.
+    #[schema(format = DateTime)]
+    pub at: String,
+    /// The id of the intent.
+    pub intent_id: String,
+    /// The name of the event.
+    pub event: String,
+    /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
+    pub phase: String,
+    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    pub status: String,
+}
+
+/// The event `cursor`, which keeps an idle stream of changes alive.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ChangeCursor {
+    /// Send this as `after` to get later changes.
+    pub next: u64,
+}

@@ -1,0 +1,59 @@
+//! The bodies of the HTTP API: one type for each request and each answer.
+//!
+//! The server writes its answers with these types, and `/openapi.json` is generated from them, so
+//! their comments are the API's reference. The server reads requests with a stricter parser, which
+//! the contract tests compare with the request types.
+//!
+//! A client can read the answers of a newer gate: unknown members are ignored, and phases, roles
+//! and similar names are strings.
+//!
+//! Invariant: null and absence stay distinct. A plain `Option` is written as null, one with
+//! `skip_serializing_if` is left out, and an `Option<Option<_>>` can be either.
+//!
+//! Serde cannot read an `f64` or a `RawValue` inside a flattened struct when numbers are exact.
+//! Fractions are therefore a `Number`, and raw JSON is always a member of the outer struct.
+
+mod agents;
+mod approvals;
+mod audit;
+mod cluster;
+mod common;
+mod decisions;
+mod destinations;
+mod executions;
+mod freezes;
+mod intents;
+pub mod legacy;
+mod links;
+mod payloads;
+mod people;
+mod policies;
+mod queue;
+mod schemas;
+mod service;
+mod sessions;
+mod settings;
+mod submit;
+mod trail;
+
+pub use agents::*;
+pub use approvals::*;
+pub use audit::*;
+pub use cluster::*;
+pub use common::*;
+pub use decisions::*;
+pub use destinations::*;
+pub use executions::*;
+pub use freezes::*;
+pub use intents::*;
+pub use links::*;
+pub use payloads::*;
+pub use people::*;
+pub use policies::*;
+pub use queue::*;
+pub use schemas::Schemas;
+pub use service::*;
+pub use sessions::*;
+pub use settings::*;
+pub use submit::*;
+pub use trail::*;

@@ -1,0 +1,145 @@
+//! Single-use approval links.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Number;
+use serde_json::value::RawValue;
+use utoipa::ToSchema;
+
+use crate::approvals::RejectedBefore;
+use crate::decisions::{Budget, Lookups};
+use crate::legacy::members::{LegacyExpiry, LegacyLinkView};
+use crate::payloads::{Description, DiffSummary, PayloadChanges, PayloadView, Preview};
+
+/// A link whose bearer can decide one intent.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ApprovalLink {
+    /// The secret token of the link.
+    #[serde(rename = "approvalLinkToken")]
+    pub approval_link_token: String,
+    /// The id of the intent.
+    #[serde(rename = "intentId")]
+    pub intent_id: String,
+    /// When the link expires.
+    #[schema(format = DateTime)]
+    pub expires_at: String,
+    /// The path of the link in the API.
+    pub path: String,
+    /// The path of the link on the review page.
+    pub page: String,
+    /// The older name of `expires_at`.
+    #[serde(flatten)]
+    pub legacy: LegacyExpiry,
+}
+
+/// An intent as the bearer of an approval link sees it.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct LinkView {
+    /// The id of the intent.
+    #[serde(rename = "intentId")]
+    pub intent_id: String,
+    /// The intent's resource.
+    pub destination: String,
+    /// What the agent wants to do. The default is the resource.
+    pub action: String,
+    /// What caused the action. Gates can match it.
+    #[schema(required)]
+    pub trigger: Option<String>,
+    /// The person for whom the agent acts.
+    #[schema(required)]
+    pub on_behalf_of: Option<String>,
+    /// The number of records, if the gate can count them.
+    #[schema(required)]
+    pub record_count: Option<u64>,
+    /// The named policy that the agent asked for.
+    #[schema(required)]
+    pub policy: Option<String>,
+    /// The estimated risk, from 0 to 1.
+    #[serde(rename = "riskScore")]
+    #[schema(value_type = f64)]
+    pub risk_score: Number,
+    /// The name of the range that the risk score is in.
+    #[serde(rename = "riskLevel")]
+    pub risk_level: String,
+    /// When the intent expires.
+    #[serde(rename = "expiresAt")]
+    #[schema(format = DateTime)]
+    pub expires_at: String,
+    /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
+    pub phase: String,
+    /// The revision of the payload. The agent's own payload is revision 1.
+    pub revision: u32,
+    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    pub approval_digest: String,
+    /// The larger of the agent's count and the gate's count of records.
+    #[schema(required)]
+    pub estimated_records: Option<u64>,
+    /// The message of the most severe finding.
+    #[schema(required)]
+    pub reason_detail: Option<String>,
+    /// The findings of the rules, the most severe first.
+    pub reasons: Vec<LinkReason>,
+    /// What the gate has read from the target.
+    pub preview: Preview,
+    /// The totals of all records.
+    pub summary: DiffSummary,
+    /// The name of the agent.
+    #[schema(required)]
+    pub agent_name: Option<String>,
+    /// The name of the reviewer to whom the link was issued.
+    #[schema(required)]
+    pub reviewer_name: Option<String>,
+    /// The kind of the destination that serves the resource.
+    #[schema(required)]
+    pub destination_kind: Option<String>,
+    /// The id of the intent that this one rolls back.
+    #[schema(required)]
+    pub undoes: Option<String>,
+    /// A short description of an intent for people.
+    #[serde(flatten)]
+    pub description: Description,
+    /// How to lay out the payload.
+    pub view: PayloadView,
+    /// The data that the agent wants to write, as any JSON value.
+    #[schema(value_type = Value)]
+    pub payload: Box<RawValue>,
+    /// The placeholders that were not filled in.
+    pub unfilled: Vec<String>,
+    /// What reviewers have changed in the agent's payload.
+    #[schema(required)]
+    pub revised: Option<PayloadChanges>,
+    /// The latest rejection of an equal request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub rejected_before: Option<RejectedBefore>,
+    /// Additional data that is stored with the intent.
+    #[schema(value_type = Value)]
+    pub metadata: Box<RawValue>,
+    /// What the agent says about the call. Rules can read it.
+    #[schema(value_type = Value)]
+    pub context: Box<RawValue>,
+    /// The value of `now` in the rules.
+    #[schema(required, format = DateTime)]
+    pub judged_at: Option<String>,
+    /// The look-ups that the decision used.
+    #[schema(required)]
+    pub lookups: Option<Lookups>,
+    /// Later look-ups, if their answers differed.
+    #[schema(required)]
+    pub lookups_before_run: Option<Lookups>,
+    /// The budgets that the intent counts against.
+    pub budgets: Vec<Budget>,
+    /// The older members of an approval link's intent.
+    #[serde(flatten)]
+    pub legacy: LegacyLinkView,
+}
+
+/// The finding of a rule, without its place in the policy.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct LinkReason {
+    /// The rule's key in the policy, such as `require_approval_over`.
+    pub rule: String,
+    /// One of `allow`, `hold`, `block` and `duplicate`.
+    pub outcome: String,
+    /// An explanation for people.
+    pub message: String,
+}

@@ -1,0 +1,331 @@
+//! Descriptions, revisions and diffs of payloads.
+
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use serde_json::{Map, Value};
+use utoipa::ToSchema;
+
+use crate::audit::Redaction;
+use crate::decisions::Reason;
+use crate::legacy::members::LegacyIntentId;
+
+/// A short description of an intent for people.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Description {
+    /// The intent in one sentence.
+    pub title: String,
+    /// The most important values of the payload.
+    pub key_fields: Vec<KeyField>,
+    /// The number of other values, if the payload was read.
+    #[schema(required)]
+    pub more_fields: Option<u64>,
+    /// Whether the action or its statement has a destructive verb.
+    pub is_destructive: bool,
+}
+
+/// An important value of a payload.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct KeyField {
+    /// The dotted path of the value.
+    pub name: String,
+    /// The value as text, shortened if it is long.
+    pub value: String,
+    /// The number of characters that were cut off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub omitted_characters: Option<usize>,
+}
+
+/// A layout for a payload.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PayloadView {
+    /// The kind of layout, such as `sql`, `money` or `fields`.
+    pub kind: String,
+    /// A JSON pointer into the payload for each part of the layout.
+    #[schema(value_type = HashMap<String, String>)]
+    pub parts: Map<String, Value>,
+    /// The syntax highlighting of a statement or a command.
+    pub marks: Vec<Mark>,
+}
+
+/// A highlighted range of text.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Mark {
+    /// The offset at which the range starts.
+    pub start: usize,
+    /// The offset at which the range ends.
+    pub end: usize,
+    /// The kind of token, such as `destructive`.
+    pub kind: String,
+}
+
+/// A new payload for a held intent.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct ReviseRequest {
+    /// The complete new payload.
+    #[schema(value_type = Value)]
+    pub payload: Box<RawValue>,
+    /// The `approval_digest` that the reviewer saw. The gate refuses an outdated one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub digest: Option<String>,
+    /// The reason, which is recorded in the audit log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// The number of records in the new payload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub record_count: Option<u64>,
+    /// Whether to return the differences without changing anything.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dry_run: Option<bool>,
+}
+
+/// An intent after its payload was replaced.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Revised {
+    /// The id of the intent.
+    pub intent_id: String,
+    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    pub status: String,
+    /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
+    pub phase: String,
+    /// The revision of the payload. The agent's own payload is revision 1.
+    pub revision: u32,
+    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    pub approval_digest: String,
+    /// The number of approvals that a held intent needs.
+    pub required_approvals: u32,
+    /// The older name of `intent_id`.
+    #[serde(flatten)]
+    pub legacy: LegacyIntentId,
+}
+
+/// One revision of an intent's payload.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Revision {
+    /// The id of the intent.
+    pub intent_id: String,
+    /// The revision of the payload. The agent's own payload is revision 1.
+    pub revision: u32,
+    /// The data that the agent wants to write, as any JSON value.
+    #[schema(value_type = Value)]
+    pub payload: Box<RawValue>,
+    /// The SHA-256 digest of the payload.
+    #[schema(required)]
+    pub payload_hash: Option<String>,
+    /// The number of records, if the gate can count them.
+    #[schema(required)]
+    pub record_count: Option<u64>,
+    /// The findings of the rules, the most severe first.
+    pub reasons: Vec<Reason>,
+    /// Present if the intent's payload and texts were erased.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub redacted: Option<Redaction>,
+}
+
+/// The differences between two payloads.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct PayloadChanges {
+    /// The first 200 differences.
+    pub changes: Vec<PayloadChange>,
+    /// The number of differences.
+    pub changes_total: usize,
+}
+
+/// One difference between two payloads.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PayloadChange {
+    /// The JSON path of the value.
+    pub path: String,
+    /// An excerpt of the old value as JSON, or null if the value was added.
+    #[schema(required)]
+    pub before: Option<String>,
+    /// An excerpt of the new value as JSON, or null if the value was removed.
+    #[schema(required)]
+    pub after: Option<String>,
+}
+
+/// The state of the gate's read of the records that an intent would change.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Preview {
+    /// One of `claimed` (not read), `pending`, `observed` and `failed`. A diff can also be
+    /// `redacted`.
+    pub state: String,
+    /// When the gate read the destination.
+    #[schema(required, format = DateTime)]
+    pub read_at: Option<String>,
+    /// Why the read failed.
+    #[schema(required)]
+    pub error: Option<String>,
+    /// How much the intent would change.
+    #[schema(required)]
+    pub counts: Option<PreviewCounts>,
+}
+
+/// How much an intent would change at its target.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PreviewCounts {
+    /// The number of records.
+    pub records: u64,
+    /// The number of records that the target does not have.
+    pub unknown_records: u64,
+    /// The number of records that would change.
+    pub changed_records: u64,
+    /// The number of values that would change.
+    pub changed_fields: u64,
+    /// The number of values that would be emptied.
+    pub cleared_fields: u64,
+}
+
+/// Confirms that the gate will read the target again.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PreviewRequested {
+    /// The id of the intent.
+    pub intent_id: String,
+    /// Always `pending`.
+    pub state: String,
+}
+
+/// A page of the records that an intent would change.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Diff {
+    /// The state of the gate's read of the records that an intent would change.
+    #[serde(flatten)]
+    pub preview: Preview,
+    /// The id of the intent.
+    pub intent_id: String,
+    /// The revision of the payload. The agent's own payload is revision 1.
+    pub revision: u32,
+    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    pub approval_digest: String,
+    /// The position of each record of this page among all records, counted from 1.
+    pub places: Vec<usize>,
+    /// Send this as `after` to get the next page. It is null on the last page.
+    #[schema(required)]
+    pub next: Option<usize>,
+    /// The number of records that match the filters.
+    pub matching: usize,
+    /// The number of records in the intent.
+    pub total: usize,
+    /// The unfilled placeholders in `rest`.
+    pub rest_unfilled: Vec<String>,
+    /// The payload without its records.
+    pub rest: Value,
+    /// The rows that a SQL statement affects.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub statement: Option<StatementPreview>,
+    /// The totals of all records.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub summary: Option<DiffSummary>,
+    /// Present if the intent's payload and texts were erased.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub redacted: Option<Redaction>,
+    /// The records of this page.
+    // Each is a serialised `DiffRecord`, because text takes far less memory than values.
+    #[schema(value_type = Vec<DiffRecord>)]
+    pub records: Vec<Box<RawValue>>,
+}
+
+/// One record of a diff.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DiffRecord {
+    /// The record's id, or null.
+    pub id: Value,
+    /// `insert` or `delete`. It is absent for an update.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub op: Option<String>,
+    /// Whether the target has the record, if the gate has read the target.
+    #[schema(required)]
+    pub exists: Option<bool>,
+    /// The values that the intent writes.
+    pub fields: Vec<DiffField>,
+    /// Where the record is in the payload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub path: Option<String>,
+}
+
+/// One value that a record changes.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DiffField {
+    /// The name of the field.
+    pub field: String,
+    /// The current value, or null if it is not known.
+    pub before: Value,
+    /// The new value.
+    pub after: Value,
+    /// Whether the change empties the field.
+    pub clears: bool,
+    /// Present if a rollback skips the field because somebody else has changed it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stays: bool,
+    /// The placeholders that were not filled in.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unfilled: Vec<String>,
+}
+
+/// The totals of a diff.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct DiffSummary {
+    /// The number of records.
+    pub records: usize,
+    /// The number of records that would change.
+    pub changed_records: usize,
+    /// The number of records in which a value would be emptied.
+    pub cleared_records: usize,
+    /// The number of records that the target does not have.
+    pub missing_records: usize,
+    /// The number of records with unfilled placeholders.
+    pub unfilled_records: usize,
+    /// The number of values that would change.
+    pub changed_fields: usize,
+    /// The number of values that would be emptied.
+    pub cleared_fields: usize,
+    /// Up to 100 fields. Those that lose values come first.
+    pub fields: Vec<FieldSummary>,
+    /// The number of different fields.
+    pub fields_total: usize,
+}
+
+/// The changes to one field in all records.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct FieldSummary {
+    /// The name of the field.
+    pub field: String,
+    /// The number of values that would change.
+    pub changed: usize,
+    /// The number of values that would be emptied.
+    pub cleared: usize,
+    /// The number of values with unfilled placeholders.
+    pub unfilled: usize,
+    /// Changes whenever one of the field's values does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub checksum: Option<String>,
+}
+
+/// The rows that a SQL statement affects.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct StatementPreview {
+    /// The number of affected rows.
+    pub rows: u64,
+    /// The affected rows by table.
+    pub tables: Vec<AffectedTable>,
+    /// Some of the affected rows.
+    pub sample: Vec<Value>,
+}
+
+/// A table that a SQL statement affects.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct AffectedTable {
+    /// The name of the table.
+    pub table: String,
+    /// The number of affected rows.
+    pub rows: u64,
+    /// Whether the number was measured in the database.
+    pub measured: bool,
+}

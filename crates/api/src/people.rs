@@ -1,0 +1,319 @@
+//! People, groups, standing approvals and delegations.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Number;
+use utoipa::ToSchema;
+
+use crate::approvals::VoteOrigin;
+use crate::common::Diagnostic;
+
+/// A principal's id and name.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PersonRef {
+    /// The id of the principal.
+    pub agent_id: String,
+    /// The name of the principal.
+    #[schema(required)]
+    pub name: Option<String>,
+}
+
+/// A page of people.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct People {
+    /// The principals that are not programs.
+    pub people: Vec<Person>,
+    /// Send this as `after` to get the next page. It is null on the last page.
+    #[schema(required)]
+    pub next: Option<String>,
+}
+
+/// A person and their groups.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Person {
+    /// The id of the principal.
+    pub id: String,
+    /// The name of the principal.
+    pub name: String,
+    /// The person or team that is responsible for the principal.
+    #[schema(required)]
+    pub owner: Option<String>,
+    /// The addresses that the person had before.
+    pub former_owners: Vec<String>,
+    /// The role, such as `agent`, `reviewer` or `admin`.
+    pub role: String,
+    /// One of `active`, `suspended` and `revoked`.
+    pub status: String,
+    /// Who suspended the person: `admin`, `reviewer` or `provider`.
+    #[schema(required)]
+    pub suspended_by: Option<String>,
+    /// `oidc` or `api_key`.
+    pub signs_in_with: String,
+    /// When the identity provider last confirmed the person.
+    #[schema(required, format = DateTime)]
+    pub last_sign_in_at: Option<String>,
+    /// The person's groups.
+    pub groups: Vec<Membership>,
+    /// Other principals that count as the same person.
+    pub same_person_as: Vec<PersonRef>,
+    /// Problems that affect the person's approvals.
+    pub warnings: Vec<String>,
+}
+
+/// A person's membership of a group.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Membership {
+    /// The name of the group.
+    pub name: String,
+    /// The identity provider's group that grants the membership.
+    #[schema(required)]
+    pub claim: Option<String>,
+    /// When the membership ends unless the person signs in again.
+    #[schema(required, format = DateTime)]
+    pub expires_at: Option<String>,
+    /// Whether it has ended.
+    pub expired: bool,
+}
+
+/// The groups of a namespace.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct GroupList {
+    /// The groups.
+    pub groups: Vec<Group>,
+}
+
+/// A group that approval rules can name.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Group {
+    /// The name of the group.
+    pub name: String,
+    /// The members that an admin has listed.
+    pub members: Vec<PersonRef>,
+    /// The identity provider's groups whose members also belong to this group.
+    pub claims: Vec<String>,
+    /// The people who are members through those groups.
+    pub members_by_claim: Vec<PersonRef>,
+    /// How long such a membership lasts after a sign-in.
+    #[schema(required)]
+    pub claims_max_age_seconds: Option<u64>,
+}
+
+/// The new members of a group.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct GroupRequest {
+    /// The ids of the members.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub members: Option<Vec<String>>,
+    /// The identity provider's groups whose members also belong to this group.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub claims: Option<Vec<String>>,
+    /// How long such a membership lasts after a sign-in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub claims_max_age_seconds: Option<u64>,
+}
+
+/// A group that was created or replaced.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct GroupSaved {
+    /// The name of the group.
+    pub name: String,
+    /// The ids of the members.
+    pub members: Vec<String>,
+    /// The identity provider's groups whose members also belong to this group.
+    pub claims: Vec<String>,
+    /// How long such a membership lasts after a sign-in.
+    #[schema(required)]
+    pub claims_max_age_seconds: Option<u64>,
+    /// The approval rules that nobody can meet now.
+    pub warnings: Vec<Diagnostic>,
+}
+
+/// A group that was deleted.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct GroupDeleted {
+    /// The name of the group.
+    pub name: String,
+    /// Always true.
+    pub deleted: bool,
+    /// The approval rules that nobody can meet now.
+    pub warnings: Vec<Diagnostic>,
+}
+
+/// An approval in advance for later intents of one kind.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct StandingApprovalRequest {
+    /// The id of a held intent of the kind to cover.
+    pub like: String,
+    /// That intent's `approval_digest`.
+    pub digest: String,
+    /// The number of intents that it may allow.
+    pub max_intents: u64,
+    /// The number of records that it may allow in total.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_records: Option<u64>,
+    /// When it ends.
+    #[schema(format = DateTime)]
+    pub until: String,
+    /// An expression that must be true for each intent.
+    #[serde(rename = "where", skip_serializing_if = "Option::is_none")]
+    pub condition: Option<String>,
+    /// A limit on a sum over all allowed intents.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub total: Option<TotalLimit>,
+    /// The reason, which is recorded in the audit log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// A limit on a sum.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TotalLimit {
+    /// The expression to add up, such as `record.amount`.
+    pub sum: String,
+    /// The largest total.
+    #[schema(value_type = f64)]
+    pub max: Number,
+}
+
+/// An approval in advance, and how much of it is used.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct StandingApproval {
+    /// The id of the standing approval.
+    pub id: String,
+    /// One of `pending`, `active`, `used_up`, `expired` and `revoked`.
+    pub state: String,
+    /// The id of a held intent of the kind to cover.
+    pub like: String,
+    /// The id of the agent whose intents it covers.
+    pub agent_id: String,
+    /// The name of the agent.
+    #[schema(required)]
+    pub agent_name: Option<String>,
+    /// What the agent wants to write to, such as `crm.contacts`.
+    pub resource: String,
+    /// The rules whose holds it covers.
+    pub rules: Vec<String>,
+    /// The number of intents that it may allow.
+    pub max_intents: u64,
+    /// The number of intents that it has allowed.
+    pub used_intents: u64,
+    /// The number of records that it may allow in total.
+    #[schema(required)]
+    pub max_records: Option<u64>,
+    /// The number of records that it has allowed.
+    pub used_records: u64,
+    /// An expression that must be true for each intent.
+    #[serde(rename = "where")]
+    #[schema(required)]
+    pub condition: Option<String>,
+    /// A limit on a sum over all allowed intents.
+    #[schema(required)]
+    pub total: Option<TotalUsed>,
+    /// When it ends.
+    #[schema(format = DateTime)]
+    pub until: String,
+    /// When it was created.
+    #[schema(format = DateTime)]
+    pub created_at: String,
+    /// When it was revoked.
+    #[schema(required, format = DateTime)]
+    pub revoked_at: Option<String>,
+    /// The reason, which is recorded in the audit log.
+    #[schema(required)]
+    pub reason: Option<String>,
+    /// The number of approvals that make it active.
+    pub required_approvals: u32,
+    /// The approvals so far.
+    pub approved_by: Vec<StandingVote>,
+    /// Whether the caller may approve in their own name.
+    pub may_approve: bool,
+    /// Whether the caller has approved.
+    pub you_approved: bool,
+    /// Whether its rules have changed, so that it covers nothing. It is null once it has ended.
+    #[schema(required)]
+    pub outdated: Option<bool>,
+}
+
+/// A limit on a sum and its use, as exact decimal strings.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TotalUsed {
+    /// The expression to add up, such as `record.amount`.
+    pub sum: String,
+    /// The largest total.
+    pub max: String,
+    /// The total so far.
+    pub used: String,
+}
+
+/// A reviewer's vote for a standing approval.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct StandingVote {
+    /// The id of the principal.
+    pub agent_id: String,
+    /// The name of the reviewer.
+    pub name: String,
+    /// How a decision reached the gate.
+    #[serde(flatten)]
+    pub origin: VoteOrigin,
+}
+
+/// The standing approvals of a namespace.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct StandingApprovalList {
+    /// The standing approvals, newest first.
+    pub standing_approvals: Vec<StandingApproval>,
+}
+
+/// Lets another reviewer approve in the caller's place.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct DelegationRequest {
+    /// The id of the delegate.
+    pub to: String,
+    /// The names or patterns of the resources that it covers.
+    pub resources: Vec<String>,
+    /// When it ends.
+    #[schema(format = DateTime)]
+    pub until: String,
+    /// The reason, which is recorded in the audit log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// The permission to approve in another reviewer's place.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Delegation {
+    /// The id of the delegation.
+    pub id: String,
+    /// One of `active`, `expired` and `revoked`.
+    pub state: String,
+    /// The id of the reviewer who delegated.
+    pub from_id: String,
+    /// The name of that reviewer.
+    #[schema(required)]
+    pub from_name: Option<String>,
+    /// The id of the delegate.
+    pub to_id: String,
+    /// The name of the delegate.
+    #[schema(required)]
+    pub to_name: Option<String>,
+    /// The names or patterns of the resources that it covers.
+    pub resources: Vec<String>,
+    /// When it ends.
+    #[schema(format = DateTime)]
+    pub until: String,
+    /// When it was created.
+    #[schema(format = DateTime)]
+    pub created_at: String,
+    /// When it was revoked.
+    #[schema(required, format = DateTime)]
+    pub revoked_at: Option<String>,
+    /// The reason, which is recorded in the audit log.
+    #[schema(required)]
+    pub reason: Option<String>,
+}
+
+/// The delegations of a namespace.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DelegationList {
+    /// The delegations, newest first.
+    pub delegations: Vec<Delegation>,
+}

@@ -1,0 +1,316 @@
+//! Channels, sinks, and what their documents share with those of destinations.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use utoipa::ToSchema;
+
+use crate::destinations::MailServer;
+
+/// The active version of a set of documents.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct SetVersion {
+    /// The number of items in this answer.
+    pub count: usize,
+    /// The version of the set of documents. Send it in `If-Match` with a change.
+    pub version: u64,
+    /// The digest of the set.
+    #[schema(required)]
+    pub digest: Option<String>,
+    /// When this version was applied.
+    #[schema(required, format = DateTime)]
+    pub applied_at: Option<String>,
+    /// The id of the admin who applied it.
+    #[schema(required)]
+    pub applied_by: Option<String>,
+}
+
+/// A document as it was written.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Document {
+    /// The name of the document.
+    pub name: String,
+    /// The text of the document.
+    pub yaml: String,
+    /// The version of the set of documents. Send it in `If-Match` with a change.
+    pub version: u64,
+    /// The digest of the document.
+    pub digest: String,
+    /// When this version was applied.
+    #[schema(format = DateTime)]
+    pub applied_at: String,
+    /// The id of the admin who applied it.
+    pub applied_by: String,
+}
+
+/// A set of documents after it was replaced.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct SetApplied {
+    /// The version of the set of documents. Send it in `If-Match` with a change.
+    pub version: u64,
+    /// The digest of the set.
+    pub digest: String,
+    /// Whether the set differs from the previous one.
+    pub changed: bool,
+}
+
+/// A destination, channel or sink that was created or replaced.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DocumentSaved {
+    /// The name of the document.
+    pub name: String,
+    /// The `kind` in the document.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub kind: Option<String>,
+    /// The destination's delivery guarantee, in words.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub promise: Option<String>,
+    /// The digest of the document.
+    #[schema(required)]
+    pub digest: Option<String>,
+    /// The version of the set of documents. Send it in `If-Match` with a change.
+    pub version: u64,
+    /// The digest of the set.
+    pub set_digest: String,
+    /// Whether the set differs from the previous one.
+    pub changed: bool,
+}
+
+/// A destination, channel or sink that was deleted.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DocumentDeleted {
+    /// The name of the document.
+    pub name: String,
+    /// Always true.
+    pub deleted: bool,
+    /// The version of the set of documents. Send it in `If-Match` with a change.
+    pub version: u64,
+    /// The digest of the set.
+    pub set_digest: String,
+    /// Whether the set differs from the previous one.
+    pub changed: bool,
+}
+
+/// A set of channels that replaces the active one.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct ChannelsRequest {
+    /// The YAML documents by name.
+    #[schema(value_type = HashMap<String, String>)]
+    pub channels: Map<String, Value>,
+}
+
+/// The channels after they were replaced.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ChannelsApplied {
+    /// The names of the channels.
+    pub channels: Vec<String>,
+    /// A set of documents after it was replaced.
+    #[serde(flatten)]
+    pub set: SetApplied,
+}
+
+/// The active channels.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ChannelList {
+    /// The channels.
+    pub channels: Vec<ListedChannel>,
+    /// The active version of a set of documents.
+    #[serde(flatten)]
+    pub set: SetVersion,
+}
+
+/// A channel in a list.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ListedChannel {
+    /// The settings of a channel. Secrets appear only by name.
+    #[serde(flatten)]
+    pub compiled: CompiledChannel,
+    /// The name of the channel.
+    pub name: String,
+    /// The digest of the document.
+    pub digest: String,
+    /// The version of the set of documents. Send it in `If-Match` with a change.
+    pub version: u64,
+}
+
+/// A channel's document and its settings.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Channel {
+    /// A document as it was written.
+    #[serde(flatten)]
+    pub document: Document,
+    /// The kind of the channel, such as `webhook` or `email`.
+    pub kind: String,
+    /// The settings, with defaults filled in.
+    pub compiled: CompiledChannel,
+}
+
+/// The settings of a channel. Secrets appear only by name.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct CompiledChannel {
+    /// The kind of the channel, such as `webhook` or `email`.
+    pub kind: String,
+    /// The address, as it is written in the document.
+    pub url: String,
+    /// Whether a signing secret is set.
+    pub signed: bool,
+    /// The events that cause a notification.
+    pub events: Vec<String>,
+    /// The names or patterns of the resources that it covers.
+    pub resources: Vec<String>,
+    /// The groups whose intents it covers.
+    pub groups: Vec<String>,
+    /// Whether messages show values of the payload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub show_values: Option<bool>,
+    /// The id of the Slack conversation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub channel: Option<String>,
+    /// The reviewer's id for each Slack member.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = HashMap<String, String>)]
+    pub users: Option<Map<String, Value>>,
+    /// The mail server.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub server: Option<MailServer>,
+    /// The sender of the mail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub from: Option<String>,
+    /// The recipients of the mail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub to: Option<Vec<String>>,
+    /// The headers of the request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = HashMap<String, String>)]
+    pub headers: Option<Map<String, Value>>,
+    /// The template of the request's body.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub body: Option<String>,
+    /// Whether several notifications can be merged into one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub merge: Option<bool>,
+}
+
+/// A page of a channel's deliveries.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DeliveryList {
+    /// The deliveries, newest first.
+    pub deliveries: Vec<Delivery>,
+    /// The number of items in this answer.
+    pub count: usize,
+    /// Send this as `before` to get the next page. It is null on the last page.
+    #[schema(required)]
+    pub next: Option<String>,
+}
+
+/// The delivery of one notification.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Delivery {
+    /// The id of the delivery.
+    pub id: String,
+    /// The id of the intent.
+    pub intent_id: String,
+    /// The name of the event.
+    pub event: String,
+    /// Whether it edits an earlier message.
+    pub updates_message: bool,
+    /// One of `pending`, `delivered` and `failed`.
+    pub status: String,
+    /// The number of attempts so far.
+    pub attempts: u32,
+    /// Why the last attempt failed.
+    #[schema(required)]
+    pub error: Option<String>,
+    /// When the event happened.
+    #[schema(format = DateTime)]
+    pub fired_at: String,
+    /// When the gate will try again.
+    #[schema(required, format = DateTime)]
+    pub next_attempt_at: Option<String>,
+    /// When it was delivered or given up.
+    #[schema(required, format = DateTime)]
+    pub ended_at: Option<String>,
+}
+
+/// A set of sinks that replaces the active one.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct SinksRequest {
+    /// The YAML documents by name.
+    #[schema(value_type = HashMap<String, String>)]
+    pub sinks: Map<String, Value>,
+}
+
+/// The sinks after they were replaced.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct SinksApplied {
+    /// The names of the sinks.
+    pub sinks: Vec<String>,
+    /// A set of documents after it was replaced.
+    #[serde(flatten)]
+    pub set: SetApplied,
+}
+
+/// The active sinks of the audit log.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct SinkList {
+    /// The sinks.
+    pub sinks: Vec<ListedSink>,
+    /// The active version of a set of documents.
+    #[serde(flatten)]
+    pub set: SetVersion,
+}
+
+/// A sink in a list.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ListedSink {
+    /// The name of the sink.
+    pub name: String,
+    /// Where a sink sends the audit log, and how far it has come.
+    #[serde(flatten)]
+    pub state: SinkState,
+    /// The digest of the document.
+    pub digest: String,
+}
+
+/// A sink's document and its progress.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Sink {
+    /// A document as it was written.
+    #[serde(flatten)]
+    pub document: Document,
+    /// Where a sink sends the audit log, and how far it has come.
+    #[serde(flatten)]
+    pub state: SinkState,
+}
+
+/// Where a sink sends the audit log, and how far it has come.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct SinkState {
+    /// The kind of the sink, such as `webhook` or `syslog`.
+    pub kind: String,
+    /// The address, as it is written in the document.
+    #[schema(required)]
+    pub to: Option<String>,
+    /// Whether a signing secret is set.
+    pub signed: bool,
+    /// Where the sink started: `beginning` or `now`.
+    pub from: String,
+    /// The sequence number of the next leaf to send.
+    pub next_leaf: u64,
+    /// The number of leaves that are not sent yet.
+    pub lag_leaves: u64,
+    /// The time of the oldest of those leaves.
+    #[schema(required, format = DateTime)]
+    pub lag_since: Option<String>,
+    /// Why the last attempt failed.
+    #[schema(required)]
+    pub fault: Option<String>,
+}

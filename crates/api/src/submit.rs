@@ -1,0 +1,301 @@
+//! Submitting intents, one at a time or in a batch.
+
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use serde_json::{Number, Value};
+use utoipa::ToSchema;
+
+use crate::approvals::{RejectedBefore, TooFewApprovers};
+use crate::audit::{InclusionProof, Redaction};
+use crate::common::{Problem, present};
+use crate::decisions::Reason;
+use crate::executions::ClaimedOrder;
+use crate::intents::EqualIntent;
+use crate::legacy::members::{LegacyCreated, LegacyDuplicate, LegacyIds, LegacyIntentFields};
+
+/// An action that an agent asks to perform.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct SubmitRequest {
+    /// The members of a new intent other than its payload.
+    #[serde(flatten)]
+    pub intent: IntentFields,
+    /// The data that the agent wants to write, as any JSON value.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Value)]
+    pub payload: Option<Box<RawValue>>,
+}
+
+/// The members of a new intent other than its payload.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct IntentFields {
+    /// What the agent wants to write to, such as `crm.contacts`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub resource: Option<String>,
+    /// What the agent wants to do. The default is the resource.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub action: Option<String>,
+    /// What caused the action. Gates can match it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trigger: Option<String>,
+    /// The named policy that the agent asks for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub policy: Option<String>,
+    /// The agent's count of records. The gate uses its own count if that is larger.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub record_count: Option<u64>,
+    /// The agent's estimate of the value, in US dollars.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = f64)]
+    pub estimated_value_usd: Option<Number>,
+    /// Labels for sensitive data, which raise the risk score.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sensitivity_tags: Option<Vec<String>>,
+    /// A key by which the gate refuses duplicates of the intent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub idempotency_key: Option<String>,
+    /// Makes a retry safe, as the header `Idempotency-Key` does.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub request_key: Option<String>,
+    /// The person for whom the agent acts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub on_behalf_of: Option<String>,
+    /// How long the intent may wait, such as `30m`. The default is one hour.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expires_in: Option<String>,
+    /// Additional data that is stored with the intent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Object)]
+    pub metadata: Option<Value>,
+    /// What the agent says about the call. Rules can read it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Object)]
+    pub context: Option<Value>,
+    /// The typed profile that the metadata follows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub profile: Option<String>,
+    /// Whether to join an equal open intent instead of creating another.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub join: Option<bool>,
+    /// The older members of a submit.
+    #[serde(flatten)]
+    pub legacy: LegacyIntentFields,
+}
+
+/// The intent that a submit has created or joined.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct SubmitAnswer {
+    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    pub status: String,
+    /// The members that a single submit and a line of a batch share.
+    #[serde(flatten)]
+    pub intent: Submitted,
+    /// The execution order, if the header `Gate-Claim` has claimed the intent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub order: Option<ClaimedOrder>,
+    /// What may affect the review of an intent that was just held.
+    #[serde(flatten)]
+    pub notes: ReviewNotes,
+    /// With `proof=1`, the proof of the first audit leaf. It is null if no node signed in time.
+    #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<InclusionProof>)]
+    pub audit_proof: Option<Option<InclusionProof>>,
+}
+
+/// The members that a single submit and a line of a batch share.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Submitted {
+    /// The id of the intent.
+    pub intent_id: String,
+    /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
+    pub phase: String,
+    /// The revision of the payload. The agent's own payload is revision 1.
+    pub revision: u32,
+    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    pub approval_digest: String,
+    /// The number of approvals that a held intent needs.
+    pub required_approvals: u32,
+    /// When the intent expires.
+    #[schema(format = DateTime)]
+    pub expires_at: String,
+    /// The decision about a newly created intent.
+    #[serde(flatten)]
+    pub created: Option<Created>,
+    /// Present if the submit joined an equal open intent. The decision is then left out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub joined: bool,
+    /// An explanation for people.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub message: Option<String>,
+    /// What prevents the execution, whatever reviewers decide.
+    #[schema(required)]
+    pub held_back: Option<String>,
+    /// The id of the freeze that prevents the execution.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub frozen_by: Option<String>,
+    /// Problems with the request that did not stop it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<FieldWarning>,
+    /// The older names of an intent's id.
+    #[serde(flatten)]
+    pub legacy: LegacyIds,
+}
+
+/// The decision about a newly created intent.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Created {
+    /// The id that approval evidence responds to.
+    pub message_id: String,
+    /// What the agent wants to write to, such as `crm.contacts`.
+    pub resource: String,
+    /// What caused the action. Gates can match it.
+    #[schema(required)]
+    pub trigger: Option<String>,
+    /// The typed profile that the metadata follows.
+    #[schema(required)]
+    pub profile: Option<String>,
+    /// The action in one sentence, if it has a typed profile.
+    #[serde(rename = "profileSummary")]
+    #[schema(required)]
+    pub profile_summary: Option<String>,
+    /// The id of the standing approval that allowed the intent.
+    #[serde(rename = "standingApprovalId")]
+    #[schema(required)]
+    pub standing_approval_id: Option<String>,
+    /// The version of the policies that judged the intent.
+    pub policy_version: u64,
+    /// The sequence number of the intent's first audit leaf.
+    pub audit_leaf: u64,
+    /// The number of records, if the gate can count them.
+    #[schema(required)]
+    pub record_count: Option<u64>,
+    /// The findings of the rules, the most severe first.
+    pub reasons: Vec<Reason>,
+    /// A code for the most severe finding.
+    pub reason_code: String,
+    /// The message of the most severe finding.
+    #[schema(required)]
+    pub reason_detail: Option<String>,
+    /// Why the intent was held or stopped.
+    #[schema(required)]
+    pub block_reason: Option<String>,
+    /// The estimated risk, from 0 to 1.
+    #[schema(value_type = f64)]
+    pub risk_score: Number,
+    /// The name of the range that the risk score is in.
+    pub risk_level: String,
+    /// What contributed to the risk score.
+    pub risk_factors: Vec<String>,
+    /// When the rate limit that blocked the intent has room again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, format = DateTime)]
+    pub rate_limit_ends_at: Option<String>,
+    /// When it was created.
+    #[schema(format = DateTime)]
+    pub created_at: String,
+    /// Present if the intent's payload and texts were erased.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub redacted: Option<Redaction>,
+    /// The older members of the answer to a submit.
+    #[serde(flatten)]
+    pub legacy: LegacyCreated,
+}
+
+/// What may affect the review of an intent that was just held.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct ReviewNotes {
+    /// The agent's equal intents that were held at the same time.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub equal_intents: Vec<EqualIntent>,
+    /// The latest rejection of an equal request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub rejected_before: Option<RejectedBefore>,
+    /// Present if too few people are able to approve.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub too_few_approvers: Option<TooFewApprovers>,
+}
+
+/// A problem with a request that the gate accepted.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct FieldWarning {
+    /// The JSON path of the member.
+    pub field: String,
+    /// An explanation for people.
+    pub message: String,
+}
+
+/// The refusal of a duplicate. No intent was created.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DuplicateAnswer {
+    /// Always `duplicate_blocked`.
+    pub status: String,
+    /// The earlier intent that a submit repeats.
+    #[serde(flatten)]
+    pub duplicate: Duplicate,
+}
+
+/// The earlier intent that a submit repeats.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Duplicate {
+    /// The id of the earlier intent.
+    pub duplicate_of: String,
+    /// The phase of the earlier intent.
+    pub phase: String,
+    /// The gate that has the rule.
+    #[schema(required)]
+    pub gate: Option<String>,
+    /// The rule's key in the policy, such as `require_approval_over`.
+    pub rule: String,
+    /// When the dedup window ends.
+    #[serde(rename = "windowEndsAt")]
+    #[schema(required, format = DateTime)]
+    pub window_ends_at: Option<String>,
+    /// Why the submit is a duplicate.
+    pub block_reason: String,
+    /// Problems with the request that did not stop it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<FieldWarning>,
+    /// The older members of the refusal of a duplicate.
+    #[serde(flatten)]
+    pub legacy: LegacyDuplicate,
+}
+
+/// The answer to one line of a batch: an intent, a duplicate or an error.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct BatchLine {
+    /// The HTTP status that the line would get as a single request.
+    pub status: u16,
+    /// Present if this repeats the answer to an earlier request.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub idempotency_replayed: bool,
+    /// The number of seconds to wait before a retry.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub retry_after: Option<u32>,
+    /// The index of the entry in the replicated log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub gate_index: Option<u64>,
+    /// The leader's term.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub gate_term: Option<u64>,
+    /// The member `status` of the answer to a single request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub answer_status: Option<String>,
+    /// The members that a single submit and a line of a batch share.
+    #[serde(flatten)]
+    pub intent: Option<Submitted>,
+    /// The earlier intent that a submit repeats.
+    #[serde(flatten)]
+    pub duplicate: Option<Duplicate>,
+    /// An error. Its code determines which of the optional members are present.
+    #[serde(flatten)]
+    pub problem: Option<Problem>,
+}

@@ -1,0 +1,91 @@
+//! The routes of the audit log and of legal holds.
+
+use crate::audit::{exports, legal_holds, log, proofs, stream, tiles};
+use crate::routes::content::Content;
+use crate::routes::route::{ADMIN, Access, READ, Route, get, post, put};
+
+/// Query parameters for audit leaves.
+#[rustfmt::skip]
+const ENTRIES: [&str; 16] = [
+    "limit", "after", "cursor", "order", "since", "until", "agent", "resource", "destination",
+    "gate", "phase", "kind", "actor", "intent", "consistency", "min_index",
+];
+const STREAM: [&str; 10] = [
+    "from",
+    "after",
+    "agent",
+    "resource",
+    "destination",
+    "gate",
+    "phase",
+    "kind",
+    "actor",
+    "intent",
+];
+const TREE: Access = Access::Key("any; none if the node is configured with `audit.public`");
+
+pub(crate) fn audit_routes() -> Vec<Route> {
+    vec![
+        get("/v1/audit/entries", log::entries, "Search audit leaves of the namespace")
+            .id("listAuditEntries")
+            .answer::<api::AuditEntries>(200)
+            .who(Access::Key("reviewer, auditor or admin"))
+            .query(&ENTRIES),
+        get("/v1/audit/stream", stream::stream, "Stream audit leaves as they are recorded")
+            .id("streamAuditEntries")
+            .answer_as(200, Content::events::<api::AuditEntry>())
+            .answer_as(200, Content::events::<api::AuditProgress>())
+            .who(Access::Key("reviewer, auditor or admin"))
+            .query(&STREAM),
+        get("/v1/audit/checkpoint", log::checkpoint, "Size and root of the audit tree")
+            .id("getCheckpoint")
+            .answer::<api::Checkpoint>(200)
+            .query(READ),
+        get("/v1/audit/export", exports::export, "Export audit leaves")
+            .id("exportAuditLog")
+            .answer::<api::AuditExport>(200)
+            .who(Access::Key("reviewer, auditor or admin"))
+            .query(&["from", "to", "limit", "witnesses", "consistency", "min_index"]),
+        get("/v1/audit/keys", proofs::keys, "List the nodes' signing keys")
+            .id("listAuditKeys")
+            .answer::<api::AuditKeys>(200)
+            .query(READ),
+        get("/v1/audit/proof/inclusion", proofs::inclusion, "Prove that a leaf is in the tree")
+            .id("getInclusionProof")
+            .answer::<api::InclusionProof>(200)
+            .query(&["leaf", "size", "consistency", "min_index"]),
+        get("/v1/audit/proof/consistency", proofs::consistency, "Prove consistency of two trees")
+            .id("getConsistencyProof")
+            .answer::<api::ConsistencyProof>(200)
+            .query(&["from", "to", "consistency", "min_index"]),
+        get("/v1/audit/log/checkpoint", tiles::head, "Signed head of the audit tree, as text")
+            .id("getSignedHead")
+            .answer_as(200, Content::text("text/plain"))
+            .who(TREE),
+        get("/v1/audit/log/tile/{*tile}", tiles::tile, "Hashes of the audit tree, or its leaves")
+            .id("getTile")
+            .answer_as(200, Content::BYTES)
+            .who(TREE),
+    ]
+}
+
+pub(crate) fn legal_hold_routes() -> Vec<Route> {
+    vec![
+        get("/v1/legal-holds", legal_holds::list, "List active legal holds")
+            .id("listLegalHolds")
+            .answer::<api::LegalHoldList>(200)
+            .who(Access::Key("reviewer, auditor or admin"))
+            .query(READ),
+        put("/v1/legal-holds", legal_holds::put, "Place a legal hold")
+            .id("placeLegalHold")
+            .body::<api::LegalHoldRequest>()
+            .answer::<api::LegalHold>(200)
+            .answer::<api::LegalHold>(201)
+            .who(ADMIN),
+        post("/v1/legal-holds/{id}/lift", legal_holds::lift, "Lift a legal hold")
+            .id("liftLegalHold")
+            .body::<api::RequiredReason>()
+            .answer::<api::LegalHold>(200)
+            .who(ADMIN),
+    ]
+}

@@ -1,0 +1,185 @@
+//! The documentation of the parameters in paths, queries and headers.
+
+use axum::http::Method;
+use utoipa::PartialSchema;
+use utoipa::openapi::path::{Parameter, ParameterIn};
+use utoipa::openapi::{Object, RefOr, Required, Schema, Type};
+
+use crate::routes::route::Route;
+
+/// The paths of the sets of documents, whose changes take `If-Match`.
+const VERSIONED: [&str; 4] = ["/v1/policies", "/v1/destinations", "/v1/channels", "/v1/sinks"];
+
+/// The schema and the description of a parameter.
+type Meaning = (RefOr<Schema>, &'static str);
+
+/// All parameters of a route. The contract tests fail if one has no description.
+pub(super) fn parameters(route: &Route) -> Vec<Parameter> {
+    let parameter = |name: &str, place, (schema, description): Meaning| {
+        let is_required = place == ParameterIn::Path
+            || matches!((name, route.id), ("leaf", _) | ("from", "getConsistencyProof"));
+        Parameter::builder()
+            .name(name)
+            .parameter_in(place)
+            .required(if is_required { Required::True } else { Required::False })
+            .description(Some(description))
+            .schema(Some(schema))
+            .build()
+    };
+    let path = route.path.split('/').filter_map(|part| {
+        let name = part.strip_prefix('{')?.strip_suffix('}')?.trim_start_matches('*');
+        Some(parameter(name, ParameterIn::Path, in_path(name)))
+    });
+    let query = route
+        .query
+        .iter()
+        .map(|name| parameter(name, ParameterIn::Query, in_query(name, route.id)));
+    let headers = headers(route)
+        .map(|(name, text)| parameter(name, ParameterIn::Header, (String::schema(), text)));
+    path.chain(query).chain(headers).collect()
+}
+
+fn in_path(name: &str) -> Meaning {
+    let description = match name {
+        "revision" => return (u32::schema(), "The number of the revision, counted from 1."),
+        "id" => "The id of the item.",
+        "name" => "The name of the item.",
+        "namespace" => "The name of the namespace.",
+        "file" => "The name of a file or a folder.",
+        "token" => "The link's token, or `-` if it is sent as the bearer token.",
+        "tile" => "The path of a tile, such as `0/x001/234` or `entries/000.p/7`.",
+        _ => "",
+    };
+    (String::schema(), description)
+}
+
+fn in_query(name: &str, operation: &str) -> Meaning {
+    match (name, operation) {
+        ("consistency", _) => (
+            one_of(&["linearizable", "lease", "stale"]),
+            "How current a read must be. The default is `linearizable`.",
+        ),
+        ("min_index", _) => (
+            u64::schema(),
+            "Waits until the node has applied this index, from the header `Gate-Index`.",
+        ),
+        ("limit", _) => (u64::schema(), "The largest number of items to return."),
+        ("after", "listAgents" | "listPeople" | "listBudgets") => {
+            (String::schema(), "The `next` of the previous page.")
+        }
+        ("after", "streamChanges" | "streamAuditEntries") => {
+            (u64::schema(), "The id of the last event that was received.")
+        }
+        ("after", _) => (u64::schema(), "The `next` of the previous page."),
+        ("before", "listPolicyVersions") => (u64::schema(), "The `next` of the previous page."),
+        ("before", _) => (String::schema(), "The `next` of the previous page."),
+        ("cursor", _) => (String::schema(), "The `cursor` of the previous page."),
+        ("wait", _) => (String::schema(), "How long to wait for a change, up to `60s`."),
+        ("until", "getIntent" | "getProposal") => {
+            (one_of(&["decided", "done"]), "What to wait for. The default is `decided`.")
+        }
+        ("view", _) => (
+            one_of(&["full", "status", "commitments"]),
+            "Which members to return. The default is `full`.",
+        ),
+        ("proof", _) => (one_of(&["0", "1"]), "With `1`, the answer includes an audit proof."),
+        ("twins", _) => {
+            (one_of(&["refuse"]), "Refuses the submit if an intent with the same content is open.")
+        }
+        ("sort", _) => (
+            String::schema(),
+            "`expires`, `oldest`, `newest`, `records`, `outliers`, `smallest:FIELD` or \
+             `largest:FIELD`.",
+        ),
+        ("order", "getDiff") => {
+            (one_of(&["payload", "unfilled_first"]), "The order of the records.")
+        }
+        ("order", _) => {
+            (one_of(&["oldest", "newest"]), "Which entries come first. The default is `oldest`.")
+        }
+        ("summary", _) => (bool::schema(), "Whether to include the totals of all records."),
+        ("witnesses", _) => {
+            (u64::schema(), "The number of witnesses that must have cosigned the tree.")
+        }
+        ("from", "getConsistencyProof") => (u64::schema(), "The size of the earlier tree."),
+        ("from", _) => (u64::schema(), "The sequence number of the first leaf."),
+        ("to" | "size", _) => {
+            (u64::schema(), "The size of the tree. The default is the latest signed size.")
+        }
+        ("leaf", _) => (u64::schema(), "The sequence number of the leaf."),
+        ("namespace", _) => {
+            (String::schema(), "Another namespace to read, for admins of `default`.")
+        }
+        ("by", _) => (
+            one_of(&["requests", "bytes", "refused"]),
+            "What to sort by. The default is `requests`.",
+        ),
+        ("verbose", _) => (bool::schema(), "Whether to list every check."),
+        _ => filter(name, operation),
+    }
+}
+
+fn filter(name: &str, operation: &str) -> Meaning {
+    match (name, operation) {
+        ("until", _) => (String::schema(), "Only items before this time or date."),
+        ("since", _) => (String::schema(), "Only items from this time or date on."),
+        ("status", _) => {
+            (String::schema(), "Only intents with this status, such as `pending_approval`.")
+        }
+        ("phase", _) => (String::schema(), "Only items with this phase, such as `held`."),
+        ("agent", _) => (String::schema(), "Only items about the agent with this id."),
+        ("actor", _) => (String::schema(), "Only events that the principal with this id caused."),
+        ("intent", _) => (String::schema(), "Only events of the intent with this id."),
+        ("approver", _) => {
+            (String::schema(), "Only intents that the reviewer with this name or id approved.")
+        }
+        ("resource", "listAuditEntries" | "streamAuditEntries") => {
+            (String::schema(), "Only events about this resource.")
+        }
+        ("resource", _) => {
+            (String::schema(), "Only intents for this resource, or for a pattern such as `crm.*`.")
+        }
+        ("destination", _) => (String::schema(), "Another name for `resource`."),
+        ("gate", _) => (String::schema(), "Only items of the gate with this name."),
+        ("budget", _) => (String::schema(), "Only the budget with this name."),
+        ("rule", _) => (String::schema(), "Only intents that this rule holds."),
+        ("kind", "getQueue" | "listQueueIntents") => {
+            (String::schema(), "Only the intents of the group with this `kind`.")
+        }
+        ("kind", _) => (String::schema(), "Only events with this `event_type`."),
+        ("mine", _) => (bool::schema(), "Only intents that the caller may approve."),
+        ("search", _) => (String::schema(), "Only items that contain this text, ignoring case."),
+        ("only", _) => {
+            (one_of(&["changed", "cleared", "missing", "unfilled"]), "Only records of this kind.")
+        }
+        ("field", _) => (String::schema(), "Only records that have this field."),
+        _ => (String::schema(), ""),
+    }
+}
+
+fn headers(route: &Route) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let submits = matches!(route.id, "submitIntent" | "propose");
+    let streams = route.path.ends_with("/stream");
+    let is_versioned = matches!(route.method, Method::PUT | Method::DELETE)
+        && VERSIONED.iter().any(|set| route.path.starts_with(set));
+    let all = [
+        (
+            route.remembers_requests(),
+            "Idempotency-Key",
+            "A retry with the same key takes effect only once.",
+        ),
+        (
+            submits,
+            "Gate-Claim",
+            "A random value of 16 to 255 characters. It claims the intent if it is allowed.",
+        ),
+        (submits, "Gate-Lease", "The lease of that claim, from `5s` to `15m`."),
+        (is_versioned, "If-Match", "The version that the set must have for the change to apply."),
+        (streams, "Last-Event-ID", "The id of the last event that was received."),
+    ];
+    all.into_iter().filter_map(|(applies, name, text)| applies.then_some((name, text)))
+}
+
+fn one_of(values: &[&str]) -> RefOr<Schema> {
+    Object::builder().schema_type(Type::String).enum_values(Some(values.iter().copied())).into()
+}
