@@ -136,7 +136,8 @@ bench-regions: dist ## three regions with 40 ms between them (as root): failover
 .PHONY: simulate simulator
 # The whole workspace is named, so that dependencies keep the features of other builds and are not
 # compiled again.
-SIM := --release --workspace --features sim/simulated $(CARGO_FLAGS)
+SIM := --release --workspace --features sim/simulated $(CARGO_FLAGS) \
+	--config profile.release.package.api.opt-level=0
 SECONDS_OF_SEEDS ?= 180
 simulator: tools ## build the simulator, and run its own tests
 	@$(STAGE) clippy-simulator cargo clippy $(SIM) --bin qgate-sim --test simulated -- -D warnings

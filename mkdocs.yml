@@ -89,6 +89,7 @@ nav:
       - retention.md
   - Reference:
       - reference/cli.md
+      - reference/http.md
       - reference/configuration.md
       - rules/expressions.md
       - errors/README.md

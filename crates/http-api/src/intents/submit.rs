@@ -8,6 +8,7 @@ use ledger::Reply;
 use ledger::query::Holdup;
 use policy::Payload;
 use serde_json::Value;
+use types::levels::CONTEXT_LEVEL;
 use types::limits::{
     CONTEXT_BYTES_MAX, EXPIRES_IN_MS_DEFAULT, METADATA_BYTES_MAX, RECORD_COUNT_CLAIM_MAX,
 };
@@ -33,9 +34,6 @@ use crate::server::state::App;
 
 /// The error for callers that may not submit.
 pub(crate) const NEEDS: &str = "submitting needs a key of role agent or admin";
-
-/// The feature level from which on every node stores a `context`.
-const CONTEXT_LEVEL: u32 = 8;
 
 /// The route that was called: only the newer one accepts the aliases.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::json;
 use crate::reading::names::Name;
@@ -24,16 +24,6 @@ pub struct KeyField {
     pub value: String,
     /// How many characters were cut off.
     pub omitted_chars: usize,
-}
-
-impl KeyField {
-    pub(super) fn to_json(&self) -> Value {
-        let mut field = json!({ "name": self.name, "value": self.value });
-        if self.omitted_chars > 0 {
-            field["omitted_characters"] = self.omitted_chars.into();
-        }
-        field
-    }
 }
 
 /// Collects key fields until there is no room for more.

@@ -13,7 +13,7 @@ mod titles;
 
 use core::cmp::Reverse;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use types::limits::{
     DESCRIBED_BYTES_MAX, KEY_FIELDS_DEFAULT, KEY_FIELDS_MAX, KEY_VALUE_CHARS_MAX,
     MESSAGE_FIELDS_MAX, MESSAGE_VALUE_CHARS_MAX,
@@ -133,36 +133,6 @@ impl Description {
             is_destructive,
             view,
         }
-    }
-
-    /// The members `title`, `key_fields`, `more_fields` and `is_destructive` of the API.
-    #[must_use]
-    pub fn members(&self) -> Map<String, Value> {
-        let key_fields = self.key_fields.iter().map(KeyField::to_json).collect();
-        let members = [
-            ("title", self.title.as_str().into()),
-            ("key_fields", key_fields),
-            ("more_fields", self.more_fields.into()),
-            ("is_destructive", self.is_destructive.into()),
-        ];
-        members.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
-    }
-
-    /// The same members, and `view`.
-    #[must_use]
-    pub fn members_with_view(&self) -> Map<String, Value> {
-        let PayloadView { kind, parts, marks } = &self.view;
-        let parts = parts.iter().map(|(role, pointer)| ((*role).into(), pointer.as_str().into()));
-        let mark =
-            |mark: &Mark| json!({ "start": mark.start, "end": mark.end, "kind": mark.kind.name() });
-        let view = json!({
-            "kind": kind,
-            "parts": parts.collect::<Map<_, _>>(),
-            "marks": marks.iter().map(mark).collect::<Value>(),
-        });
-        let mut members = self.members();
-        members.insert("view".into(), view);
-        members
     }
 }
 
