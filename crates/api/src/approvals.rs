@@ -154,6 +154,8 @@ pub struct Vote {
     /// The name under which the decision is shown.
     pub name: String,
     /// The name of the reviewer.
+    #[serde(default)]
+    #[schema(required)]
     pub agent_name: String,
     /// When it happened.
     #[schema(format = DateTime)]
@@ -237,6 +239,8 @@ pub struct RejectedBefore {
     #[schema(required)]
     pub reason: Option<String>,
     /// Whether the reviewer asked the agent to change the intent.
+    #[serde(default)]
+    #[schema(required)]
     pub changes_requested: bool,
 }
 
@@ -261,6 +265,8 @@ pub struct ApprovalProgress {
     /// Whether the caller may approve in their own name.
     pub may_approve: bool,
     /// Whether a reviewer who revises the payload may also approve it.
+    #[serde(default)]
+    #[schema(required)]
     pub reviser_may_approve: bool,
     /// The progress of each group that must approve.
     pub needs: Vec<GroupProgress>,

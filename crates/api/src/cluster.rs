@@ -24,6 +24,8 @@ pub struct Cluster {
     /// The timing profile, such as `lan`.
     pub profile: String,
     /// The certificates of this node.
+    #[serde(default)]
+    #[schema(required)]
     pub certificates: Vec<Certificate>,
     /// The members of the cluster.
     pub nodes: Vec<Node>,

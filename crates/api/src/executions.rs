@@ -44,6 +44,8 @@ pub struct Order {
     /// A label for the way in which the order is run.
     pub mode: String,
     /// Who runs the order: `gate` or `caller`.
+    #[serde(default)]
+    #[schema(required)]
     pub run_by: String,
     /// The intent's resource.
     pub destination: String,
@@ -99,6 +101,8 @@ pub struct ClaimedOrder {
     /// What the agent wants to write to, such as `crm.contacts`.
     pub resource: String,
     /// The revision of the payload. The agent's own payload is revision 1.
+    #[serde(default)]
+    #[schema(required)]
     pub revision: u32,
     /// The approved payload, which a reviewer may have revised.
     #[schema(value_type = Value)]

@@ -155,6 +155,8 @@ pub struct Intent {
     #[serde(flatten)]
     pub description: Description,
     /// How to lay out the payload.
+    #[serde(default)]
+    #[schema(required)]
     pub view: PayloadView,
     /// The data that the agent wants to write, as any JSON value.
     #[schema(value_type = Value)]
@@ -167,6 +169,8 @@ pub struct Intent {
     pub metadata: Box<RawValue>,
     /// What the agent says about the call. Rules can read it.
     #[schema(value_type = Value)]
+    #[serde(default)]
+    #[schema(required)]
     pub context: Box<RawValue>,
     /// The value of `now` in the rules.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
@@ -196,6 +200,8 @@ pub struct Intent {
     /// The approvals that count.
     pub votes: Vec<Vote>,
     /// The approvals of people who may no longer approve.
+    #[serde(default)]
+    #[schema(required)]
     pub void_votes: Vec<Vote>,
     /// Present if too few people are able to approve.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -206,10 +212,16 @@ pub struct Intent {
     #[schema(nullable = false)]
     pub approval: Option<ApprovalProgress>,
     /// Whether the gate would accept the caller's approval.
+    #[serde(default)]
+    #[schema(required)]
     pub you_may_approve: bool,
     /// Whether the caller can ask the agent for changes.
+    #[serde(default)]
+    #[schema(required)]
     pub may_request_changes: bool,
     /// Whether a standing approval can cover intents of this kind.
+    #[serde(default)]
+    #[schema(required)]
     pub is_coverable: bool,
     /// Why the caller cannot approve.
     #[schema(required)]
@@ -238,6 +250,8 @@ pub struct Intent {
     #[schema(required)]
     pub rolled_back_by: Option<String>,
     /// The agent's equal intents that were held at the same time.
+    #[serde(default)]
+    #[schema(required)]
     pub equal_intents: Vec<EqualIntent>,
     /// The latest rejection of an equal request.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -303,6 +317,8 @@ pub struct Commitments {
     #[schema(required)]
     pub context: Option<String>,
     /// The answers of look-ups.
+    #[serde(default)]
+    #[schema(required)]
     pub lookups: Vec<EncodedLookups>,
 }
 

@@ -5,7 +5,8 @@
 //! the contract tests compare with the request types.
 //!
 //! A client can read the answers of a newer gate: unknown members are ignored, and phases, roles
-//! and similar names are strings.
+//! and similar names are strings. It can read those of an older gate too: a member that a released
+//! gate lacks has `#[serde(default)]`, and `#[schema(required)]` since this gate always sends it.
 //!
 //! Invariant: null and absence stay distinct. A plain `Option` is written as null, one with
 //! `skip_serializing_if` is left out, and an `Option<Option<_>>` can be either.

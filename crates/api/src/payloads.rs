@@ -13,18 +13,24 @@ use crate::legacy::members::LegacyIntentId;
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Description {
     /// The intent in one sentence.
+    #[serde(default)]
+    #[schema(required)]
     pub title: String,
     /// The most important values of the payload.
+    #[serde(default)]
+    #[schema(required)]
     pub key_fields: Vec<KeyField>,
     /// The number of other values, if the payload was read.
     #[schema(required)]
     pub more_fields: Option<u64>,
     /// Whether the action or its statement has a destructive verb.
+    #[serde(default)]
+    #[schema(required)]
     pub is_destructive: bool,
 }
 
 /// An important value of a payload.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct KeyField {
     /// The dotted path of the value.
     pub name: String,
@@ -37,7 +43,7 @@ pub struct KeyField {
 }
 
 /// A layout for a payload.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct PayloadView {
     /// The kind of layout, such as `sql`, `money` or `fields`.
     pub kind: String,
@@ -163,7 +169,7 @@ pub struct Preview {
 }
 
 /// How much an intent would change at its target.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct PreviewCounts {
     /// The number of records.
     pub records: u64,
@@ -199,17 +205,27 @@ pub struct Diff {
     /// Identifies what a reviewer sees. Send it as `digest` with a decision.
     pub approval_digest: String,
     /// The position of each record of this page among all records, counted from 1.
+    #[serde(default)]
+    #[schema(required)]
     pub places: Vec<usize>,
     /// Send this as `after` to get the next page. It is null on the last page.
     #[schema(required)]
     pub next: Option<usize>,
     /// The number of records that match the filters.
+    #[serde(default)]
+    #[schema(required)]
     pub matching: usize,
     /// The number of records in the intent.
+    #[serde(default)]
+    #[schema(required)]
     pub total: usize,
     /// The unfilled placeholders in `rest`.
+    #[serde(default)]
+    #[schema(required)]
     pub rest_unfilled: Vec<String>,
     /// The payload without its records.
+    #[serde(default)]
+    #[schema(required)]
     pub rest: Value,
     /// The rows that a SQL statement affects.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -91,6 +91,8 @@ pub struct Group {
     /// The identity provider's groups whose members also belong to this group.
     pub claims: Vec<String>,
     /// The people who are members through those groups.
+    #[serde(default)]
+    #[schema(required)]
     pub members_by_claim: Vec<PersonRef>,
     /// How long such a membership lasts after a sign-in.
     #[schema(required)]
@@ -225,6 +227,8 @@ pub struct StandingApproval {
     /// The approvals so far.
     pub approved_by: Vec<StandingVote>,
     /// Whether the caller may approve in their own name.
+    #[serde(default)]
+    #[schema(required)]
     pub may_approve: bool,
     /// Whether the caller has approved.
     pub you_approved: bool,

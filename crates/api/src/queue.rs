@@ -41,10 +41,16 @@ pub struct QueueGroup {
     /// How many repeat another intent.
     pub repeats: usize,
     /// How many are equal to a rejected request.
+    #[serde(default)]
+    #[schema(required)]
     pub rejected_before: usize,
     /// Whether a standing approval can cover intents of this kind.
+    #[serde(default)]
+    #[schema(required)]
     pub is_coverable: bool,
     /// The operations that the payloads name.
+    #[serde(default)]
+    #[schema(required)]
     pub operations: Vec<String>,
     /// The id of the agent.
     pub agent_id: String,
@@ -67,8 +73,12 @@ pub struct QueueGroup {
     /// How much an approval would change.
     pub impact: Impact,
     /// The totals and ranges of the amounts in the payloads.
+    #[serde(default)]
+    #[schema(required)]
     pub amounts: Vec<GroupAmount>,
     /// How many intents have an unusual amount.
+    #[serde(default)]
+    #[schema(required)]
     pub outliers: usize,
     /// When the oldest intent was submitted.
     #[schema(format = DateTime)]
@@ -110,8 +120,12 @@ pub struct QueueIntents {
     #[schema(value_type = HashMap<String, String>)]
     pub same: Map<String, Value>,
     /// The totals and ranges of the amounts in the payloads.
+    #[serde(default)]
+    #[schema(required)]
     pub amounts: Vec<GroupAmount>,
     /// Whether the payloads have more amounts than are listed.
+    #[serde(default)]
+    #[schema(required)]
     pub more_amounts: bool,
 }
 
@@ -124,6 +138,8 @@ pub struct QueueIntent {
     #[serde(flatten)]
     pub description: Description,
     /// Whether the key fields show every important value in full.
+    #[serde(default)]
+    #[schema(required)]
     pub has_all_key_values: bool,
     /// The digest that identifies the kind.
     pub kind: String,
@@ -164,8 +180,12 @@ pub struct QueueIntent {
     #[schema(required)]
     pub rejected_before: Option<String>,
     /// The totals and ranges of the amounts in the payloads.
+    #[serde(default)]
+    #[schema(required)]
     pub amounts: Vec<IntentAmount>,
     /// The amounts that are unusual for this kind.
+    #[serde(default)]
+    #[schema(required)]
     pub outliers: Vec<Outlier>,
     /// Examples of the values of each field.
     #[schema(value_type = HashMap<String, String>)]

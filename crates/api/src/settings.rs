@@ -160,6 +160,8 @@ pub struct CompiledChannel {
     /// The names or patterns of the resources that it covers.
     pub resources: Vec<String>,
     /// The groups whose intents it covers.
+    #[serde(default)]
+    #[schema(required)]
     pub groups: Vec<String>,
     /// Whether messages show values of the payload.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -221,6 +223,8 @@ pub struct Delivery {
     /// The name of the event.
     pub event: String,
     /// Whether it edits an earlier message.
+    #[serde(default)]
+    #[schema(required)]
     pub updates_message: bool,
     /// One of `pending`, `delivered` and `failed`.
     pub status: String,

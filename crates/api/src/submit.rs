@@ -243,6 +243,8 @@ pub struct DuplicateAnswer {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Duplicate {
     /// The id of the earlier intent.
+    #[serde(default)]
+    #[schema(required)]
     pub duplicate_of: String,
     /// The phase of the earlier intent.
     pub phase: String,

@@ -45,6 +45,35 @@ fn answers_are_read_without_loss() {
     assert!(checked > 200, "{checked}");
 }
 
+#[test]
+fn an_answer_without_its_id_or_phase_is_not_read() {
+    let mut checked = 0;
+    for file in fs::read_dir(GOLDENS).unwrap() {
+        for line in fs::read_to_string(file.unwrap().path()).unwrap().lines() {
+            let (route, status, body): (String, u16, Value) = serde_json::from_str(line).unwrap();
+            if body.get("auditTrail").is_some() {
+                requires::<api::Intent>(&body, &["id", "phase", "status", "approval_digest"]);
+            } else if body.get("run_by").and(body.get("payload")).is_some() {
+                requires::<api::ClaimedOrder>(&body, &["execution_id", "intent_id", "payload"]);
+            } else if route == "POST /v1/intents" && status == 200 {
+                requires::<api::SubmitAnswer>(&body, &["intent_id", "phase", "status"]);
+            } else {
+                continue;
+            }
+            checked += 1;
+        }
+    }
+    assert!(checked > 20, "{checked}");
+}
+
+fn requires<T: DeserializeOwned>(answer: &Value, members: &[&str]) {
+    for member in members {
+        let mut partial = answer.clone();
+        partial.as_object_mut().and_then(|all| all.remove(*member)).expect("the answer has it");
+        assert!(serde_json::from_str::<T>(&partial.to_string()).is_err(), "{member}: {answer}");
+    }
+}
+
 fn round_trip<T: Serialize + DeserializeOwned>(answer: &Value) {
     let mut newer = answer.clone();
     newer["member_of_a_later_release"] = 1.5.into();
