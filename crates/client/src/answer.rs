@@ -1,7 +1,43 @@
 //! Answers: status, headers and a JSON body.
 
 use reqwest::header::HeaderMap;
+use serde::de::DeserializeOwned;
+use serde::{Serialize, Serializer};
 use serde_json::Value;
+
+use crate::error::Error;
+
+/// An answer, or one row of it, that was read as a type of `api`. It serializes as its body.
+#[derive(Debug, Clone)]
+pub struct Answer<T> {
+    /// The members that this release knows.
+    pub data: T,
+    /// The JSON as the gate sent it, with the members of later releases.
+    pub body: Value,
+}
+
+impl<T> Serialize for Answer<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.body.serialize(serializer)
+    }
+}
+
+/// Reads JSON that the gate sent, such as an event or a line of a batch, as a type of `api`.
+///
+/// # Errors
+/// [`Error::NotAGate`] if a required member is missing or has another type.
+pub fn decode<T: DeserializeOwned>(body: &Value) -> Result<T, Error> {
+    decode_from("the gate", body)
+}
+
+fn decode_from<T: DeserializeOwned>(endpoint: &str, body: &Value) -> Result<T, Error> {
+    let invalid = |what| Error::NotAGate { endpoint: endpoint.to_owned(), what };
+    if !body.is_object() {
+        return Err(invalid("an answer that is not a JSON object".to_owned()));
+    }
+    // Read directly from a `Value`, a flattened struct fails on integers of more than 64 bits.
+    serde_json::from_str(&body.to_string()).map_err(|error| invalid(error.to_string()))
+}
 
 /// The response of an endpoint.
 #[derive(Debug, Clone)]
@@ -16,6 +52,22 @@ pub struct ApiResponse {
 }
 
 impl ApiResponse {
+    /// Reads the body as a type of `api`.
+    ///
+    /// # Errors
+    /// As [`decode`].
+    pub fn read<T: DeserializeOwned>(&self) -> Result<T, Error> {
+        decode_from(&self.endpoint, &self.body)
+    }
+
+    /// Reads the body as a type of `api`, and keeps the JSON.
+    ///
+    /// # Errors
+    /// As [`decode`].
+    pub fn typed<T: DeserializeOwned>(self) -> Result<Answer<T>, Error> {
+        Ok(Answer { data: self.read()?, body: self.body })
+    }
+
     /// A header as text.
     #[must_use]
     pub fn header(&self, name: &str) -> Option<&str> {

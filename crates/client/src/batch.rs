@@ -5,9 +5,11 @@
 
 use std::time::Duration;
 
+use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
-use crate::answer::ApiResponse;
+use crate::answer::{ApiResponse, decode};
 use crate::error::{Error, Refusal};
 use crate::intents::Verdict;
 use crate::request::{Method, Request};
@@ -28,19 +30,41 @@ pub struct BatchLine {
     pub answer: Value,
 }
 
+/// The members of an [`api::BatchLine`] that give its verdict.
+#[derive(Deserialize)]
+struct Head<'a> {
+    status: u16,
+    answer_status: Option<&'a str>,
+    #[serde(rename = "intentId")]
+    intent_id: Option<&'a str>,
+    error: Option<IgnoredAny>,
+}
+
 impl BatchLine {
+    /// Reads the whole line.
+    ///
+    /// # Errors
+    /// [`Error::NotAGate`] if a decided line is incomplete.
+    pub fn read(&self) -> Result<api::BatchLine, Error> {
+        let mut line: api::BatchLine = decode(&self.answer)?;
+        // A flattened option hides a missing member. Reading the part alone reports it.
+        if self.verdict.is_some() && line.duplicate.is_none() && line.intent.is_none() {
+            line.intent = Some(decode(&self.answer)?);
+        }
+        Ok(line)
+    }
+
     /// The HTTP status that the line would have alone.
     #[must_use]
     pub fn status(&self) -> u16 {
-        let status = self.answer["status"].as_u64();
-        status.and_then(|status| status.try_into().ok()).unwrap_or(0)
+        Head::deserialize(&self.answer).map_or(0, |head| head.status)
     }
 
     fn of(answer: Value) -> Option<Self> {
-        let verdict = answer["answer_status"].as_str().and_then(Verdict::of_status);
-        let status = answer["status"].as_u64()?;
-        let is_decided = matches!(status, 200 | 409) && answer["error"].is_null();
-        let named = answer["intentId"].is_string();
+        let Head { status, answer_status, intent_id, error } = Head::deserialize(&answer).ok()?;
+        let verdict = answer_status.and_then(Verdict::of_status);
+        let is_decided = matches!(status, 200 | 409) && error.is_none();
+        let named = intent_id.is_some();
         match (is_decided, verdict) {
             (true, Some(_)) if named => Some(Self { verdict, answer }),
             (false, _) if status >= 400 => Some(Self { verdict: None, answer }),

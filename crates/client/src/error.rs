@@ -4,9 +4,10 @@
 
 use std::fmt;
 
+use serde::Deserialize;
 use serde_json::Value;
 
-use crate::answer::ApiResponse;
+use crate::answer::{ApiResponse, decode};
 use crate::endpoint::{Endpoint, EndpointError};
 
 /// Why a request failed.
@@ -102,17 +103,30 @@ pub struct Refusal {
     pub open_key: Option<String>,
 }
 
+/// The texts of an [`api::Problem`] or an [`api::Duplicate`]. All are optional, because a refusal
+/// can also come from a proxy in front of the gate.
+#[derive(Default, Deserialize)]
+struct Texts {
+    error: Option<String>,
+    code: Option<String>,
+    message: Option<String>,
+    #[serde(rename = "blockReason")]
+    block_reason: Option<String>,
+    reason: Option<String>,
+    request_id: Option<String>,
+}
+
 impl Refusal {
     /// Reads the problem shape `{"error", "code", "message", "reason", "request_id", …}`.
     #[must_use]
     pub fn of(answer: &ApiResponse) -> Self {
-        let field = |name: &str| answer.text(name).map(str::to_owned);
-        let error = field("error");
-        let code = field("code").or_else(|| error.clone().filter(|text| is_code(text)));
-        let message = field("message")
+        let Texts { error, code, message, block_reason, reason, request_id } =
+            Texts::deserialize(&answer.body).unwrap_or_default();
+        let code = code.or_else(|| error.clone().filter(|text| is_code(text)));
+        let message = message
             .or_else(|| error.filter(|text| !is_code(text)))
-            .or_else(|| field("blockReason"))
-            .or_else(|| field("reason"))
+            .or(block_reason)
+            .or(reason)
             .or_else(|| code.as_deref().map(|code| code.replace('_', " ")))
             .unwrap_or_else(|| format!("the server answered {} without a reason", answer.status));
         Self {
@@ -120,11 +134,16 @@ impl Refusal {
             status: answer.status,
             code,
             message,
-            request_id: field("request_id")
-                .or_else(|| answer.header("x-request-id").map(str::to_owned)),
+            request_id: request_id.or_else(|| answer.header("x-request-id").map(str::to_owned)),
             body: answer.body.clone(),
             open_key: None,
         }
+    }
+
+    /// The members that depend on the code. They are empty if the body is not a gate's.
+    #[must_use]
+    pub fn details(&self) -> api::ProblemDetails {
+        decode(&self.body).unwrap_or_default()
     }
 
     /// The reason for a retry in a few words, such as "no quorum".

@@ -1,10 +1,10 @@
 //! Submitting and deciding. A block and a duplicate are decisions, not errors.
 
-use serde_json::{Map, Value};
+use serde::{Deserialize, Serialize};
 
-use crate::answer::ApiResponse;
+use crate::answer::{Answer, ApiResponse};
 use crate::error::{Error, Refusal};
-use crate::request::{Request, Shape};
+use crate::request::Request;
 use crate::send::Client;
 
 /// What was decided about an intent.
@@ -29,6 +29,51 @@ pub struct Submitted {
     pub id: String,
     /// The complete response.
     pub answer: ApiResponse,
+}
+
+/// The whole answer to a submit.
+#[derive(Debug, Clone)]
+pub enum Submission {
+    /// An intent was created or joined.
+    Intent(Box<api::SubmitAnswer>),
+    /// The submit was refused as a duplicate.
+    Duplicate(Box<api::DuplicateAnswer>),
+}
+
+/// The members of a [`Submission`] that give its verdict. Reading them allocates nothing, which
+/// matters to load generators.
+#[derive(Default, Deserialize)]
+struct Head<'a> {
+    status: Option<&'a str>,
+    #[serde(rename = "intentId")]
+    intent_id: Option<&'a str>,
+    #[serde(default)]
+    joined: bool,
+}
+
+impl<'a> Head<'a> {
+    fn new(answer: &'a ApiResponse) -> Self {
+        let object = answer.body.as_object();
+        object.and_then(|object| Self::deserialize(object).ok()).unwrap_or_default()
+    }
+}
+
+impl Submitted {
+    /// Reads the whole answer.
+    ///
+    /// # Errors
+    /// [`Error::NotAGate`] if it is incomplete.
+    pub fn read(&self) -> Result<Submission, Error> {
+        if self.verdict == Verdict::Duplicate && !self.answer.is_success() {
+            return self.answer.read().map(Submission::Duplicate);
+        }
+        let mut answer: Box<api::SubmitAnswer> = self.answer.read()?;
+        // A flattened option hides a missing member. Reading the part alone reports it.
+        if !answer.intent.joined && answer.intent.created.is_none() {
+            answer.intent.created = Some(self.answer.read()?);
+        }
+        Ok(Submission::Intent(answer))
+    }
 }
 
 /// A person's decision.
@@ -97,7 +142,11 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`]; a block and a duplicate are not errors.
-    pub async fn submit(&self, intent: &Value, key: Option<&str>) -> Result<Submitted, Error> {
+    pub async fn submit(
+        &self,
+        intent: &impl Serialize,
+        key: Option<&str>,
+    ) -> Result<Submitted, Error> {
         let mut request = Request::post(&["v1", "intents"], intent);
         if let Some(key) = key {
             request = request.idempotency_key(key);
@@ -111,11 +160,11 @@ impl Client {
     /// As [`Client::submit`].
     pub async fn submit_request(&self, request: Request) -> Result<Submitted, Error> {
         let answer = self.send_raw(request).await?;
+        let head = Head::new(&answer);
         // An intent that was joined may be running already.
-        let read =
-            if answer.body["joined"] == true { Verdict::of_intent } else { Verdict::of_status };
-        let verdict = answer.text("status").and_then(read);
-        let id = answer.text("intentId").map(str::to_owned);
+        let read = if head.joined { Verdict::of_intent } else { Verdict::of_status };
+        let verdict = head.status.and_then(read);
+        let id = head.intent_id.map(str::to_owned);
         match (verdict, id) {
             (Some(verdict), Some(id)) if answer.status == 200 || answer.status == 409 => {
                 Ok(Submitted { verdict, id, answer })
@@ -133,21 +182,18 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn intent(&self, id: &str) -> Result<ApiResponse, Error> {
-        self.whole(Request::get(&["v1", "intents", id])).await
+        let answer = self.get(&["v1", "intents", id]).await?;
+        read_intent(&answer)?;
+        Ok(answer)
     }
 
     /// Reads an intent with a custom request, such as a long poll.
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn whole(&self, request: Request) -> Result<ApiResponse, Error> {
-        let request = request.expecting(&[
-            ("intentId", Shape::Text),
-            ("phase", Shape::Text),
-            ("approval_digest", Shape::Text),
-        ]);
+    pub async fn whole(&self, request: Request) -> Result<Answer<api::Intent>, Error> {
         let answer = self.send(request).await?;
-        known_status(answer, |status| Verdict::of_intent(status).is_some())
+        Ok(Answer { data: read_intent(&answer)?, body: answer.body })
     }
 
     /// Approves an intent.
@@ -155,8 +201,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn approve(&self, id: &str, decision: &Decision) -> Result<ApiResponse, Error> {
-        let answer = self.decide(id, "approve", decision).await?;
-        known_status(answer, |status| matches!(status, "approved" | "pending_approval"))
+        self.decide(id, "approve", &decision.body(), &["approved", "pending_approval"]).await
     }
 
     /// Rejects an intent.
@@ -164,8 +209,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn reject(&self, id: &str, decision: &Decision) -> Result<ApiResponse, Error> {
-        let answer = self.decide(id, "reject", decision).await?;
-        known_status(answer, |status| status == "blocked")
+        self.decide(id, "reject", &decision.body(), &["blocked"]).await
     }
 
     /// Rejects an intent and asks its agent for the changes that the decision's reason describes.
@@ -177,11 +221,8 @@ impl Client {
         id: &str,
         decision: &Decision,
     ) -> Result<ApiResponse, Error> {
-        let mut body = decision.body();
-        body["request_changes"] = true.into();
-        let request = Request::post(&["v1", "intents", id, "reject"], &body);
-        let request = request.expecting(&[("intentId", Shape::Text), ("phase", Shape::Text)]);
-        known_status(self.send(request).await?, |status| status == "blocked")
+        let body = api::DecideRequest { request_changes: Some(true), ..decision.body() };
+        self.decide(id, "reject", &body, &["blocked"]).await
     }
 
     /// Requests the execution order of an allowed intent; where a connector serves it, starts it.
@@ -189,15 +230,10 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn execute(&self, id: &str, mode: Option<&str>) -> Result<ApiResponse, Error> {
-        let mut body = Map::new();
-        body.extend(mode.map(|mode| ("mode".to_owned(), Value::from(mode))));
-        let request = Request::post(&["v1", "intents", id, "execute"], &Value::Object(body));
-        self.send(request.expecting(&[
-            ("executionId", Shape::Text),
-            ("status", Shape::Text),
-            ("fence", Shape::Number),
-        ]))
-        .await
+        let body = api::ExecuteRequest { mode: mode.map(str::to_owned), lease: None };
+        let answer = self.post(&["v1", "intents", id, "execute"], &body).await?;
+        answer.read::<api::Order>()?;
+        Ok(answer)
     }
 
     /// Resolves an intent in doubt.
@@ -206,8 +242,10 @@ impl Client {
     /// As [`Client::send`].
     pub async fn resolve(&self, id: &str, resolution: &Resolution) -> Result<ApiResponse, Error> {
         let request = Request::post(&["v1", "intents", id, "resolve"], &resolution.body());
-        let answer = self.send(request.expecting(&[("intentId", Shape::Text)])).await?;
-        known_status(answer, |status| matches!(status, "succeeded" | "failed"))
+        let answer = self.send(request).await?;
+        let api::Resolved { status, .. } = answer.read()?;
+        check_status(&answer, &status, |status| matches!(status, "succeeded" | "failed"))?;
+        Ok(answer)
     }
 
     /// Withdraws an intent that is held, or allowed and not started. Its own agent, reviewers and
@@ -216,55 +254,62 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn cancel(&self, id: &str, decision: &Decision) -> Result<ApiResponse, Error> {
-        let answer = self.decide(id, "cancel", decision).await?;
-        known_status(answer, |status| status == "blocked")
+        self.decide(id, "cancel", &decision.body(), &["blocked"]).await
     }
 
     async fn decide(
         &self,
         id: &str,
         verb: &str,
-        decision: &Decision,
+        body: &api::DecideRequest,
+        statuses: &[&str],
     ) -> Result<ApiResponse, Error> {
-        let request = Request::post(&["v1", "intents", id, verb], &decision.body());
-        self.send(request.expecting(&[("intentId", Shape::Text), ("phase", Shape::Text)])).await
+        let answer = self.post(&["v1", "intents", id, verb], body).await?;
+        let api::DecideAnswer { status, .. } = answer.read()?;
+        check_status(&answer, &status, |status| statuses.contains(&status))?;
+        Ok(answer)
     }
 }
 
 /// Checks that the `status` is one that the request can have: a status of a later version is an
 /// error, not a guess.
-fn known_status(answer: ApiResponse, known: impl Fn(&str) -> bool) -> Result<ApiResponse, Error> {
-    let what = match answer.text("status") {
-        Some(status) if known(status) => return Ok(answer),
-        Some(status) => format!("unknown `status` {status:?}"),
-        None => "no `status`".to_owned(),
-    };
-    Err(Error::NotAGate { endpoint: answer.endpoint, what })
+fn check_status(
+    answer: &ApiResponse,
+    status: &str,
+    is_known: impl Fn(&str) -> bool,
+) -> Result<(), Error> {
+    if is_known(status) {
+        return Ok(());
+    }
+    let what = format!("unknown `status` {status:?}");
+    Err(Error::NotAGate { endpoint: answer.endpoint.clone(), what })
+}
+
+fn read_intent(answer: &ApiResponse) -> Result<api::Intent, Error> {
+    let intent: api::Intent = answer.read()?;
+    check_status(answer, &intent.summary.status, |status| Verdict::of_intent(status).is_some())?;
+    Ok(intent)
 }
 
 impl Decision {
-    fn body(&self) -> Value {
-        let fields = [
-            ("digest", &self.digest),
-            ("reason", &self.reason),
-            ("on_behalf_of_principal", &self.on_behalf_of),
-        ];
-        let given = fields.into_iter().filter_map(|(name, value)| {
-            value.as_ref().map(|value| (name.to_owned(), Value::from(value.as_str())))
-        });
-        let repeat = self.repeat.then(|| ("repeat".to_owned(), true.into()));
-        Value::Object(given.chain(repeat).collect::<Map<_, _>>())
+    fn body(&self) -> api::DecideRequest {
+        api::DecideRequest {
+            digest: self.digest.clone(),
+            reason: self.reason.clone(),
+            repeat: self.repeat.then_some(true),
+            on_behalf_of_principal: self.on_behalf_of.clone(),
+            ..Default::default()
+        }
     }
 }
 
 impl Resolution {
-    fn body(&self) -> Value {
-        let mut body = Map::new();
-        let outcome = if self.succeeded { "succeeded" } else { "failed" };
-        body.insert("outcome".to_owned(), outcome.into());
-        body.extend(self.effect.as_deref().map(|word| ("effect".to_owned(), word.into())));
-        body.insert("reason".to_owned(), self.reason.as_str().into());
-        Value::Object(body)
+    fn body(&self) -> api::ResolveRequest {
+        api::ResolveRequest {
+            outcome: if self.succeeded { "succeeded" } else { "failed" }.to_owned(),
+            effect: self.effect.clone(),
+            reason: self.reason.clone(),
+        }
     }
 }
 
@@ -283,7 +328,7 @@ mod tests {
         for (succeeded, effect, expected) in cases {
             let effect = effect.map(str::to_owned);
             let resolution = Resolution { succeeded, effect, reason: "seen".into() };
-            assert_eq!(resolution.body().to_string(), expected);
+            assert_eq!(serde_json::to_string(&resolution.body()).unwrap(), expected);
         }
     }
 
@@ -299,7 +344,7 @@ mod tests {
             ),
         ];
         for (decision, expected) in cases {
-            assert_eq!(decision.body().to_string(), expected);
+            assert_eq!(serde_json::to_string(&decision.body()).unwrap(), expected);
         }
     }
 }

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use serde::Serialize;
 use serde_json::Value;
 
 /// The HTTP method.
@@ -97,13 +98,13 @@ impl Request {
 
     /// A POST with a JSON body.
     #[must_use]
-    pub fn post(segments: &[&str], body: &Value) -> Self {
+    pub fn post(segments: &[&str], body: &impl Serialize) -> Self {
         Self::new(Method::Post, segments).json(body)
     }
 
     /// A PUT with a JSON body.
     #[must_use]
-    pub fn put(segments: &[&str], body: &Value) -> Self {
+    pub fn put(segments: &[&str], body: &impl Serialize) -> Self {
         Self::new(Method::Put, segments).json(body)
     }
 
@@ -121,9 +122,12 @@ impl Request {
     }
 
     /// With this JSON body.
+    ///
+    /// # Panics
+    /// If it contains a map whose keys are not strings.
     #[must_use]
-    pub fn json(mut self, body: &Value) -> Self {
-        self.body = Body::Json(body.to_string().into_bytes());
+    pub fn json(mut self, body: &impl Serialize) -> Self {
+        self.body = Body::Json(serde_json::to_vec(body).expect("a request has only string keys"));
         self
     }
 

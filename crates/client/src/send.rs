@@ -7,10 +7,12 @@
 use std::time::Duration;
 
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::answer::ApiResponse;
+use crate::answer::{Answer, ApiResponse};
 use crate::backoff::Backoff;
 use crate::endpoint::Endpoint;
 use crate::error::{Error, FailedAttempt, Refusal};
@@ -140,11 +142,23 @@ impl Client {
         self.send(Request::get(segments)).await
     }
 
+    /// Sends a request, and reads the answer as a type of `api`.
+    ///
+    /// # Errors
+    /// As [`Client::send`] and [`ApiResponse::read`].
+    pub async fn fetch<T: DeserializeOwned>(&self, request: Request) -> Result<Answer<T>, Error> {
+        self.send(request).await?.typed()
+    }
+
     /// Posts a JSON body.
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn post(&self, segments: &[&str], body: &Value) -> Result<ApiResponse, Error> {
+    pub async fn post(
+        &self,
+        segments: &[&str],
+        body: &impl Serialize,
+    ) -> Result<ApiResponse, Error> {
         self.send(Request::post(segments, body)).await
     }
 
@@ -152,7 +166,11 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn put(&self, segments: &[&str], body: &Value) -> Result<ApiResponse, Error> {
+    pub async fn put(
+        &self,
+        segments: &[&str],
+        body: &impl Serialize,
+    ) -> Result<ApiResponse, Error> {
         self.send(Request::put(segments, body)).await
     }
 
@@ -280,8 +298,8 @@ impl Client {
                         if answer.status == 503 || (answer.status == 429 && *may_have_happened) =>
                     {
                         asked_to_wait = asked_to_wait.max(retry_after(&answer));
-                        *may_have_happened |= answer.text("outcome") != Some("none");
                         let refusal = Refusal::of(&answer);
+                        *may_have_happened |= refusal.details().outcome.as_deref() != Some("none");
                         unreported = Some(FailedAttempt::at(endpoint, refusal.summary()));
                         unavailable = Some(refusal);
                     }

@@ -16,6 +16,8 @@ mod node;
 mod policy_files;
 mod policy_init;
 mod policy_tests;
+#[cfg(test)]
+mod samples;
 mod small_server;
 mod terminal;
 

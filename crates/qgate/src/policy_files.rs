@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use policy::test_file::{self, TEST_FILE_BYTES_MAX, Test};
 use policy::{Compiled, PolicySet, Problem, SourceFile};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use types::limits::POLICY_BYTES_MAX;
 use types::text;
 
@@ -199,8 +199,8 @@ impl Sources {
     ///
     /// # Errors
     /// A document that is not UTF-8; two files with one id.
-    pub(crate) fn documents(&self) -> Result<Value, Failure> {
-        let mut documents = serde_json::Map::new();
+    pub(crate) fn documents(&self) -> Result<Map<String, Value>, Failure> {
+        let mut documents = Map::new();
         for (file, path) in self.files.iter().zip(&self.paths) {
             let path = self.directory.join(path);
             let text = String::from_utf8(file.bytes.clone())
@@ -211,7 +211,7 @@ impl Sources {
                 return Err(Failure::refused(what));
             }
         }
-        Ok(Value::Object(documents))
+        Ok(documents)
     }
 }
 
@@ -300,7 +300,7 @@ mod tests {
         let sources = Sources::of_directory(dir.path()).unwrap();
         let names: Vec<_> = sources.files.iter().map(|file| file.name.as_str()).collect();
         assert_eq!(names, ["a.yaml", "b.yml"]);
-        let documents = sources.documents().unwrap();
+        let documents = Value::from(sources.documents().unwrap());
         assert_eq!(documents, json!({"a": GOOD, "b": "x: 1"}));
     }
 
@@ -312,7 +312,7 @@ mod tests {
         fs::write(dir.path().join("eu/c.yaml"), wide).unwrap();
         fs::write(dir.path().join("d.yaml.off"), GOOD).unwrap();
         let sources = Sources::of_directory(dir.path()).unwrap();
-        let documents = sources.documents().unwrap();
+        let documents = Value::from(sources.documents().unwrap());
         assert_eq!(documents, json!({"a": GOOD, "b": "approval_channel: x", "c": "notes: ü"}));
         let warnings = sources.compile().unwrap().warnings;
         let files: Vec<_> = warnings.iter().map(|warning| warning.file.as_str()).collect();

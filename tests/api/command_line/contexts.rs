@@ -76,7 +76,12 @@ async fn keys_go_only_to_the_endpoints_they_were_given_for() {
         http::serve(move |request| {
             let key = request.headers.get("authorization").map_or("none", |value| &value[7..]);
             sender.send(format!("{key} to {name}")).unwrap();
-            (200, json!({ "name": "rita", "role": "reviewer" }))
+            let caller = json!({
+                "id": "agt_1", "name": "rita", "role": "reviewer", "status": "active", "keys": [],
+                "risk_tier": "standard", "allowed_policies": [], "allowed_destinations": [],
+                "created_at": "", "metadata": null,
+            });
+            (200, caller)
         })
     };
     let (own, other) = (gate("own").await, gate("other").await);

@@ -51,8 +51,11 @@ fn a_name_is_accepted_wherever_an_id_is() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_name_that_recurs_on_a_later_page_is_ambiguous() {
     let page = |id, next: Option<&str>| {
-        let agent = json!({ "id": id, "name": "bot", "role": "agent", "status": "active" });
-        (200, json!({ "agents": [agent], "next": next }))
+        let agent = json!({
+            "id": id, "name": "bot", "role": "agent", "status": "active", "risk_tier": "standard",
+            "allowed_policies": [], "allowed_destinations": [], "created_at": "",
+        });
+        (200, json!({ "agents": [agent], "count": 1, "next": next }))
     };
     let is_first = AtomicBool::new(true);
     let gate = http::serve(move |_| {

@@ -81,7 +81,13 @@ async fn audit_tail_exits_with_4_without_a_quorum() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn cluster_status_says_that_there_is_no_leader() {
-    let body = || json!({ "cluster_id": "c", "term": 2, "leader_id": null, "nodes": [] });
+    let body = || {
+        json!({
+            "cluster_id": "c", "node_id": 1, "term": 2, "leader_id": null, "nodes": [],
+            "committed_index": 9, "applied_index": 9, "changing": false, "profile": "lan",
+            "warnings": [], "member_of_a_later_release": 1,
+        })
+    };
     let gate = http::serve(move |_| (200, body())).await;
     let run = |line| qgate().args(words(line)).args(["--endpoint", &gate]).output().unwrap();
     let table = stdout(run("cluster status"));

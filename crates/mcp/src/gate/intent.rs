@@ -97,30 +97,75 @@ pub(crate) struct Intent {
 }
 
 impl Intent {
-    /// From the answer to a submit or a read.
-    pub(super) fn of(id: String, tool: String, phase: Phase, body: &Value) -> Self {
-        let text = |name: &str| body[name].as_str().map(str::to_owned);
-        let created_at = text("created_at").unwrap_or_default();
-        let remark = body["decided"]["reason"].as_str();
+    /// An intent of which only the phase and the reasons are known.
+    pub(super) fn new(id: String, tool: String, phase: Phase, rules: String) -> Self {
         Self {
             id,
             tool,
             phase,
-            changed_at: text("changed_at").unwrap_or_else(|| created_at.clone()),
-            created_at,
-            is_reviewed: body["votes"].get(0).is_some(),
-            revision: (body["revision"].as_u64() > Some(1)).then(|| revision(&body["payload"])),
-            origin: body["metadata"].clone(),
-            position: position(body),
+            created_at: String::new(),
+            changed_at: String::new(),
+            is_reviewed: false,
+            revision: None,
+            origin: Value::Null,
+            position: 0,
             is_new: false,
-            held_back: text("held_back").map(|why| why.replace('_', " ")),
-            execution: text("execution_id"),
-            expires_at: text("expires_at").unwrap_or_default(),
-            rules: rules(body),
-            remark: remark.map(|remark| format!(" ({remark:?})")).unwrap_or_default(),
-            changes_requested: body["changes_requested"] == true,
-            earlier_rejection: earlier_rejection(&body["rejected_before"]).unwrap_or_default(),
-            changed_nothing: body["effect"] == "none",
+            held_back: None,
+            execution: None,
+            expires_at: String::new(),
+            rules,
+            remark: String::new(),
+            changes_requested: false,
+            earlier_rejection: String::new(),
+            changed_nothing: false,
+        }
+    }
+
+    pub(super) fn from_submit(tool: String, phase: Phase, answer: api::SubmitAnswer) -> Self {
+        let api::SubmitAnswer { intent, notes, order, .. } = answer;
+        let created = intent.created.as_ref();
+        let created_at = created.map(|new| new.created_at.clone()).unwrap_or_default();
+        let rules = rules(
+            created.map_or(&[], |new| &new.reasons),
+            created.and_then(|new| new.block_reason.as_deref()),
+        );
+        Self {
+            changed_at: created_at.clone(),
+            created_at,
+            revision: order
+                .filter(|order| order.revision > 1)
+                .map(|order| revision(&order.payload)),
+            position: created.map_or(0, |new| new.audit_leaf),
+            held_back: intent.held_back.map(|why| why.replace('_', " ")),
+            expires_at: intent.expires_at,
+            earlier_rejection: notes.rejected_before.map(earlier_rejection).unwrap_or_default(),
+            ..Self::new(intent.intent_id, tool, phase, rules)
+        }
+    }
+
+    pub(super) fn from_read(
+        tool: String,
+        phase: Phase,
+        intent: api::Intent,
+        origin: Value,
+    ) -> Self {
+        let summary = intent.summary;
+        let rules = rules(&intent.reasons, summary.block_reason.as_deref());
+        Self {
+            changed_at: summary.changed_at,
+            created_at: summary.created_at,
+            is_reviewed: !intent.votes.is_empty(),
+            revision: (summary.revision > 1).then(|| revision(&intent.payload)),
+            origin,
+            position: position(&intent.audit_trail),
+            held_back: intent.held_back.map(|why| why.replace('_', " ")),
+            execution: intent.execution_id,
+            expires_at: summary.expires_at,
+            remark: remark(intent.decided.and_then(|decided| decided.reason)),
+            changes_requested: summary.changes_requested,
+            earlier_rejection: intent.rejected_before.map(earlier_rejection).unwrap_or_default(),
+            changed_nothing: summary.effect.as_deref() == Some("none"),
+            ..Self::new(summary.id, tool, phase, rules)
         }
     }
 
@@ -175,7 +220,7 @@ pub(crate) fn failed(id: &str) -> String {
 }
 
 /// What a model is told about a call whose arguments a reviewer replaced with these.
-pub(crate) fn revision(arguments: &Value) -> String {
+pub(crate) fn revision(arguments: &impl ToString) -> String {
     let all = arguments.to_string();
     let rest = if all.chars().nth(REVISED_CHARS_MAX).is_some() { " (shortened)" } else { "" };
     format!(
@@ -210,58 +255,65 @@ pub(crate) fn is_intent_id(text: &str) -> bool {
     digits.len() == 16 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
 }
 
-fn position(body: &Value) -> u64 {
-    let trail = body["auditTrail"].as_array().map_or(&[][..], Vec::as_slice);
-    let last = trail.iter().rfind(|row| row["event_type"] == "intent_joined").or(trail.first());
-    last.map_or(&body["audit_leaf"], |row| &row["sequence"]).as_u64().unwrap_or_default()
+fn position(trail: &[api::AuditEvent]) -> u64 {
+    let last = trail.iter().rfind(|event| event.event_type == "intent_joined").or(trail.first());
+    last.map_or(0, |event| event.sequence)
 }
 
-fn earlier_rejection(before: &Value) -> Option<String> {
-    let id = before["intent"].as_str()?;
-    let remark = before["reason"].as_str().map(|text| format!(" ({text:?})")).unwrap_or_default();
-    Some(if before["changes_requested"] == true {
+fn remark(reason: Option<String>) -> String {
+    reason.map(|text| format!(" ({text:?})")).unwrap_or_default()
+}
+
+fn earlier_rejection(before: api::RejectedBefore) -> String {
+    let (id, remark) = (before.intent, remark(before.reason));
+    if before.changes_requested {
         format!(
             " A reviewer requested changes to an equal call, {id}{remark}. Make a new call with \
              these changes."
         )
     } else {
         format!(" A reviewer rejected an equal call, {id}{remark}.")
-    })
+    }
 }
 
-fn rules(body: &Value) -> String {
-    let rule = |reason: &Value| {
-        let (message, rule) = (reason["message"].as_str()?, reason["rule"].as_str()?);
-        Some(match (reason["file"].as_str(), reason["line"].as_u64()) {
-            (Some(file), Some(line @ 1..)) => format!("{message} (rule {rule}, {file}:{line})"),
-            _ => format!("{message} (rule {rule})"),
-        })
+fn rules(reasons: &[api::Reason], block_reason: Option<&str>) -> String {
+    let rule = |api::Reason { message, rule, file, line, .. }: &api::Reason| match (file, line) {
+        (Some(file), Some(line @ 1..)) => format!("{message} (rule {rule}, {file}:{line})"),
+        _ => format!("{message} (rule {rule})"),
     };
-    let reasons = body["reasons"].as_array().into_iter().flatten();
-    let mut objections = reasons.filter(|reason| reason["outcome"] != "allow").filter_map(rule);
+    let mut objections = reasons.iter().filter(|reason| reason.outcome != "allow").map(rule);
     let mut shown: Vec<String> = objections.by_ref().take(REASONS_SHOWN).collect();
     if let more @ 1.. = objections.count() {
         shown.push(format!("and {more} more"));
     }
     match shown.is_empty() {
-        true => body["blockReason"].as_str().unwrap_or("no reason was given").to_owned(),
+        true => block_reason.unwrap_or("no reason was given").to_owned(),
         false => shown.join("; "),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
 
     use super::*;
 
     #[test]
     fn a_model_is_told_every_objection_up_to_a_limit() {
         for (count, last) in [(5, "fix 5 (rule r)"), (23, "fix 20 (rule r); and 3 more")] {
-            let reason = |n| json!({"outcome": "hold", "rule": "r", "message": format!("fix {n}")});
-            let mut reasons: Vec<Value> = (1..=count).map(reason).collect();
-            reasons.push(json!({"outcome": "allow", "rule": "r", "message": "fine"}));
-            let text = rules(&json!({ "reasons": reasons }));
+            let reason = |outcome: &str, n| api::Reason {
+                gate: None,
+                policy: None,
+                rule: "r".into(),
+                outcome: outcome.into(),
+                message: format!("fix {n}"),
+                file: None,
+                line: None,
+                hits: Vec::new(),
+                hits_total: 0,
+            };
+            let mut reasons: Vec<_> = (1..=count).map(|n| reason("hold", n)).collect();
+            reasons.push(reason("allow", 0));
+            let text = rules(&reasons, None);
             assert!(text.starts_with("fix 1 (rule r); fix 2") && text.ends_with(last), "{text}");
         }
     }

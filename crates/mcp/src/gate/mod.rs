@@ -10,9 +10,9 @@ mod order;
 
 use std::time::Duration;
 
-use client::{ApiResponse, Client, Error, Request, Shape, Verdict};
+use client::{Client, Error, ReleasedForm, Request};
+use serde_json::Value;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 
 pub(crate) use intent::{Intent, Phase, failed, in_doubt, is_intent_id, not_asked, revision};
 pub(crate) use nonces::Nonces;
@@ -76,10 +76,16 @@ pub(crate) struct Change {
 impl Gate {
     /// Submits a call, or joins the equal one that is open. An older gate returns no order.
     pub(crate) async fn submit(&self, call: Submission<'_>) -> Result<Submitted, Error> {
-        let body = Object::of(&json!({
-            "resource": resource_of(&self.prefix, call.tool), "trigger": TRIGGER, "join": true,
-            "expiresIn": seconds(self.expires_in), "metadata": call.origin,
-        }));
+        let intent = api::IntentFields {
+            resource: Some(resource_of(&self.prefix, call.tool)),
+            trigger: Some(TRIGGER.to_owned()),
+            join: Some(true),
+            expires_in: Some(seconds(self.expires_in)),
+            metadata: Some(call.origin.clone()),
+            ..Default::default()
+        };
+        // The caller's JSON is added afterwards, so that it keeps its bytes.
+        let body = Object::of(&api::SubmitRequest { intent, payload: None }.released_form());
         let mut body = body.with("payload", call.arguments);
         let nonce = call.claims.then(|| self.nonces.take(&body.to_string()));
         if let Some(context) = call.context {
@@ -106,25 +112,27 @@ impl Gate {
         call: &Submission<'_>,
         request: Request,
     ) -> Result<Submitted, Error> {
-        let client::Submitted { verdict, id, answer } = self.client.submit_request(request).await?;
-        if verdict == Verdict::Duplicate {
-            return Ok((Intent::of(id, call.tool.into(), Phase::Duplicate, &answer.body), None));
-        }
-        let is_repeat = answer.is_replayed() || answer.body["joined"] == true;
-        let order = match answer.body.get("order").filter(|_| call.claims) {
-            Some(order) => self.granted(&id, (&answer, order), is_repeat).await?,
+        let submitted = self.client.submit_request(request).await?;
+        let (submission, id) = (submitted.read()?, submitted.id);
+        let answer = match submission {
+            client::Submission::Intent(answer) => *answer,
+            client::Submission::Duplicate(answer) => {
+                let rules = answer.duplicate.block_reason;
+                return Ok((Intent::new(id, call.tool.into(), Phase::Duplicate, rules), None));
+            }
+        };
+        let is_repeat = submitted.answer.is_replayed() || answer.intent.joined;
+        let order = match answer.order.as_ref().filter(|_| call.claims) {
+            Some(order) => self.granted(&id, order, is_repeat).await?,
             None => None,
         };
         // The answer to a repeat does not have the present state.
         if is_repeat && order.is_none() {
             let intent = self.read(&id, Duration::ZERO).await?;
-            return Ok((
-                intent.ok_or_else(|| not_a_gate(&answer, "an intent that cannot be read"))?,
-                None,
-            ));
+            return Ok((intent.ok_or_else(|| not_a_gate("an intent that cannot be read"))?, None));
         }
-        let phase = if order.is_some() { Phase::Claimed } else { phase(&answer)? };
-        let mut intent = Intent::of(id, call.tool.into(), phase, &answer.body);
+        let phase = if order.is_some() { Phase::Claimed } else { phase(&answer.intent.phase)? };
+        let mut intent = Intent::from_submit(call.tool.into(), phase, answer);
         (intent.is_new, intent.origin) = (true, call.origin.clone());
         Ok((intent, order))
     }
@@ -149,10 +157,9 @@ impl Gate {
 
     /// Asks for the order of an allowed intent.
     pub(crate) async fn claim(&self, id: &str) -> Result<Claim, Error> {
-        let body = self.lease.map_or(json!({}), |lease| json!({"lease": seconds(lease)}));
+        let body = api::ExecuteRequest { mode: None, lease: self.lease.map(seconds) };
         // Its Idempotency-Key is random: under a shared one, two proxies would get the same order.
-        let request = Request::post(&["v1", "intents", id, "execute"], &body)
-            .expecting(&[("execution_id", Shape::Text), ("run_by", Shape::Text)]);
+        let request = Request::post(&["v1", "intents", id, "execute"], &body);
         let answer = match self.client.send(request).await {
             Ok(answer) => answer,
             Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => {
@@ -162,10 +169,12 @@ impl Gate {
             }
             Err(error) => return Err(error),
         };
-        if answer.text("run_by") != Some("caller") {
-            return Ok(Claim::Gone);
+        match answer.read::<api::Order>()?.run_by.as_str() {
+            "caller" => {}
+            "" => return Err(not_a_gate("an order without `run_by`")),
+            _ => return Ok(Claim::Gone),
         }
-        let order = self.granted(id, (&answer, &answer.body), answer.is_replayed()).await?;
+        let order = self.granted(id, &answer.read()?, answer.is_replayed()).await?;
         Ok(order.map_or(Claim::Gone, Claim::Granted))
     }
 
@@ -173,10 +182,10 @@ impl Gate {
     async fn granted(
         &self,
         intent: &str,
-        (answer, order): (&ApiResponse, &Value),
+        order: &api::ClaimedOrder,
         is_repeat: bool,
     ) -> Result<Option<Box<Order>>, Error> {
-        let order = Order::of(self, intent, (answer, order))?;
+        let order = Order::of(self, intent, order)?;
         if is_repeat && !order.renew().await? {
             order.report(&Outcome::not_done("the order ended before the call was sent")).await;
             return Ok(None);
@@ -187,19 +196,20 @@ impl Gate {
     /// What was reported for an intent that has ended.
     pub(crate) async fn result(&self, intent: &Intent) -> Result<Value, Error> {
         let Some(id) = &intent.execution else { return Ok(Value::Null) };
-        let request = Request::get(&["v1", "executions", id]).expecting(&[("result", Shape::Any)]);
-        Ok(order::unpacked(self.client.send(request).await?.body["result"].take()))
+        let request = Request::get(&["v1", "executions", id]);
+        let order: api::Order = self.client.fetch(request).await?.data;
+        Ok(order::unpacked(order.result.unwrap_or_default()))
     }
 
     /// Whether the gate itself carries an intent out, and not its caller.
     pub(crate) async fn is_run_by_gate(&self, intent: &Intent) -> Result<bool, Error> {
         let Some(id) = &intent.execution else { return Ok(false) };
-        Ok(self.client.get(&["v1", "executions", id]).await?.text("run_by") == Some("gate"))
+        Ok(self.client.get(&["v1", "executions", id]).await?.read::<api::Order>()?.run_by == "gate")
     }
 
     /// Withdraws an intent. One that has started or ended stays as it is.
     pub(crate) async fn cancel(&self, id: &str, reason: &str) -> Result<(), Error> {
-        let body = json!({"reason": reason});
+        let body = api::OptionalReason { reason: Some(reason.to_owned()) };
         match self.client.post(&["v1", "intents", id, "cancel"], &body).await {
             Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => Ok(()),
             answer => answer.map(drop),
@@ -208,40 +218,40 @@ impl Gate {
 
     /// Waits for changes after a cursor, and returns them with the next; without one, only that.
     pub(crate) async fn changes(&self, after: Option<u64>) -> Result<(Vec<Change>, u64), Error> {
-        let request = Request::get(&["v1", "changes"])
-            .expecting(&[("changes", Shape::List), ("next", Shape::Number)]);
+        let request = Request::get(&["v1", "changes"]);
         let request = match after {
             Some(after) => waiting(request.query("after", after.to_string()), CHANGES_WAIT),
             None => request,
         };
-        let answer = self.client.send(request).await?;
-        let change = |row: &Value| {
-            let phase = row["phase"].as_str().and_then(Phase::named);
-            Some(Change { id: row["intent_id"].as_str()?.to_owned(), phase })
-        };
-        let rows = answer.body["changes"].as_array().into_iter().flatten();
-        Ok((rows.filter_map(change).collect(), answer.body["next"].as_u64().unwrap_or_default()))
+        let api::Changes { changes, next } = self.client.fetch(request).await?.data;
+        let change =
+            |row: api::Change| Change { id: row.intent_id, phase: Phase::named(&row.phase) };
+        Ok((changes.into_iter().map(change).collect(), next))
     }
 
     async fn fetch(&self, id: &str, request: Request) -> Result<Option<Intent>, Error> {
-        let answer = match self.client.whole(request).await {
+        let intent = match self.client.whole(request).await {
             Err(Error::Refused(refusal)) if refusal.status == 404 || refusal.is("forbidden") => {
                 return Ok(None);
             }
-            answer => answer?,
+            answer => answer?.data,
         };
-        let Some(tool) = self.tool_in(&answer.body) else { return Ok(None) };
-        Ok(Some(Intent::of(id.to_owned(), tool, phase(&answer)?, &answer.body)))
+        if intent.summary.id != id.to_ascii_lowercase() {
+            return Err(not_a_gate("another intent than the one that was requested"));
+        }
+        let origin = parse(&intent.metadata)?;
+        let Some(tool) = self.tool_in(&intent.summary, &origin) else { return Ok(None) };
+        Ok(Some(Intent::from_read(tool, phase(&intent.summary.phase)?, intent, origin)))
     }
 
     /// Only of an intent as [`Gate::submit`] makes it: with another trigger, a named policy or
     /// metadata, other rules may have judged it.
-    fn tool_in(&self, intent: &Value) -> Option<String> {
-        let mut metadata = intent["metadata"].as_object().into_iter().flat_map(|all| all.keys());
+    fn tool_in(&self, intent: &api::IntentSummary, metadata: &Value) -> Option<String> {
+        let mut metadata = metadata.as_object().into_iter().flat_map(|all| all.keys());
         let is_origin = metadata.all(|key| self.origin_keys.contains(&key.as_str()));
-        let is_plain = intent["policy_id"].is_null() && is_origin;
-        let resource = intent["resource"].as_str().filter(|_| intent["trigger"] == TRIGGER)?;
-        tool_of(&self.prefix, resource).filter(|_| is_plain)
+        let is_plain = intent.policy_id.is_none() && is_origin;
+        let has_trigger = intent.trigger.as_deref() == Some(TRIGGER);
+        tool_of(&self.prefix, &intent.resource).filter(|_| is_plain && has_trigger)
     }
 }
 
@@ -254,11 +264,14 @@ fn seconds(time: Duration) -> String {
     format!("{}s", time.as_millis().div_ceil(1_000))
 }
 
-fn phase(answer: &ApiResponse) -> Result<Phase, Error> {
-    let phase = answer.text("phase").and_then(Phase::named);
-    phase.ok_or_else(|| not_a_gate(answer, "an intent without a known `phase`"))
+fn phase(name: &str) -> Result<Phase, Error> {
+    Phase::named(name).ok_or_else(|| not_a_gate("an intent without a known `phase`"))
 }
 
-fn not_a_gate(answer: &ApiResponse, what: &str) -> Error {
-    Error::NotAGate { endpoint: answer.endpoint.clone(), what: what.to_owned() }
+fn parse(json: &RawValue) -> Result<Value, Error> {
+    serde_json::from_str(json.get()).map_err(|error| not_a_gate(&error.to_string()))
+}
+
+fn not_a_gate(what: &str) -> Error {
+    Error::NotAGate { endpoint: "the gate".into(), what: what.to_owned() }
 }

@@ -1,10 +1,10 @@
 //! Open calls that this process did not submit, and how equal calls are recognised among them.
 
-use client::{Error, Request, Shape};
+use client::{Error, Request};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::{Gate, Phase};
+use super::{Gate, Phase, parse};
 use crate::limits::WATCHED_MAX;
 
 /// Equal for two calls of one tool whose arguments differ at most in order and in labels.
@@ -35,13 +35,14 @@ impl Gate {
                 let request = Request::get(&["v1", "intents"])
                     .query("phase", phase.name())
                     .query("limit", "1000")
-                    .query_if("before", before)
-                    .expecting(&[("intents", Shape::List)]);
-                let answer = self.client.send(request).await?;
-                let rows = answer.body["intents"].as_array().into_iter().flatten();
-                let own = rows.filter(|row| self.tool_in(row).is_some_and(|tool| is_wanted(&tool)));
-                open.extend(own.filter_map(|row| Some((row["id"].as_str()?.to_owned(), phase))));
-                before = answer.text("next").map(str::to_owned);
+                    .query_if("before", before);
+                let page: api::IntentList = self.client.fetch(request).await?.data;
+                let rows = page.intents.into_iter().map(|row| row.summary);
+                let own = rows.filter(|row| {
+                    self.tool_in(row, &Value::Null).is_some_and(|tool| is_wanted(&tool))
+                });
+                open.extend(own.map(|row| (row.id, phase)));
+                before = page.next;
                 if before.is_none() || open.len() >= full {
                     break;
                 }
@@ -53,6 +54,6 @@ impl Gate {
     /// The arguments that the agent sent, which are those that it repeats after a revision.
     pub(crate) async fn asked(&self, id: &str) -> Result<Value, Error> {
         let request = Request::get(&["v1", "intents", id, "revisions", "1"]);
-        Ok(self.client.send(request).await?.body["payload"].take())
+        parse(&self.client.fetch::<api::Revision>(request).await?.data.payload)
     }
 }

@@ -4,12 +4,12 @@
 
 use std::time::Duration;
 
-use client::{ApiResponse, Backoff, Client, Error, Request};
+use client::{Backoff, Client, Error, Request};
+use serde_json::Value;
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Gate, not_a_gate};
+use super::{Gate, not_a_gate, parse};
 use crate::limits::{ORDER_LIFE, RESULT_BYTES_MAX};
 use crate::wire::json::{Object, Raw, raw};
 
@@ -85,22 +85,19 @@ impl Order {
     pub(super) fn of(
         gate: &Gate,
         intent: &str,
-        (answer, order): (&ApiResponse, &Value),
+        claimed: &api::ClaimedOrder,
     ) -> Result<Self, Error> {
-        let text = |name: &str| order[name].as_str().filter(|_| order["intent_id"] == intent);
-        let (Some(id), Some(token), Some(arguments), Some(revision)) = (
-            text("execution_id"),
-            text("execution_token"),
-            order.get("payload"),
-            order["revision"].as_u64(),
-        ) else {
-            return Err(not_a_gate(answer, "an order without its intent, token or payload"));
+        let api::ClaimedOrder { order, payload, revision, .. } = claimed;
+        // Revisions start at 1, so 0 means that the gate sent none.
+        let is_valid = order.intent_id == intent && *revision > 0;
+        let Some(token) = order.execution_token.as_deref().filter(|_| is_valid) else {
+            return Err(not_a_gate("an order without its intent, token or revision"));
         };
         Ok(Self {
             intent: intent.to_owned(),
-            arguments: arguments.clone(),
-            is_revised: revision > 1,
-            id: id.to_owned(),
+            arguments: parse(payload)?,
+            is_revised: *revision > 1,
+            id: order.execution_id.clone(),
             client: gate.client.with_key(token)?,
             keep: gate.keep,
             lease: gate.lease.unwrap_or(ORDER_LIFE),
@@ -119,7 +116,7 @@ impl Order {
 
     /// Sends one heartbeat, and returns whether the order is still open.
     pub(super) async fn renew(&self) -> Result<bool, Error> {
-        match self.client.post(&["v1", "executions", &self.id, "heartbeat"], &json!({})).await {
+        match self.client.post(&["v1", "executions", &self.id, "heartbeat"], &api::Empty {}).await {
             Err(Error::Refused(refusal)) if matches!(refusal.status, 401 | 409) => Ok(false),
             answer => answer.map(|_| true),
         }
@@ -144,11 +141,17 @@ impl Order {
 
     /// Reports, and returns whether the gate has answered.
     pub(crate) async fn report(&self, outcome: &Outcome) -> bool {
-        let body = Object::of(&match outcome.effect {
-            Effect::Done => json!({"status": "succeeded"}),
-            Effect::Nothing => json!({"status": "failed", "effect": "none"}),
-            Effect::Unknown => json!({"status": "in_doubt"}),
-            Effect::Failed => json!({"status": "failed", "effect": "unknown"}),
+        let (status, effect) = match outcome.effect {
+            Effect::Done => ("succeeded", None),
+            Effect::Nothing => ("failed", Some("none")),
+            Effect::Unknown => ("in_doubt", None),
+            Effect::Failed => ("failed", Some("unknown")),
+        };
+        // The result is added afterwards, so that the tool's JSON keeps its bytes.
+        let body = Object::of(&api::ReportRequest {
+            status: status.to_owned(),
+            effect: effect.map(str::to_owned),
+            ..Default::default()
         });
         let kept = (self.keep == Keep::Outcome).then(|| outcome.without_output());
         for result in forms(kept.as_ref().unwrap_or(&outcome.result)) {

@@ -44,12 +44,12 @@ pub(crate) async fn look(
         let client = global.client_of(vec![endpoint.clone()])?;
         let health = Request::get(&["health"]).anonymous();
         let mut node = Node { endpoint: endpoint.to_string(), version: None, id: None };
-        match client.send(health.expecting(&[("version", Shape::Text)])).await {
+        match client.fetch::<api::Health>(health).await {
             Ok(answer) => {
-                node.version = answer.text("version").map(str::to_owned);
+                node.version = Some(answer.data.version);
                 let seen = cluster_of(&client).await?;
-                node.id = seen.as_ref().and_then(|body| body["node_id"].as_u64());
-                cluster = cluster.or_else(|| seen.as_ref().and_then(Cluster::of));
+                node.id = seen.as_ref().map(|status| status.node_id);
+                cluster = cluster.or_else(|| seen.as_ref().map(Cluster::of));
             }
             Err(error @ (Error::Unreachable(_) | Error::NoQuorum(_))) => silent = Some(error),
             Err(error) => return Err(error.into()),
@@ -63,9 +63,9 @@ pub(crate) async fn look(
 }
 
 /// The cluster as a node knows it, if this key may read it.
-async fn cluster_of(client: &Client) -> Result<Option<Value>, Failure> {
+async fn cluster_of(client: &Client) -> Result<Option<api::Cluster>, Failure> {
     match client.send(Request::get(&["v1", "cluster"])).await {
-        Ok(answer) => Ok(Some(answer.body)),
+        Ok(answer) => Ok(Some(answer.read()?)),
         // Whether the key is valid at all shows when it asks about an intent.
         Err(Error::Refused(refusal)) if matches!(refusal.status, 401 | 403) => Ok(None),
         Err(error) => Err(error.into()),
@@ -73,16 +73,15 @@ async fn cluster_of(client: &Client) -> Result<Option<Value>, Failure> {
 }
 
 impl Cluster {
-    fn of(body: &Value) -> Option<Self> {
-        let nodes = body["nodes"].as_array()?;
-        let with = |role: &str| nodes.iter().filter(|node| node["role"] == role).count();
-        Some(Self {
-            id: body["cluster_id"].as_str()?.to_owned(),
-            leader: body["leader_id"].as_u64(),
-            term: body["term"].as_u64()?,
+    fn of(status: &api::Cluster) -> Self {
+        let with = |role: &str| status.nodes.iter().filter(|node| node.role == role).count();
+        Self {
+            id: status.cluster_id.clone(),
+            leader: status.leader_id,
+            term: status.term,
             voters: with("voter"),
             learners: with("learner"),
-        })
+        }
     }
 
     /// For programs.
@@ -103,13 +102,12 @@ impl Cluster {
 /// If the gate refuses such an intent.
 pub(crate) async fn concerns(client: &Client, intent: &str) -> Result<Vec<String>, Failure> {
     let request = Request::new(client::Method::Post, &["v1", "policies", "simulate"]);
-    let request = request
-        .json_text(intent.to_owned())
-        .expecting(&[("status", Shape::Text), ("carried_out", Shape::Any)]);
-    let body = client.send(request).await?.body;
-    let verdict = body["status"].as_str().and_then(Verdict::of_status);
+    // A missing `carried_out` must not pass as "nothing is carried out".
+    let request = request.json_text(intent.to_owned()).expecting(&[("carried_out", Shape::Any)]);
+    let simulation: api::Simulation = client.fetch(request).await?.data;
+    let verdict = Verdict::of_status(&simulation.status);
     let mut found: Vec<String> = objection(verdict).map(str::to_owned).into_iter().collect();
-    found.extend(effect(&body["carried_out"]));
+    found.extend(effect(simulation.carried_out));
     Ok(found)
 }
 
@@ -125,12 +123,12 @@ fn objection(verdict: Option<Verdict>) -> Option<&'static str> {
 }
 
 /// What a destination means for it; one that executes on request only does nothing.
-fn effect(carried_out: &Value) -> Option<String> {
-    let kind = carried_out["kind"].as_str()?;
-    if carried_out["execute"] == "on_request" {
+fn effect(carried_out: Option<api::SimulatedExecution>) -> Option<String> {
+    let api::SimulatedExecution { kind, execute } = carried_out?;
+    if execute.as_deref() == Some("on_request") {
         return None;
     }
-    Some(match kind {
+    Some(match kind.as_str() {
         "worker" => "the destination is served by workers: each would be an order".to_owned(),
         kind => format!("destination of kind {kind} carries out allowed intents: each is a call"),
     })
@@ -182,7 +180,7 @@ mod tests {
             (json!({"kind": "smtp"}),                              Some("of kind smtp")),
         ];
         for (carried_out, expected) in cases {
-            let said = effect(&carried_out);
+            let said = effect(serde_json::from_value(carried_out.clone()).unwrap());
             assert_eq!(said.is_some(), expected.is_some(), "{carried_out}: {said:?}");
             let said = said.unwrap_or_default();
             assert!(said.contains(expected.unwrap_or_default()), "{carried_out}: {said}");
@@ -191,12 +189,18 @@ mod tests {
 
     #[test]
     fn the_cluster_is_read_as_far_as_it_is_told() {
+        let node = |role| {
+            json!({
+                "id": 1, "role": role, "region": "", "priority": 0, "http": "", "peer": "",
+            })
+        };
         let body = json!({
             "cluster_id": "c1", "node_id": 2, "leader_id": null, "term": 7,
-            "nodes": [{"role": "voter"}, {"role": "voter"}, {"role": "learner"}],
+            "nodes": [node("voter"), node("voter"), node("learner")], "committed_index": 1,
+            "applied_index": 1, "changing": false, "profile": "lan", "warnings": [],
         });
-        let found = Cluster::of(&body).unwrap();
+        let found = Cluster::of(&client::decode(&body).unwrap());
         assert_eq!((found.voters, found.learners, found.leader, found.term), (2, 1, None, 7));
-        assert_eq!(Cluster::of(&json!({"ok": true})), None);
+        assert!(client::decode::<api::Cluster>(&json!({"ok": true})).is_err());
     }
 }

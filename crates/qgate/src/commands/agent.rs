@@ -1,42 +1,67 @@
 //! `qgate agent …`: principals, their roles and their keys.
 
 use clap::{Args, Subcommand};
-use client::{Request, Shape};
-use serde_json::{Map, Value, json};
+use client::{Answer, ReleasedForm, Request};
+use serde_json::Value;
 use types::Role;
 
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{AgentRef, Global};
 use crate::terminal::names;
-use crate::terminal::output::{Column, harmless, note};
+use crate::terminal::output::{Column, cell, harmless, note};
 
 const SHOWN_ONCE: &str = "this key is shown once; store it now";
 
-const LIST: &[Column] = &[
-    ("id", &["id", "agent_id"]),
-    ("name", &["name"]),
-    ("role", &["role"]),
-    ("status", &["status"]),
-    ("owner", &["owner"]),
-    ("created", &["created_at"]),
+const LIST: &[Column<api::ListedAgent>] = &[
+    ("id", |row| cell(&row.id)),
+    ("name", |row| cell(&row.profile.name)),
+    ("role", |row| cell(&row.profile.role)),
+    ("status", |row| cell(&row.profile.status)),
+    ("owner", |row| cell(&row.profile.owner)),
+    ("created", |row| cell(&row.profile.created_at)),
 ];
 
-const ONE: &[Column] = &[
-    ("id", &["id", "agent_id"]),
-    ("name", &["name"]),
-    ("role", &["role"]),
-    ("status", &["status"]),
-    ("owner", &["owner"]),
-    ("framework", &["framework"]),
-    ("risk tier", &["risk_tier"]),
-    ("policies", &["allowed_policies"]),
-    ("destinations", &["allowed_destinations"]),
-    ("metadata", &["metadata"]),
-    ("created", &["created_at"]),
-    ("keys", &["keys"]),
-    ("key id", &["key_id"]),
-    ("key", &["apiKey"]),
-    ("older keys valid for seconds", &["overlap_seconds"]),
+const ONE: &[Column<api::Agent>] = &[
+    ("id", |row| cell(&row.id)),
+    ("name", |row| cell(&row.profile.name)),
+    ("role", |row| cell(&row.profile.role)),
+    ("status", |row| cell(&row.profile.status)),
+    ("owner", |row| cell(&row.profile.owner)),
+    ("framework", |row| cell(&row.profile.framework)),
+    ("risk tier", |row| cell(&row.profile.risk_tier)),
+    ("policies", |row| cell(&row.profile.allowed_policies)),
+    ("destinations", |row| cell(&row.profile.allowed_destinations)),
+    ("metadata", |row| cell(&row.metadata)),
+    ("created", |row| cell(&row.profile.created_at)),
+    ("keys", |row| cell(&row.keys)),
+];
+
+const REGISTERED: &[Column<api::Registered>] = &[
+    ("id", |row| cell(&row.agent_id)),
+    ("name", |row| cell(&row.profile.name)),
+    ("role", |row| cell(&row.profile.role)),
+    ("status", |row| cell(&row.profile.status)),
+    ("owner", |row| cell(&row.profile.owner)),
+    ("framework", |row| cell(&row.profile.framework)),
+    ("risk tier", |row| cell(&row.profile.risk_tier)),
+    ("policies", |row| cell(&row.profile.allowed_policies)),
+    ("destinations", |row| cell(&row.profile.allowed_destinations)),
+    ("created", |row| cell(&row.profile.created_at)),
+    ("key id", |row| cell(&row.key_id)),
+    ("key", |row| cell(&row.api_key)),
+];
+
+const CHANGED: &[Column<api::AgentChanged>] = &[
+    ("id", |row| cell(&row.agent_id)),
+    ("role", |row| cell(&row.role)),
+    ("status", |row| cell(&row.status)),
+];
+
+const ROTATED: &[Column<api::RotatedKey>] = &[
+    ("id", |row| cell(&row.agent_id)),
+    ("key id", |row| cell(&row.key_id)),
+    ("key", |row| cell(&row.api_key)),
+    ("older keys valid for seconds", |row| cell(&row.overlap_seconds)),
 ];
 
 /// Principals.
@@ -129,7 +154,7 @@ pub(crate) struct RotateArgs {
 /// Runs `qgate agent …`.
 pub(crate) async fn run(global: &Global, command: AgentCommand) -> Outcome {
     let (client, output) = (global.client()?, global.output());
-    let answer = match command {
+    match command {
         AgentCommand::Top(args) => return super::quota::top(global, args).await,
         AgentCommand::List(args) => return list(global, args).await,
         AgentCommand::Register(args) => return register(global, args).await,
@@ -137,23 +162,29 @@ pub(crate) async fn run(global: &Global, command: AgentCommand) -> Outcome {
             names::resolve(&client, [&mut agent.id]).await?;
 
             let request = Request::get(&["v1", "agents", &agent.id]);
-            let members = [("id", Shape::Text), ("role", Shape::Text), ("status", Shape::Text)];
-            client.send(request.expecting(&members)).await?
+            output.answer(&client.fetch(request).await?, ONE);
         }
-        AgentCommand::Suspend(agent) => change(&client, agent, "suspend", &json!({})).await?,
-        AgentCommand::Resume(agent) => change(&client, agent, "resume", &json!({})).await?,
-        AgentCommand::Revoke(agent) => change(&client, agent, "revoke", &json!({})).await?,
+        AgentCommand::Suspend(agent) => {
+            output.answer(&change(&client, agent, "suspend", &api::Empty {}).await?, CHANGED);
+        }
+        AgentCommand::Resume(agent) => {
+            output.answer(&change(&client, agent, "resume", &api::Empty {}).await?, CHANGED);
+        }
+        AgentCommand::Revoke(agent) => {
+            output.answer(&change(&client, agent, "revoke", &api::Empty {}).await?, CHANGED);
+        }
         AgentCommand::Role(args) => {
-            change(&client, args.agent, "role", &json!({"role": args.role.name()})).await?
+            let body = api::RoleRequest { role: args.role.name().to_owned() };
+            output.answer(&change(&client, args.agent, "role", &body).await?, CHANGED);
         }
         AgentCommand::RotateKey(args) => {
-            let body = json!({"overlap_seconds": args.overlap});
-            let answer = change(&client, args.agent, "rotate-key", &body).await?;
-            note(&kept_or_lost(&answer));
-            answer
+            let body = api::RotateKeyRequest { overlap_seconds: Some(args.overlap) };
+            let answer: Answer<api::RotatedKey> =
+                change(&client, args.agent, "rotate-key", &body).await?;
+            note(&kept_or_lost(&answer.data.agent_id, answer.data.api_key.as_deref()));
+            output.answer(&answer, ROTATED);
         }
-    };
-    output.fields(&answer.body, ONE);
+    }
     Ok(Exit::Done)
 }
 
@@ -163,78 +194,64 @@ async fn list(global: &Global, mut args: ListArgs) -> Outcome {
 
     let request = Request::get(&["v1", "agents"])
         .query_if("limit", args.limit.map(|limit| limit.to_string()))
-        .query_if("after", args.after)
-        .expecting(&[("agents", Shape::List), ("next", Shape::Any)]);
-    let answer = client.send(request).await?;
+        .query_if("after", args.after);
+    let answer = client.fetch::<api::AgentList>(request).await?;
     let output = global.output();
-    output.rows(&answer.body, "agents", LIST);
-    if let Some(next) = answer.text("next") {
+    output.rows(&answer.body, &answer.data.agents, LIST);
+    if let Some(next) = answer.data.next {
         output.say(&format!("\nmore: qgate agent list --after {next}"));
     }
     Ok(Exit::Done)
 }
 
-async fn change(
+async fn change<T: serde::de::DeserializeOwned>(
     client: &client::Client,
     mut agent: AgentRef,
     verb: &str,
-    body: &Value,
-) -> Result<client::ApiResponse, Failure> {
+    body: &impl serde::Serialize,
+) -> Result<Answer<T>, Failure> {
     names::resolve(client, [&mut agent.id]).await?;
 
-    let made = if verb == "rotate-key" { "key_id" } else { "status" };
     let request = Request::post(&["v1", "agents", &agent.id, verb], body);
-    Ok(client.send(request.expecting(&[("agent_id", Shape::Text), (made, Shape::Text)])).await?)
+    Ok(client.fetch(request).await?)
 }
 
 async fn register(global: &Global, args: RegisterArgs) -> Outcome {
     let client = global.client()?;
     let request = Request::post(&["v1", "agents", "register"], &registration(args));
-    let members = [("agent_id", Shape::Text), ("role", Shape::Text), ("apiKey", Shape::Any)];
-    let answer = client.send(request.expecting(&members)).await?;
-    global.output().fields(&answer.body, ONE);
-    note(&kept_or_lost(&answer));
-    for warning in answer.body["warnings"].as_array().into_iter().flatten() {
-        note(&format!("warning: {}", harmless(warning.as_str().unwrap_or_default())));
+    let answer = client.fetch(request).await?;
+    global.output().answer(&answer, REGISTERED);
+    note(&kept_or_lost(&answer.data.agent_id, answer.data.api_key.as_deref()));
+    for warning in &answer.data.warnings {
+        note(&format!("warning: {}", harmless(warning)));
     }
     Ok(Exit::Done)
 }
 
 /// What to do about a key: store it, or create another if the first response was lost and the key
 /// with it.
-fn kept_or_lost(answer: &client::ApiResponse) -> String {
-    match answer.text("apiKey") {
+fn kept_or_lost(agent: &str, key: Option<&str>) -> String {
+    match key {
         Some(_) => SHOWN_ONCE.to_owned(),
         None => format!(
-            "the response with the key was lost; create another key: qgate agent rotate-key {}",
-            answer.text("agent_id").unwrap_or("AGENT")
+            "the response with the key was lost; create another key: qgate agent rotate-key {agent}"
         ),
     }
 }
 
 /// The body of a registration: the given options, and nothing else.
 fn registration(args: RegisterArgs) -> Value {
-    let mut body = Map::new();
-    let mut put = |name: &str, value: Option<String>| {
-        if let Some(value) = value {
-            body.insert(name.to_owned(), Value::from(value));
-        }
+    let request = api::RegisterRequest {
+        name: args.name,
+        role: (args.role != Role::Agent).then(|| args.role.name().to_owned()),
+        owner: args.owner,
+        framework: args.framework,
+        risk_tier: args.risk_tier,
+        allowed_policies: Some(args.policies).filter(|list| !list.is_empty()),
+        allowed_destinations: Some(args.destinations).filter(|list| !list.is_empty()),
+        metadata: None,
     };
-    put("name", Some(args.name));
-    put("owner", args.owner);
-    put("framework", args.framework);
-    put("riskTier", args.risk_tier);
-    if args.role != Role::Agent {
-        put("role", Some(args.role.name().to_owned()));
-    }
-    for (name, list) in
-        [("allowed_policies", args.policies), ("allowed_destinations", args.destinations)]
-    {
-        if !list.is_empty() {
-            body.insert(name.to_owned(), Value::from(list));
-        }
-    }
-    Value::Object(body)
+    request.released_form()
 }
 
 fn role(text: &str) -> Result<Role, String> {
@@ -249,6 +266,8 @@ pub(crate) fn seconds(text: &str) -> Result<u64, String> {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

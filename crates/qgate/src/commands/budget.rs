@@ -1,22 +1,24 @@
 //! `qgate budget list`: how much of each budget is used, and when there is room again.
 
 use clap::{Args, Subcommand};
-use client::{Request, Shape};
-use serde_json::{Value, json};
+use client::Request;
+use serde_json::json;
 use types::limits::PAGE_ROWS_MAX;
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::Column;
+use crate::terminal::output::{Column, cell, filled};
 
-const LISTED: &[Column] = &[
-    ("gate", &["gate"]),
-    ("budget", &["budget"]),
-    ("key", &["key"]),
-    ("used", &["used"]),
-    ("max", &["max"]),
-    ("window", &["window"]),
-    ("room again", &["room_at"]),
+/// Amounts have their unit, and an erased key says so.
+pub(crate) const BUDGETS: &[Column<api::Budget>] = &[
+    ("gate", |row| cell(&row.gate)),
+    ("budget", |row| cell(&row.budget)),
+    ("key", |row| filled(row.key.as_deref().unwrap_or("(redacted)"))),
+    ("used", |row| Some(amount(row, &row.used))),
+    ("asked", |row| Some(amount(row, row.asked.as_ref()?))),
+    ("max", |row| Some(amount(row, row.max.as_ref()?))),
+    ("window", |row| cell(&row.window)),
+    ("room again", |row| cell(&row.room_at.as_deref().or(row.exceeded.then_some("never")))),
 ];
 
 /// Budgets.
@@ -46,36 +48,22 @@ pub(crate) async fn run(global: &Global, BudgetCommand::List(args): BudgetComman
             .query_if("gate", args.gate.as_deref())
             .query_if("budget", args.budget.as_deref())
             .query_if("after", after)
-            .query("limit", PAGE_ROWS_MAX.to_string())
-            .expecting(&[("budgets", Shape::List)]);
-        let page = client.send(request).await?.body;
-        let rows = page["budgets"].as_array().into_iter().flatten();
-        budgets.extend(rows.map(|row| if output.is_json() { row.clone() } else { shown(row) }));
-        after = page["next"].as_str().map(str::to_owned);
+            .query("limit", PAGE_ROWS_MAX.to_string());
+        let mut page = client.fetch::<api::BudgetList>(request).await?;
+        budgets.extend(page.take_rows());
+        after = page.data.next;
         if after.is_none() {
             break;
         }
     }
-    output.rows(&json!({ "budgets": budgets, "next": null }), "budgets", LISTED);
+    let body = json!({ "budgets": budgets, "next": null });
+    let rows: Vec<_> = budgets.into_iter().map(|row| row.data).collect();
+    // Only an intent asks for an amount.
+    let columns: Vec<_> = BUDGETS.iter().copied().filter(|(title, _)| *title != "asked").collect();
+    output.rows(&body, &rows, &columns);
     Ok(Exit::Done)
 }
 
-/// One key of a budget for people: amounts have their unit, and an erased key says so.
-pub(crate) fn shown(budget: &Value) -> Value {
-    let amount = |name: &str| {
-        let amount = budget[name].as_str()?;
-        Some(budget["unit"].as_str().map_or(amount.to_owned(), |unit| format!("{amount} {unit}")))
-    };
-    let key = budget["key"].as_str().unwrap_or("(redacted)");
-    let never = (budget["exceeded"] == true).then_some("never");
-    json!({
-        "gate": budget["gate"],
-        "budget": budget["budget"],
-        "key": Some(key).filter(|key| !key.is_empty()),
-        "used": amount("used"),
-        "asked": amount("asked"),
-        "max": amount("max"),
-        "window": budget["window"],
-        "room_at": budget["room_at"].as_str().or(never),
-    })
+fn amount(budget: &api::Budget, amount: &str) -> String {
+    budget.unit.as_ref().map_or(amount.to_owned(), |unit| format!("{amount} {unit}"))
 }

@@ -3,46 +3,39 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use client::{Request, Shape};
+use client::Request;
 
 use crate::commands::setting;
 use crate::commands::setting::Kind;
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::Column;
+use crate::terminal::output::{Column, cell};
 
 const KIND: Kind = Kind {
     route: "channels",
-    rows: &[
-        ("name", &["name"]),
-        ("kind", &["kind"]),
-        ("events", &["events"]),
-        ("resources", &["resources"]),
-        ("groups", &["groups"]),
-        ("signed", &["signed"]),
-        ("url", &["url"]),
-    ],
-    changed: &[
-        ("name", &["name"]),
-        ("kind", &["kind"]),
-        ("deleted", &["deleted"]),
-        ("version", &["version"]),
-        ("changed", &["changed"]),
-        ("digest", &["digest"]),
-    ],
     problems: |name, source| policy::documents::channel(name, source).err().unwrap_or_default(),
 };
 
-const DELIVERIES: &[Column] = &[
-    ("delivery", &["id"]),
-    ("status", &["status"]),
-    ("event", &["event"]),
-    ("intent", &["intent_id"]),
-    ("attempts", &["attempts"]),
-    ("fired", &["fired_at"]),
-    ("next attempt", &["next_attempt_at"]),
-    ("ended", &["ended_at"]),
-    ("error", &["error"]),
+const LIST: &[Column<api::ListedChannel>] = &[
+    ("name", |row| cell(&row.name)),
+    ("kind", |row| cell(&row.compiled.kind)),
+    ("events", |row| cell(&row.compiled.events)),
+    ("resources", |row| cell(&row.compiled.resources)),
+    ("groups", |row| cell(&row.compiled.groups)),
+    ("signed", |row| cell(&row.compiled.signed)),
+    ("url", |row| cell(&row.compiled.url)),
+];
+
+const DELIVERIES: &[Column<api::Delivery>] = &[
+    ("delivery", |row| cell(&row.id)),
+    ("status", |row| cell(&row.status)),
+    ("event", |row| cell(&row.event)),
+    ("intent", |row| cell(&row.intent_id)),
+    ("attempts", |row| cell(&row.attempts)),
+    ("fired", |row| cell(&row.fired_at)),
+    ("next attempt", |row| cell(&row.next_attempt_at)),
+    ("ended", |row| cell(&row.ended_at)),
+    ("error", |row| cell(&row.error)),
 ];
 
 /// Channels.
@@ -108,8 +101,10 @@ pub(crate) struct DeliveriesArgs {
 /// Runs `qgate channel …`.
 pub(crate) async fn run(global: &Global, command: ChannelCommand) -> Outcome {
     match command {
-        ChannelCommand::List => setting::list(global, &KIND).await,
-        ChannelCommand::Show(args) => setting::show(global, &KIND, &args.name).await,
+        ChannelCommand::List => setting::list::<api::ChannelList>(global, &KIND, LIST).await,
+        ChannelCommand::Show(args) => {
+            setting::show(global, &KIND, &args.name, |channel: api::Channel| channel.document).await
+        }
         ChannelCommand::Put(args) => {
             setting::put(global, &KIND, &args.name, &args.file, args.if_version).await
         }
@@ -123,12 +118,11 @@ pub(crate) async fn run(global: &Global, command: ChannelCommand) -> Outcome {
 async fn deliveries(global: &Global, args: DeliveriesArgs) -> Outcome {
     let request = Request::get(&["v1", "channels", &args.name, "deliveries"])
         .query_if("limit", args.limit.map(|limit| limit.to_string()))
-        .query_if("before", args.before)
-        .expecting(&[("deliveries", Shape::List), ("next", Shape::Any)]);
-    let answer = global.client()?.send(request).await?;
+        .query_if("before", args.before);
+    let answer = global.client()?.fetch::<api::DeliveryList>(request).await?;
     let output = global.output();
-    output.rows(&answer.body, "deliveries", DELIVERIES);
-    if let Some(next) = answer.text("next") {
+    output.rows(&answer.body, &answer.data.deliveries, DELIVERIES);
+    if let Some(next) = answer.data.next {
         output.say(&format!("\nmore: qgate channel deliveries {} --before {next}", args.name));
     }
     Ok(Exit::Done)

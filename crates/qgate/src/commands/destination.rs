@@ -9,29 +9,19 @@ use crate::commands::setting;
 use crate::commands::setting::Kind;
 use crate::terminal::failure::Outcome;
 use crate::terminal::global::Global;
+use crate::terminal::output::{Column, cell, harmless, note};
 
-const KIND: Kind = Kind {
-    route: "destinations",
-    rows: &[
-        ("name", &["name"]),
-        ("kind", &["kind"]),
-        ("execute", &["execute"]),
-        ("environment", &["environment"]),
-        ("idempotency", &["idempotency"]),
-        ("promise", &["promise"]),
-        ("paused_until", &["/paused/next_try_at"]),
-    ],
-    changed: &[
-        ("name", &["name"]),
-        ("kind", &["kind"]),
-        ("promise", &["promise"]),
-        ("deleted", &["deleted"]),
-        ("version", &["version"]),
-        ("changed", &["changed"]),
-        ("digest", &["digest"]),
-    ],
-    problems,
-};
+const KIND: Kind = Kind { route: "destinations", problems };
+
+const LIST: &[Column<api::ListedDestination>] = &[
+    ("name", |row| cell(&row.name)),
+    ("kind", |row| cell(&row.kind)),
+    ("execute", |row| cell(&row.execute)),
+    ("environment", |row| cell(&row.environment)),
+    ("idempotency", |row| cell(&row.idempotency)),
+    ("promise", |row| cell(&row.promise)),
+    ("paused_until", |row| cell(&row.paused.as_ref()?.next_try_at)),
+];
 
 /// The problems that the gate would report in a document, templates included; declared secrets are
 /// known to nodes alone.
@@ -95,8 +85,10 @@ pub(crate) struct DeleteArgs {
 /// Runs `qgate destination …`.
 pub(crate) async fn run(global: &Global, command: DestinationCommand) -> Outcome {
     match command {
-        DestinationCommand::List => setting::list(global, &KIND).await,
-        DestinationCommand::Show(args) => setting::show(global, &KIND, &args.name).await,
+        DestinationCommand::List => {
+            setting::list::<api::DestinationList>(global, &KIND, LIST).await
+        }
+        DestinationCommand::Show(args) => setting::show(global, &KIND, &args.name, describe).await,
         DestinationCommand::Put(args) => {
             setting::put(global, &KIND, &args.name, &args.file, args.if_version).await
         }
@@ -104,6 +96,17 @@ pub(crate) async fn run(global: &Global, command: DestinationCommand) -> Outcome
             setting::delete(global, &KIND, &args.name, args.if_version).await
         }
     }
+}
+
+/// Prints the promise and the circuit breaker on stderr, and returns the document.
+fn describe(destination: api::Destination) -> api::Document {
+    note(&format!("promise: {}", harmless(&destination.promise)));
+    if let Some(api::CircuitBreaker { since, next_try_at, why, .. }) = destination.paused {
+        note(&harmless(&format!(
+            "circuit breaker open since {since}, next try at {next_try_at}: {why}"
+        )));
+    }
+    destination.document
 }
 
 #[cfg(test)]

@@ -11,7 +11,6 @@ use std::time::Duration;
 use clap::Args;
 use client::{Client, Endpoint, Error, Request, Settings};
 use policy::{Compiled, beyond_level};
-use serde_json::json;
 use tokio::time::Instant;
 
 use crate::commands::policy::{apply_set, checked};
@@ -314,11 +313,15 @@ pub(crate) async fn set_up(
 
 /// Raises the feature level of data that an older build wrote, if the policies need that.
 async fn raise_level_for(admin: &Client, policies: &Compiled) -> Result<(), Failure> {
-    let status = admin.get(&["v1", "cluster"]).await?;
-    let level = status.body["feature_level"].as_u64().and_then(|level| u32::try_from(level).ok());
-    if level.is_some_and(|level| !beyond_level(&policies.set, level).is_empty()) {
+    let status: api::Cluster = admin.get(&["v1", "cluster"]).await?.read()?;
+    if status.feature_level.is_some_and(|level| !beyond_level(&policies.set, level).is_empty()) {
         note("raising the feature level of this data, because the policies need a newer one");
-        admin.send(Request::post(&["v1", "cluster", "raise-level"], &json!({}))).await?;
+        admin
+            .send(Request::post(
+                &["v1", "cluster", "raise-level"],
+                &api::RaiseLevelRequest::default(),
+            ))
+            .await?;
     }
     Ok(())
 }
@@ -348,10 +351,10 @@ async fn wait_until_all_vote(client: &Client, nodes: &mut Nodes) -> Result<(), F
     let all = nodes.0.len();
     loop {
         nodes.check_run()?;
-        let status = client.get(&["v1", "cluster"]).await?;
-        let members = status.body["nodes"].as_array().map_or(&[][..], Vec::as_slice);
-        let voters = members.iter().filter(|node| node["role"] == "voter").count();
-        if voters == all && status.body["changing"] == false {
+        let status: api::Cluster = client.get(&["v1", "cluster"]).await?.read()?;
+        let members = &status.nodes;
+        let voters = members.iter().filter(|node| node.role == "voter").count();
+        if voters == all && !status.changing {
             return Ok(());
         }
         if members.len() > all {

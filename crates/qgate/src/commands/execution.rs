@@ -7,24 +7,23 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use client::{Client, Request, Shape};
-use serde_json::{Value, json};
+use client::{Client, ReleasedForm, Request};
 
 use crate::commands::intent::{ORDER, wait};
 use crate::commands::read_json;
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, note};
+use crate::terminal::output::{Column, cell, note};
 
 /// The status of a claim without an order to return.
 const NO_CONTENT: u16 = 204;
 
-const HEARTBEAT: &[Column] = &[
-    ("order", &["execution_id"]),
-    ("intent", &["intent_id"]),
-    ("status", &["status"]),
-    ("lease ends", &["lease_expires_at"]),
-    ("expires", &["expires_at"]),
+const HEARTBEAT: &[Column<api::Heartbeat>] = &[
+    ("order", |row| cell(&row.execution_id)),
+    ("intent", |row| cell(&row.intent_id)),
+    ("status", |row| cell(&row.status)),
+    ("lease ends", |row| cell(&row.lease_expires_at)),
+    ("expires", |row| cell(&row.expires_at)),
 ];
 
 /// Execution orders.
@@ -102,10 +101,9 @@ pub(crate) async fn run(global: &Global, command: ExecutionCommand) -> Outcome {
         ExecutionCommand::Claim(args) => claim(global, args).await,
         ExecutionCommand::Heartbeat(args) => {
             let request =
-                Request::post(&["v1", "executions", &args.order.id, "heartbeat"], &json!({}));
-            let request = request.expecting(&[("expires_at", Shape::Text)]);
-            let answer = client(global, args.order.token)?.send(request).await?;
-            global.output().fields(&answer.body, HEARTBEAT);
+                Request::post(&["v1", "executions", &args.order.id, "heartbeat"], &api::Empty {});
+            let answer = client(global, args.order.token)?.fetch(request).await?;
+            global.output().answer(&answer, HEARTBEAT);
             Ok(Exit::Done)
         }
         ExecutionCommand::Report(args) => report(global, args).await,
@@ -114,32 +112,35 @@ pub(crate) async fn run(global: &Global, command: ExecutionCommand) -> Outcome {
 
 async fn claim(global: &Global, args: ClaimArgs) -> Outcome {
     let wait = args.wait.unwrap_or_default();
-    let body = json!({
-        "destinations": args.destinations,
-        "wait": format!("{}ms", wait.as_millis()),
-        "lease": args.lease,
-    });
-    let request = Request::post(&["v1", "executions", "claim"], &body).patience(wait);
+    let body = api::ClaimRequest {
+        destinations: Some(args.destinations),
+        wait: Some(format!("{}ms", wait.as_millis())),
+        lease: args.lease,
+    };
+    let request =
+        Request::post(&["v1", "executions", "claim"], &body.released_form()).patience(wait);
     let (client, output) = (global.client()?, global.output());
     let answer = client.send(request).await?;
     if answer.status == NO_CONTENT {
         note("no order to claim");
         return Ok(Exit::Done);
     }
-    output.fields(&answer.body, ORDER);
+    let claimed: api::ClaimedOrder = answer.read()?;
+    output.fields(&answer.body, &claimed.order, ORDER);
     let all = "qgate execution claim --output json";
-    output.value("payload", answer.body.get("payload"), all);
-    output.value("metadata", answer.body.get("metadata"), all);
+    output.value("payload", &claimed.payload, all);
+    output.value("metadata", &claimed.metadata, all);
     Ok(Exit::Done)
 }
 
 async fn report(global: &Global, args: ReportArgs) -> Outcome {
-    let result = args.result.as_deref().map(read_json).transpose()?.unwrap_or(Value::Null);
-    let body = json!({ "status": args.status, "effect": args.effect, "result": result });
-    let request = Request::post(&["v1", "executions", &args.order.id, "report"], &body);
-    let request = request.expecting(&[("status", Shape::Text)]);
-    let answer = client(global, args.order.token)?.send(request).await?;
-    global.output().fields(&answer.body, ORDER);
+    let result = args.result.as_deref().map(read_json).transpose()?;
+    let body =
+        api::ReportRequest { status: args.status, effect: args.effect, result, executed_at: None };
+    let request =
+        Request::post(&["v1", "executions", &args.order.id, "report"], &body.released_form());
+    let answer = client(global, args.order.token)?.fetch(request).await?;
+    global.output().answer(&answer, ORDER);
     Ok(Exit::Done)
 }
 

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use audit_json::times::iso;
 use clap::Args;
-use client::{Client, Request, Shape};
+use client::{Client, ReleasedForm, Request};
 use gate::ids;
-use serde_json::{Value, json};
 use types::limits::FREEZE_WAIT_MS_MAX;
 use types::{FREEZE_SCOPES, LogTime, glob};
 
@@ -14,21 +13,22 @@ use crate::commands::agent::seconds;
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::names::{self, Names};
-use crate::terminal::output::{Column, harmless, note};
+use crate::terminal::output::{Column, cell, harmless, note};
 
-const COLUMNS: &[Column] = &[
-    ("freeze", &["id"]),
-    ("scope", &["scope"]),
-    ("match", &["match"]),
-    ("reason", &["reason"]),
-    ("by", &["by_name"]),
-    ("since", &["since"]),
-    ("until", &["until"]),
-    ("settled", &["settled"]),
-    ("people to end it", &["persons_to_unfreeze"]),
+const COLUMNS: &[Column<api::Freeze>] = &[
+    ("freeze", |row| cell(&row.id)),
+    ("scope", |row| cell(&row.scope)),
+    ("match", |row| cell(&row.matches)),
+    ("reason", |row| cell(&row.reason)),
+    ("by", |row| cell(&row.by_name)),
+    ("since", |row| cell(&row.since)),
+    ("until", |row| cell(&row.until)),
+    ("settled", |row| cell(&row.settled)),
+    ("people to end it", |row| cell(&row.persons_to_unfreeze)),
 ];
 
-const RUNNING: &[Column] = &[("execution", &["execution_id"]), ("intent", &["intent_id"])];
+const RUNNING: &[Column<api::RunningOrder>] =
+    &[("execution", |row| cell(&row.execution_id)), ("intent", |row| cell(&row.intent_id))];
 
 /// Pause the execution of allowed intents. Once the command returns, no matching intent starts.
 #[derive(Debug, Args)]
@@ -75,11 +75,13 @@ fn freeze_id(text: &str) -> Result<String, String> {
 pub(crate) async fn freeze(global: &Global, mut args: FreezeArgs) -> Outcome {
     let output = global.output();
     if args.list {
-        let request = Request::get(&["v1", "freezes"]).expecting(&[("freezes", Shape::List)]);
+        let request = Request::get(&["v1", "freezes"]);
         let client = global.client()?;
-        let mut answer = client.send(request).await?;
-        Names::new(&client, output).replace(&mut answer.body["freezes"], "/match").await;
-        output.rows(&answer.body, "freezes", COLUMNS);
+        let mut answer = client.fetch::<api::FreezeList>(request).await?;
+        Names::new(&client, output)
+            .replace(answer.data.freezes.iter_mut().flat_map(|freeze| &mut freeze.matches))
+            .await;
+        output.rows(&answer.body, &answer.data.freezes, COLUMNS);
         return Ok(Exit::Done);
     }
     if args.scope.as_deref() == Some("agent") {
@@ -88,19 +90,22 @@ pub(crate) async fn freeze(global: &Global, mut args: FreezeArgs) -> Outcome {
     let until = args
         .seconds
         .map(|seconds| iso(LogTime(ids::unix_ms().saturating_add(seconds.saturating_mul(1_000)))));
-    let body = json!({
-        "scope": args.scope, "match": args.matches, "reason": args.reason, "until": until,
-    });
+    let body = api::FreezeRequest {
+        scope: args.scope.clone().unwrap_or_default(),
+        matches: args.matches.clone(),
+        reason: args.reason.unwrap_or_default(),
+        until,
+    };
     // Longer than the cluster waits for calls in flight.
     let client = global.client_within(Duration::from_millis(3 * FREEZE_WAIT_MS_MAX))?;
-    let request = Request::put(&["v1", "freezes"], &body).expecting(&[("id", Shape::Text)]);
-    let mut answer = client.send(request).await?;
-    Names::new(&client, output).replace(&mut answer.body, "/match").await;
-    output.fields(&answer.body, COLUMNS);
+    let request = Request::put(&["v1", "freezes"], &body.released_form());
+    let mut answer = client.fetch::<api::Freeze>(request).await?;
+    Names::new(&client, output).replace(&mut answer.data.matches).await;
+    output.answer(&answer, COLUMNS);
     if !output.is_json() {
-        say_running(&answer.body);
-        if answer.body["running"].as_array().is_some_and(|calls| !calls.is_empty()) {
-            output.rows(&answer.body, "running", RUNNING);
+        say_running(&answer.data);
+        if let Some(running) = answer.data.running.filter(|calls| !calls.is_empty()) {
+            output.rows(&answer.body, &running, RUNNING);
         }
         if args.scope.as_deref() == Some("destination") {
             say_if_unknown(&client, args.matches.as_deref().unwrap_or_default()).await;
@@ -112,17 +117,17 @@ pub(crate) async fn freeze(global: &Global, mut args: FreezeArgs) -> Outcome {
 /// Warns of a misspelled name, which stops nothing, if the caller may read destinations.
 async fn say_if_unknown(client: &Client, pattern: &str) {
     let Ok(answer) = client.get(&["v1", "destinations"]).await else { return };
-    let all = answer.body["destinations"].as_array().into_iter().flatten();
-    let names: Vec<&str> = all.filter_map(|row| row["name"].as_str()).collect();
+    let Ok(api::DestinationList { destinations, .. }) = answer.read() else { return };
+    let names: Vec<&str> = destinations.iter().map(|row| row.name.as_str()).collect();
     if !names.iter().any(|name| glob::matches(pattern, name)) {
         let known = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
         note(&format!("no destination matches {pattern}; there are: {}", harmless(&known)));
     }
 }
 
-fn say_running(body: &Value) {
-    let count = body["running"].as_array().map_or(0, Vec::len);
-    match (count, body["running_more"].as_bool().unwrap_or_default()) {
+fn say_running(freeze: &api::Freeze) {
+    let count = freeze.running.as_ref().map_or(0, Vec::len);
+    match (count, freeze.running_more.unwrap_or_default()) {
         (0, false) => note("nothing that it covers is in flight, and nothing starts any more"),
         (count, more) => {
             let least = if more { "at least " } else { "" };
@@ -137,14 +142,13 @@ fn say_running(body: &Value) {
 /// Runs `qgate unfreeze`.
 pub(crate) async fn unfreeze(global: &Global, args: UnfreezeArgs) -> Outcome {
     let (client, output) = (global.client()?, global.output());
-    let body = args.reason.map_or_else(|| json!({}), |reason| json!({ "reason": reason }));
+    let body = api::OptionalReason { reason: args.reason };
     let request = Request::post(&["v1", "freezes", &args.id, "unfreeze"], &body);
-    let mut answer = client.send(request.expecting(&[("ended", Shape::Any)])).await?;
-    Names::new(&client, output).replace(&mut answer.body, "/match").await;
-    output.fields(&answer.body, COLUMNS);
-    let votes = answer.body["votes"].as_array().map_or(0, Vec::len);
-    let needed = &answer.body["persons_to_unfreeze"];
-    note(&match answer.body["ended"].as_bool() {
+    let mut answer = client.fetch::<api::Freeze>(request).await?;
+    Names::new(&client, output).replace(&mut answer.data.matches).await;
+    output.answer(&answer, COLUMNS);
+    let (votes, needed) = (answer.data.votes.len(), answer.data.persons_to_unfreeze);
+    note(&match answer.data.ended {
         Some(true) => "it has ended: what it stopped resumes".to_owned(),
         _ => {
             format!("{votes} of {needed} people voted to end it; it is active until the others do")

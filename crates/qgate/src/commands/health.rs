@@ -8,6 +8,7 @@ use client::{Error, Request};
 use crate::commands::agent::seconds;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
+use crate::terminal::output::cell;
 
 /// The timeout of one request: whatever runs this check has a timeout of its own.
 const ASK: Duration = Duration::from_secs(4);
@@ -37,9 +38,9 @@ pub(crate) async fn run(global: &Global, args: &HealthArgs) -> Outcome {
     let path = if args.ready { "readyz" } else { "livez" };
     let ends = Instant::now() + Duration::from_secs(args.wait);
     loop {
-        let error = match client.send(Request::get(&[path]).anonymous()).await {
+        let error = match client.fetch::<api::Liveness>(Request::get(&[path]).anonymous()).await {
             Ok(answer) => {
-                global.output().fields(&answer.body, &[("status", &["status"])]);
+                global.output().answer(&answer, &[("status", |row| cell(&row.status))]);
                 return Ok(Exit::Done);
             }
             Err(error) => error,

@@ -4,20 +4,20 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use replica::{ReplayError, ReplayVerdict};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::terminal::failure::{Exit, Failure, Outcome};
-use crate::terminal::output::{Column, Output};
+use crate::terminal::output::{Column, Output, cell};
 
-const REPLAY: &[Column] = &[
-    ("applied", &["applied_index"]),
-    ("committed", &["committed_index"]),
-    ("state hash", &["state_hash"]),
-    ("replay hash", &["replay_hash"]),
-    ("audit leaves", &["tree_size"]),
-    ("audit root", &["tree_root"]),
-    ("equal", &["equal"]),
-    ("verdict", &["verdict"]),
+const REPLAY: &[Column<Value>] = &[
+    ("applied", |row| cell(&row["applied_index"])),
+    ("committed", |row| cell(&row["committed_index"])),
+    ("state hash", |row| cell(&row["state_hash"])),
+    ("replay hash", |row| cell(&row["replay_hash"])),
+    ("audit leaves", |row| cell(&row["tree_size"])),
+    ("audit root", |row| cell(&row["tree_root"])),
+    ("equal", |row| cell(&row["equal"])),
+    ("verdict", |row| cell(&row["verdict"])),
 ];
 
 /// Check the data of a stopped node.
@@ -68,7 +68,7 @@ pub(crate) fn run(output: Output, args: &InspectArgs) -> Outcome {
         "equal": report.verdict == ReplayVerdict::Equal,
         "verdict": word,
     });
-    output.fields(&body, REPLAY);
+    output.fields(&body, &body, REPLAY);
     failure.map_or(Ok(Exit::Done), Err)
 }
 

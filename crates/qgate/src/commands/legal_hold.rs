@@ -1,24 +1,23 @@
 //! `qgate legal-hold …`: protect payloads that may be evidence from erasure.
 
 use clap::{Args, Subcommand};
-use client::{Request, Shape};
-use serde_json::json;
+use client::{ReleasedForm, Request};
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::names::{self, Names};
-use crate::terminal::output::Column;
+use crate::terminal::output::{Column, cell};
 
-const COLUMNS: &[Column] = &[
-    ("legal hold", &["id"]),
-    ("intent", &["intent"]),
-    ("agent", &["agent"]),
-    ("resource", &["resource"]),
-    ("since", &["since"]),
-    ("until", &["until"]),
-    ("reason", &["reason"]),
-    ("by", &["by_name"]),
-    ("placed", &["placed_at"]),
+const COLUMNS: &[Column<api::LegalHold>] = &[
+    ("legal hold", |row| cell(&row.id)),
+    ("intent", |row| cell(&row.intent)),
+    ("agent", |row| cell(&row.agent)),
+    ("resource", |row| cell(&row.resource)),
+    ("since", |row| cell(&row.since)),
+    ("until", |row| cell(&row.until)),
+    ("reason", |row| cell(&row.reason)),
+    ("by", |row| cell(&row.by_name)),
+    ("placed", |row| cell(&row.placed_at)),
 ];
 
 /// Legal holds.
@@ -88,29 +87,29 @@ pub(crate) async fn run(global: &Global, command: LegalHoldCommand) -> Outcome {
         LegalHoldCommand::Place(PlaceArgs { mut scope, reason }) => {
             names::resolve(&client, &mut scope.agent).await?;
 
-            let body = json!({
-                "intent": scope.intent, "agent": scope.agent, "resource": scope.resource,
-                "since": scope.since, "until": scope.until, "reason": reason,
-            });
+            let Scope { intent, agent, resource, since, until } = scope;
+            let body = api::LegalHoldRequest { intent, agent, resource, since, until, reason }
+                .released_form();
             let request = Request::put(&["v1", "legal-holds"], &body);
-            let mut answer = client.send(request.expecting(&[("id", Shape::Text)])).await?;
-            Names::new(&client, output).replace(&mut answer.body, "/agent").await;
-            output.fields(&answer.body, COLUMNS);
+            let mut answer = client.fetch::<api::LegalHold>(request).await?;
+            Names::new(&client, output).replace(&mut answer.data.agent).await;
+            output.answer(&answer, COLUMNS);
         }
         LegalHoldCommand::Lift(args) => {
-            let body = json!({ "reason": args.reason });
+            let body = api::RequiredReason { reason: args.reason };
             let request = Request::post(&["v1", "legal-holds", &args.id, "lift"], &body);
-            let mut answer = client.send(request.expecting(&[("id", Shape::Text)])).await?;
-            Names::new(&client, output).replace(&mut answer.body, "/agent").await;
-            output.fields(&answer.body, COLUMNS);
+            let mut answer = client.fetch::<api::LegalHold>(request).await?;
+            Names::new(&client, output).replace(&mut answer.data.agent).await;
+            output.answer(&answer, COLUMNS);
             output.say(&format!("\nlifted legal hold {}", args.id));
         }
         LegalHoldCommand::List => {
             let request = Request::get(&["v1", "legal-holds"]);
-            let request = request.expecting(&[("legal_holds", Shape::List)]);
-            let mut answer = client.send(request).await?;
-            Names::new(&client, output).replace(&mut answer.body["legal_holds"], "/agent").await;
-            output.rows(&answer.body, "legal_holds", COLUMNS);
+            let mut answer = client.fetch::<api::LegalHoldList>(request).await?;
+            Names::new(&client, output)
+                .replace(answer.data.legal_holds.iter_mut().flat_map(|hold| &mut hold.agent))
+                .await;
+            output.rows(&answer.body, &answer.data.legal_holds, COLUMNS);
         }
     }
     Ok(Exit::Done)

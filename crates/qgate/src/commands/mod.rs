@@ -11,7 +11,7 @@ use types::text::TextFault;
 
 use crate::files;
 use crate::terminal::failure::Failure;
-use crate::terminal::output::{Column, Output, harmless, table_of};
+use crate::terminal::output::{Column, Output, cell, harmless, table_of};
 
 pub(crate) mod agent;
 
@@ -73,29 +73,24 @@ pub(crate) mod witness;
 /// Hits of a reason that people are shown.
 const HITS_SHOWN: usize = 3;
 
-const REASONS: &[Column] = &[
-    ("outcome", &["outcome"]),
-    ("by", &["gate", "policy"]),
-    ("rule", &["rule"]),
-    ("file", &["file"]),
-    ("line", &["line"]),
-    ("hits", &["hits_total"]),
-    ("message", &["message"]),
+const REASONS: &[Column<api::Reason>] = &[
+    ("outcome", |row| cell(&row.outcome)),
+    ("by", |row| cell(&row.gate).or_else(|| cell(&row.policy))),
+    ("rule", |row| cell(&row.rule)),
+    ("file", |row| cell(&row.file)),
+    ("line", |row| cell(&row.line)),
+    ("hits", |row| (row.hits_total > 0).then(|| row.hits_total.to_string())),
+    ("message", |row| cell(&row.message)),
 ];
 
 /// Prints the reasons of a decision for people, if there are any, with the first places of each.
-pub(crate) fn reasons(output: Output, body: &Value) {
-    let reasons = body.get("reasons").and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
+pub(crate) fn reasons(output: Output, reasons: &[api::Reason]) {
     if reasons.is_empty() || output.is_json() {
         return;
     }
     output.say("");
     // A rule about the whole intent points at no place in it. A 0 would read as "did not match".
-    let mut rows = reasons.to_vec();
-    for row in rows.iter_mut().filter(|row| row["hits_total"] == 0) {
-        row["hits_total"] = Value::Null;
-    }
-    output.say(&table_of(&rows, REASONS));
+    output.say(&table_of(reasons, REASONS));
     let lines = hit_lines(reasons);
     if !lines.is_empty() {
         output.say("");
@@ -104,20 +99,18 @@ pub(crate) fn reasons(output: Output, body: &Value) {
 }
 
 /// The hits of the reasons, each with its path and an excerpt.
-fn hit_lines(reasons: &[Value]) -> Vec<String> {
+fn hit_lines(reasons: &[api::Reason]) -> Vec<String> {
     let mut lines = Vec::new();
     for reason in reasons {
-        let hits = reason["hits"].as_array().map_or(&[][..], Vec::as_slice);
+        let hits = &reason.hits;
         if hits.is_empty() {
             continue;
         }
-        let text = |value: &Value, name: &str| value[name].as_str().unwrap_or("-").to_owned();
-        let by = if reason["gate"].is_string() { "gate" } else { "policy" };
-        lines.push(format!("hits of {} by {}", text(reason, "rule"), text(reason, by)));
+        let by = reason.gate.as_deref().or(reason.policy.as_deref()).unwrap_or("-");
+        lines.push(format!("hits of {} by {by}", reason.rule));
         let shown = hits.iter().take(HITS_SHOWN);
-        lines.extend(shown.map(|hit| format!("  {}: {}", text(hit, "path"), text(hit, "excerpt"))));
-        let all = reason["hits_total"].as_u64().unwrap_or(0);
-        let rest = all.saturating_sub(hits.len().min(HITS_SHOWN) as u64);
+        lines.extend(shown.map(|hit| format!("  {}: {}", hit.path, hit.excerpt)));
+        let rest = reason.hits_total.saturating_sub(hits.len().min(HITS_SHOWN) as u64);
         if rest > 0 {
             lines.push(format!("  ... {rest} more; --output json names up to {HITS_MAX}"));
         }
@@ -205,6 +198,10 @@ mod tests {
             json!({"policy": "p", "rule": "over", "hits": [], "hits_total": 0}),
             json!({"policy": "p", "rule": "terms", "hits": [hit(7)], "hits_total": 1}),
         ];
+        let reasons = reasons.map(|mut reason| {
+            (reason["outcome"], reason["message"]) = ("hold".into(), "".into());
+            client::decode(&reason).unwrap()
+        });
         let expected = "\
 hits of templates by mail
   $.m[0]: {{name}}\\u{a}

@@ -1,20 +1,24 @@
 //! `qgate namespace …`: separate agents, policies, intents and audit views in one cluster.
 
 use clap::{Args, Subcommand};
-use client::{Request, Shape};
-use serde_json::{Value, json};
+use client::Request;
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, note};
+use crate::terminal::output::{Column, cell, note};
 
-const COLUMNS: &[Column] = &[
-    ("id", &["id"]),
-    ("name", &["name"]),
-    ("created", &["created_at"]),
-    ("expires", &["expires_at"]),
-    ("admin", &["/admin/agent_id"]),
-    ("admin key", &["/admin/apiKey"]),
+const COLUMNS: &[Column<api::Namespace>] = &[
+    ("id", |row| cell(&row.id)),
+    ("name", |row| cell(&row.name)),
+    ("created", |row| cell(&row.created_at)),
+    ("expires", |row| cell(&row.expires_at)),
+];
+
+const CREATED: &[Column<api::NamespaceCreated>] = &[
+    ("id", |row| cell(&row.id)),
+    ("name", |row| cell(&row.name)),
+    ("admin", |row| cell(&row.admin.agent_id)),
+    ("admin key", |row| cell(&row.admin.api_key)),
 ];
 
 /// Namespaces.
@@ -49,15 +53,11 @@ pub(crate) async fn run(global: &Global, command: NamespaceCommand) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     match command {
         NamespaceCommand::Create(args) => {
-            let mut body = json!({"name": args.name});
-            if let Some(lifetime) = args.expires_in {
-                body["expires_in"] = lifetime.into();
-            }
+            let body = api::NamespaceRequest { name: args.name, expires_in: args.expires_in };
             let request = Request::post(&["v1", "namespaces"], &body);
-            let request = request.expecting(&[("id", Shape::Number), ("admin", Shape::Any)]);
-            let answer = client.send(request).await?;
-            output.fields(&answer.body, COLUMNS);
-            match answer.body.pointer("/admin/apiKey").and_then(Value::as_str) {
+            let answer = client.fetch::<api::NamespaceCreated>(request).await?;
+            output.answer(&answer, CREATED);
+            match answer.data.admin.api_key {
                 Some(_) => note("this key is shown once; store it now"),
                 // The first response was lost, and the key with it.
                 None => note(
@@ -68,14 +68,13 @@ pub(crate) async fn run(global: &Global, command: NamespaceCommand) -> Outcome {
         }
         NamespaceCommand::Remove { name } => {
             let request = Request::delete(&["v1", "namespaces", &name]);
-            let answer = client.send(request.expecting(&[("removed", Shape::Truth)])).await?;
-            output.fields(&answer.body, &[("removed", &["name"])]);
+            let answer = client.fetch::<api::NamespaceRemoved>(request).await?;
+            output.answer(&answer, &[("removed", |row| cell(&row.name))]);
         }
         NamespaceCommand::List => {
-            let answer = client
-                .send(Request::get(&["v1", "namespaces"]).expecting(&[("namespaces", Shape::List)]))
-                .await?;
-            output.rows(&answer.body, "namespaces", &COLUMNS[..4]);
+            let answer =
+                client.fetch::<api::NamespaceList>(Request::get(&["v1", "namespaces"])).await?;
+            output.rows(&answer.body, &answer.data.namespaces, COLUMNS);
         }
     }
     Ok(Exit::Done)

@@ -4,9 +4,8 @@
 //! gate compiles it again.
 
 use clap::{Args, Subcommand};
-use client::{ApiResponse, Client, Request, Shape};
+use client::{Answer, Client, Request};
 use policy::Problem;
-use serde_json::{Value, json};
 
 use crate::commands::policy_lint::LintArgs;
 use crate::commands::simulate::SimulateArgs;
@@ -17,24 +16,24 @@ use crate::policy_tests::{self, TestArgs};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, PolicyDirectory};
 use crate::terminal::names::Names;
-use crate::terminal::output::{Column, harmless, json as print_json, line, note};
+use crate::terminal::output::{Column, cell, harmless, json as print_json, line, note};
 
-const APPLIED: &[Column] = &[
-    ("version", &["version"]),
-    ("changed", &["changed"]),
-    ("digest", &["digest"]),
-    ("gates", &["gates"]),
-    ("policies", &["policies"]),
+const APPLIED: &[Column<api::PoliciesApplied>] = &[
+    ("version", |row| cell(&row.version)),
+    ("changed", |row| cell(&row.changed)),
+    ("digest", |row| cell(&row.digest)),
+    ("gates", |row| cell(&row.gates)),
+    ("policies", |row| cell(&row.policies)),
 ];
 
-const IN_FORCE: &[Column] = &[
-    ("version", &["version"]),
-    ("policies", &["policies"]),
-    ("gates", &["gates"]),
-    ("digest", &["digest"]),
-    ("applied", &["applied_at"]),
-    ("by", &["applied_by"]),
-    ("from", &["origin"]),
+const IN_FORCE: &[Column<api::PolicyList>] = &[
+    ("version", |row| cell(&row.version)),
+    ("policies", |row| cell(&row.policies)),
+    ("gates", |row| cell(&row.gates)),
+    ("digest", |row| cell(&row.digest)),
+    ("applied", |row| cell(&row.applied_at)),
+    ("by", |row| cell(&row.applied_by)),
+    ("from", |row| cell(&row.origin)),
 ];
 
 /// Policies.
@@ -106,37 +105,24 @@ pub(crate) async fn apply_set(
     sources: &Sources,
     warnings: &[Problem],
     if_version: Option<u64>,
-) -> Result<ApiResponse, Failure> {
-    let body = json!({"policies": sources.documents()?});
+) -> Result<Answer<api::PoliciesApplied>, Failure> {
+    let body = api::PoliciesRequest { policies: sources.documents()?, origin: None };
     let mut request = Request::put(&["v1", "policies"], &body);
     if let Some(version) = if_version {
         request = request.header("If-Match", version.to_string());
     }
-    let members = [("version", Shape::Number), ("digest", Shape::Text)];
-    let answer = client.send(request.expecting(&members)).await?;
-    warn(&answer.body, warnings);
+    let answer = client.fetch::<api::PoliciesApplied>(request).await?;
+    warn(&answer.data.warnings, warnings);
     Ok(answer)
 }
 
 /// Shows the warnings of an answer, except those that were shown before.
-pub(crate) fn warn(body: &Value, known: &[Problem]) {
-    for warning in news(body, known) {
-        note(&format!("warning: {}", harmless(&warning)));
+pub(crate) fn warn(warnings: &[api::Diagnostic], known: &[Problem]) {
+    for api::Diagnostic { file, line, message, .. } in warnings {
+        if known.iter().all(|known| known.message != *message) {
+            note(&harmless(&format!("warning: {file}:{line}: {message}")));
+        }
     }
-}
-
-/// Warnings that only a gate can give, such as of too few reviewers.
-fn news(body: &Value, known: &[Problem]) -> Vec<String> {
-    let warnings = body["warnings"].as_array().map_or(&[][..], Vec::as_slice);
-    let text = |warning: &Value, name: &str| warning[name].as_str().unwrap_or("-").to_owned();
-    let is_new = |warning: &&Value| {
-        known.iter().all(|known| Some(known.message.as_str()) != warning["message"].as_str())
-    };
-    let shown = |warning: &Value| {
-        let (file, message) = (text(warning, "file"), text(warning, "message"));
-        format!("{file}:{}: {message}", warning["line"])
-    };
-    warnings.iter().filter(is_new).map(shown).collect()
 }
 
 async fn apply(global: &Global, args: &ApplyArgs) -> Outcome {
@@ -145,7 +131,7 @@ async fn apply(global: &Global, args: &ApplyArgs) -> Outcome {
     compiled.warnings.iter().for_each(|warning| note(&format!("warning: {}", shown(warning))));
     let answer =
         apply_set(&global.client()?, &sources, &compiled.warnings, args.if_version).await?;
-    global.output().fields(&answer.body, APPLIED);
+    global.output().answer(&answer, APPLIED);
     if !sources.tests.is_empty() {
         let (count, command) = (sources.tests.len(), sources.test_command());
         note(&format!("{count} test file(s) were not applied; run them with `{command}`"));
@@ -155,25 +141,23 @@ async fn apply(global: &Global, args: &ApplyArgs) -> Outcome {
 
 async fn list(global: &Global) -> Outcome {
     let request = Request::get(&["v1", "policies"]);
-    let request = request.expecting(&[("policies", Shape::List), ("version", Shape::Number)]);
     let (client, output) = (global.client()?, global.output());
-    let mut answer = client.send(request).await?;
-    Names::new(&client, output).replace(&mut answer.body, "/applied_by").await;
-    output.fields(&answer.body, IN_FORCE);
+    let mut answer = client.fetch::<api::PolicyList>(request).await?;
+    Names::new(&client, output).replace(&mut answer.data.applied_by).await;
+    output.answer(&answer, IN_FORCE);
     Ok(Exit::Done)
 }
 
 async fn show(global: &Global, args: &ShowArgs) -> Outcome {
     let request = Request::get(&["v1", "policies", &args.id]);
-    let answer = global.client()?.send(request.expecting(&[("yaml", Shape::Text)])).await;
+    let answer = global.client()?.fetch::<api::Policy>(request).await;
     let answer = answer.map_err(|error| {
         Failure::from(error).next_if_unknown("see which there are with `qgate policy list`")
     })?;
-    match answer.text("yaml") {
-        Some(yaml) if !global.output().is_json() => {
-            yaml.lines().for_each(|text| line(&harmless(text)));
-        }
-        _ => print_json(&answer.body),
+    if global.output().is_json() {
+        print_json(&answer.body);
+    } else {
+        answer.data.yaml.lines().for_each(|text| line(&harmless(text)));
     }
     Ok(Exit::Done)
 }

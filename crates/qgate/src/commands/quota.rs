@@ -3,34 +3,50 @@
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
-use client::{Request, Shape};
-use serde_json::{Value, json};
+use client::{Answer, ReleasedForm, Request};
+use serde_json::json;
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::names::{self, Names};
-use crate::terminal::output::{Column, note, with_unit};
+use crate::terminal::output::{Column, bytes, cell, note};
 
-const SET: &[Column] = &[
-    ("scope", &["scope"]),
-    ("of", &["agent", "owner"]),
-    ("requests/s", &["requests_per_second"]),
-    ("bytes/s", &["bytes_per_second"]),
-    ("intents/day", &["intents_per_day"]),
-    ("stored bytes/day", &["stored_bytes_per_day"]),
+const SET: &[Column<Row>] = &[
+    ("scope", |row| cell(&row.quota.scope)),
+    ("of", |row| cell(&row.quota.agent).or_else(|| cell(&row.quota.owner))),
+    ("requests/s", |row| used_of(row.used.requests, row.quota.requests_per_second, count)),
+    ("bytes/s", |row| used_of(row.used.bytes, row.quota.bytes_per_second, bytes)),
+    ("intents/day", |row| used_of(row.used.intents, row.quota.intents_per_day, count)),
+    ("stored bytes/day", |row| {
+        used_of(row.used.stored_bytes, row.quota.stored_bytes_per_day, bytes)
+    }),
 ];
 
-const TOP: &[Column] = &[
-    ("agent", &["id"]),
-    ("name", &["name"]),
-    ("owner", &["owner"]),
-    ("namespace", &["namespace"]),
-    ("requests", &["requests"]),
-    ("bytes", &["bytes"]),
-    ("refused", &["refused"]),
+const TOP: &[Column<Answer<api::TopAgent>>] = &[
+    ("agent", |row| cell(&row.data.id)),
+    ("name", |row| cell(&row.data.name)),
+    ("owner", |row| cell(&row.data.owner)),
+    ("namespace", |row| cell(&row.data.namespace)),
+    ("requests", |row| cell(&row.data.requests)),
+    ("bytes", |row| bytes(row.data.bytes)),
+    ("refused", |row| cell(&row.data.refused)),
 ];
 
 const COUNTS: [&str; 3] = ["requests", "bytes", "refused"];
+
+struct Row {
+    quota: api::Quota,
+    used: Used,
+}
+
+/// The use of each limit, in the unit of that limit.
+#[derive(Default)]
+struct Used {
+    requests: Option<u64>,
+    bytes: Option<u64>,
+    intents: Option<u64>,
+    stored_bytes: Option<u64>,
+}
 
 /// Quotas.
 #[derive(Debug, Subcommand)]
@@ -116,17 +132,19 @@ pub(crate) async fn run(global: &Global, command: QuotaCommand) -> Outcome {
     };
     let (client, output) = (global.client()?, global.output());
     names::resolve(&client, &mut subject.agent).await?;
-    let body = json!({
-        "agent": subject.agent, "owner": subject.owner, "namespace": subject.namespace,
-        "requests_per_second": limits.requests_per_second,
-        "bytes_per_second": limits.bytes_per_second,
-        "intents_per_day": limits.intents_per_day,
-        "stored_bytes_per_day": limits.stored_bytes_per_day,
-    });
-    let request = Request::put(&["v1", "quotas"], &body).expecting(&[("scope", Shape::Text)]);
-    let mut body = client.send(request).await?.body;
-    Names::new(&client, output).replace(&mut body, "/agent").await;
-    output.fields(&body, SET);
+    let body = api::QuotaRequest {
+        agent: subject.agent,
+        owner: subject.owner,
+        namespace: subject.namespace,
+        requests_per_second: limits.requests_per_second,
+        bytes_per_second: limits.bytes_per_second,
+        intents_per_day: limits.intents_per_day,
+        stored_bytes_per_day: limits.stored_bytes_per_day,
+    };
+    let request = Request::put(&["v1", "quotas"], &body.released_form());
+    let Answer { data: mut quota, body } = client.fetch::<api::Quota>(request).await?;
+    Names::new(&client, output).replace(&mut quota.agent).await;
+    output.fields(&body, &Row { quota, used: Used::default() }, SET);
     Ok(Exit::Done)
 }
 
@@ -136,48 +154,60 @@ async fn list(global: &Global, mut args: ListArgs) -> Outcome {
 
     let request = Request::get(&["v1", "quotas"])
         .query_if("agent", args.agent)
-        .query_if("namespace", args.namespace)
-        .expecting(&[("quotas", Shape::List), ("defaults", Shape::List)]);
-    let mut body = client.send(request).await?.body;
-    if !output.is_json() {
-        let rows = |list: &str| body[list].as_array().cloned().unwrap_or_default().into_iter();
-        let defaults = rows("defaults").map(|mut row| {
-            row["owner"] = "each, by policy".into();
-            row
-        });
-        body["quotas"] = rows("quotas").map(with_use).chain(defaults).collect();
-    }
-    Names::new(&client, output).replace(&mut body["quotas"], "/agent").await;
-    output.rows(&body, "quotas", SET);
+        .query_if("namespace", args.namespace);
+    let Answer { data, body } = client.fetch::<api::QuotaList>(request).await?;
+    let defaults = data.defaults.into_iter().map(|quota| Row {
+        quota: api::Quota { owner: Some("each, by policy".into()), ..quota },
+        used: Used::default(),
+    });
+    let mut rows: Vec<_> = data.quotas.into_iter().map(with_use).chain(defaults).collect();
+    Names::new(&client, output).replace(rows.iter_mut().flat_map(|row| &mut row.quota.agent)).await;
+    output.rows(&body, &rows, SET);
     Ok(Exit::Done)
 }
 
-/// Each limit as "used of limit"; rates are the average of the last minute at the answering node.
-fn with_use(mut row: Value) -> Value {
-    let used = [("requests_last_minute", 60), ("bytes_last_minute", 60)];
-    let used = used.into_iter().chain([("intents_today", 1), ("stored_bytes_today", 1)]);
-    for (name, (count, seconds)) in types::Quota::NAMES.into_iter().zip(used) {
-        if let (Some(limit), Some(count)) = (row[name].as_u64(), row[count].as_u64()) {
-            let used = with_unit(name, count.div_ceil(seconds));
-            row[name] = format!("{used} of {}", with_unit(name, limit)).into();
-        }
-    }
-    row
+/// Rates are the average of the last minute at the answering node.
+fn with_use(usage: api::QuotaUsage) -> Row {
+    let used = Used {
+        requests: Some(usage.requests_last_minute.div_ceil(60)),
+        bytes: Some(usage.bytes_last_minute.div_ceil(60)),
+        intents: usage.intents_today,
+        stored_bytes: usage.stored_bytes_today,
+    };
+    Row { quota: usage.quota, used }
+}
+
+fn used_of(
+    used: Option<u64>,
+    limit: Option<u64>,
+    show: fn(Option<u64>) -> Option<String>,
+) -> Option<String> {
+    let limit = show(limit)?;
+    Some(match show(used) {
+        Some(used) => format!("{used} of {limit}"),
+        None => limit,
+    })
+}
+
+fn count(number: Option<u64>) -> Option<String> {
+    cell(&number)
+}
+
+/// The counts in the order of [`COUNTS`].
+fn counts(agent: &api::TopAgent) -> [u64; 3] {
+    [agent.requests, agent.bytes, agent.refused]
 }
 
 /// Runs `qgate agent top`.
 pub(crate) async fn top(global: &Global, TopArgs { by, limit }: TopArgs) -> Outcome {
     let (mut nodes, mut failure) = (BTreeMap::new(), None);
     for endpoint in global.endpoints()? {
-        let request = Request::get(&["v1", "agents", "top"])
-            .query("by", by.as_str())
-            .query("limit", "1000")
-            .expecting(&[("agents", Shape::List), ("node_id", Shape::Number)]);
+        let request =
+            Request::get(&["v1", "agents", "top"]).query("by", by.as_str()).query("limit", "1000");
         let name = endpoint.to_string();
-        match global.client_of(vec![endpoint])?.send(request).await {
+        match global.client_of(vec![endpoint])?.fetch::<api::TopAgents>(request).await {
             Ok(mut answer) => {
-                let node = answer.body["node_id"].as_u64().unwrap_or_default();
-                nodes.insert(node, answer.body["agents"].take());
+                nodes.insert(answer.data.node_id, answer.take_rows());
             }
             Err(error) => {
                 note(&format!("{name} did not answer; its requests are missing"));
@@ -188,23 +218,29 @@ pub(crate) async fn top(global: &Global, TopArgs { by, limit }: TopArgs) -> Outc
     if let Some(error) = failure.filter(|_| nodes.is_empty()) {
         return Err(error.into());
     }
-    let mut agents = BTreeMap::<String, Value>::new();
-    for row in nodes.values().filter_map(Value::as_array).flatten() {
-        let add = |sum: &mut Value| {
-            for count in COUNTS {
-                let both = [&sum[count], &row[count]].map(|part| part.as_u64().unwrap_or(0));
-                sum[count] = both[0].saturating_add(both[1]).into();
+    let mut agents = BTreeMap::new();
+    for row in nodes.values().flatten() {
+        let add = |Answer { data: sum, body }: &mut Answer<api::TopAgent>| {
+            sum.requests = sum.requests.saturating_add(row.data.requests);
+            sum.bytes = sum.bytes.saturating_add(row.data.bytes);
+            sum.refused = sum.refused.saturating_add(row.data.refused);
+            for (name, count) in COUNTS.into_iter().zip(counts(sum)) {
+                body[name] = count.into();
             }
         };
-        let id = format!("{} {}", row["namespace"], row["id"]);
-        agents.entry(id).and_modify(add).or_insert_with(|| row.clone());
+        let api::TopAgent { namespace, id, .. } = &row.data;
+        agents
+            .entry((namespace.is_none(), namespace, id))
+            .and_modify(add)
+            .or_insert_with(|| row.clone());
     }
-    let mut agents: Vec<Value> = agents.into_values().collect();
-    agents.sort_by_key(|row| std::cmp::Reverse(row[&by].as_u64()));
+    let mut agents: Vec<_> = agents.into_values().collect();
+    let by = COUNTS.iter().position(|name| *name == by).unwrap_or_default();
+    agents.sort_by_key(|row| std::cmp::Reverse(counts(&row.data)[by]));
     agents.truncate(limit);
     let nodes: Vec<u64> = nodes.into_keys().collect();
     let output = global.output();
-    output.rows(&json!({ "nodes": nodes, "agents": agents }), "agents", TOP);
+    output.rows(&json!({ "nodes": nodes, "agents": agents }), &agents, TOP);
     output.say(&format!(
         "
 in the last minute, at nodes {nodes:?}"

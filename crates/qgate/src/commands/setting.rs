@@ -7,61 +7,74 @@
 use std::io::Read;
 use std::path::Path;
 
-use client::{Client, Method, Request, Shape};
+use client::{Client, Method, NewerMember, Page, Request};
 use policy::Problem;
+use serde::de::DeserializeOwned;
 use types::limits::SETTING_BYTES_MAX;
 
 use crate::files;
 use crate::policy_files::shown;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, harmless, json as print_json, line, note};
+use crate::terminal::output::{
+    Column, cell, harmless, json as print_json, line, note, without_values,
+};
+
+const SAVED: &[Column<api::DocumentSaved>] = &[
+    ("name", |row| cell(&row.name)),
+    ("kind", |row| cell(&row.kind)),
+    ("promise", |row| cell(&row.promise)),
+    ("version", |row| cell(&row.version)),
+    ("changed", |row| cell(&row.changed)),
+    ("digest", |row| cell(&row.digest)),
+];
+
+const DELETED: &[Column<api::DocumentDeleted>] = &[
+    ("name", |row| cell(&row.name)),
+    ("deleted", |row| cell(&row.deleted)),
+    ("version", |row| cell(&row.version)),
+    ("changed", |row| cell(&row.changed)),
+];
 
 /// One kind of document.
 pub(crate) struct Kind {
     /// The route's last fixed segment, which is also the member of a list.
     pub(crate) route: &'static str,
-    /// What a list shows.
-    pub(crate) rows: &'static [Column],
-    /// What a change shows.
-    pub(crate) changed: &'static [Column],
     /// Every problem of a document.
     pub(crate) problems: fn(&str, &[u8]) -> Vec<Problem>,
 }
 
 /// Lists the documents in force.
-pub(crate) async fn list(global: &Global, kind: &Kind) -> Outcome {
-    let request = Request::get(&["v1", kind.route]);
-    let request = request.expecting(&[(kind.route, Shape::List), ("version", Shape::Number)]);
-    let answer = global.client()?.send(request).await?;
-    let output = global.output();
-    output.rows(&answer.body, kind.route, kind.rows);
-    output.say(&format!("\nversion {}, for --if-version", answer.body["version"]));
+pub(crate) async fn list<P: Page + DeserializeOwned>(
+    global: &Global,
+    kind: &Kind,
+    columns: &[Column<P::Row>],
+) -> Outcome {
+    let answer = global.client()?.get(&["v1", kind.route]).await?;
+    let api::SetVersion { version, .. } = answer.read()?;
+    let (mut page, output) = (answer.typed::<P>()?, global.output());
+    let mut columns = columns.to_vec();
+    if !page.rows_have(NewerMember::Groups) {
+        without_values(&mut columns, "groups");
+    }
+    output.rows(&page.body, page.data.rows(), &columns);
+    output.say(&format!("\nversion {version}, for --if-version"));
     Ok(Exit::Done)
 }
 
-/// Shows one document as it was put.
-pub(crate) async fn show(global: &Global, kind: &Kind, name: &str) -> Outcome {
+/// Shows one document as it was put. `document` finds it in the answer.
+pub(crate) async fn show<T: DeserializeOwned>(
+    global: &Global,
+    kind: &Kind,
+    name: &str,
+    document: fn(T) -> api::Document,
+) -> Outcome {
     let request = Request::get(&["v1", kind.route, name]);
-    let request = request.expecting(&[("name", Shape::Text), ("yaml", Shape::Text)]);
-    let answer = global.client()?.send(request).await.map_err(|error| unknown(kind, error))?;
-    match answer.text("yaml") {
-        Some(yaml) if !global.output().is_json() => {
-            if let Some(promise) = answer.text("promise") {
-                note(&format!("promise: {}", harmless(promise)));
-            }
-            let paused = &answer.body["paused"];
-            if paused.is_object() {
-                let word = |name: &str| harmless(paused[name].as_str().unwrap_or_default());
-                let (since, next) = (word("since"), word("next_try_at"));
-                note(&format!(
-                    "circuit breaker open since {since}, next try at {next}: {}",
-                    word("why")
-                ));
-            }
-            yaml.lines().for_each(|text| line(&harmless(text)));
-        }
-        _ => print_json(&answer.body),
+    let answer = global.client()?.fetch(request).await.map_err(|error| unknown(kind, error))?;
+    if global.output().is_json() {
+        print_json(&answer.body);
+    } else {
+        document(answer.data).yaml.lines().for_each(|text| line(&harmless(text)));
     }
     Ok(Exit::Done)
 }
@@ -92,7 +105,7 @@ pub(crate) async fn put(
             .next("correct the lines above, then put it again"));
     }
     let request = Request::new(Method::Put, &["v1", kind.route, name]).yaml(yaml);
-    let sent = send(&global.client()?, global, kind, request, if_version).await;
+    let sent = send(&global.client()?, global, kind, request, if_version, SAVED).await;
     sent.map_err(|failure| in_file(failure, name, file))
 }
 
@@ -114,22 +127,22 @@ pub(crate) async fn delete(
     if_version: Option<u64>,
 ) -> Outcome {
     let request = Request::delete(&["v1", kind.route, name]);
-    send(&global.client()?, global, kind, request, if_version).await
+    send(&global.client()?, global, kind, request, if_version, DELETED).await
 }
 
-async fn send(
+async fn send<T: DeserializeOwned>(
     client: &Client,
     global: &Global,
     kind: &Kind,
     mut request: Request,
     if_version: Option<u64>,
+    columns: &[Column<T>],
 ) -> Outcome {
     if let Some(version) = if_version {
         request = request.header("If-Match", version.to_string());
     }
-    let request = request.expecting(&[("name", Shape::Text), ("version", Shape::Number)]);
-    let answer = client.send(request).await.map_err(|error| unknown(kind, error))?;
-    global.output().fields(&answer.body, kind.changed);
+    let answer = client.fetch(request).await.map_err(|error| unknown(kind, error))?;
+    global.output().answer(&answer, columns);
     Ok(Exit::Done)
 }
 

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
-use client::{Request, Shape, Verdict};
+use client::{Answer, Request, Verdict};
 use gate::SubmitRequest;
 use gate::ids::unix_ms;
 use http_api::read_intent;
@@ -22,7 +22,7 @@ use crate::commands::{read_json, reasons};
 use crate::policy_files::{Sources, shown};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, Output, harmless, note};
+use crate::terminal::output::{Column, Output, cell, harmless, note};
 
 const NOTE: &str = "simulated offline: nothing was stored; dedup windows, rate limits, the agent's \
                     own scope and the environment of a destination were not consulted";
@@ -40,12 +40,24 @@ const AGENT: AgentView<'static> = AgentView {
     metadata: None,
 };
 
-const DECISION: &[Column] = &[
-    ("decision", &["outcome"]),
-    ("status", &["status"]),
-    ("approvals", &["required_approvals"]),
-    ("records", &["record_count"]),
-    ("counted", &["counted"]),
+/// The part of an [`api::Simulation`] that an offline simulation has too.
+#[derive(serde::Deserialize)]
+struct Decision {
+    outcome: String,
+    status: String,
+    required_approvals: u32,
+    record_count: Option<u64>,
+    counted: Option<String>,
+    reasons: Vec<api::Reason>,
+    note: String,
+}
+
+const DECISION: &[Column<Decision>] = &[
+    ("decision", |row| cell(&row.outcome)),
+    ("status", |row| cell(&row.status)),
+    ("approvals", |row| cell(&row.required_approvals)),
+    ("records", |row| cell(&row.record_count)),
+    ("counted", |row| cell(&row.counted)),
 ];
 
 /// Show how the policies would decide an intent, without submitting it.
@@ -77,13 +89,12 @@ pub(crate) async fn run(global: &Global, args: SimulateArgs) -> Outcome {
         Some(directory) => judge(&Sources::of_directory(directory)?, intent)?,
         None => {
             let request = Request::post(&["v1", "policies", "simulate"], &Value::Object(intent));
-            let request = request.expecting(&[("outcome", Shape::Text), ("status", Shape::Text)]);
-            global.client()?.send(request).await?.body
+            global.client()?.fetch::<api::Simulation>(request).await?.body
         }
     };
-    print(global.output(), &body);
-    let said = body.get("outcome").and_then(Value::as_str).unwrap_or_default();
-    exit_of(said, args.exit_decision)
+    let answer = Answer { data: client::decode(&body)?, body };
+    print(global.output(), &answer);
+    exit_of(&answer.data.outcome, args.exit_decision)
 }
 
 fn exit_of(said: &str, exit_decision: bool) -> Outcome {
@@ -100,12 +111,10 @@ fn exit_of(said: &str, exit_decision: bool) -> Outcome {
     Ok(Exit::of_verdict(verdict, exit_decision))
 }
 
-fn print(output: Output, body: &Value) {
-    output.fields(body, DECISION);
-    reasons(output, body);
-    if let Some(text) = body.get("note").and_then(Value::as_str).filter(|_| !output.is_json()) {
-        note(&harmless(text));
-    }
+fn print(output: Output, answer: &Answer<Decision>) {
+    output.answer(answer, DECISION);
+    reasons(output, &answer.data.reasons);
+    output.remark(&harmless(&answer.data.note));
 }
 
 /// Judges an intent with policies from disk.

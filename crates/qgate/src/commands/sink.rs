@@ -8,28 +8,22 @@ use crate::commands::setting;
 use crate::commands::setting::Kind;
 use crate::terminal::failure::Outcome;
 use crate::terminal::global::Global;
+use crate::terminal::output::{Column, cell};
 
 const KIND: Kind = Kind {
     route: "sinks",
-    rows: &[
-        ("name", &["name"]),
-        ("kind", &["kind"]),
-        ("next leaf", &["next_leaf"]),
-        ("lag", &["lag_leaves"]),
-        ("since", &["lag_since"]),
-        ("fault", &["fault"]),
-        ("to", &["to"]),
-    ],
-    changed: &[
-        ("name", &["name"]),
-        ("kind", &["kind"]),
-        ("deleted", &["deleted"]),
-        ("version", &["version"]),
-        ("changed", &["changed"]),
-        ("digest", &["digest"]),
-    ],
     problems: |name, source| policy::documents::sink(name, source).err().unwrap_or_default(),
 };
+
+const LIST: &[Column<api::ListedSink>] = &[
+    ("name", |row| cell(&row.name)),
+    ("kind", |row| cell(&row.state.kind)),
+    ("next leaf", |row| cell(&row.state.next_leaf)),
+    ("lag", |row| cell(&row.state.lag_leaves)),
+    ("since", |row| cell(&row.state.lag_since)),
+    ("fault", |row| cell(&row.state.fault)),
+    ("to", |row| cell(&row.state.to)),
+];
 
 /// Sinks.
 #[derive(Debug, Subcommand)]
@@ -80,8 +74,10 @@ pub(crate) struct DeleteArgs {
 /// Runs `qgate sink …`.
 pub(crate) async fn run(global: &Global, command: SinkCommand) -> Outcome {
     match command {
-        SinkCommand::List => setting::list(global, &KIND).await,
-        SinkCommand::Show(args) => setting::show(global, &KIND, &args.name).await,
+        SinkCommand::List => setting::list::<api::SinkList>(global, &KIND, LIST).await,
+        SinkCommand::Show(args) => {
+            setting::show(global, &KIND, &args.name, |sink: api::Sink| sink.document).await
+        }
         SinkCommand::Put(args) => {
             setting::put(global, &KIND, &args.name, &args.file, args.if_version).await
         }

@@ -16,7 +16,7 @@ use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::body::Incoming;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
-use serde_json::json;
+use serde_json::{Value, json};
 use tlog::{AddCheckpoint, Checkpoint, LogKeys, NotCosigned, Note, WitnessKey, is_key_name};
 use tokio::net::TcpListener;
 use tokio::sync::Mutex;
@@ -27,7 +27,7 @@ use crate::keys::key_file;
 use crate::node::signals::StopSignals;
 use crate::small_server;
 use crate::terminal::failure::{Exit, Failure, Outcome};
-use crate::terminal::output::{Column, Output, note};
+use crate::terminal::output::{Column, Output, cell, note};
 
 /// Below the witness's directory: what it signs with, and the head that it cosigned last.
 const KEY_FILE: &str = "witness.key";
@@ -41,7 +41,8 @@ const TEXT: &str = "text/plain; charset=utf-8";
 
 const SIZE: &str = "text/x.tlog.size";
 
-const COLUMNS: &[Column] = &[("key", &["key"]), ("url", &["url"])];
+const COLUMNS: &[Column<Value>] =
+    &[("key", |row| cell(&row["key"])), ("url", |row| cell(&row["url"]))];
 
 /// Run a witness for trial use. A witness cosigns the checkpoints of a gate's audit log.
 #[derive(Debug, Args)]
@@ -71,7 +72,8 @@ pub(crate) async fn run(output: Output, args: &WitnessArgs) -> Outcome {
     let cannot = |error: io::Error| Failure::refused(format!("{}: {error}", args.listen));
     let listener = TcpListener::bind(args.listen).await.map_err(cannot)?;
     let url = format!("http://{}", listener.local_addr().map_err(cannot)?);
-    output.fields(&json!({ "key": witness.key.to_string(), "url": url }), COLUMNS);
+    let body = json!({ "key": witness.key.to_string(), "url": url });
+    output.fields(&body, &body, COLUMNS);
     let witness = Arc::new(Mutex::new(witness));
     let serving = small_server::serve(listener, move |request| {
         let witness = witness.clone();

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use client::{ApiResponse, Client, Decision, Endpoint, Error, Method, Request, Settings};
-use serde_json::Value;
 use tokio::time::Instant;
 use types::Role;
 
@@ -87,7 +86,7 @@ impl Cast {
     /// Errors of the gate.
     pub(crate) async fn leader(&self) -> Result<u64, Failure> {
         let status = self.admin.get(&["v1", "cluster"]).await?;
-        status.body["leader_id"].as_u64().ok_or_else(|| Failure::refused("no leader"))
+        status.read::<api::Cluster>()?.leader_id.ok_or_else(|| Failure::refused("no leader"))
     }
 
     async fn put(&self, route: &str, name: &str, document: String) -> Result<(), Failure> {
@@ -100,21 +99,22 @@ impl Cast {
     ///
     /// # Errors
     /// Errors of the gate, or a timeout of its read.
-    pub(crate) async fn difference(&self, intent: &str) -> Result<Value, Failure> {
+    pub(crate) async fn difference(&self, intent: &str) -> Result<api::Diff, Failure> {
         let until = Instant::now() + PATIENCE;
         loop {
-            let seen = self.reviewer.get(&["v1", "intents", intent, "diff"]).await?.body;
-            match seen["state"].as_str() {
-                Some("observed") => return Ok(seen),
-                Some("pending") if Instant::now() < until => tokio::time::sleep(LOOK_EVERY).await,
-                Some("pending") => {
+            let seen =
+                self.reviewer.get(&["v1", "intents", intent, "diff"]).await?.read::<api::Diff>()?;
+            match seen.preview.state.as_str() {
+                "observed" => return Ok(seen),
+                "pending" if Instant::now() < until => tokio::time::sleep(LOOK_EVERY).await,
+                "pending" => {
                     let seconds = PATIENCE.as_secs();
                     let what = format!("the CRM was not read within {seconds} s");
                     return Err(Failure::refused(what)
                         .next("run it with --keep, and look for leader changes in each node.log"));
                 }
                 _ => {
-                    let why = seen["error"].as_str().unwrap_or("the gate gives no reason");
+                    let why = seen.preview.error.as_deref().unwrap_or("the gate gives no reason");
                     return Err(Failure::refused(format!("the CRM was not read: {why}")));
                 }
             }
@@ -127,7 +127,7 @@ impl Cast {
     /// Errors of the gate.
     pub(crate) async fn reject(&self, intent: &str, reason: &str) -> Result<ApiResponse, Failure> {
         let shown = self.reviewer.intent(intent).await?;
-        let digest = shown.text("approval_digest").map(str::to_owned);
+        let digest = Some(shown.read::<api::IntentSummary>()?.approval_digest);
         let decision = Decision { digest, reason: Some(reason.to_owned()), ..Decision::default() };
         Ok(self.reviewer.reject(intent, &decision).await?)
     }
@@ -138,11 +138,11 @@ impl Agent {
     ///
     /// # Errors
     /// Errors of the gate.
-    pub(crate) async fn outcome(&self, intent: &str) -> Result<Value, Failure> {
+    pub(crate) async fn outcome(&self, intent: &str) -> Result<api::Intent, Failure> {
         let request = Request::get(&["v1", "intents", intent])
             .query("wait", WAIT)
             .query("until", "done")
             .patience(PATIENCE);
-        Ok(self.client.send(request).await?.body)
+        Ok(self.client.whole(request).await?.data)
     }
 }

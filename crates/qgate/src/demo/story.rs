@@ -2,7 +2,7 @@
 //!
 //! Invariant: what is waited for is an event, a long poll at the gate or a request at a target.
 
-use client::Submitted;
+use client::{Submission, Submitted};
 use serde_json::{Value, json};
 
 use crate::commands::dev::Nodes;
@@ -65,15 +65,15 @@ impl Story<'_> {
         self.report
             .say(&format!("The CRM holds {rows} contacts. {} submits its write.", agent.name));
         let submitted = agent.client.submit(&intent, None).await?;
-        let (id, body) = (&submitted.id, &submitted.answer.body);
-        self.held(&submitted, "crm-enrichment-guard", "require_approval_over", "gates.yaml:7");
-        self.report.check("records in the intent", RECORDS, body["record_count"].clone());
+        let (id, created) = (&submitted.id, submitted.answer.read::<api::Created>()?);
+        self.held(&submitted, "crm-enrichment-guard", "require_approval_over", "gates.yaml:7")?;
+        self.report.check("records in the intent", RECORDS, created.record_count);
 
         self.report.waiting("for the gate to read these contacts at the CRM");
         let seen = self.cast.difference(id).await?;
-        let cleared = &seen["counts"]["cleared_fields"];
-        self.report.check("clean values it would clear", CLEARED, cleared.clone());
-        for example in examples(&seen).take(EXAMPLES) {
+        let cleared = cleared_fields(&seen);
+        self.report.check("clean values it would clear", CLEARED, cleared);
+        for example in examples(&seen)?.iter().take(EXAMPLES) {
             self.report.say(&format!("        {example}"));
         }
         self.notified(id).await?;
@@ -94,7 +94,7 @@ impl Story<'_> {
         let submitted = agent.client.submit(&intent, None).await?;
         self.report.waiting("for the gate's executor to write them");
         let outcome = agent.outcome(&submitted.id).await?;
-        self.report.check("phase", "succeeded", outcome["phase"].clone());
+        self.report.check("phase", "succeeded", outcome.summary.phase);
         let after = self.targets.crm.seen(|crm| crm.sessions);
         self.report.check("it has asked the CRM for another session", true, after > before);
         self.written(CHANGED);
@@ -112,11 +112,11 @@ impl Story<'_> {
         let call = fixtures::call();
         self.report.say(&format!("{} asks for a call to {LEAD}.", agent.name));
         let first = agent.client.submit(&call, None).await?;
-        self.report.check("status", "approved", first.answer.body["status"].clone());
+        self.report.check("status", "approved", status(&first)?);
         self.report.waiting("for the gate's executor to make the call");
         self.targets.phone.until("the call", |phone| phone.calls_to(LEAD) > 0).await?;
         let outcome = agent.outcome(&first.id).await?;
-        self.report.check("phase", "succeeded", outcome["phase"].clone());
+        self.report.check("phase", "succeeded", outcome.summary.phase);
         let from = self.targets.phone.seen(|phone| phone.from[0].intent.clone());
         self.report.check("Gate-Intent at the phone line", first.id.clone(), from);
 
@@ -127,11 +127,15 @@ impl Story<'_> {
         let second = retry.client.submit(&call, None).await?;
         let next = self.cast.leader().await?;
         self.report.check("there is another leader", true, next != leader);
-        let body = &second.answer.body;
-        self.report.check("status", "duplicate_blocked", body["status"].clone());
-        self.report.check("it names the first intent", first.id.clone(), body["intentId"].clone());
-        self.report.check("which already has status", "succeeded", body["existingStatus"].clone());
-        let ends = body["windowEndsAt"].as_str();
+        let api::DuplicateAnswer { status, duplicate } = second.answer.read()?;
+        self.report.check("status", "duplicate_blocked", status);
+        self.report.check("it names the first intent", first.id.clone(), duplicate.duplicate_of);
+        self.report.check(
+            "which already has status",
+            "succeeded",
+            duplicate.legacy.existing_status,
+        );
+        let ends = duplicate.window_ends_at.as_deref();
         self.report.check("it says when the window ends", true, ends.is_some());
         self.report
             .say(&format!("        the next call to {LEAD} may be at {}", ends.unwrap_or("?")));
@@ -152,14 +156,13 @@ impl Story<'_> {
         self.report.say(&format!("{} submits a batch of mails.", agent.name));
         let batch = fixtures::broken_batch();
         let submitted = agent.client.submit(&batch, None).await?;
-        let (id, body) = (&submitted.id, &submitted.answer.body);
+        let (id, created) = (&submitted.id, submitted.answer.read::<api::Created>()?);
         let rule = "require_approval_if_template_error";
-        let reason = self.held(&submitted, "email-template-guard", rule, "gates.yaml:20");
-        let found = format!("{} of {}", reason["hits_total"], body["record_count"]);
+        let reason = self.held(&submitted, "email-template-guard", rule, "gates.yaml:20")?;
+        let (hits, total) = reason.map(|one| (one.hits, one.hits_total)).unwrap_or_default();
+        let found = format!("{total} of {}", created.record_count.unwrap_or_default());
         self.report.check("messages with a token", format!("{BROKEN} of {MESSAGES}"), found);
-        let hits = reason["hits"].as_array().map_or(&[][..], Vec::as_slice);
-        for hit in hits.iter().take(EXAMPLES) {
-            let (path, excerpt) = (text(hit, "path"), text(hit, "excerpt"));
+        for api::Hit { path, excerpt } in hits.iter().take(EXAMPLES) {
             self.report.say(&format!("        {path}: {excerpt}"));
         }
         self.notified(id).await?;
@@ -170,11 +173,11 @@ impl Story<'_> {
 
         self.report.say(&format!("{} fills in the template and submits again.", agent.name));
         let corrected = agent.client.submit(&fixtures::corrected_batch(), None).await?;
-        self.report.check("status", "approved", corrected.answer.body["status"].clone());
+        self.report.check("status", "approved", status(&corrected)?);
         self.report.waiting("for the gate's executor to send the batch");
         self.targets.mail.until("the batch", |mail| !mail.from.is_empty()).await?;
         let outcome = agent.outcome(&corrected.id).await?;
-        self.report.check("phase", "succeeded", outcome["phase"].clone());
+        self.report.check("phase", "succeeded", outcome.summary.phase);
         self.mailed(MESSAGES, "mails sent");
         let from = self.targets.mail.seen(|mail| mail.from.clone());
         self.report.check("requests at the mail server", 1, count(from.len()));
@@ -200,18 +203,17 @@ impl Story<'_> {
         let (mut held, mut records, mut would_clear) = (0, 0, 0);
         for (index, slice) in fixtures::slices().iter().enumerate() {
             let submitted = agent.client.submit(slice, None).await?;
-            let body = &submitted.answer.body;
-            records += body["record_count"].as_u64().unwrap_or_default();
+            records += submitted.answer.read::<api::Created>()?.record_count.unwrap_or_default();
             if index == 0 {
                 let rule = "require_approval_over";
-                self.held(&submitted, "crm-enrichment-guard", rule, "gates.yaml:7");
+                self.held(&submitted, "crm-enrichment-guard", rule, "gates.yaml:7")?;
                 self.remember(&submitted, agent, slice, "held");
                 self.report.waiting("for the gate to read the contacts of each slice at the CRM");
             }
-            if body["status"] == "pending_approval" {
+            if status(&submitted)? == "pending_approval" {
                 held += 1_u64;
                 let seen = self.cast.difference(&submitted.id).await?;
-                would_clear += seen["counts"]["cleared_fields"].as_u64().unwrap_or_default();
+                would_clear += cleared_fields(&seen);
             }
         }
         self.report.check("records in all slices", RECORDS, records);
@@ -234,18 +236,23 @@ impl Story<'_> {
     }
 
     /// Checks that policy held an intent, and for which reason; gives that reason.
-    fn held(&mut self, submitted: &Submitted, gate: &str, rule: &str, place: &str) -> Value {
-        let body = &submitted.answer.body;
-        self.report.check("status", "pending_approval", body["status"].clone());
-        let reasons = body["reasons"].as_array().map_or(&[][..], Vec::as_slice);
-        let found = reasons.iter().find(|reason| reason["gate"] == gate);
-        let reason = found.cloned().unwrap_or_default();
-        let by = |gate: &str, rule: &str, place: &str| format!("gate {gate}, {rule}, {place}");
-        let at = format!("{}:{}", text(&reason, "file"), reason["line"]);
-        let found = by(text(&reason, "gate"), text(&reason, "rule"), &at);
-        self.report.check("held by", by(gate, rule, place), found);
-        self.report.say(&format!("        {}", text(&reason, "message")));
-        reason
+    fn held(
+        &mut self,
+        submitted: &Submitted,
+        gate: &str,
+        rule: &str,
+        place: &str,
+    ) -> Result<Option<api::Reason>, Failure> {
+        self.report.check("status", "pending_approval", status(submitted)?);
+        let api::Created { reasons, .. } = submitted.answer.read()?;
+        let reason = reasons.into_iter().find(|reason| reason.gate.as_deref() == Some(gate));
+        let by = |rule: &str, place: &str| format!("gate {gate}, {rule}, {place}");
+        let found = reason
+            .as_ref()
+            .and_then(|one| Some(by(&one.rule, &format!("{}:{}", one.file.as_ref()?, one.line?))));
+        self.report.check("held by", by(rule, place), found);
+        self.report.say(&format!("        {}", reason.as_ref().map_or("", |one| &one.message)));
+        Ok(reason)
     }
 
     /// Waits for the message to people and shows it.
@@ -266,11 +273,11 @@ impl Story<'_> {
         let (outcome, decided) = tokio::join!(asked, self.cast.reject(id, reason));
         decided?;
         let outcome = outcome?;
-        self.report.check("the agent learns", "rejected", outcome["phase"].clone());
+        self.report.check("the agent learns", "rejected", outcome.summary.phase);
         self.report.check(
             "with the reviewer's words",
             reason,
-            outcome["decided"]["reason"].clone(),
+            outcome.decided.and_then(|decided| decided.reason),
         );
         Ok(())
     }
@@ -292,8 +299,12 @@ impl Story<'_> {
 
     /// Keeps a row for the table at the end.
     fn remember(&mut self, submitted: &Submitted, agent: &Agent, intent: &Value, then: &str) {
-        let body = &submitted.answer.body;
-        let rule = body.pointer("/reasons/0/rule").or_else(|| body.get("rule"));
+        let rule = submitted.read().ok().and_then(|submission| match submission {
+            Submission::Intent(answer) => {
+                Some(answer.intent.created?.reasons.first()?.rule.clone())
+            }
+            Submission::Duplicate(answer) => Some(answer.duplicate.rule),
+        });
         let row = json!({
             "intent": submitted.id,
             "resource": intent["resource"],
@@ -307,19 +318,27 @@ impl Story<'_> {
 }
 
 /// Values that an intent would clear, as a person reads them.
-fn examples(seen: &Value) -> impl Iterator<Item = String> {
-    let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
-    list(&seen["records"]).into_iter().flat_map(move |record| {
-        let cleared = list(&record["fields"]).into_iter().filter(|field| field["clears"] == true);
-        let id = text(&record, "id").to_owned();
-        cleared.map(move |field| {
-            let (name, before, after) = (text(&field, "field"), &field["before"], &field["after"]);
-            format!("{id} {name}: {before} would become {after}")
-        })
-    })
+fn examples(seen: &api::Diff) -> Result<Vec<String>, Failure> {
+    let mut lines = Vec::new();
+    for record in &seen.records {
+        let record: api::DiffRecord = client::decode(&json!(record))?;
+        let id = record.id.as_str().unwrap_or_default();
+        for api::DiffField { field, before, after, .. } in
+            record.fields.iter().filter(|field| field.clears)
+        {
+            lines.push(format!("{id} {field}: {before} would become {after}"));
+        }
+    }
+    Ok(lines)
 }
 
-/// A text field, or nothing.
-pub(crate) fn text<'v>(value: &'v Value, field: &str) -> &'v str {
-    value.get(field).and_then(Value::as_str).unwrap_or_default()
+fn cleared_fields(seen: &api::Diff) -> u64 {
+    seen.preview.counts.as_ref().map_or(0, |counts| counts.cleared_fields)
+}
+
+fn status(submitted: &Submitted) -> Result<String, Failure> {
+    Ok(match submitted.read()? {
+        Submission::Intent(answer) => answer.status,
+        Submission::Duplicate(answer) => answer.status,
+    })
 }

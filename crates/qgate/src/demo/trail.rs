@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use client::{Client, Request, Shape};
+use client::{Answer, Client, Request};
 use ledger::Leaf;
 use serde_json::{Value, json};
 use tlog::{Edge, leaf_hash};
@@ -12,18 +12,18 @@ use types::limits::PAGE_ROWS_MAX;
 
 use crate::demo::cast::Cast;
 use crate::demo::report::Report;
-use crate::demo::story::{StoryRow, text};
+use crate::demo::story::StoryRow;
 use crate::demo::targets::count;
 use crate::terminal::failure::Failure;
-use crate::terminal::output::{Column, table_of};
+use crate::terminal::output::{Column, cell, table_of};
 
-const DECISIONS: &[Column] = &[
-    ("intent", &["intent"]),
-    ("resource", &["resource"]),
-    ("asked by", &["agent"]),
-    ("decision", &["decision"]),
-    ("by rule", &["rule"]),
-    ("then", &["then"]),
+const DECISIONS: &[Column<Value>] = &[
+    ("intent", |row| cell(&row["intent"])),
+    ("resource", |row| cell(&row["resource"])),
+    ("asked by", |row| cell(&row["agent"])),
+    ("decision", |row| cell(&row["decision"])),
+    ("by rule", |row| cell(&row["rule"])),
+    ("then", |row| cell(&row["then"])),
 ];
 
 /// Shows it, and checks that it says what happened.
@@ -42,8 +42,8 @@ pub(crate) async fn tell(
     ids.dedup();
     let mut trails = Vec::new();
     for id in &ids {
-        let trail = cast.admin.get(&["v1", "intents", id, "audit"]).await?.body;
-        let events = trail["events"].as_array().cloned().unwrap_or_default();
+        let trail = cast.admin.get(&["v1", "intents", id, "audit"]).await?;
+        let events = trail.typed::<api::AuditTrail>()?.take_rows();
         report.gap();
         report.say(id);
         by_leaf(&events).iter().for_each(|line| report.say(line));
@@ -68,10 +68,10 @@ pub(crate) async fn tell(
             report.check(&what, duplicates, number_of(events, "duplicate_refused"));
         }
     }
-    let tree = cast.admin.get(&["v1", "audit", "checkpoint"]).await?.body;
-    report.say(&format!("Audit tree: {} leaves, root {}", tree["size"], text(&tree, "root")));
-    let leaves = Leaves::read(&cast.admin, tree["size"].as_u64().unwrap_or(0)).await?;
-    report.check("the root, computed here from every leaf", text(&tree, "root"), leaves.root());
+    let tree = cast.admin.get(&["v1", "audit", "checkpoint"]).await?.typed::<api::Checkpoint>()?;
+    report.say(&format!("Audit tree: {} leaves, root {}", tree.data.size, tree.data.root));
+    let leaves = Leaves::read(&cast.admin, tree.data.size).await?;
+    report.check("the root, computed here from every leaf", tree.data.root.as_str(), leaves.root());
     let holds = ids.iter().zip(&trails).all(|(id, events)| leaves.hold(id, events));
     report.check("every leaf shown is one of them, and of its intent", true, holds);
     report.keep(json!({ "decisions": rows, "trails": trails, "audit": tree }));
@@ -80,12 +80,12 @@ pub(crate) async fn tell(
 
 /// The claims that led to a call. On a busy machine the leader's lease can lapse between a claim
 /// and its call; the leader then gives the claim back without sending anything, and claims again.
-fn used_claims(events: &[Value]) -> u64 {
+fn used_claims(events: &[Answer<api::AuditEvent>]) -> u64 {
     number_of(events, "execution_claimed").saturating_sub(number_of(events, "execution_given_back"))
 }
 
-fn number_of(events: &[Value], kind: &str) -> u64 {
-    count(events.iter().filter(|event| event["event_type"] == kind).count())
+fn number_of(events: &[Answer<api::AuditEvent>], kind: &str) -> u64 {
+    count(events.iter().filter(|event| event.data.event_type == kind).count())
 }
 
 /// The leaves of the audit tree as the gate returns them: their bytes, from the first on.
@@ -99,16 +99,14 @@ impl Leaves {
         while (leaves.len() as u64) < size {
             let request = Request::get(&["v1", "audit", "entries"])
                 .query("limit", PAGE_ROWS_MAX.to_string())
-                .query_if("after", after.map(|after| after.to_string()))
-                .expecting(&[("entries", Shape::List)]);
-            let page = client.send(request).await?.body;
-            let bytes = page["entries"]
-                .as_array()
-                .into_iter()
-                .flatten()
-                .map(|entry| BASE64_STANDARD.decode(text(entry, "leaf")).unwrap_or_default());
+                .query_if("after", after.map(|after| after.to_string()));
+            let page: api::AuditEntries = client.fetch(request).await?.data;
+            let bytes = page
+                .entries
+                .iter()
+                .map(|entry| BASE64_STANDARD.decode(&entry.leaf).unwrap_or_default());
             leaves.extend(bytes);
-            after = page["next"].as_u64();
+            after = page.next;
             if after.is_none() {
                 break;
             }
@@ -125,13 +123,13 @@ impl Leaves {
     }
 
     /// Every event's leaf is one of these, at its index, and belongs to this intent.
-    fn hold(&self, intent: &str, events: &[Value]) -> bool {
+    fn hold(&self, intent: &str, events: &[Answer<api::AuditEvent>]) -> bool {
         events.iter().all(|event| {
-            let place = event["sequence"].as_u64().and_then(|place| usize::try_from(place).ok());
+            let place = usize::try_from(event.data.sequence).ok();
             let bytes = place.and_then(|place| self.0.get(place));
             let leaf = bytes.and_then(|bytes| decode::<Leaf>(bytes, "audit leaf").ok());
             leaf.is_some_and(|leaf| {
-                Some(leaf.sequence) == event["sequence"].as_u64()
+                leaf.sequence == event.data.sequence
                     && leaf.intent.is_some_and(|id| id.to_string() == intent)
             })
         })
@@ -139,18 +137,18 @@ impl Leaves {
 }
 
 /// One line for each leaf: what it says, and who did it.
-fn by_leaf(events: &[Value]) -> Vec<String> {
+fn by_leaf(events: &[Answer<api::AuditEvent>]) -> Vec<String> {
     let mut lines = Vec::new();
-    for of_leaf in events.chunk_by(|one, next| one["sequence"] == next["sequence"]) {
+    for of_leaf in events.chunk_by(|one, next| one.data.sequence == next.data.sequence) {
         let kinds: Vec<&str> = of_leaf
             .iter()
-            .map(|event| text(event, "event_type"))
+            .map(|event| event.data.event_type.as_str())
             // Each comes with a more precise event.
             .filter(|kind| *kind != "approval_state_changed")
             .collect();
-        let actors = of_leaf.iter().map(|event| text(event, "actor"));
+        let actors = of_leaf.iter().map(|event| event.data.actor.as_str());
         let actor = actors.clone().find(|actor| *actor != "system").unwrap_or("system");
-        let number = of_leaf[0]["sequence"].as_u64().unwrap_or_default();
+        let number = of_leaf[0].data.sequence;
         lines.push(format!("  leaf {number:>3}  {:<36} {actor}", kinds.join(", ")));
     }
     lines
@@ -160,12 +158,15 @@ fn by_leaf(events: &[Value]) -> Vec<String> {
 mod tests {
     use super::*;
 
+    fn event(sequence: u64, kind: &str, actor: &str) -> Answer<api::AuditEvent> {
+        let sample = crate::samples::intent(json!({})).audit_trail.remove(0);
+        let data =
+            api::AuditEvent { sequence, event_type: kind.into(), actor: actor.into(), ..sample };
+        Answer { body: json!(data), data }
+    }
+
     #[test]
     fn a_leaf_is_one_line_with_whoever_did_it() {
-        let event = |sequence: u64, kind: &str, actor: &str| {
-            let (kind, actor) = (Value::from(kind), Value::from(actor));
-            json!({ "sequence": sequence, "event_type": kind, "actor": actor })
-        };
         let events = [
             event(7, "approval_state_changed", "system"),
             event(7, "proposed", "bot"),
@@ -184,6 +185,6 @@ mod tests {
     #[test]
     fn a_claim_that_was_given_back_does_not_count() {
         let kinds = ["execution_claimed", "execution_given_back", "execution_claimed"];
-        assert_eq!(used_claims(&kinds.map(|kind| json!({ "event_type": kind }))), 1);
+        assert_eq!(used_claims(&kinds.map(|kind| event(1, kind, "executor"))), 1);
     }
 }

@@ -5,7 +5,6 @@
 use std::path::Path;
 
 use client::{Client, Error, Settings};
-use serde_json::json;
 use types::Role;
 
 use crate::dev::state::DevKeys;
@@ -57,11 +56,17 @@ pub(crate) async fn check(node: Settings, keys: &DevKeys) -> Result<(), Failure>
 /// # Errors
 /// Errors of the gate.
 pub(crate) async fn register(admin: &Client, name: &str, role: Role) -> Result<String, Failure> {
-    let body = json!({"name": name, "framework": "qgate dev", "role": role.name()});
-    let answer = admin.post(&["v1", "agents", "register"], &body).await?;
-    if answer.text("role") != Some(role.name()) {
+    let body = api::RegisterRequest {
+        name: name.to_owned(),
+        framework: Some("qgate dev".to_owned()),
+        role: Some(role.name().to_owned()),
+        ..Default::default()
+    };
+    let answer =
+        admin.post(&["v1", "agents", "register"], &body).await?.read::<api::Registered>()?;
+    if answer.profile.role != role.name() {
         return Err(Failure::refused(format!("the gate did not register {name} as {role}")));
     }
-    let key = answer.text("apiKey").map(str::to_owned);
+    let key = answer.api_key;
     key.ok_or_else(|| Failure::refused(format!("the key of {name} was lost; run this again")))
 }

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 
 use client::Client;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use types::Digest;
 
 use crate::dev::state::{DevDir, read_json, write_json};
@@ -54,19 +53,18 @@ impl DevDir {
     /// # Errors
     /// Errors of the gate, and a file that cannot be read.
     pub(crate) async fn policies_in_force(&self, admin: &Client) -> Result<String, Failure> {
-        let active = admin.get(&["v1", "policies"]).await?.body;
-        let ids = active["policies"].as_array().into_iter().flatten().filter_map(Value::as_str);
-        let ids = harmless(&ids.collect::<Vec<_>>().join(", "));
-        let in_force = match active["version"].as_u64() {
-            None | Some(0) => "No policies are in force; name a directory with --policies".into(),
-            Some(version) => format!("Policies in force: version {version} ({ids})"),
+        let active: api::PolicyList = admin.get(&["v1", "policies"]).await?.read()?;
+        let ids = harmless(&active.policies.join(", "));
+        let in_force = match active.version {
+            0 => "No policies are in force; name a directory with --policies".into(),
+            version => format!("Policies in force: version {version} ({ids})"),
         };
         let Some(Applied { directory, .. }) = read_json(&self.applied_file())? else {
             return Ok(in_force);
         };
         // One that is gone or invalid differs too.
         let compiled = Sources::of_directory(&directory).ok().and_then(|read| read.compile().ok());
-        if compiled.is_some_and(|compiled| active["digest"] == compiled.set.digest.to_string()) {
+        if compiled.is_some_and(|compiled| active.digest == Some(compiled.set.digest.to_string())) {
             return Ok(in_force);
         }
         let directory = directory.display();

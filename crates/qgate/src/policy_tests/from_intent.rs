@@ -25,10 +25,10 @@ const REAL_DATA: &str = "contains real data: the request and the records that we
 
 /// An intent as the gate has shown it.
 struct Recorded {
-    view: Value,
+    view: api::Intent,
     /// The first revision, which is the view itself unless people have revised the intent.
-    first: Value,
-    agent: Value,
+    first: api::Revision,
+    agent: api::Agent,
 }
 
 /// How the request and the records are written.
@@ -80,25 +80,32 @@ impl Recorded {
         let view = client.whole(Request::get(&["v1", "intents", id])).await.map_err(|error| {
             Failure::from(error).next_if_unknown("see which there are with `qgate intent list`")
         })?;
-        let view = view.body;
-        let first = match view["revision"].as_u64() {
-            Some(2..) => client.get(&["v1", "intents", id, "revisions", "1"]).await?.body,
-            _ => view.clone(),
+        let view = view.data;
+        let first = match view.summary.revision {
+            2.. => client.get(&["v1", "intents", id, "revisions", "1"]).await?.read()?,
+            revision => api::Revision {
+                intent_id: id.to_owned(),
+                revision,
+                payload: view.payload.clone(),
+                payload_hash: view.summary.payload_hash.clone(),
+                record_count: view.summary.record_count,
+                reasons: view.reasons.clone(),
+                redacted: None,
+            },
         };
-        if !view["redacted"].is_null() || !first["redacted"].is_null() {
+        if view.summary.redacted.is_some() || first.redacted.is_some() {
             let what = format!("{id} is redacted: its payload and its look-ups are erased");
             return Err(Failure::refused(what).next("choose another intent, or write the test"));
         }
-        if let Some(first) = view["undoes"].as_str() {
+        if let Some(first) = &view.undoes {
             let what = format!("{id} is a rollback, which a test cannot submit");
             return Err(Failure::refused(what).next(format!("make a test from {first} instead")));
         }
-        if view.get("lookups").is_none() {
+        if view.lookups.is_none() {
             let what = format!("the gate does not show the look-ups of {id} to this key");
             return Err(Failure::refused(what).next("use the key of a reviewer or an admin"));
         }
-        let agent = view["sender_agent_id"].as_str().unwrap_or_default();
-        let agent = client.get(&["v1", "agents", agent]).await?.body;
+        let agent = client.get(&["v1", "agents", &view.summary.sender_agent_id]).await?.read()?;
         Ok(Self { view, first, agent })
     }
 
@@ -119,10 +126,15 @@ impl Recorded {
 
     fn document(&self, form: Form) -> Value {
         let (view, request) = (&self.view, Value::Object(self.request()));
-        let name = self.agent["name"].as_str().unwrap_or("agent");
-        let agent = present(&self.agent, &["owner", "framework", "risk_tier", "metadata"]);
+        let api::AgentProfile { name, owner, framework, risk_tier, .. } = &self.agent.profile;
+        let agent = present([
+            ("owner", json!(owner)),
+            ("framework", json!(framework)),
+            ("risk_tier", json!(risk_tier)),
+            ("metadata", json!(self.agent.metadata)),
+        ]);
         let mut step = json!({
-            "at": view["judged_at"].as_str().or(view["created_at"].as_str()),
+            "at": view.judged_at.iter().flatten().next().unwrap_or(&view.summary.created_at),
             "agent": name,
             "submit": match form {
                 Form::Yaml => request,
@@ -134,69 +146,74 @@ impl Recorded {
             step["lookups"] = lookups.into();
         }
         step["expect"] = self.expectation();
-        let text = |key: &str| view[key].as_str().unwrap_or_default();
-        let title = format!("{} to {}", text("id"), text("resource"));
+        let title = format!("{} to {}", view.summary.id, view.summary.resource);
         json!({ "tests": [{ "name": title, "agents": { name: agent }, "steps": [step] }] })
     }
 
     fn request(&self) -> Map<String, Value> {
-        let view = &self.view;
-        let mut body = present(view, &["resource", "trigger"]);
-        if view["action"] != view["resource"] {
-            body.extend(present(view, &["action"]));
+        let (view, summary) = (&self.view, &self.view.summary);
+        let mut body =
+            present([("resource", json!(summary.resource)), ("trigger", json!(summary.trigger))]);
+        if summary.action != summary.resource {
+            body.extend(present([("action", json!(summary.action))]));
         }
-        if let Some(policy) = view["policy_id"].as_str() {
+        if let Some(policy) = summary.policy_id.as_deref() {
             body.insert("policy".into(), policy.into());
         }
         // The view has the larger of the agent's claim and the gate's count.
-        let claim = view["estimated_records"].as_u64();
-        if claim > view["record_count"].as_u64() {
+        let claim = summary.estimated_records;
+        if claim > summary.record_count {
             body.insert("recordCount".into(), claim.into());
         }
-        let tags = view["sensitivity_tags"].as_str().filter(|tags| *tags != "[]");
+        let tags = Some(&summary.sensitivity_tags).filter(|tags| *tags != "[]");
         if let Some(tags) = tags.and_then(|tags| serde_json::from_str(tags).ok()) {
             body.insert("sensitivity_tags".into(), tags);
         }
-        let others = ["estimated_value_usd", "idempotency_key", "on_behalf_of", "profile"];
-        body.extend(present(view, &others));
-        body.extend(present(&self.first, &["payload"]));
-        body.extend(present(view, &["metadata", "context"]));
+        body.extend(present([
+            ("estimated_value_usd", json!(summary.estimated_value_usd)),
+            ("idempotency_key", json!(summary.idempotency_key)),
+            ("on_behalf_of", json!(summary.on_behalf_of)),
+            ("profile", json!(view.profile)),
+            ("payload", json!(self.first.payload)),
+            ("metadata", json!(view.metadata)),
+            ("context", json!(view.context)),
+        ]));
         body
     }
 
     fn lookups(&self, form: Form) -> Map<String, Value> {
         let mut all = Map::new();
-        for answer in list(&self.view["lookups"]["answers"]) {
-            let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-            let keys: Vec<String> = list(&answer["keys"]).iter().map(text).collect();
-            let error = answer["error"].as_str().filter(|error| !error.is_empty());
-            let written = match (answer["status"].as_str(), form) {
-                (Some("found"), Form::Yaml) => answer["value"].clone(),
-                (Some("found"), Form::JsonText) => json!({ "$json": answer["value"].to_string() }),
-                (Some("not_found"), _) => Value::Null,
+        for answer in self.view.lookups.iter().flatten().flat_map(|lookups| &lookups.answers) {
+            let error = answer.error.as_deref().filter(|error| !error.is_empty());
+            let written = match (answer.status.as_str(), form) {
+                ("found", Form::Yaml) => json!(answer.value),
+                ("found", Form::JsonText) => json!({ "$json": json!(answer.value).to_string() }),
+                ("not_found", _) => Value::Null,
                 _ => json!({ "$error": error.unwrap_or("the read failed") }),
             };
-            let by_key = all.entry(text(&answer["name"])).or_insert_with(|| json!({}));
-            by_key[LookupTable::spelling(&keys)] = written;
+            let by_key = all.entry(&answer.name).or_insert_with(|| json!({}));
+            by_key[LookupTable::spelling(&answer.keys)] = written;
         }
         all
     }
 
     /// What policy decided at the submit, whatever happened to the intent later.
     fn expectation(&self) -> Value {
-        let status = self.event("policy_checked").map(|row| &row["metadata"]["result"]);
-        let decision = match status.unwrap_or(&self.view["status"]).as_str() {
-            _ if self.view["standing_approval_id"].is_string() => return "hold".into(),
+        let status = self
+            .event("policy_checked")
+            .map(|row| row.metadata.result.as_ref()?.as_ref()?.as_str());
+        let decision = match status.unwrap_or(Some(&self.view.summary.status)) {
+            _ if self.view.summary.standing_approval_id.is_some() => return "hold".into(),
             Some("pending_approval") => "hold",
             Some("blocked") => "block",
             _ => return "allow".into(),
         };
-        let reason = list(&self.first["reasons"]).iter().find(|one| one["outcome"] == decision);
+        let reason = self.first.reasons.iter().find(|one| one.outcome == decision);
         let Some(reason) = reason.filter(|_| !self.was_judged_again()) else {
             return decision.into();
         };
-        let mut expect = json!({ "decision": decision, "rule": reason["rule"] });
-        if let Some(gate) = reason["gate"].as_str().or(reason["policy"].as_str()) {
+        let mut expect = json!({ "decision": decision, "rule": reason.rule });
+        if let Some(gate) = reason.gate.as_deref().or(reason.policy.as_deref()) {
             expect["gate"] = gate.into();
         }
         expect
@@ -205,7 +222,7 @@ impl Recorded {
     /// What a reader must know about the difference between the intent and the test.
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
-        if self.view["standing_approval_id"].is_string() {
+        if self.view.summary.standing_approval_id.is_some() {
             notes.push("Policy held the intent, and a standing approval then allowed it.".into());
         }
         if self.was_judged_again() {
@@ -215,10 +232,9 @@ impl Recorded {
                     .into(),
             );
         }
-        for budget in list(&self.view["budgets"]).iter().filter(|one| one["exceeded"] == true) {
-            let [name, used, asked, max] = ["budget", "used", "asked", "max"].map(|key| {
-                budget[key].as_str().map_or_else(|| budget[key].to_string(), Into::into)
-            });
+        for budget in self.view.budgets.iter().flatten().filter(|one| one.exceeded) {
+            let api::Budget { budget: name, used, asked, max, .. } = budget;
+            let [asked, max] = [asked, max].map(|amount| amount.as_deref().unwrap_or("null"));
             notes.push(format!(
                 "The budget `{name}` is exceeded at the gate: {used} used, {asked} asked, {max} \
                  allowed."
@@ -228,11 +244,11 @@ impl Recorded {
     }
 
     fn was_judged_again(&self) -> bool {
-        self.view["revision"] != 1 || self.event("policy_changed").is_some()
+        self.view.summary.revision != 1 || self.event("policy_changed").is_some()
     }
 
-    fn event(&self, kind: &str) -> Option<&Value> {
-        list(&self.view["auditTrail"]).iter().find(|row| row["event_type"] == kind)
+    fn event(&self, kind: &str) -> Option<&api::AuditEvent> {
+        self.view.audit_trail.iter().find(|row| row.event_type == kind)
     }
 }
 
@@ -251,10 +267,10 @@ fn trial(set: Option<PolicySet>, test: &Test) -> Option<String> {
 
 async fn policies_in_force(client: &Client) -> Option<PolicySet> {
     let mut files = Vec::new();
-    for id in list(&client.get(&["v1", "policies"]).await.ok()?.body["policies"]) {
-        let id = id.as_str()?;
-        let document = client.get(&["v1", "policies", id]).await.ok()?;
-        files.push(SourceFile { name: format!("{id}.yaml"), bytes: document.text("yaml")?.into() });
+    let list: api::PolicyList = client.get(&["v1", "policies"]).await.ok()?.read().ok()?;
+    for id in &list.policies {
+        let document: api::Policy = client.get(&["v1", "policies", id]).await.ok()?.read().ok()?;
+        files.push(SourceFile { name: format!("{id}.yaml"), bytes: document.yaml.into() });
     }
     policy::compile(&files).ok().map(|compiled| compiled.set)
 }
@@ -282,12 +298,8 @@ fn write_new(path: &Path, text: &str) -> Result<(), Failure> {
     })
 }
 
-/// The members of these names that have a value.
-fn present(object: &Value, names: &[&str]) -> Map<String, Value> {
-    let names = names.iter().filter(|name| !object[**name].is_null() && object[**name] != "");
-    names.map(|name| ((*name).to_owned(), object[*name].clone())).collect()
-}
-
-fn list(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
+/// The members that have a value.
+fn present<const N: usize>(members: [(&str, Value); N]) -> Map<String, Value> {
+    let members = members.into_iter().filter(|(_, value)| !value.is_null() && value != "");
+    members.map(|(name, value)| (name.to_owned(), value)).collect()
 }

@@ -177,7 +177,7 @@ pub(crate) fn key_flag(key: &str) -> String {
 }
 
 fn next_without_quorum(refusal: &Refusal) -> String {
-    if refusal.body.get("outcome").and_then(|outcome| outcome.as_str()) == Some("unknown") {
+    if refusal.details().outcome.as_deref() == Some("unknown") {
         return RUN_AGAIN.into();
     }
     "see which nodes are unreachable with `qgate cluster status`, then run the command again".into()
@@ -217,7 +217,7 @@ fn next_after(refusal: &Refusal) -> Option<String> {
 }
 
 fn says_revoked(refusal: &Refusal) -> bool {
-    refusal.body.get("status").and_then(Value::as_str) == Some("revoked")
+    refusal.details().status.as_deref() == Some("revoked")
 }
 
 #[cfg(test)]

@@ -4,11 +4,10 @@
 //! An argument that has the form of an id is never taken for a name.
 
 use std::collections::HashMap;
-use std::slice;
+
 use std::time::Duration;
 
-use client::{Client, Error, Request, Shape};
-use serde_json::Value;
+use client::{Client, Error, Request};
 use tokio::time::{Instant, timeout_at};
 use types::AgentId;
 use types::limits::PAGE_ROWS_MAX;
@@ -31,27 +30,27 @@ impl<'c> Names<'c> {
         Self { client, output, known: HashMap::new() }
     }
 
-    /// Replaces the id or the list of ids at a JSON pointer, in one row or in a list of rows.
-    pub(crate) async fn replace(&mut self, rows: &mut Value, pointer: &str) {
+    /// Replaces each text that is the id of an agent or a person with its name.
+    pub(crate) async fn replace(&mut self, ids: impl IntoIterator<Item = &mut String>) {
         if self.output.is_json() {
             return;
         }
         let deadline = Instant::now() + DELAY_MAX;
-        let fields = items(rows).iter_mut().filter_map(|row| row.pointer_mut(pointer));
-        for value in fields.flat_map(items) {
-            let Some(id) = value.as_str().filter(|id| id.parse::<AgentId>().is_ok()) else {
-                continue;
-            };
+        for text in ids.into_iter().filter(|id| id.parse::<AgentId>().is_ok()) {
+            let id = text.as_str();
             if !self.known.contains_key(id)
                 && Instant::now() < deadline
                 && let Ok(answer) =
                     timeout_at(deadline, self.client.get(&["v1", "agents", id])).await
             {
-                let name = answer.ok().and_then(|agent| agent.text("name").map(str::to_owned));
+                let name = answer
+                    .and_then(|answer| answer.read())
+                    .ok()
+                    .map(|agent: api::ListedAgent| agent.profile.name);
                 self.known.insert(id.to_owned(), name);
             }
             if let Some(Some(name)) = self.known.get(id) {
-                *value = label(self.output, name, id).into();
+                *text = label(self.output, name, id);
             }
         }
     }
@@ -78,19 +77,18 @@ pub(crate) async fn resolve(
     }
     let (agents, advice) = match list_agents(client).await {
         Err(Error::Refused(refusal)) if refusal.status == 403 => {
-            let caller = client.get(&["v1", "agents", "self"]).await?.body;
+            let caller = client.get(&["v1", "agents", "self"]).await?.read()?;
             (vec![caller], "use the id: this key can look up only its own name")
         }
         listed => (listed?, "see the names and ids in your namespace with `qgate agent list`"),
     };
-    let text = |agent: &Value, field: &str| harmless(agent[field].as_str().unwrap_or_default());
-    let describe = |agent: &&Value| {
-        format!("{} ({}, {})", text(agent, "id"), text(agent, "role"), text(agent, "status"))
+    let describe = |agent: &&api::ListedAgent| {
+        harmless(&format!("{} ({}, {})", agent.id, agent.profile.role, agent.profile.status))
     };
     for name in names {
-        let found: Vec<_> = agents.iter().filter(|agent| agent["name"] == *name).collect();
+        let found: Vec<_> = agents.iter().filter(|agent| agent.profile.name == *name).collect();
         match found.as_slice() {
-            [agent] => *name = text(agent, "id"),
+            [agent] => *name = harmless(&agent.id),
             [] => {
                 let what = format!("found no agent or person named `{}`", harmless(name));
                 return Err(Failure::usage(what).next(advice));
@@ -106,25 +104,17 @@ pub(crate) async fn resolve(
 }
 
 /// Reads every page, because names are not unique.
-async fn list_agents(client: &Client) -> Result<Vec<Value>, Error> {
+async fn list_agents(client: &Client) -> Result<Vec<api::ListedAgent>, Error> {
     let (mut agents, mut after) = (Vec::new(), None::<String>);
     loop {
         let request = Request::get(&["v1", "agents"])
             .query("limit", PAGE_ROWS_MAX.to_string())
-            .query_if("after", after.as_deref())
-            .expecting(&[("agents", Shape::List)]);
-        let mut page = client.send(request).await?;
-        agents.extend(items(&mut page.body["agents"]).iter_mut().map(Value::take));
-        match page.text("next") {
-            Some(next) if Some(next) != after.as_deref() => after = Some(next.to_owned()),
+            .query_if("after", after.as_deref());
+        let page: api::AgentList = client.fetch(request).await?.data;
+        agents.extend(page.agents);
+        match page.next {
+            next @ Some(_) if next != after => after = next,
             _ => return Ok(agents),
         }
-    }
-}
-
-fn items(value: &mut Value) -> &mut [Value] {
-    match value {
-        Value::Array(items) => items,
-        one => slice::from_mut(one),
     }
 }

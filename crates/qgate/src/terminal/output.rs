@@ -6,7 +6,9 @@
 use std::io::{self, Write};
 
 use bytesize::ByteSize;
+use client::Answer;
 use comfy_table::{ContentArrangement, Table, presets};
+use serde::Serialize;
 use serde_json::Value;
 
 /// Lines of a value that are shown to people.
@@ -26,10 +28,8 @@ pub(crate) enum Format {
     Json,
 }
 
-/// A column of a table: its title and the fields that fill it, the first one present wins; a field
-/// inside another is written `/outer/inner`. A number is shown with a unit if the name of its
-/// field contains `bytes` or ends in `_us`.
-pub(crate) type Column = (&'static str, &'static [&'static str]);
+/// A column of a table: its title, and the function that gives the text of a row's cell, if any.
+pub(crate) type Column<T> = (&'static str, fn(&T) -> Option<String>);
 
 /// Prints results of one command.
 #[derive(Debug, Clone, Copy)]
@@ -57,26 +57,21 @@ impl Output {
         }
     }
 
-    /// Prints a body as JSON, or only the named fields of it for people.
-    pub(crate) fn fields(self, body: &Value, columns: &[Column]) {
-        if self.is_json() {
-            return json(body);
-        }
-        let mut table = plain_table();
-        for (title, names) in columns {
-            if let Some(text) = first_cell(body, names) {
-                table.add_row([(*title).to_owned(), text]);
-            }
-        }
-        line(&trimmed(&table));
+    /// Prints a body as JSON, or the fields of `data` for people.
+    pub(crate) fn fields<T>(self, body: &Value, data: &T, columns: &[Column<T>]) {
+        if self.is_json() { json(body) } else { line(&fields_of(data, columns)) }
     }
 
-    /// Prints the rows below `list` of a body, or the complete body as JSON.
-    pub(crate) fn rows(self, body: &Value, list: &str, columns: &[Column]) {
+    /// Prints an answer as JSON, or its fields for people.
+    pub(crate) fn answer<T>(self, answer: &Answer<T>, columns: &[Column<T>]) {
+        self.fields(&answer.body, &answer.data, columns);
+    }
+
+    /// Prints a body as JSON, or its rows for people.
+    pub(crate) fn rows<T>(self, body: &Value, rows: &[T], columns: &[Column<T>]) {
         if self.is_json() {
             return json(body);
         }
-        let rows = body.get(list).and_then(Value::as_array).map_or(&[][..], Vec::as_slice);
         if rows.is_empty() {
             return line("none");
         }
@@ -85,9 +80,11 @@ impl Output {
 
     /// Prints a value for people, cut after some lines, with the command that shows `all` of it;
     /// nothing in JSON output.
-    pub(crate) fn value(self, title: &str, value: Option<&Value>, all: &str) {
-        let Some(value) = value.filter(|value| !value.is_null()) else { return };
-        self.text(title, &format!("{value:#}"), all);
+    pub(crate) fn value(self, title: &str, value: &impl Serialize, all: &str) {
+        let value = serde_json::json!(value);
+        if !value.is_null() {
+            self.text(title, &format!("{value:#}"), all);
+        }
     }
 
     /// The same for a text.
@@ -119,13 +116,31 @@ pub(crate) fn is_cut(value: &Value) -> bool {
     format!("{value:#}").lines().nth(VALUE_LINES_MAX).is_some()
 }
 
-/// A table of JSON objects.
-pub(crate) fn table_of(rows: &[Value], columns: &[Column]) -> String {
+/// The fields that have a value, one on each line.
+pub(crate) fn fields_of<T>(data: &T, columns: &[Column<T>]) -> String {
+    let mut table = plain_table();
+    for (title, cell) in columns {
+        if let Some(text) = cell(data) {
+            table.add_row([(*title).to_owned(), harmless(&text)]);
+        }
+    }
+    trimmed(&table)
+}
+
+/// Leaves a column without values, because the gate is too old to send them.
+pub(crate) fn without_values<T>(columns: &mut [Column<T>], title: &str) {
+    for column in columns.iter_mut().filter(|column| column.0 == title) {
+        column.1 = |_| None;
+    }
+}
+
+/// A table with a line for each row.
+pub(crate) fn table_of<T>(rows: &[T], columns: &[Column<T>]) -> String {
     trimmed(&filled_table(rows, columns))
 }
 
 /// A table whose longest cells are wrapped so that it fits a terminal.
-pub(crate) fn narrow_table_of(rows: &[Value], columns: &[Column]) -> String {
+pub(crate) fn narrow_table_of<T>(rows: &[T], columns: &[Column<T>]) -> String {
     fitted(&mut filled_table(rows, columns))
 }
 
@@ -134,15 +149,36 @@ pub(crate) fn wrapped(text: &str) -> String {
     fitted(plain_table().add_row([text]))
 }
 
-/// A number with the unit that the name of its field implies.
-pub(crate) fn with_unit(field: &str, number: u64) -> String {
-    match number {
-        _ if field.contains("bytes") => ByteSize(number).to_string(),
-        _ if !field.ends_with("_us") => number.to_string(),
-        0..1_000 => format!("{number} us"),
-        1_000..1_000_000 => format!("{:.1} ms", number as f64 / 1e3),
-        _ => format!("{:.1} s", number as f64 / 1e6),
+/// The cell for a value. Null has no text, and a list of strings is joined with commas.
+pub(crate) fn cell(value: &impl Serialize) -> Option<String> {
+    match serde_json::json!(value) {
+        Value::Null => None,
+        Value::String(text) => Some(text),
+        Value::Array(items) if items.iter().all(Value::is_string) => {
+            Some(items.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(", "))
+        }
+        other => Some(other.to_string()),
     }
+}
+
+/// The cell for a text that counts as missing if it is empty.
+pub(crate) fn filled(text: &str) -> Option<String> {
+    (!text.is_empty()).then(|| text.to_owned())
+}
+
+/// The cell for a size in bytes.
+pub(crate) fn bytes(size: impl Into<Option<u64>>) -> Option<String> {
+    size.into().map(|size| ByteSize(size).to_string())
+}
+
+/// The cell for a time in microseconds.
+pub(crate) fn micros(time: impl TryInto<i64>) -> Option<String> {
+    let time = time.try_into().ok()?;
+    Some(match time.unsigned_abs() {
+        0..1_000 => format!("{time} us"),
+        1_000..1_000_000 => format!("{:.1} ms", time as f64 / 1e3),
+        _ => format!("{:.1} s", time as f64 / 1e6),
+    })
 }
 
 /// Prints JSON on stdout.
@@ -170,12 +206,12 @@ pub(crate) fn harmless(text: &str) -> String {
     types::name::visible(text)
 }
 
-fn filled_table(rows: &[Value], columns: &[Column]) -> Table {
+fn filled_table<T>(rows: &[T], columns: &[Column<T>]) -> Table {
     let mut table = plain_table();
     table.set_header(columns.iter().map(|(title, _)| title.to_uppercase()));
     for row in rows {
-        table
-            .add_row(columns.iter().map(|(_, names)| first_cell(row, names).unwrap_or("-".into())));
+        let cells = columns.iter().map(|(_, cell)| harmless(cell(row).as_deref().unwrap_or("-")));
+        table.add_row(cells);
     }
     table
 }
@@ -197,34 +233,17 @@ fn trimmed(table: &Table) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
-fn first_cell(row: &Value, names: &[&str]) -> Option<String> {
-    names.iter().find_map(|name| {
-        let value = if name.starts_with('/') { row.pointer(name) } else { row.get(name) };
-        let value = value.filter(|value| !value.is_null())?;
-        let Some(number) = value.as_i64() else { return Some(cell(value)) };
-        let sign = if number < 0 { "-" } else { "" };
-        Some(format!("{sign}{}", with_unit(name, number.unsigned_abs())))
-    })
-}
-
-fn cell(value: &Value) -> String {
-    match value {
-        Value::String(text) => harmless(text),
-        Value::Array(items) if items.iter().all(Value::is_string) => {
-            items.iter().map(cell).collect::<Vec<_>>().join(", ")
-        }
-        other => harmless(&other.to_string()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
 
-    const COLUMNS: &[Column] =
-        &[("id", &["intentId", "id"]), ("status", &["status"]), ("tags", &["tags"])];
+    const COLUMNS: &[Column<Value>] = &[
+        ("id", |row| cell(&row["intentId"]).or_else(|| cell(&row["id"]))),
+        ("status", |row| cell(&row["status"])),
+        ("tags", |row| cell(&row["tags"])),
+    ];
 
     #[test]
     fn tables_align_and_take_the_first_field_present() {
@@ -240,17 +259,17 @@ int_22  -         -";
     }
 
     #[test]
-    fn numbers_have_the_unit_of_their_field() {
+    fn sizes_and_times_have_units() {
         let cases = [
-            ("free_bytes", 512_i64, "512 B"),
-            ("free_bytes", 75_309_944_832, "70.1 GiB"),
-            ("sync_us", 850, "850 us"),
-            ("offset_us", -1_540, "-1.5 ms"),
-            ("sync_us", 2_000_000, "2.0 s"),
-            ("lag", 4_096, "4096"),
+            (bytes(512), "512 B"),
+            (bytes(75_309_944_832), "70.1 GiB"),
+            (micros(850), "850 us"),
+            (micros(-1_540), "-1.5 ms"),
+            (micros(2_000_000), "2.0 s"),
+            (cell(&4_096), "4096"),
         ];
-        for (field, number, expected) in cases {
-            assert_eq!(first_cell(&json!({ field: number }), &[field]).unwrap(), expected);
+        for (shown, expected) in cases {
+            assert_eq!(shown.unwrap(), expected);
         }
     }
 

@@ -7,22 +7,21 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use client::{Client, Request, Shape};
-use serde_json::Value;
+use client::{Client, Request};
 use tlog::{LogKey, LogKeys};
 use types::limits::{COSIGNED_WAIT_MS_MAX, PAGE_ROWS_MAX};
 
 use crate::files::{NewFile, Readable};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
-use crate::terminal::output::{Column, Output, note};
+use crate::terminal::output::{Column, Output, cell, note};
 
-const KEYS: &[Column] = &[
-    ("node", &["node_id"]),
-    ("since leaf", &["since_leaf"]),
-    ("until leaf", &["until_leaf"]),
-    ("at", &["at"]),
-    ("key", &["key"]),
+const KEYS: &[Column<api::AuditKey>] = &[
+    ("node", |row| cell(&row.node_id)),
+    ("since leaf", |row| cell(&row.since_leaf)),
+    ("until leaf", |row| cell(&row.until_leaf)),
+    ("at", |row| cell(&row.at)),
+    ("key", |row| cell(&row.key)),
 ];
 
 /// Show the public keys that verify the audit log, including retired keys.
@@ -92,28 +91,27 @@ pub(crate) struct ReceiptArgs {
 }
 
 pub(crate) async fn keys(client: &Client, output: Output, args: &KeysArgs) -> Result<(), Failure> {
-    let request = Request::get(&["v1", "audit", "keys"]).expecting(&[("keys", Shape::List)]);
-    let answer = client.send(request).await?;
+    let request = Request::get(&["v1", "audit", "keys"]);
+    let answer = client.fetch::<api::AuditKeys>(request).await?;
     let Some(out) = &args.out else {
-        output.rows(&answer.body, "keys", KEYS);
+        output.rows(&answer.body, &answer.data.keys, KEYS);
         return Ok(());
     };
     let keys =
-        log_keys(&answer.body).ok_or_else(|| Failure::refused("the gate sent invalid keys"))?;
+        log_keys(&answer.data).ok_or_else(|| Failure::refused("the gate sent invalid keys"))?;
     write(out, &keys.to_string())?;
     note(&format!("keys written to {}; keep this file where no node can write", out.display()));
     Ok(())
 }
 
 /// The keys in an answer of the gate, if they are valid.
-pub(crate) fn log_keys(body: &Value) -> Option<LogKeys> {
-    LogKeys::new(body["keys"].as_array()?.iter().map(log_key).collect::<Option<_>>()?)
+pub(crate) fn log_keys(answer: &api::AuditKeys) -> Option<LogKeys> {
+    LogKeys::new(answer.keys.iter().map(log_key).collect::<Option<_>>()?)
 }
 
 /// A key as the gate shows it.
-fn log_key(row: &Value) -> Option<LogKey> {
-    let (key, since) = (row["key"].as_str()?.parse().ok()?, row["since_leaf"].as_u64()?);
-    Some(LogKey { key, since, until: row["until_leaf"].as_u64() })
+fn log_key(row: &api::AuditKey) -> Option<LogKey> {
+    Some(LogKey { key: row.key.parse().ok()?, since: row.since_leaf, until: row.until_leaf })
 }
 
 pub(crate) async fn export(client: &Client, args: &ExportArgs) -> Result<(), Failure> {
@@ -125,18 +123,16 @@ pub(crate) async fn export(client: &Client, args: &ExportArgs) -> Result<(), Fai
         let request = Request::get(&["v1", "audit", "export"])
             .query("from", from.to_string())
             .query("limit", PAGE_ROWS_MAX.to_string())
-            .query_if("to", to.map(|to: u64| to.to_string()))
-            .expecting(&[("lines", Shape::List), ("head", Shape::Text), ("to", Shape::Number)]);
-        let page = client.send(args.cosigned.ask(request)).await?.body;
+            .query_if("to", to.map(|to: u64| to.to_string()));
+        let page = client.fetch::<api::AuditExport>(args.cosigned.ask(request)).await?.data;
         if signed.is_none() {
-            line(page["head"].as_str().unwrap_or_default())?;
-            signed = page["note"].as_str().map(str::to_owned);
-            to = page["to"].as_u64();
+            line(&page.head)?;
+            (signed, to) = (page.note, Some(page.to));
         }
-        for leaf in page["lines"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        for leaf in &page.lines {
             line(leaf)?;
         }
-        match page["next"].as_u64() {
+        match page.next {
             Some(next) if next > from => from = next,
             _ => break,
         }
@@ -157,11 +153,9 @@ pub(crate) fn verify(output: Output, args: &VerifyArgs) -> Result<(), Failure> {
 }
 
 pub(crate) async fn receipt(global: &Global, args: ReceiptArgs) -> Outcome {
-    let request = Request::get(&["v1", "intents", &args.intent.id, "receipt"])
-        .expecting(&[("receipt", Shape::Text)]);
-    let answer = global.client()?.send(args.cosigned.ask(request)).await?;
-    let text = answer.text("receipt").unwrap_or_default();
-    write(&args.out, text)?;
+    let request = Request::get(&["v1", "intents", &args.intent.id, "receipt"]);
+    let answer = global.client()?.fetch::<api::Receipt>(args.cosigned.ask(request)).await?;
+    write(&args.out, &answer.data.receipt)?;
     note(&format!("receipt of {} written to {}", args.intent.id, args.out.display()));
     Ok(Exit::Done)
 }

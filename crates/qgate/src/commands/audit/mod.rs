@@ -6,30 +6,36 @@ pub(crate) mod files;
 pub(crate) mod query;
 
 use clap::Subcommand;
-use client::{Client, Error, Request, Shape};
+use client::{Answer, Client, Error, Request, decode};
 use serde_json::Value;
 use types::limits::PAGE_ROWS_MAX;
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::{Global, IntentRef};
-use crate::terminal::output::Column;
+use crate::terminal::output::{Column, cell};
 
-const EVENTS: &[Column] = &[
-    ("time", &["created_at"]),
-    ("event", &["event_type"]),
-    ("actor", &["actor"]),
-    ("leaf", &["sequence"]),
-    ("details", &["metadata"]),
+/// The details of an event in the gate's order, which [`api::EventDetails`] does not keep.
+#[derive(serde::Deserialize)]
+struct Details {
+    metadata: Value,
+}
+
+const EVENTS: &[Column<Answer<api::AuditEvent>>] = &[
+    ("time", |row| cell(&row.data.created_at)),
+    ("event", |row| cell(&row.data.event_type)),
+    ("actor", |row| cell(&row.data.actor)),
+    ("leaf", |row| cell(&row.data.sequence)),
+    ("details", |row| cell(&decode::<Details>(&row.body).ok()?.metadata)),
 ];
 
-const CHECKPOINT: &[Column] = &[
-    ("leaves", &["size"]),
-    ("root", &["root"]),
-    ("log index", &["index"]),
-    ("signed", &["/signed/size"]),
-    ("cosigned", &["/cosigned/size"]),
-    ("by", &["/witnesses/cosigned"]),
-    ("missing", &["/witnesses/missing"]),
+const CHECKPOINT: &[Column<api::Checkpoint>] = &[
+    ("leaves", |row| cell(&row.size)),
+    ("root", |row| cell(&row.root)),
+    ("log index", |row| cell(&row.index)),
+    ("signed", |row| cell(&row.signed.as_ref()?.size)),
+    ("cosigned", |row| cell(&row.cosigned.as_ref()?.size)),
+    ("by", |row| cell(&row.witnesses.as_ref()?.cosigned)),
+    ("missing", |row| cell(&row.witnesses.as_ref()?.missing)),
 ];
 
 /// The audit trail.
@@ -55,14 +61,15 @@ pub(crate) async fn run(global: &Global, command: AuditCommand) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     match command {
         AuditCommand::Show(intent) => {
-            output.rows(&whole_trail(&client, &intent.id).await?, "events", EVENTS);
+            let mut trail = whole_trail(&client, &intent.id).await?;
+            let body = trail.body.clone();
+            output.rows(&body, &trail.take_rows(), EVENTS);
         }
         AuditCommand::Query(args) => query::query(&client, output, args).await?,
         AuditCommand::Tail(args) => query::tail(&client, output, args).await?,
         AuditCommand::Checkpoint => {
-            let request = Request::get(&["v1", "audit", "checkpoint"])
-                .expecting(&[("size", Shape::Number), ("root", Shape::Text)]);
-            output.fields(&client.send(request).await?.body, CHECKPOINT);
+            let request = Request::get(&["v1", "audit", "checkpoint"]);
+            output.answer(&client.fetch(request).await?, CHECKPOINT);
         }
         AuditCommand::Keys(args) => files::keys(&client, output, &args).await?,
         AuditCommand::Export(args) => files::export(&client, &args).await?,
@@ -75,40 +82,36 @@ pub(crate) async fn run(global: &Global, command: AuditCommand) -> Outcome {
 ///
 /// # Errors
 /// Errors of the gate.
-pub(crate) async fn whole_trail(client: &Client, intent: &str) -> Result<Value, Error> {
-    let mut whole: Option<Value> = None;
+pub(crate) async fn whole_trail(
+    client: &Client,
+    intent: &str,
+) -> Result<Answer<api::AuditTrail>, Error> {
+    let mut events = Vec::new();
     let mut after: Option<u64> = None;
     loop {
         let request = Request::get(&["v1", "intents", intent, "audit"])
             .query("limit", PAGE_ROWS_MAX.to_string())
-            .query_if("after", after.map(|after| after.to_string()))
-            .expecting(&[("events", Shape::List), ("truncated", Shape::Truth)]);
-        let answer = client.send(request).await?;
+            .query_if("after", after.map(|after| after.to_string()));
+        let mut page = client.fetch::<api::AuditTrail>(request).await?;
         // `truncated` says so where the gate has no next page, and stays in the output.
-        let next = answer.body["next"].as_u64().filter(|next| Some(*next) > after);
-        let mut page = answer.body;
-        if let Some(whole) = &mut whole {
-            append(whole, &mut page);
-        }
-        let whole = whole.get_or_insert(page);
+        let next = page.data.next.filter(|next| Some(*next) > after);
+        events.extend(page.take_rows());
         if next.is_none() {
-            return Ok(whole.take());
+            return Ok(with_events(page, events));
         }
         after = next;
     }
 }
 
-/// Appends the events of a page to those of the pages before it.
-fn append(whole: &mut Value, page: &mut Value) {
-    let more = page["events"].as_array_mut().map(std::mem::take).unwrap_or_default();
-    if let Some(events) = whole["events"].as_array_mut() {
-        events.extend(more);
-        let count = events.len();
-        whole["count"] = count.into();
-    }
-    for name in ["next", "truncated"] {
-        whole[name] = page[name].take();
-    }
+/// The last page of a trail, with the events of all pages.
+fn with_events(
+    mut last: Answer<api::AuditTrail>,
+    events: Vec<Answer<api::AuditEvent>>,
+) -> Answer<api::AuditTrail> {
+    last.data.count = events.len();
+    last.body["count"] = events.len().into();
+    last.set_rows(events);
+    last
 }
 
 #[cfg(test)]
@@ -119,10 +122,22 @@ mod tests {
 
     #[test]
     fn pages_make_one_trail() {
-        let mut whole = json!({ "events": [1, 2], "count": 2, "next": 7, "truncated": true });
-        let mut page = json!({ "events": [3], "count": 1, "next": null, "truncated": false });
-        append(&mut whole, &mut page);
-        let expected = json!({ "events": [1, 2, 3], "count": 3, "next": null, "truncated": false });
-        assert_eq!(whole, expected);
+        let event = |sequence: &u64| {
+            json!({
+                "id": "e", "proposal_id": "i", "event_type": "proposed", "actor": "a",
+                "metadata": {}, "created_at": "", "sequence": sequence, "index": 1, "newer": 1,
+            })
+        };
+        let page = |sequences: &[u64], next: Option<u64>| {
+            let events: Vec<_> = sequences.iter().map(event).collect();
+            let body = json!({
+                "intentId": "i", "proposalId": "i", "count": events.len(), "events": events,
+                "next": next, "truncated": next.is_some(),
+            });
+            Answer::<api::AuditTrail> { data: decode(&body).unwrap(), body }
+        };
+        let (mut first, mut last) = (page(&[1, 2], Some(2)), page(&[3], None));
+        let events = [first.take_rows(), last.take_rows()].concat();
+        assert_eq!(with_events(last, events).body, page(&[1, 2, 3], None).body);
     }
 }

@@ -2,21 +2,21 @@
 //! and as it grows.
 
 use clap::Args;
-use client::{Client, Request, Shape};
+use client::{Client, Request};
 use serde_json::Value;
 
 use crate::commands::setup::completion::Suggested;
 use crate::terminal::failure::Failure;
 use crate::terminal::names::{self, Names};
-use crate::terminal::output::{Column, Output, json_line, line, table_of};
+use crate::terminal::output::{Column, Output, cell, json_line, line, table_of};
 
-const ENTRIES: &[Column] = &[
-    ("leaf", &["sequence"]),
-    ("time", &["created_at"]),
-    ("event", &["event_type"]),
-    ("actor", &["actor", "actor_id"]),
-    ("intent", &["intent_id"]),
-    ("details", &["metadata"]),
+const ENTRIES: &[Column<api::AuditEntry>] = &[
+    ("leaf", |row| cell(&row.sequence)),
+    ("time", |row| cell(&row.created_at)),
+    ("event", |row| cell(&row.event_type)),
+    ("actor", |row| cell(&row.actor).or_else(|| cell(&row.actor_id))),
+    ("intent", |row| cell(&row.intent_id)),
+    ("details", |row| cell(&row.metadata)),
 ];
 
 /// Which leaves: those that have all of this.
@@ -114,11 +114,12 @@ pub(crate) async fn query(client: &Client, output: Output, args: QueryArgs) -> R
         .query_if("after", args.after.map(|after| after.to_string()))
         .query_if("cursor", args.cursor);
     let request = args.filters.add(client, request).await?;
-    let request = request.expecting(&[("entries", Shape::List), ("cursor", Shape::Any)]);
-    let mut answer = client.send(request).await?;
-    Names::new(client, output).replace(&mut answer.body["entries"], "/actor_id").await;
-    output.rows(&answer.body, "entries", ENTRIES);
-    if let Some(cursor) = answer.text("cursor") {
+    let mut answer = client.fetch::<api::AuditEntries>(request).await?;
+    Names::new(client, output)
+        .replace(answer.data.entries.iter_mut().flat_map(|entry| &mut entry.actor_id))
+        .await;
+    output.rows(&answer.body, &answer.data.entries, ENTRIES);
+    if let Some(cursor) = answer.data.cursor {
         output.say(&format!("\nmore: the same with --cursor {cursor}"));
     }
     Ok(())
@@ -130,18 +131,19 @@ pub(crate) async fn tail(client: &Client, output: Output, args: TailArgs) -> Res
     let mut events = client.events(args.filters.add(client, request).await?);
     let mut names = Names::new(client, output);
     loop {
-        let mut event = events.next().await?;
+        let event = events.next().await?;
         // Other events only say that nothing is missing up to now.
         if event.name == "message" {
-            names.replace(&mut event.data, "/actor_id").await;
-            print(output, event.data);
+            let mut entry: api::AuditEntry = client::decode(&event.data)?;
+            names.replace(&mut entry.actor_id).await;
+            print(output, &event.data, entry);
         }
     }
 }
 
-fn print(output: Output, entry: Value) {
+fn print(output: Output, body: &Value, entry: api::AuditEntry) {
     if output.is_json() {
-        return json_line(&entry);
+        return json_line(body);
     }
     // A table of one row: its second line, since the first names the columns.
     let table = table_of(&[entry], ENTRIES);

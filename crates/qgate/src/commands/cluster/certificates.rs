@@ -13,10 +13,13 @@ use tls::NodeName;
 
 use crate::keys::authority_dir::AuthorityDir;
 use crate::terminal::failure::Failure;
-use crate::terminal::output::{Column, Output};
+use crate::terminal::output::{Column, Output, cell};
 
-const ISSUED: &[Column] =
-    &[("node", &["id"]), ("certificate", &["certificate"]), ("key", &["key"])];
+const ISSUED: &[Column<Value>] = &[
+    ("node", |row| cell(&row["id"])),
+    ("certificate", |row| cell(&row["certificate"])),
+    ("key", |row| cell(&row["key"])),
+];
 
 /// Issue node certificates for mutual TLS, from a certificate authority in a directory, which is
 /// created if it does not exist. For development and small deployments.
@@ -62,6 +65,6 @@ pub(crate) fn run(output: Output, args: &CertificatesArgs) -> Result<(), Failure
         issued.push(json!({ "id": node, "certificate": files.certificate, "key": files.key }));
     }
     let body = json!({ "ca": args.dir.join("ca.pem"), "nodes": issued });
-    output.rows(&body, "nodes", ISSUED);
+    output.rows(&body, &issued, ISSUED);
     Ok(())
 }

@@ -4,8 +4,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use client::{Request, Shape};
-use serde_json::{Value, json};
+use client::Request;
 use types::limits::CLUSTER_CHANGE_MS_MAX;
 
 use crate::commands::agent::seconds;
@@ -13,63 +12,66 @@ use crate::commands::cluster::certificates::CertificatesArgs;
 use crate::commands::cluster::restore::{ForceNewArgs, RestoreArgs};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, harmless, line, narrow_table_of, note, table_of, wrapped};
+use crate::terminal::output::{
+    Column, bytes, cell, harmless, line, micros, narrow_table_of, note, table_of, wrapped,
+};
 
 pub(crate) mod certificates;
 
 pub(crate) mod restore;
 
-const CLUSTER: &[Column] = &[
-    ("cluster", &["cluster_id"]),
-    ("queried node", &["node_id"]),
-    ("leader", &["leader_id"]),
-    ("term", &["term"]),
-    ("changing", &["changing"]),
-    ("profile", &["profile"]),
-    ("committed", &["committed_index"]),
-    ("applied", &["applied_index"]),
-    ("level", &["feature_level"]),
+const CLUSTER: &[Column<api::Cluster>] = &[
+    ("cluster", |row| cell(&row.cluster_id)),
+    ("queried node", |row| cell(&row.node_id)),
+    ("leader", |row| cell(&row.leader_id).or(Some("none".into()))),
+    ("term", |row| cell(&row.term)),
+    ("changing", |row| cell(&row.changing)),
+    ("profile", |row| cell(&row.profile)),
+    ("committed", |row| cell(&row.committed_index)),
+    ("applied", |row| cell(&row.applied_index)),
+    ("level", |row| cell(&row.feature_level)),
 ];
 
-const NODES: &[Column] = &[
-    ("node", &["id"]),
-    ("role", &["role"]),
-    ("region", &["region"]),
-    ("healthy", &["healthy"]),
-    ("applied", &["applied_index"]),
-    ("lag", &["lag"]),
-    ("disk free", &["disk_free_bytes"]),
-    ("version", &["version"]),
-    ("level", &["feature_level"]),
+const NODES: &[Column<api::Node>] = &[
+    ("node", |row| cell(&row.id)),
+    ("role", |row| cell(&row.role)),
+    ("region", |row| cell(&row.region)),
+    ("healthy", |row| cell(&row.healthy)),
+    ("applied", |row| cell(&row.applied_index)),
+    ("lag", |row| cell(&row.lag)),
+    ("disk free", |row| bytes(row.disk_free_bytes)),
+    ("version", |row| cell(&row.version)),
+    ("level", |row| cell(&row.feature_level)),
 ];
 
-const NODES_WIDE: &[Column] = &[
-    ("node", &["id"]),
-    ("role", &["role"]),
-    ("region", &["region"]),
-    ("priority", &["priority"]),
-    ("http", &["http"]),
-    ("peer", &["peer"]),
-    ("applied", &["applied_index"]),
-    ("lag", &["lag"]),
-    ("rtt", &["round_trip_us"]),
-    ("clock", &["clock_offset_us"]),
-    ("healthy", &["healthy"]),
-    ("disk free", &["disk_free_bytes"]),
-    ("disk full", &["disk_full"]),
-    ("sync", &["sync_us"]),
-    ("version", &["version"]),
-    ("level", &["feature_level"]),
+const NODES_WIDE: &[Column<api::Node>] = &[
+    ("node", |row| cell(&row.id)),
+    ("role", |row| cell(&row.role)),
+    ("region", |row| cell(&row.region)),
+    ("priority", |row| cell(&row.priority)),
+    ("http", |row| cell(&row.http)),
+    ("peer", |row| cell(&row.peer)),
+    ("applied", |row| cell(&row.applied_index)),
+    ("lag", |row| cell(&row.lag)),
+    ("rtt", |row| micros(row.round_trip_us?)),
+    ("clock", |row| micros(row.clock_offset_us?)),
+    ("healthy", |row| cell(&row.healthy)),
+    ("disk free", |row| bytes(row.disk_free_bytes)),
+    ("disk full", |row| cell(&row.disk_full)),
+    ("sync", |row| micros(row.sync_us?)),
+    ("version", |row| cell(&row.version)),
+    ("level", |row| cell(&row.feature_level)),
 ];
 
-const CHANGED: &[Column] = &[
-    ("change", &["change"]),
-    ("node", &["node"]),
-    ("leader", &["leader_id"]),
-    ("index", &["index"]),
+const CHANGED: &[Column<api::ClusterChanged>] = &[
+    ("change", |row| cell(&row.change)),
+    ("node", |row| cell(&row.node)),
+    ("leader", |row| cell(&row.leader_id)),
+    ("index", |row| cell(&row.index)),
 ];
 
-const RAISED: &[Column] = &[("level", &["feature_level"]), ("index", &["index"])];
+const RAISED: &[Column<api::RaisedLevel>] =
+    &[("level", |row| cell(&row.feature_level)), ("index", |row| cell(&row.index))];
 
 /// The cluster.
 #[derive(Debug, Subcommand)]
@@ -149,26 +151,25 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand) -> Outcome {
         ClusterCommand::ForceNew(args) => restore::force_new(global.output(), args),
         ClusterCommand::Token(args) => token(global, args.valid).await,
         ClusterCommand::Promote(args) => {
-            change(global, "promote", &json!({ "node": args.node })).await
+            change(global, "promote", &api::NodeRequest { node: args.node }).await
         }
         ClusterCommand::Demote(args) => {
-            change(global, "demote", &json!({ "node": args.node })).await
+            change(global, "demote", &api::NodeRequest { node: args.node }).await
         }
         ClusterCommand::Remove(args) => {
-            change(global, "remove", &json!({ "node": args.node })).await
+            change(global, "remove", &api::NodeRequest { node: args.node }).await
         }
         ClusterCommand::RaiseLevel(args) => {
-            let body = args.level.map_or_else(|| json!({}), |level| json!({ "level": level }));
-            let request = Request::post(&["v1", "cluster", "raise-level"], &body)
-                .expecting(&[("feature_level", Shape::Number)]);
-            let raised = global.client()?.send(request).await.map_err(|error| {
+            let body = api::RaiseLevelRequest { level: args.level };
+            let request = Request::post(&["v1", "cluster", "raise-level"], &body);
+            let raised = global.client()?.fetch(request).await.map_err(|error| {
                 Failure::from(error).next_if_unknown("this node runs an older build: upgrade it")
             })?;
-            global.output().fields(&raised.body, RAISED);
+            global.output().answer(&raised, RAISED);
             Ok(Exit::Done)
         }
         ClusterCommand::TransferLeader(args) => {
-            let body = args.node.map_or_else(|| json!({}), |node| json!({ "node": node }));
+            let body = api::TransferLeaderRequest { node: args.node };
             change(global, "transfer-leader", &body).await
         }
     }
@@ -176,78 +177,64 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand) -> Outcome {
 
 async fn status(global: &Global) -> Outcome {
     let (client, output) = (global.client()?, global.output());
-    let answer = client
-        .send(Request::get(&["v1", "cluster"]).expecting(&[
-            ("cluster_id", Shape::Text),
-            ("term", Shape::Number),
-            ("nodes", Shape::List),
-        ]))
-        .await?;
-    let mut shown = answer.body.clone();
-    if !output.is_json() && shown["leader_id"].is_null() {
-        shown["leader_id"] = "none".into();
-    }
-    output.fields(&shown, CLUSTER);
+    let answer = client.fetch(Request::get(&["v1", "cluster"])).await?;
+    output.answer(&answer, CLUSTER);
     if !output.is_json() {
         output.say("");
-        let nodes = answer.body["nodes"].as_array().map_or(&[][..], Vec::as_slice);
+        let nodes = &answer.data.nodes;
         line(&if output.is_wide() {
             table_of(nodes, NODES_WIDE)
         } else {
             narrow_table_of(nodes, NODES)
         });
-        say_more(&answer.body);
+        say_more(&answer.data);
     }
     Ok(Exit::Done)
 }
 
 /// Warnings of the queried node.
-fn say_more(body: &Value) {
-    let text = |value: &Value, name: &str| harmless(value[name].as_str().unwrap_or_default());
-    let say = |text: &str| line(&format!("\n{}", wrapped(text)));
-    if body["leader_id"].is_null() {
+fn say_more(cluster: &api::Cluster) {
+    let say = |text: &str| line(&format!("\n{}", wrapped(&harmless(text))));
+    if cluster.leader_id.is_none() {
         say("warning: there is no leader, and possibly no quorum, as far as the queried node \
              knows. It cannot decide intents until a majority of the voters elects a leader.");
     }
-    for node in body["nodes"].as_array().into_iter().flatten() {
-        if node["healthy"].is_null() {
-            say(&format!("warning: node {}: it does not answer the queried node", node["id"]));
+    for node in &cluster.nodes {
+        if node.healthy.is_none() {
+            say(&format!("warning: node {}: it does not answer the queried node", node.id));
         }
     }
-    if let Some(over) = body.get("lead_given_away").filter(|over| !over.is_null()) {
-        let (why, ago) = (text(over, "why"), &over["seconds_ago"]);
+    if let Some(over) = &cluster.lead_given_away {
+        let (why, ago) = (&over.why, over.seconds_ago);
         say(&format!("the queried node transferred leadership {ago} s ago: {why}"));
     }
-    for warning in body["warnings"].as_array().into_iter().flatten() {
-        let node = warning["node"].as_u64().map_or_else(String::new, |id| format!(" node {id}:"));
-        let (level, message) = (text(warning, "level"), text(warning, "message"));
-        say(&format!("{level}:{node} {message} ({})", text(warning, "code")));
+    for api::ClusterWarning { code, level, node, message } in &cluster.warnings {
+        let node = node.map_or_else(String::new, |id| format!(" node {id}:"));
+        say(&format!("{level}:{node} {message} ({code})"));
     }
 }
 
-async fn change(global: &Global, verb: &str, body: &Value) -> Outcome {
+async fn change(global: &Global, verb: &str, body: &impl serde::Serialize) -> Outcome {
     let request = Request::post(&["v1", "cluster", verb], body)
         // A node catches up before it votes.
-        .patience(Duration::from_millis(CLUSTER_CHANGE_MS_MAX))
-        .expecting(&[("change", Shape::Text), ("index", Shape::Number)]);
-    let answer = global.client()?.send(request).await?;
-    global.output().fields(&answer.body, CHANGED);
+        .patience(Duration::from_millis(CLUSTER_CHANGE_MS_MAX));
+    let answer = global.client()?.fetch(request).await?;
+    global.output().answer(&answer, CHANGED);
     Ok(Exit::Done)
 }
 
 async fn token(global: &Global, valid: u64) -> Outcome {
-    let body = json!({ "valid_seconds": valid });
-    let request = Request::post(&["v1", "cluster", "join-token"], &body)
-        .expecting(&[("token", Shape::Text), ("expires_at", Shape::Text)]);
-    let answer = global.client()?.send(request).await?;
+    let body = api::JoinTokenRequest { valid_seconds: Some(valid) };
+    let request = Request::post(&["v1", "cluster", "join-token"], &body);
+    let answer = global.client()?.fetch::<api::JoinToken>(request).await?;
     if global.output().is_json() {
-        global.output().fields(&answer.body, &[]);
+        global.output().answer(&answer, &[]);
         return Ok(Exit::Done);
     }
-    line(answer.text("token").unwrap_or_default());
+    line(&answer.data.token);
     note(&format!(
         "it is valid until {}; name its file as cluster.join.token_file of the new node",
-        answer.text("expires_at").unwrap_or_default()
+        answer.data.expires_at
     ));
     Ok(Exit::Done)
 }

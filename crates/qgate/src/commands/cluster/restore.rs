@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use client::{Request, Shape};
+use client::Request;
 use replica::{RestoreError, RestoreReason, Source, restore_cluster};
-use serde_json::json;
+use serde_json::{Value, json};
 use types::limits::BACKUP_MS_MAX;
 
 use crate::config::Config;
@@ -20,26 +20,26 @@ use crate::keys::data_key;
 use crate::node::replication::{identity, replica_config};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, Output, note};
+use crate::terminal::output::{Column, Output, cell, note};
 
-const BACKUP: &[Column] = &[
-    ("node", &["node_id"]),
-    ("directory on it", &["path"]),
-    ("last entry", &["index"]),
-    ("state hash", &["state_hash"]),
-    ("audit leaves", &["tree_size"]),
-    ("audit root", &["tree_root"]),
+const BACKUP: &[Column<api::Backup>] = &[
+    ("node", |row| cell(&row.node_id)),
+    ("directory on it", |row| cell(&row.path)),
+    ("last entry", |row| cell(&row.index)),
+    ("state hash", |row| cell(&row.state_hash)),
+    ("audit leaves", |row| cell(&row.tree_size)),
+    ("audit root", |row| cell(&row.tree_root)),
 ];
 
-const BEGUN: &[Column] = &[
-    ("cluster", &["cluster_id"]),
-    ("continues", &["old_cluster_id"]),
-    ("last entry", &["last_index"]),
-    ("of term", &["last_term"]),
-    ("audit leaves", &["tree_size"]),
-    ("put in doubt", &["in_doubt"]),
-    ("node", &["node_id"]),
-    ("data", &["data_dir"]),
+const BEGUN: &[Column<Value>] = &[
+    ("cluster", |row| cell(&row["cluster_id"])),
+    ("continues", |row| cell(&row["old_cluster_id"])),
+    ("last entry", |row| cell(&row["last_index"])),
+    ("of term", |row| cell(&row["last_term"])),
+    ("audit leaves", |row| cell(&row["tree_size"])),
+    ("put in doubt", |row| cell(&row["in_doubt"])),
+    ("node", |row| cell(&row["node_id"])),
+    ("data", |row| cell(&row["data_dir"])),
 ];
 
 /// Create a new cluster from a backup: one node, in an empty data directory. Works offline.
@@ -93,11 +93,10 @@ struct BeginArgs {
 
 /// Runs `qgate cluster backup`.
 pub(crate) async fn backup(global: &Global) -> Outcome {
-    let request = Request::post(&["v1", "cluster", "backup"], &json!({}))
-        .patience(Duration::from_millis(BACKUP_MS_MAX))
-        .expecting(&[("path", Shape::Text), ("index", Shape::Number)]);
-    let answer = global.client()?.send(request).await?;
-    global.output().fields(&answer.body, BACKUP);
+    let request = Request::post(&["v1", "cluster", "backup"], &api::Empty {})
+        .patience(Duration::from_millis(BACKUP_MS_MAX));
+    let answer = global.client()?.fetch(request).await?;
+    global.output().answer(&answer, BACKUP);
     note("copy it to another machine: on that node's disk it is lost with the node");
     Ok(Exit::Done)
 }
@@ -135,7 +134,7 @@ fn begin(output: Output, from: &Source, args: BeginArgs) -> Outcome {
         "node_id": config.node.id,
         "data_dir": config.data_dir.display().to_string(),
     });
-    output.fields(&body, BEGUN);
+    output.fields(&body, &body, BEGUN);
     note(&format!(
         "start it with `qgate serve --config {}`; it executes nothing until somebody has checked \
          what is in doubt and ended the freeze (`qgate freeze --list`)",

@@ -3,23 +3,38 @@
 use std::path::Path;
 
 use client::{BatchLine, Verdict};
-use serde_json::Value;
 use types::limits::INTENT_BATCH_BYTES_MAX;
 
 use crate::commands::intent::held_back::exit_of_allowed;
 use crate::commands::read_bytes;
 use crate::terminal::failure::{Exit, Failure, Outcome, key_flag};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, json_line, line, note, table_of};
+use crate::terminal::output::{Column, cell, json_line, line, note, table_of};
 
-const LINES: &[Column] = &[
-    ("line", &["line"]),
-    ("status", &["status"]),
-    ("intent", &["intentId"]),
-    ("answer", &["answer_status", "code", "error"]),
-    ("phase", &["phase"]),
-    ("replayed", &["idempotency_replayed"]),
-    ("reason", &["message", "blockReason", "held_back"]),
+const LINES: &[Column<(usize, api::BatchLine)>] = &[
+    ("line", |(number, _)| cell(number)),
+    ("status", |(_, line)| cell(&line.status)),
+    ("intent", |(_, line)| {
+        let first = line.duplicate.as_ref().map(|duplicate| &duplicate.legacy.ids.intent_id);
+        cell(&line.intent.as_ref().map(|intent| &intent.intent_id).or(first))
+    }),
+    ("answer", |(_, line)| {
+        let code = line.problem.as_ref().map(|one| one.code.as_ref().unwrap_or(&one.error));
+        cell(&line.answer_status.as_ref().or(code))
+    }),
+    ("phase", |(_, line)| match (&line.intent, &line.duplicate) {
+        (Some(intent), _) => cell(&intent.phase),
+        (_, Some(duplicate)) => cell(&duplicate.phase),
+        _ => cell(&line.problem.as_ref()?.details.phase),
+    }),
+    ("replayed", |(_, line)| cell(&line.idempotency_replayed.then_some(true))),
+    ("reason", |(_, line)| match (&line.intent, &line.duplicate) {
+        (Some(intent), _) => cell(&intent.message)
+            .or_else(|| cell(&intent.created.as_ref()?.block_reason))
+            .or_else(|| cell(&intent.held_back)),
+        (_, Some(duplicate)) => cell(&duplicate.block_reason),
+        _ => cell(&line.problem.as_ref()?.message),
+    }),
 ];
 
 /// Submits the lines of a file and prints what each was answered.
@@ -36,7 +51,7 @@ pub(crate) async fn run(global: &Global, file: &Path, exit_decision: bool) -> Ou
     if global.output().is_json() {
         answers.iter().for_each(|found| json_line(&found.answer));
     } else {
-        line(&table_of(&rows(&answers), LINES));
+        line(&table_of(&rows(&answers)?, LINES));
     }
     let exit = exit_of(&answers, exit_decision);
     if answers.iter().any(|found| matches!(found.status(), 429 | 503)) {
@@ -45,7 +60,10 @@ pub(crate) async fn run(global: &Global, file: &Path, exit_decision: bool) -> Ou
     }
     if exit_decision && matches!(exit, Exit::Done | Exit::Duplicate) {
         for found in answers.iter().filter(|found| found.verdict == Some(Verdict::Allowed)) {
-            if exit_of_allowed(&client, &found.answer).await? == Exit::HeldBack {
+            let api::Submitted { intent_id, held_back, .. } = client::decode(&found.answer)?;
+            if exit_of_allowed(&client, &intent_id, held_back.as_deref(), &found.answer).await?
+                == Exit::HeldBack
+            {
                 return Ok(Exit::HeldBack);
             }
         }
@@ -54,13 +72,8 @@ pub(crate) async fn run(global: &Global, file: &Path, exit_decision: bool) -> Ou
 }
 
 /// The answers with the number of each line.
-fn rows(answers: &[BatchLine]) -> Vec<Value> {
-    let row = |(number, found): (usize, &BatchLine)| {
-        let mut row = found.answer.clone();
-        row["line"] = number.into();
-        row
-    };
-    (1..).zip(answers).map(row).collect()
+fn rows(answers: &[BatchLine]) -> Result<Vec<(usize, api::BatchLine)>, client::Error> {
+    (1..).zip(answers).map(|(number, line)| Ok((number, line.read()?))).collect()
 }
 
 /// The worst result of all lines.
@@ -114,14 +127,19 @@ mod tests {
         let answers = [
             json!({
                 "status": 200, "answer_status": "approved", "phase": "allowed", "intentId": "int_1",
+                "intent_id": "int_1", "proposalId": "int_1", "revision": 1, "approval_digest": "",
+                "required_approvals": 0, "expires_at": "",
             }),
-            json!({ "status": 400, "error": "invalid_request", "message": "no\u{1b}", "line": 2 }),
+            json!({
+                "status": 400, "error": "invalid_request", "message": "no\u{1b}", "line": 2,
+                "request_id": "r",
+            }),
         ];
         let answers = answers.map(|answer| BatchLine { verdict: None, answer });
         let expected = "\
 LINE  STATUS  INTENT  ANSWER           PHASE    REPLAYED  REASON
 1     200     int_1   approved         allowed  -         -
 2     400     -       invalid_request  -        -         no\\u{1b}";
-        assert_eq!(table_of(&rows(&answers), LINES), expected);
+        assert_eq!(table_of(&rows(&answers).unwrap(), LINES), expected);
     }
 }

@@ -2,28 +2,44 @@
 //! changes are rolled back.
 
 use clap::Args;
-use client::{Request, Shape};
+use client::{ReleasedForm, Request};
 use serde_json::{Value, json};
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::{Global, IntentRef};
-use crate::terminal::output::{Column, Output, table_of};
+use crate::terminal::output::{Column, Output, cell, table_of};
 
-const CHANGES: &[Column] = &[
-    ("record", &["record"]),
-    ("field", &["field"]),
-    ("before", &["before"]),
-    ("after", &["after"]),
-    ("", &["note"]),
+/// A field that changes, or a note about a whole record.
+#[derive(Default)]
+struct Change {
+    record: Value,
+    field: Option<String>,
+    before: Option<String>,
+    after: Option<String>,
+    note: String,
+}
+
+const CHANGES: &[Column<Change>] = &[
+    ("record", |row| cell(&row.record)),
+    ("field", |row| cell(&row.field)),
+    ("before", |row| cell(&row.before)),
+    ("after", |row| cell(&row.after)),
+    ("", |row| cell(&row.note)),
 ];
 
-const TABLES: &[Column] = &[("table", &["table"]), ("rows", &["rows"]), ("", &["note"])];
+const TABLES: &[Column<api::AffectedTable>] = &[
+    ("table", |row| cell(&row.table)),
+    ("rows", |row| cell(&row.rows)),
+    ("", |row| {
+        Some(if row.measured { "measured in a run that was rolled back" } else { "" }.into())
+    }),
+];
 
-const SUBMITTED: &[Column] = &[
-    ("intent", &["intentId"]),
-    ("status", &["status"]),
-    ("phase", &["phase"]),
-    ("reason", &["blockReason"]),
+const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
+    ("intent", |row| cell(&row.intent.intent_id)),
+    ("status", |row| cell(&row.status)),
+    ("phase", |row| cell(&row.intent.phase)),
+    ("reason", |row| cell(&row.intent.created.as_ref()?.block_reason)),
 ];
 
 /// Show what an intent would change: each field as it is and as it would be.
@@ -58,12 +74,11 @@ pub(crate) struct RollbackArgs {
 
 pub(crate) async fn roll_back(global: &Global, args: RollbackArgs) -> Outcome {
     let path = ["v1", "intents", &args.intent.id, "rollback"];
-    let answer = global.client()?.post(&path, &json!({ "reason": args.reason })).await?;
+    let body = api::OptionalReason { reason: args.reason }.released_form();
+    let answer = global.client()?.fetch(Request::post(&path, &body)).await?;
     let output = global.output();
-    output.fields(&answer.body, SUBMITTED);
-    if let Some(id) = answer.text("intentId") {
-        output.say(&format!("\nwhat it restores: qgate intent diff {id}"));
-    }
+    output.answer(&answer, SUBMITTED);
+    output.say(&format!("\nwhat it restores: qgate intent diff {}", answer.data.intent.intent_id));
     Ok(Exit::Done)
 }
 
@@ -71,90 +86,89 @@ pub(crate) async fn diff(global: &Global, args: DiffArgs) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     let id = &args.intent.id;
     if args.refresh {
-        let answer = client.post(&["v1", "intents", id, "preview"], &json!({})).await?;
+        let answer = client
+            .post(&["v1", "intents", id, "preview"], &api::Empty {})
+            .await?
+            .typed::<api::PreviewRequested>()?;
         if !output.is_json() {
             output.say("the target is read again; ask for the diff in a moment\n");
         } else {
-            output.fields(&answer.body, &[]);
+            output.answer(&answer, &[]);
             return Ok(Exit::Done);
         }
     }
     let request = Request::get(&["v1", "intents", id, "diff"])
         .query("limit", args.limit.to_string())
-        .query_if("after", args.after.map(|after| after.to_string()).as_deref())
-        .expecting(&[("records", Shape::List), ("state", Shape::Text)]);
-    let answer = client.send(request).await?;
+        .query_if("after", args.after.map(|after| after.to_string()).as_deref());
+    let answer = client.fetch::<api::Diff>(request).await?;
     if output.is_json() {
-        output.fields(&answer.body, &[]);
+        output.answer(&answer, &[]);
         return Ok(Exit::Done);
     }
-    output.say(&in_short(&answer.body));
-    if answer.body["state"] == "redacted" {
+    let diff = answer.data;
+    output.say(&in_short(&diff.preview, diff.redacted.as_ref()));
+    if diff.preview.state == "redacted" {
         return Ok(Exit::Done);
     }
-    match answer.body.get("statement") {
+    match &diff.statement {
         Some(statement) => print_statement(output, statement),
-        None => print(output, &answer.body),
+        None => print(output, &diff)?,
     }
-    if let Some(next) = answer.body["next"].as_u64() {
+    if let Some(next) = diff.next {
         output
             .say(&format!("\nmore: qgate intent diff {id} --limit {} --after {next}", args.limit));
     }
     Ok(Exit::Done)
 }
 
-fn print(output: Output, body: &Value) {
+fn print(output: Output, diff: &api::Diff) -> Result<(), client::Error> {
     let mut rows = Vec::new();
     // A value that was not read is unknown; null would mean that it is empty.
-    let is_known = |field: &Value| body["state"] == "observed" || !field["before"].is_null();
-    for record in body["records"].as_array().into_iter().flatten() {
-        if let Some(operation) = record["op"].as_str() {
-            rows.push(json!({ "record": record["id"], "note": operation }));
+    let is_known =
+        |field: &api::DiffField| diff.preview.state == "observed" || !field.before.is_null();
+    for record in &diff.records {
+        let record: api::DiffRecord = client::decode(&json!(record))?;
+        let noted = |note: &str| Change {
+            record: record.id.clone(),
+            note: note.into(),
+            ..Change::default()
+        };
+        rows.extend(record.op.as_deref().map(noted));
+        if record.exists == Some(false) && record.op.as_deref() != Some("insert") {
+            rows.push(noted("not found"));
         }
-        if record["exists"] == json!(false) && record["op"] != "insert" {
-            rows.push(json!({ "record": record["id"], "note": "not found" }));
-        }
-        for field in record["fields"].as_array().into_iter().flatten() {
-            rows.push(json!({
-                "record": record["id"],
-                "field": field["field"],
-                "before": if is_known(field) { shown(&field["before"]) } else { "?".into() },
-                "after": shown(&field["after"]),
-                "note": match (&field["stays"], &field["clears"]) {
-                    (Value::Bool(true), _) => "changed since: stays as it is",
-                    (_, Value::Bool(true)) if is_known(field) => "cleared",
-                    (_, Value::Bool(true)) => "would be empty",
-                    _ => "",
-                },
-            }));
+        for field in &record.fields {
+            let note = match (field.stays, field.clears) {
+                (true, _) => "changed since: stays as it is",
+                (_, true) if is_known(field) => "cleared",
+                (_, true) => "would be empty",
+                _ => "",
+            };
+            rows.push(Change {
+                field: Some(field.field.clone()),
+                before: Some(if is_known(field) { shown(&field.before) } else { "?".into() }),
+                after: Some(shown(&field.after)),
+                ..noted(note)
+            });
         }
     }
     if rows.is_empty() {
-        output.say(match body["state"].as_str() {
-            Some("claimed") => {
-                "the payload names no records to compare; `qgate intent show` has it"
-            }
+        output.say(match diff.preview.state.as_str() {
+            "claimed" => "the payload names no records to compare; `qgate intent show` has it",
             _ => "no record would change",
         });
     } else {
         output.say(&table_of(&rows, CHANGES));
     }
+    Ok(())
 }
 
 /// The rows that a SQL statement affects.
-fn print_statement(output: Output, statement: &Value) {
-    let row = |table: &Value| {
-        let note =
-            if table["measured"] == true { "measured in a run that was rolled back" } else { "" };
-        json!({ "table": table["table"], "rows": table["rows"], "note": note })
-    };
-    let tables: Vec<Value> =
-        statement["tables"].as_array().into_iter().flatten().map(row).collect();
-    output.say(&table_of(&tables, TABLES));
-    let sample = statement["sample"].as_array().into_iter().flatten();
-    let sample: Vec<Value> = sample.map(|row| json!({ "row": row.to_string() })).collect();
-    if !sample.is_empty() {
-        output.say(&format!("\n{}", table_of(&sample, &[("sample", &["row"])])));
+fn print_statement(output: Output, statement: &api::StatementPreview) {
+    output.say(&table_of(&statement.tables, TABLES));
+    if !statement.sample.is_empty() {
+        let sample = table_of(&statement.sample, &[("sample", |row| Some(row.to_string()))]);
+        output.say(&format!("\n{sample}"));
     }
     output.say("\nthe statement is rolled back if it affects more rows, cascades included");
 }
@@ -168,22 +182,24 @@ fn shown(value: &Value) -> String {
 }
 
 /// One sentence: what was counted, and whether it was read at the target.
-pub(crate) fn in_short(preview: &Value) -> String {
-    let text = |name: &str| preview[name].as_str().unwrap_or_default();
-    let count = |name: &str| preview["counts"][name].as_u64().unwrap_or_default();
-    match text("state") {
+pub(crate) fn in_short(preview: &api::Preview, redacted: Option<&api::Redaction>) -> String {
+    let counts = preview.counts.clone().unwrap_or_default();
+    match preview.state.as_str() {
         "observed" => format!(
             "read at the target at {}: {} records, {} fields change, {} are cleared, {} records \
              not found",
-            text("read_at"),
-            count("records"),
-            count("changed_fields"),
-            count("cleared_fields"),
-            count("unknown_records"),
+            preview.read_at.as_deref().unwrap_or_default(),
+            counts.records,
+            counts.changed_fields,
+            counts.cleared_fields,
+            counts.unknown_records,
         ),
         "pending" => "the target is being read".into(),
-        "redacted" => format!("redacted at {}", preview["redacted"]["at"].as_str().unwrap_or("?")),
-        "failed" => format!("the target could not be read: {}", text("error")),
+        "redacted" => format!("redacted at {}", redacted.map_or("?", |redacted| &redacted.at)),
+        "failed" => format!(
+            "the target could not be read: {}",
+            preview.error.as_deref().unwrap_or_default()
+        ),
         _ => "as the agent reports it; the target was not read".into(),
     }
 }

@@ -1,7 +1,7 @@
 //! `qgate intent list`: the intents that match all filters, newest first.
 
 use clap::Args;
-use client::{Request, Shape};
+use client::{Answer, Request};
 use serde_json::json;
 use types::Phase;
 use types::limits::PAGE_ROWS_DEFAULT;
@@ -10,23 +10,25 @@ use crate::commands::setup::completion::Suggested;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::names;
-use crate::terminal::output::{Column, harmless};
+use crate::terminal::output::{Column, cell, filled, harmless};
 
-const LIST: &[Column] = &[
-    ("intent", &["intentId", "id"]),
-    ("status", &["status"]),
-    ("phase", &["phase"]),
-    ("resource", &["destination"]),
-    ("agent", &["agent_name"]),
-    ("records", &["estimated_records", "record_count"]),
-    ("created", &["created_at"]),
-    ("action", &["title"]),
+const LIST: &[Column<Answer<api::ListedIntent>>] = &[
+    ("intent", |row| cell(&row.data.summary.id)),
+    ("status", |row| cell(&row.data.summary.status)),
+    ("phase", |row| cell(&row.data.summary.phase)),
+    ("resource", |row| cell(&row.data.summary.resource)),
+    ("agent", |row| cell(&row.data.agent_name)),
+    ("records", |row| {
+        cell(&row.data.summary.estimated_records).or_else(|| cell(&row.data.summary.record_count))
+    }),
+    ("created", |row| cell(&row.data.summary.created_at)),
+    ("action", |row| filled(&row.data.description.title)),
 ];
 
-const WIDE: &[Column] = &[
-    ("agent id", &["sender_agent_id"]),
-    ("expires", &["expires_at"]),
-    ("reason", &["block_reason"]),
+const WIDE: &[Column<Answer<api::ListedIntent>>] = &[
+    ("agent id", |row| cell(&row.data.summary.sender_agent_id)),
+    ("expires", |row| cell(&row.data.summary.expires_at)),
+    ("reason", |row| cell(&row.data.summary.block_reason)),
 ];
 
 /// List intents, newest first.
@@ -94,19 +96,17 @@ pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
                 request.query(name, value)
             })
             .query("limit", left.to_string())
-            .query_if("before", before.as_deref())
-            .expecting(&[("intents", Shape::List), ("next", Shape::Any)]);
-        let mut answer = client.send(request).await.map_err(explain_filter)?;
-        let page = answer.body["intents"].as_array_mut().map(std::mem::take).unwrap_or_default();
-        rows.extend(page);
-        let next = answer.text("next").map(str::to_owned);
+            .query_if("before", before.as_deref());
+        let mut answer = client.fetch::<api::IntentList>(request).await.map_err(explain_filter)?;
+        rows.extend(answer.take_rows());
+        let next = answer.data.next;
         if next.is_none() || next == before || rows.len() as u64 >= wanted {
             break next;
         }
         before = next;
     };
     let body = json!({ "intents": rows, "count": rows.len(), "next": next });
-    output.rows(&body, "intents", &[LIST, if output.is_wide() { WIDE } else { &[] }].concat());
+    output.rows(&body, &rows, &[LIST, if output.is_wide() { WIDE } else { &[] }].concat());
     if let Some(next) = next {
         let filters: String =
             filters.map(|(name, value)| format!(" --{name} {}", shell_word(value))).collect();
@@ -134,7 +134,7 @@ fn read_status_as_phase(args: &mut ListArgs) -> Result<(), Failure> {
 
 fn explain_filter(error: client::Error) -> Failure {
     let failure = Failure::from(error);
-    match failure.refusal.as_ref().and_then(|refusal| refusal.body["field"].as_str()) {
+    match failure.refusal.as_ref().and_then(|refusal| refusal.details().field).as_deref() {
         Some("resource") if failure.what.contains("no such query parameter") => {
             failure.next("this gate is too old for --resource: upgrade it, or use --search")
         }

@@ -15,7 +15,7 @@ use crate::commands::intent::view::print_whole;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
 use crate::terminal::names;
-use crate::terminal::output::{Column, harmless, note};
+use crate::terminal::output::{Column, cell, harmless, note};
 
 pub(crate) mod action;
 
@@ -41,28 +41,28 @@ pub(crate) mod view;
 
 mod wait;
 
-const DECIDED: &[Column] = &[
-    ("intent", &["intentId"]),
-    ("status", &["status"]),
-    ("phase", &["phase"]),
-    ("votes", &["votes"]),
-    ("needed", &["requiredApprovals"]),
-    ("voted", &["votedBy"]),
-    ("reason", &["reason"]),
-    ("at", &["approvedAt"]),
+const DECIDED: &[Column<api::DecideAnswer>] = &[
+    ("intent", |row| cell(&row.intent_id)),
+    ("status", |row| cell(&row.status)),
+    ("phase", |row| cell(&row.phase)),
+    ("votes", |row| cell(&row.votes)),
+    ("needed", |row| cell(&row.required_approvals)),
+    ("voted", |row| cell(&row.voted_by)),
+    ("reason", |row| cell(&row.reason)),
+    ("at", |row| cell(&row.approved_at)),
 ];
 
-pub(crate) const ORDER: &[Column] = &[
-    ("order", &["executionId"]),
-    ("intent", &["intent_id"]),
-    ("status", &["status"]),
-    ("mode", &["mode"]),
-    ("resource", &["destination"]),
-    ("attempt", &["attempt"]),
-    ("fence", &["fence"]),
-    ("token", &["execution_token"]),
-    ("lease ends", &["lease_expires_at"]),
-    ("expires", &["expires_at"]),
+pub(crate) const ORDER: &[Column<api::Order>] = &[
+    ("order", |row| cell(&row.execution_id)),
+    ("intent", |row| cell(&row.intent_id)),
+    ("status", |row| cell(&row.status)),
+    ("mode", |row| cell(&row.mode)),
+    ("resource", |row| cell(&row.destination)),
+    ("attempt", |row| cell(&row.attempt)),
+    ("fence", |row| cell(&row.fence)),
+    ("token", |row| cell(&row.execution_token)),
+    ("lease ends", |row| cell(&row.lease_expires_at)),
+    ("expires", |row| cell(&row.expires_at)),
 ];
 
 /// Intents.
@@ -195,18 +195,18 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
                 global.client()?.reject(&args.intent.id, &decision).await
             };
             let answer = answer.map_err(|error| decided_by_another(&args.intent.id, error))?;
-            global.output().fields(&answer.body, DECIDED);
+            global.output().answer(&answer.typed()?, DECIDED);
             Ok(Exit::Done)
         }
         IntentCommand::Cancel(args) => {
             let decision = Decision { reason: args.reason, ..Decision::default() };
             let answer = global.client()?.cancel(&args.intent.id, &decision).await?;
-            global.output().fields(&answer.body, DECIDED);
+            global.output().answer(&answer.typed()?, DECIDED);
             Ok(Exit::Done)
         }
         IntentCommand::Execute(args) => {
             let answer = global.client()?.execute(&args.intent.id, args.mode.as_deref()).await?;
-            global.output().fields(&answer.body, ORDER);
+            global.output().answer(&answer.typed()?, ORDER);
             Ok(Exit::Done)
         }
         IntentCommand::Resolve(args) => resolve::run(global, *args).await,
@@ -224,11 +224,12 @@ async fn show(global: &Global, args: ShowArgs) -> Outcome {
     }
     let (client, output) = (global.client()?, global.output());
     let answer = client.whole(request).await?;
-    print_whole(&client, output, &answer.body).await?;
+    print_whole(&client, output, &answer).await?;
     // The client passes known ones on and no others.
-    let verdict = answer.text("status").and_then(Verdict::of_intent).unwrap_or(Verdict::Blocked);
+    let verdict = Verdict::of_intent(&answer.data.summary.status).unwrap_or(Verdict::Blocked);
     if args.exit_decision && verdict == Verdict::Allowed {
-        return held_back::exit_of_allowed(&client, &answer.body).await;
+        let (id, reason) = (&args.intent.id, answer.data.held_back.as_deref());
+        return held_back::exit_of_allowed(&client, id, reason, &answer.body).await;
     }
     Ok(Exit::of_verdict(verdict, args.exit_decision))
 }
@@ -250,9 +251,9 @@ async fn approve(global: &Global, mut args: ApproveArgs) -> Outcome {
                      DIGEST; --yes approves its current content, unseen"
                 )));
             }
-            let intent = client.intent(id).await?;
+            let intent = client.intent(id).await?.typed::<api::Intent>()?;
             if !output.is_json() {
-                print_whole(&client, output, &intent.body).await?;
+                print_whole(&client, output, &intent).await?;
                 output.say("");
             }
             if asks && !agreed("Approve exactly this?", &mut std::io::stdin().lock()) {
@@ -260,25 +261,24 @@ async fn approve(global: &Global, mut args: ApproveArgs) -> Outcome {
                     .next(format!("say y to approve it, or qgate intent reject {id}")));
             }
             // Every intent has one; the client has checked that.
-            intent.text("approval_digest").unwrap_or_default().to_owned()
+            intent.data.summary.approval_digest
         }
     };
     confirm_after_rejection(&client, id, !output.is_json() && !args.yes).await?;
     let ApproveArgs { reason, repeat, on_behalf_of, .. } = args;
     let decision = Decision { digest: Some(digest), reason, repeat, on_behalf_of };
     let answer = client.approve(id, &decision).await;
-    output.fields(&answer.map_err(|error| decided_by_another(id, error))?.body, DECIDED);
+    output.answer(&answer.map_err(|error| decided_by_another(id, error))?.typed()?, DECIDED);
     Ok(Exit::Done)
 }
 
 /// Says that an equal request was rejected, and asks a person at a terminal to confirm.
 async fn confirm_after_rejection(client: &Client, id: &str, may_ask: bool) -> Result<(), Failure> {
-    let intent = client.intent(id).await?.body;
-    let Some(rejection) = view::rejected_before(&intent).filter(|_| intent["phase"] == "held")
-    else {
+    let intent = client.intent(id).await?.read::<api::Intent>()?;
+    let Some(rejection) = intent.rejected_before.filter(|_| intent.summary.phase == "held") else {
         return Ok(());
     };
-    note(&harmless(&rejection));
+    note(&harmless(&view::rejected_before(&rejection)));
     let question = "Approve it although an equal request was rejected?";
     if may_ask && std::io::stdin().is_terminal() && !agreed(question, &mut std::io::stdin().lock())
     {

@@ -5,23 +5,25 @@
 use std::io::IsTerminal;
 
 use clap::Args;
-use client::{Request, Shape};
-use serde_json::json;
+use client::Request;
 
 use crate::commands::intent::agreed;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
 use crate::terminal::names::Names;
-use crate::terminal::output::Column;
+use crate::terminal::output::{Column, cell};
 
-const REDACTED: &[Column] =
-    &[("intent", &["intent_id"]), ("redacted at", &["/redacted/at"]), ("by", &["/redacted/by"])];
+const REDACTED: &[Column<api::Redacted>] = &[
+    ("intent", |row| cell(&row.intent_id)),
+    ("redacted at", |row| cell(&row.redacted.at)),
+    ("by", |row| cell(&row.redacted.by)),
+];
 
-const STILL_IN: &[Column] = &[
-    ("still in", &["place"]),
-    ("what", &["what"]),
-    ("until", &["until"]),
-    ("intents", &["intents"]),
+const STILL_IN: &[Column<api::RemainingCopy>] = &[
+    ("still in", |row| cell(&row.place)),
+    ("what", |row| cell(&row.what)),
+    ("until", |row| cell(&row.until)),
+    ("intents", |row| cell(&row.intents)),
 ];
 
 /// Permanently erase the payload and all texts of a finished intent; the audit log stays complete.
@@ -54,16 +56,17 @@ pub(crate) async fn redact(global: &Global, args: RedactArgs) -> Outcome {
             return Err(Failure::refused("nothing was erased").next("say y to erase it"));
         }
     }
-    let request =
-        Request::post(&["v1", "intents", id, "redact"], &json!({ "reason": args.reason }))
-            .expecting(&[("redacted", Shape::Any), ("still_in", Shape::List)]);
+    let request = Request::post(
+        &["v1", "intents", id, "redact"],
+        &api::RequiredReason { reason: args.reason },
+    );
     let client = global.client()?;
-    let mut answer = client.send(request).await?;
-    Names::new(&client, output).replace(&mut answer.body, "/redacted/by").await;
-    output.fields(&answer.body, REDACTED);
+    let mut answer = client.fetch::<api::Redacted>(request).await?;
+    Names::new(&client, output).replace(&mut answer.data.redacted.by).await;
+    output.answer(&answer, REDACTED);
     if !output.is_json() {
         output.say("\nThe gate no longer returns it. Copies remain in:\n");
-        output.rows(&answer.body, "still_in", STILL_IN);
+        output.rows(&answer.body, &answer.data.still_in, STILL_IN);
     }
     Ok(Exit::Done)
 }

@@ -8,17 +8,17 @@ use std::io::{IsTerminal, stdin};
 use std::time::{Duration, Instant};
 
 use clap::{ArgGroup, Args};
-use client::{Client, Error, Request, Resolution, Shape};
+use client::{Client, Error, Request, Resolution};
 use futures::{StreamExt, stream};
 use jiff::Timestamp;
-use serde_json::{Value, json};
+use serde_json::json;
 use types::limits::PAGE_ROWS_MAX;
 
 use crate::commands::intent::agreed;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, intent_id};
 use crate::terminal::names;
-use crate::terminal::output::{Column, Output, harmless, json as print_json, note};
+use crate::terminal::output::{Column, Output, cell, harmless, json as print_json, note};
 
 /// Requests in flight. They share entries of the log, and hide the round trips between regions.
 const AT_ONCE: usize = 128;
@@ -31,12 +31,12 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// Tries of one intent while the answer is 429.
 const TRIES_MAX: u32 = 30;
 
-const RESOLVED: &[Column] = &[
-    ("intent", &["intentId"]),
-    ("status", &["status"]),
-    ("phase", &["phase"]),
-    ("effect", &["effect"]),
-    ("reason", &["reason"]),
+const RESOLVED: &[Column<api::Resolved>] = &[
+    ("intent", |row| cell(&row.intent_id)),
+    ("status", |row| cell(&row.status)),
+    ("phase", |row| cell(&row.phase)),
+    ("effect", |row| cell(&row.effect)),
+    ("reason", |row| cell(&row.reason)),
 ];
 
 /// Record the real outcome of intents that are in doubt, after you have checked the target. Give
@@ -121,7 +121,7 @@ pub(crate) async fn run(global: &Global, mut args: ResolveArgs) -> Outcome {
     let resolution = Resolution { succeeded, effect: args.effect.clone(), reason };
     let (client, output) = (global.client()?, global.output());
     if let Some(id) = &args.intent {
-        output.fields(&client.resolve(id, &resolution).await?.body, RESOLVED);
+        output.answer(&client.resolve(id, &resolution).await?.typed()?, RESOLVED);
         return Ok(Exit::Done);
     }
     if global.idempotency_key.is_some() {
@@ -160,10 +160,9 @@ async fn find(client: &Client, args: &ResolveArgs) -> Result<Matches, Failure> {
         let request = Request::get(&["v1", "intents"])
             .query("phase", "in_doubt")
             .query("limit", PAGE_ROWS_MAX.to_string())
-            .query_if("before", before.as_deref())
-            .expecting(&[("intents", Shape::List), ("next", Shape::Any)]);
-        let page = client.send(request).await?;
-        let rows = page.body["intents"].as_array().into_iter().flatten();
+            .query_if("before", before.as_deref());
+        let page: api::IntentList = client.fetch(request).await?.data;
+        let rows = page.intents.iter().map(|row| &row.summary);
         for (id, resource) in rows.filter_map(|row| args.matched(row)) {
             matches.ids.push(id.to_owned());
             *matches.by_resource.entry(resource.to_owned()).or_default() += 1;
@@ -172,7 +171,7 @@ async fn find(client: &Client, args: &ResolveArgs) -> Result<Matches, Failure> {
             let what = format!("more than {MATCHES_MAX} intents match; nothing was resolved");
             return Err(Failure::usage(what).next("divide them with --since and --until"));
         }
-        match page.text("next") {
+        match page.next.as_deref() {
             Some(next) if Some(next) != before.as_deref() => before = Some(next.to_owned()),
             _ => return Ok(matches),
         }
@@ -181,10 +180,10 @@ async fn find(client: &Client, args: &ResolveArgs) -> Result<Matches, Failure> {
 
 impl ResolveArgs {
     /// Id and resource of a row of the list, if it matches.
-    fn matched<'r>(&self, row: &'r Value) -> Option<(&'r str, &'r str)> {
-        let (id, resource) = (row["id"].as_str()?, row["destination"].as_str()?);
-        let at: Timestamp = row["created_at"].as_str()?.parse().ok()?;
-        let fits = self.agent.as_deref().is_none_or(|agent| row["sender_agent_id"] == agent)
+    fn matched<'r>(&self, row: &'r api::IntentSummary) -> Option<(&'r str, &'r str)> {
+        let (id, resource) = (row.id.as_str(), row.resource.as_str());
+        let at: Timestamp = row.created_at.parse().ok()?;
+        let fits = self.agent.as_deref().is_none_or(|agent| row.sender_agent_id == agent)
             && self.resource.as_deref().is_none_or(|glob| types::glob::matches(glob, resource))
             && self.since.is_none_or(|since| since <= at)
             && self.until.is_none_or(|until| at < until);

@@ -7,22 +7,23 @@ use std::io::IsTerminal;
 use std::path::PathBuf;
 
 use clap::Args;
-use client::{Request, Shape};
-use serde_json::{Value, json};
+use client::{ReleasedForm, Request};
+use serde_json::Value;
+use serde_json::value::to_raw_value;
 
 use crate::commands::intent::view::print_changes;
 use crate::commands::intent::{agreed, decided_by_another};
 use crate::commands::read_json;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
-use crate::terminal::output::Column;
+use crate::terminal::output::{Column, cell};
 
-const REVISED: &[Column] = &[
-    ("intent", &["intent_id"]),
-    ("phase", &["phase"]),
-    ("revision", &["revision"]),
-    ("needed", &["required_approvals"]),
-    ("digest", &["approval_digest"]),
+const REVISED: &[Column<api::Revised>] = &[
+    ("intent", |row| cell(&row.intent_id)),
+    ("phase", |row| cell(&row.phase)),
+    ("revision", |row| cell(&row.revision)),
+    ("needed", |row| cell(&row.required_approvals)),
+    ("digest", |row| cell(&row.approval_digest)),
 ];
 
 /// Replace the payload of a held intent. The policies evaluate it again, earlier approvals are
@@ -67,18 +68,22 @@ pub(crate) async fn revise(global: &Global, args: ReviseArgs) -> Outcome {
         return Err(Failure::usage(what)
             .next("--dry-run shows the difference; --yes revises it without confirmation"));
     }
-    let payload = payload_of(&args)?;
+    let payload = to_raw_value(&payload_of(&args)?).expect("a value is JSON");
     let digest = match &args.digest {
         Some(digest) => digest.clone(),
-        None => client.intent(id).await?.text("approval_digest").unwrap_or_default().to_owned(),
+        None => client.intent(id).await?.read::<api::Intent>()?.summary.approval_digest,
     };
     let path = ["v1", "intents", id, "revise"];
     if args.dry_run || !output.is_json() {
-        let request = Request::post(&path, &json!({ "payload": payload, "dry_run": true }));
-        let difference = client.send(request.expecting(&[("changes", Shape::List)])).await?.body;
+        let body = api::ReviseRequest {
+            payload: payload.clone(),
+            dry_run: Some(true),
+            ..Default::default()
+        };
+        let difference = client.fetch(Request::post(&path, &body)).await?;
         match output.is_json() {
-            true => output.fields(&difference, &[]),
-            false => print_changes(output, &difference),
+            true => output.answer(&difference, &[]),
+            false => print_changes(output, &difference.data),
         }
     }
     if args.dry_run {
@@ -87,14 +92,17 @@ pub(crate) async fn revise(global: &Global, args: ReviseArgs) -> Outcome {
     if asks && !agreed("Revise it like this?", &mut std::io::stdin().lock()) {
         return Err(Failure::refused("nothing was revised").next("say y to revise it"));
     }
-    let body = json!({
-        "payload": payload, "digest": digest, "reason": args.reason,
-        "recordCount": args.record_count,
-    });
-    let request = Request::post(&path, &body).expecting(&[("approval_digest", Shape::Text)]);
-    let answer = client.send(request).await.map_err(|error| decided_by_another(id, error))?;
+    let body = api::ReviseRequest {
+        payload,
+        digest: Some(digest),
+        reason: args.reason,
+        record_count: args.record_count,
+        dry_run: None,
+    };
+    let request = Request::post(&path, &body.released_form());
+    let answer = client.fetch(request).await.map_err(|error| decided_by_another(id, error))?;
     output.say("");
-    output.fields(&answer.body, REVISED);
+    output.answer(&answer, REVISED);
     output.say(&format!("\nit is still held: qgate intent approve {id}"));
     Ok(Exit::Done)
 }

@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use client::{Submitted, Verdict};
-use serde_json::{Map, Value, json};
+use client::{ReleasedForm, Submission, Verdict};
+use serde_json::value::to_raw_value;
+use serde_json::{Map, Value};
 
 use crate::commands::intent::batch;
 use crate::commands::intent::held_back::exit_of_allowed;
@@ -12,25 +13,40 @@ use crate::commands::intent::view::{equal, rejected_before, too_few};
 use crate::commands::{read_json, reasons};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::{Column, harmless, note};
+use crate::terminal::output::{Column, cell, harmless, note};
 
-const SUBMITTED: &[Column] = &[
-    ("duplicate", &["/shown/duplicate"]),
-    ("joined", &["/shown/joined"]),
-    ("intent", &["intentId"]),
-    ("status", &["status"]),
-    ("phase", &["phase"]),
-    ("held back", &["held_back"]),
-    ("frozen by", &["frozen_by"]),
-    ("reason", &["blockReason", "block_reason"]),
-    ("first is", &["existingStatus"]),
-    ("window ends", &["windowEndsAt"]),
-    ("limit ends", &["rate_limit_ends_at"]),
-    ("expires", &["expiresAt"]),
-    ("approvals", &["/shown/approvals"]),
-    ("equal to", &["/shown/equal"]),
-    ("rejected", &["/shown/rejected"]),
-    ("too few", &["/shown/too_few"]),
+const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
+    ("joined", |row| {
+        let id = &row.intent.intent_id;
+        row.intent.joined.then(|| format!("{id}, which is equal and open; no new intent"))
+    }),
+    ("intent", |row| cell(&row.intent.intent_id)),
+    ("status", |row| cell(&row.status)),
+    ("phase", |row| cell(&row.intent.phase)),
+    ("held back", |row| cell(&row.intent.held_back)),
+    ("frozen by", |row| cell(&row.intent.frozen_by)),
+    ("reason", |row| cell(&row.intent.created.as_ref()?.block_reason)),
+    ("limit ends", |row| cell(&row.intent.created.as_ref()?.rate_limit_ends_at)),
+    ("expires", |row| row.intent.created.as_ref().and(cell(&row.intent.expires_at))),
+    ("approvals", |row| Some(format!("{} needed", newly_held(row)?.intent.required_approvals))),
+    ("equal to", |row| {
+        Some(format!("{}; approve one of them", equal(&newly_held(row)?.notes.equal_intents)?))
+    }),
+    ("rejected", |row| newly_held(row)?.notes.rejected_before.as_ref().map(rejected_before)),
+    ("too few", |row| Some(too_few(newly_held(row)?.notes.too_few_approvers.as_ref()?, None))),
+];
+
+const DUPLICATE: &[Column<api::DuplicateAnswer>] = &[
+    ("duplicate", |row| {
+        let (id, phase) = (&row.duplicate.legacy.ids.intent_id, &row.duplicate.phase);
+        Some(format!("of {id}, which is {phase}; no new intent"))
+    }),
+    ("intent", |row| cell(&row.duplicate.legacy.ids.intent_id)),
+    ("status", |row| cell(&row.status)),
+    ("phase", |row| cell(&row.duplicate.phase)),
+    ("reason", |row| cell(&row.duplicate.block_reason)),
+    ("first is", |row| cell(&row.duplicate.legacy.existing_status)),
+    ("window ends", |row| cell(&row.duplicate.window_ends_at)),
 ];
 
 /// Submit an intent and print the gate's decision.
@@ -109,40 +125,33 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     let client = global.client()?;
     let submitted = client.submit(&intent, None).await?;
     let output = global.output();
-    let mut body = submitted.answer.body.clone();
-    if !output.is_json() {
-        body["shown"] = explanations(&submitted);
-    }
-    output.fields(&body, SUBMITTED);
-    reasons(output, &submitted.answer.body);
-    for warning in submitted.answer.body["warnings"].as_array().into_iter().flatten() {
-        let text = |name| harmless(warning[name].as_str().unwrap_or_default());
-        note(&format!("warning: {}: {}", text("field"), text("message")));
+    let body = &submitted.answer.body;
+    let (warnings, held_back) = match submitted.read()? {
+        Submission::Intent(answer) => {
+            output.fields(body, &*answer, SUBMITTED);
+            if let Some(created) = &answer.intent.created {
+                reasons(output, &created.reasons);
+            }
+            (answer.intent.warnings, answer.intent.held_back)
+        }
+        Submission::Duplicate(answer) => {
+            output.fields(body, &*answer, DUPLICATE);
+            (answer.duplicate.warnings, None)
+        }
+    };
+    for api::FieldWarning { field, message } in warnings {
+        note(&harmless(&format!("warning: {field}: {message}")));
     }
     if exit_decision && submitted.verdict == Verdict::Allowed {
-        return exit_of_allowed(&client, &submitted.answer.body).await;
+        return exit_of_allowed(&client, &submitted.id, held_back.as_deref(), body).await;
     }
     Ok(Exit::of_verdict(submitted.verdict, exit_decision))
 }
 
-/// The rows of the table that are not fields of the answer.
-fn explanations(Submitted { id, verdict, answer, .. }: &Submitted) -> Value {
-    match verdict {
-        _ if answer.body["joined"] == true => {
-            json!({ "joined": format!("{id}, which is equal and open; no new intent") })
-        }
-        Verdict::Duplicate => {
-            let phase = answer.text("phase").unwrap_or("another");
-            json!({ "duplicate": format!("of {id}, which is {phase}; no new intent") })
-        }
-        Verdict::Held => json!({
-            "approvals": format!("{} needed", answer.body["requiredApprovals"]),
-            "equal": equal(&answer.body).map(|equal| format!("{equal}; approve one of them")),
-            "rejected": rejected_before(&answer.body),
-            "too_few": too_few(&answer.body),
-        }),
-        Verdict::Allowed | Verdict::Blocked => Value::Null,
-    }
+/// The answer, if the submit created an intent that is held.
+fn newly_held(answer: &api::SubmitAnswer) -> Option<&api::SubmitAnswer> {
+    let is_held = Verdict::of_status(&answer.status) == Some(Verdict::Held);
+    (is_held && !answer.intent.joined).then_some(answer)
 }
 
 /// The request: the file, with the flags, which take precedence.
@@ -158,21 +167,22 @@ fn intent_of(args: SubmitArgs) -> Result<Value, Failure> {
             }
         },
     };
-    let mut put = |name: &str, value: Option<Value>| {
-        if let Some(value) = value {
-            intent.insert(name.to_owned(), value);
-        }
+    let mut flags = api::IntentFields {
+        resource: args.resource,
+        trigger: args.trigger,
+        policy: args.policy,
+        join: args.join.then_some(true),
+        record_count: args.record_count,
+        expires_in: args.expires_in,
+        on_behalf_of: args.on_behalf_of,
+        ..Default::default()
     };
-    put("resource", args.resource.map(Value::from));
-    put("trigger", args.trigger.map(Value::from));
-    put("policy", args.policy.map(Value::from));
-    put("payload", args.payload.map(|text| json_or_text(&text)));
     if let Some(text) = args.metadata {
         let metadata = ::policy::json::parse_str(&text).map_err(|error| {
             Failure::usage(format!("--metadata is not JSON: {error}"))
                 .next("write it like '{\"environment\": \"staging\"}', in single quotes")
         })?;
-        put("metadata", Some(metadata));
+        flags.metadata = Some(metadata);
     }
     if let Some(text) = args.context {
         let context = ::policy::json::parse_str(&text).ok().filter(Value::is_object);
@@ -182,12 +192,14 @@ fn intent_of(args: SubmitArgs) -> Result<Value, Failure> {
                  context goes before the command: qgate --context NAME intent submit",
             )
         })?;
-        put("context", Some(context));
+        flags.context = Some(context);
     }
-    put("join", args.join.then_some(true.into()));
-    put("recordCount", args.record_count.map(Value::from));
-    put("expiresIn", args.expires_in.map(Value::from));
-    put("on_behalf_of", args.on_behalf_of.map(Value::from));
+    let payload =
+        args.payload.map(|text| to_raw_value(&json_or_text(&text)).expect("a value is JSON"));
+    let flags = api::SubmitRequest { intent: flags, payload };
+    if let Value::Object(flags) = flags.released_form() {
+        intent.extend(flags);
+    }
     Ok(Value::Object(intent))
 }
 
@@ -198,6 +210,8 @@ fn json_or_text(text: &str) -> Value {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
+
+    use serde_json::json;
 
     use super::*;
 

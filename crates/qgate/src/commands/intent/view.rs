@@ -1,7 +1,7 @@
 //! An intent as people see it: its content, votes, outcome and reasons, and what an approval would
 //! set off.
 
-use client::Client;
+use client::{Answer, Client};
 use serde_json::{Value, json};
 
 use crate::commands::audit::whole_trail;
@@ -9,42 +9,49 @@ use crate::commands::intent::diff::in_short;
 use crate::commands::intent::{action, grounds};
 use crate::commands::reasons;
 use crate::terminal::failure::Failure;
-use crate::terminal::output::{Column, Output, table_of};
+use crate::terminal::output::{Column, Output, cell, fields_of, filled, table_of};
 
-const ONE: &[Column] = &[
-    ("intent", &["intentId", "id"]),
-    ("status", &["status"]),
-    ("phase", &["phase"]),
-    ("redacted", &["/redacted/at"]),
-    ("held back", &["held_back"]),
-    ("frozen by", &["frozen_by"]),
-    ("why", &["/shown/why"]),
-    ("equal to", &["/shown/equal"]),
-    ("rejected before", &["/shown/rejected"]),
-    ("effect", &["effect"]),
-    ("resource", &["destination"]),
-    ("named action", &["/shown/action"]),
-    ("trigger", &["trigger"]),
-    ("on behalf of", &["on_behalf_of"]),
-    ("policy", &["policy_id"]),
-    ("agent", &["/shown/agent", "sender_agent_id"]),
-    ("records", &["estimated_records", "record_count"]),
-    ("counted", &["counted"]),
-    ("changes", &["/shown/changes"]),
-    ("reason", &["block_reason"]),
-    ("payload hash", &["payload_hash"]),
-    ("approvals", &["/shown/approvals"]),
-    ("too few", &["/shown/too_few"]),
-    ("runs", &["/shown/runs"]),
-    ("promise", &["/carried_out_by/promise"]),
-    ("order", &["execution_id"]),
-    ("digest", &["approval_digest"]),
-    ("created", &["created_at"]),
-    ("expires", &["expires_at"]),
+const ONE: &[Column<api::Intent>] = &[
+    ("intent", |row| cell(&row.summary.id)),
+    ("status", |row| cell(&row.summary.status)),
+    ("phase", |row| cell(&row.summary.phase)),
+    ("redacted", |row| cell(&row.summary.redacted.as_ref()?.at)),
+    ("held back", |row| cell(&row.held_back)),
+    ("frozen by", |row| cell(&row.frozen_by)),
+    ("why", |row| why(&row.summary.phase, &row.audit_trail)),
+    ("equal to", |row| equal(&row.equal_intents)),
+    ("rejected before", |row| row.rejected_before.as_ref().map(rejected_before)),
+    ("effect", |row| cell(&row.summary.effect)),
+    ("resource", |row| cell(&row.summary.resource)),
+    ("named action", |row| {
+        cell(&row.summary.action).filter(|action| *action != row.summary.resource)
+    }),
+    ("trigger", |row| cell(&row.summary.trigger)),
+    ("on behalf of", |row| cell(&row.summary.on_behalf_of)),
+    ("policy", |row| cell(&row.summary.policy_id)),
+    ("agent", |row| agent(row).or_else(|| cell(&row.summary.sender_agent_id))),
+    ("records", |row| {
+        cell(&row.summary.estimated_records).or_else(|| cell(&row.summary.record_count))
+    }),
+    ("counted", |row| cell(&row.summary.counted)),
+    ("changes", |row| Some(in_short(row.preview.as_ref()?, None))),
+    ("reason", |row| cell(&row.summary.block_reason)),
+    ("payload hash", |row| cell(&row.summary.payload_hash)),
+    ("approvals", |row| approvals(row)),
+    ("too few", |row| Some(too_few(row.too_few_approvers.as_ref()?, row.approval.as_ref()))),
+    ("runs", |row| row.carried_out_by.as_ref().map(runs)),
+    ("promise", |row| cell(&row.carried_out_by.as_ref()?.promise)),
+    ("order", |row| cell(&row.execution_id)),
+    ("digest", |row| cell(&row.summary.approval_digest)),
+    ("created", |row| cell(&row.summary.created_at)),
+    ("expires", |row| cell(&row.summary.expires_at)),
 ];
 
-const PAYLOAD_CHANGES: &[Column] =
-    &[("place", &["path"]), ("before", &["before"]), ("after", &["after"])];
+const PAYLOAD_CHANGES: &[Column<api::PayloadChange>] = &[
+    ("place", |row| cell(&row.path)),
+    ("before", |row| cell(&row.before.as_deref().unwrap_or("(not there)"))),
+    ("after", |row| cell(&row.after.as_deref().unwrap_or("(removed)"))),
+];
 
 /// Prints all that a person needs to decide; the body as it is in JSON output.
 ///
@@ -52,144 +59,112 @@ const PAYLOAD_CHANGES: &[Column] =
 pub(crate) async fn print_whole(
     client: &Client,
     output: Output,
-    body: &Value,
+    answer: &Answer<api::Intent>,
 ) -> Result<(), Failure> {
     if output.is_json() {
-        output.fields(body, ONE);
+        output.answer(answer, ONE);
         return Ok(());
     }
-    let id = text(body, "/intentId");
-    let mut events = body["auditTrail"].as_array().cloned().unwrap_or_default();
-    if body["audit_next"].is_u64() {
-        let whole = whole_trail(client, id).await?;
-        events = whole["events"].as_array().cloned().unwrap_or_default();
+    let (id, mut intent) = (&answer.data.summary.id, answer.data.clone());
+    if intent.audit_next.is_some() {
+        intent.audit_trail = whole_trail(client, id).await?.data.events;
     }
-    let mut shown = body.clone();
-    shown["shown"] = json!({
-        "action": body.get("action").filter(|action| **action != body["destination"]),
-        "agent": agent(body, &events),
-        "why": why(body, &events),
-        "equal": equal(body),
-        "rejected": rejected_before(body),
-        "too_few": too_few(body),
-        "approvals": approvals(body),
-        "runs": runs(body),
-        "changes": body.get("preview").filter(|preview| !preview.is_null()).map(in_short),
-    });
     let all = format!("qgate intent show {id} --output json");
-    action::print(output, body, &all);
-    if body["revised"].is_object() && body["redacted"].is_null() {
+    action::print(output, &intent, &all);
+    if let (Some(revised), None) = (&intent.revised, &intent.summary.redacted) {
         output.say("\nrevised by a reviewer; compared with what the agent sent:");
-        print_changes(output, &body["revised"]);
+        print_changes(output, revised);
     }
-    grounds::print(output, body, &all);
+    grounds::print(output, &intent, &all);
     output.say("");
-    output.fields(&shown, ONE);
-    reasons(output, body);
-    if !body["preview"].is_null() {
+    output.say(&fields_of(&intent, ONE));
+    reasons(output, &intent.reasons);
+    if intent.preview.is_some() {
         output.say(&format!("\neach change: qgate intent diff {id}"));
     }
     Ok(())
 }
 
 /// Prints the difference between two payloads.
-pub(crate) fn print_changes(output: Output, difference: &Value) {
-    let listed = difference["changes"].as_array().map_or(&[][..], Vec::as_slice);
+pub(crate) fn print_changes(output: Output, difference: &api::PayloadChanges) {
+    let (listed, total) = (&difference.changes, difference.changes_total);
     if listed.is_empty() {
         return output.say("no difference");
     }
-    let row = |change: &Value| {
-        let or = |name: &str, otherwise| change[name].as_str().unwrap_or(otherwise).to_owned();
-        let (before, after) = (or("before", "(not there)"), or("after", "(removed)"));
-        json!({ "path": change["path"], "before": before, "after": after })
-    };
-    output.say(&table_of(&listed.iter().map(row).collect::<Vec<_>>(), PAYLOAD_CHANGES));
-    let total = difference["changes_total"].as_u64().unwrap_or_default();
-    if total > listed.len() as u64 {
+    output.say(&table_of(listed, PAYLOAD_CHANGES));
+    if total > listed.len() {
         output.say(&format!("the first {} of {total} changes", listed.len()));
     }
 }
 
-fn text<'v>(body: &'v Value, pointer: &str) -> &'v str {
-    body.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
-}
-
 /// The name that the agent had when it submitted the intent, with its id.
-fn agent(body: &Value, events: &[Value]) -> Option<String> {
-    let proposed = events.iter().find(|event| event["event_type"] == "proposed")?;
-    Some(format!("{} ({})", proposed["actor"].as_str()?, text(body, "/sender_agent_id")))
+fn agent(intent: &api::Intent) -> Option<String> {
+    let proposed = intent.audit_trail.iter().find(|event| event.event_type == "proposed")?;
+    Some(format!("{} ({})", proposed.actor, intent.summary.sender_agent_id))
 }
 
 /// Why a call failed or is in doubt, from the trail.
-fn why(body: &Value, events: &[Value]) -> Option<String> {
-    if !matches!(text(body, "/phase"), "failed" | "in_doubt" | "allowed") {
+fn why(phase: &str, events: &[api::AuditEvent]) -> Option<String> {
+    if !matches!(phase, "failed" | "in_doubt" | "allowed") {
         return None;
     }
     let told = events.iter().rev().find_map(|event| {
-        let metadata = &event["metadata"];
-        match text(event, "/event_type") {
-            "execution_failed" => Some(&metadata["result"]),
+        let metadata = &event.metadata;
+        match event.event_type.as_str() {
+            "execution_failed" => Some(json!(metadata.result)),
             "execution_in_doubt" | "execution_resolved" | "execution_given_back" => {
-                Some(&metadata["reason"])
+                Some(json!(metadata.reason))
             }
             _ => None,
         }
     })?;
     match told {
-        Value::Null if text(body, "/phase") == "in_doubt" => {
-            Some("no report for the order".to_owned())
-        }
+        Value::Null if phase == "in_doubt" => Some("no report for the order".to_owned()),
         Value::Null => None,
-        Value::String(words) => Some(words.clone()),
+        Value::String(words) => Some(words),
         other => Some(other["error"].as_str().map_or_else(|| other.to_string(), str::to_owned)),
     }
 }
 
 /// Intents of the agent that ask for the same: `int_… (held), int_… (executed)`.
-pub(crate) fn equal(body: &Value) -> Option<String> {
-    let shown = |equal: &Value| format!("{} ({})", text(equal, "/id"), text(equal, "/phase"));
-    let equal: Vec<String> = body["equal_intents"].as_array()?.iter().map(shown).collect();
-    (!equal.is_empty()).then(|| equal.join(", "))
+pub(crate) fn equal(intents: &[api::EqualIntent]) -> Option<String> {
+    let shown = intents.iter().map(|equal| format!("{} ({})", equal.id, equal.phase));
+    filled(&shown.collect::<Vec<_>>().join(", "))
 }
 
 /// Who rejected an equal request, when and why.
-pub(crate) fn rejected_before(body: &Value) -> Option<String> {
-    let earlier = body.get("rejected_before").filter(|earlier| earlier.is_object())?;
-    let [id, name, at, reason] =
-        ["/intent", "/by_name", "/at", "/reason"].map(|pointer| text(earlier, pointer));
-    Some(format!("{name} rejected the equal request {id} at {at}: {reason}"))
+pub(crate) fn rejected_before(earlier: &api::RejectedBefore) -> String {
+    let api::RejectedBefore { intent, by_name, at, reason, .. } = earlier;
+    let reason = reason.as_deref().unwrap_or_default();
+    format!("{by_name} rejected the equal request {intent} at {at}: {reason}")
 }
 
 /// Fewer people may approve it than it takes.
-pub(crate) fn too_few(body: &Value) -> Option<String> {
-    let possible = body["too_few_approvers"]["possible"].as_u64()?;
-    let has_groups = body["approval"]["needs"][0]["group"].is_string();
+pub(crate) fn too_few(
+    approvers: &api::TooFewApprovers,
+    progress: Option<&api::ApprovalProgress>,
+) -> String {
+    let has_groups = progress.is_some_and(|progress| !progress.needs.is_empty());
     let remedy = if has_groups { "add members to its groups" } else { "register another reviewer" };
-    Some(format!("{possible} people may approve it: {remedy}, or it expires"))
+    format!("{} people may approve it: {remedy}, or it expires", approvers.possible)
 }
 
 /// Votes out of those needed, with names; `None` where policy needs none.
-fn approvals(body: &Value) -> Option<String> {
-    let none = Vec::new();
-    let votes = body["votes"].as_array().unwrap_or(&none);
-    let reasons = body["reasons"].as_array().unwrap_or(&none);
-    let asked = reasons.iter().any(|reason| text(reason, "/outcome") == "hold");
-    if votes.is_empty() && !asked && text(body, "/phase") != "held" {
+fn approvals(intent: &api::Intent) -> Option<String> {
+    let votes = &intent.votes;
+    let asked = intent.reasons.iter().any(|reason| reason.outcome == "hold");
+    if votes.is_empty() && !asked && intent.summary.phase != "held" {
         return None;
     }
-    let name = |vote: &Value| match vote["on_behalf_of"]["name"].as_str() {
-        Some(other) => format!("{} for {other}", text(vote, "/name")),
-        None => text(vote, "/name").to_owned(),
-    };
+    let name =
+        |vote: &api::Vote| match vote.on_behalf_of.as_ref().and_then(|other| other.name.as_ref()) {
+            Some(other) => format!("{} for {other}", vote.name),
+            None => vote.name.clone(),
+        };
     let names: Vec<String> = votes.iter().map(name).collect();
-    let needed = &body["required_approvals"];
+    let needed = intent.summary.required_approvals;
     let by = if names.is_empty() { String::new() } else { format!(": {}", names.join(", ")) };
-    let void: Vec<&str> = body["void_votes"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .map(|vote| text(vote, "/name"))
-        .collect();
+    let void: Vec<&str> = intent.void_votes.iter().map(|vote| vote.name.as_str()).collect();
     let void = match void.as_slice() {
         [] => String::new(),
         void => format!(
@@ -197,38 +172,41 @@ fn approvals(body: &Value) -> Option<String> {
             void.join(", ")
         ),
     };
-    let open = |need: &Value| {
-        let missing = need["count"].as_u64()?.saturating_sub(need["approved"].as_u64()?);
-        (missing > 0).then(|| format!("; {missing} more of {}", text(need, "/group")))
+    let open = |need: &api::GroupProgress| {
+        let missing = need.count.saturating_sub(need.approved);
+        (missing > 0).then(|| format!("; {missing} more of {}", need.group))
     };
-    let needs = body["approval"]["needs"].as_array().unwrap_or(&none);
-    let open: String = needs.iter().filter_map(open).collect();
+    let needs = intent.approval.iter().flat_map(|progress| &progress.needs);
+    let open: String = needs.filter_map(open).collect();
     Some(format!("{} of {needed}{by}{void}{open}", names.len()))
 }
 
 /// Who carries it out, and when.
-fn runs(body: &Value) -> Option<String> {
-    let by = body.get("carried_out_by").filter(|by| !by.is_null())?;
-    let name = text(by, "/name");
-    if text(by, "/kind") == "worker" {
-        return Some(format!("by a worker, with an order of destination {name}"));
+fn runs(by: &api::CarriedOutBy) -> String {
+    let name = &by.name;
+    if by.kind == "worker" {
+        return format!("by a worker, with an order of destination {name}");
     }
-    let when = match text(by, "/execute") {
-        "on_approval" => "as soon as it is allowed",
+    let when = match by.execute.as_deref() {
+        Some("on_approval") => "as soon as it is allowed",
         _ => "when it is executed",
     };
-    let (method, url) = (text(by, "/method"), text(by, "/url"));
-    Some(format!("{method} {url} by destination {name}, {when}"))
+    let [method, url] = [&by.method, &by.url].map(|text| text.as_deref().unwrap_or_default());
+    format!("{method} {url} by destination {name}, {when}")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::samples;
 
     #[test]
     fn why_it_failed_or_is_in_doubt_is_said() {
-        let event =
-            |kind: &str, metadata: Value| json!({ "event_type": kind, "metadata": metadata });
+        let event = |kind: &str, metadata: Value| api::AuditEvent {
+            event_type: kind.into(),
+            metadata: client::decode(&metadata).unwrap(),
+            ..samples::intent(json!({})).audit_trail.remove(0)
+        };
         let failed = [
             event("execution_claimed", json!({})),
             event("execution_failed", json!({ "result": { "status": 500 } })),
@@ -244,7 +222,7 @@ mod tests {
             ("held", &[], None),
         ];
         for (phase, events, expected) in cases {
-            let found = why(&json!({ "phase": phase }), events);
+            let found = why(phase, events);
             assert_eq!(found.as_deref(), expected, "{phase}");
         }
     }
@@ -252,14 +230,14 @@ mod tests {
     #[test]
     fn approvals_are_shown_where_somebody_was_asked() {
         let held = json!({
-            "phase": "held", "required_approvals": 2, "votes": [{ "name": "rita" }],
-            "reasons": [{ "outcome": "hold" }],
+            "phase": "held", "required_approvals": 2,
+            "votes": [{ "name": "rita", "agent_id": "", "at": "", "factor": "" }],
         });
-        assert_eq!(approvals(&held).as_deref(), Some("1 of 2: rita"));
+        assert_eq!(approvals(&samples::intent(held)).as_deref(), Some("1 of 2: rita"));
         let allowed = json!({
             "phase": "allowed", "required_approvals": 1, "votes": [], "reasons": [],
         });
-        assert_eq!(approvals(&allowed), None);
+        assert_eq!(approvals(&samples::intent(allowed)), None);
     }
 
     #[test]
@@ -268,11 +246,10 @@ mod tests {
             "name": "crm.*", "kind": "http", "execute": "on_approval", "method": "POST",
             "url": "https://crm.example/", "promise": "at most once; doubt is shown",
         }});
-        let said = runs(&http).unwrap();
+        let said = runs(&samples::intent(http).carried_out_by.unwrap());
         assert_eq!(
             said,
             "POST https://crm.example/ by destination crm.*, as soon as it is allowed"
         );
-        assert_eq!(runs(&json!({ "carried_out_by": null })), None);
     }
 }

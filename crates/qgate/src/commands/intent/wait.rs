@@ -6,28 +6,27 @@ use std::sync::Once;
 use std::time::{Duration, Instant};
 
 use clap::{Args, ValueEnum};
-use client::{Client, Error, Request};
-use serde_json::Value;
+use client::{Answer, Client, Error, Request};
 use types::Phase;
 use types::limits::WAIT_MS_MAX;
 
 use crate::commands::agent::seconds;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
-use crate::terminal::output::Column;
+use crate::terminal::output::{Column, cell, filled};
 
 /// The deadline of a request without its long poll. A node takes five seconds to miss its quorum.
 const REQUEST_DEADLINE: Duration = Duration::from_secs(7);
 /// The pause between two polls, since a node that is stopping answers them at once.
 const PAUSE: Duration = Duration::from_millis(250);
 
-const OUTCOME: &[Column] = &[
-    ("intent", &["intentId"]),
-    ("action", &["title"]),
-    ("phase", &["phase"]),
-    ("held back", &["held_back"]),
-    ("effect", &["effect"]),
-    ("reason", &["block_reason"]),
+const OUTCOME: &[Column<api::Intent>] = &[
+    ("intent", |row| cell(&row.summary.id)),
+    ("action", |row| filled(&row.description.title)),
+    ("phase", |row| cell(&row.summary.phase)),
+    ("held back", |row| cell(&row.held_back)),
+    ("effect", |row| cell(&row.summary.effect)),
+    ("reason", |row| cell(&row.summary.block_reason)),
 ];
 
 /// Wait until an intent is decided or done; the exit code is the outcome.
@@ -68,8 +67,8 @@ pub(super) async fn run(global: &Global, args: WaitArgs) -> Outcome {
     let (client, output) = (global.client_within(REQUEST_DEADLINE)?, global.output());
     let (id, started) = (&args.intent.id, Instant::now());
     let seconds_left = || args.timeout.saturating_sub(started.elapsed().as_secs());
-    let mut intent = global.client()?.intent(id).await?.body;
-    let mut exit = exit_code(&intent, args.until)?;
+    let mut intent = global.client()?.intent(id).await?.typed()?;
+    let mut exit = exit_code(&intent.data, args.until)?;
     if exit.is_none() && seconds_left() > 0 {
         output.remark(&format!("waiting until {id} is {}", args.until.name()));
     }
@@ -82,12 +81,12 @@ pub(super) async fn run(global: &Global, args: WaitArgs) -> Outcome {
                 continue;
             }
             // A poll that failed over may have been cut short although the gate is well again.
-            Err(Error::Unreachable(_) | Error::NoQuorum(_)) => client.intent(id).await?.body,
+            Err(Error::Unreachable(_) | Error::NoQuorum(_)) => client.intent(id).await?.typed()?,
             answer => answer?,
         };
-        exit = exit_code(&intent, args.until)?;
+        exit = exit_code(&intent.data, args.until)?;
     }
-    output.fields(&intent, OUTCOME);
+    output.answer(&intent, OUTCOME);
     exit.ok_or_else(|| {
         let what = format!("timed out: {id} is not {} yet", args.until.name());
         Failure { exit: Exit::TimedOut, ..Failure::refused(what) }
@@ -95,25 +94,29 @@ pub(super) async fn run(global: &Global, args: WaitArgs) -> Outcome {
     })
 }
 
-async fn poll(client: &Client, args: &WaitArgs, seconds_left: u64) -> Result<Value, Error> {
+async fn poll(
+    client: &Client,
+    args: &WaitArgs,
+    seconds_left: u64,
+) -> Result<Answer<api::Intent>, Error> {
     let seconds = seconds_left.min(WAIT_MS_MAX / 1_000);
     let request = Request::get(&["v1", "intents", &args.intent.id])
         .query("until", args.until.name())
         .query("wait", format!("{seconds}s"))
         .patience(Duration::from_secs(seconds));
-    Ok(client.whole(request).await?.body)
+    client.whole(request).await
 }
 
 /// Returns `None` while the wait continues.
-fn exit_code(intent: &Value, until: Until) -> Result<Option<Exit>, Failure> {
-    let name = &intent["phase"];
+fn exit_code(intent: &api::Intent, until: Until) -> Result<Option<Exit>, Failure> {
+    let name = &intent.summary.phase;
     let Some(phase) = Phase::ALL.into_iter().find(|phase| name == phase.name()) else {
-        return Err(Failure::refused(format!("unknown phase {name}")).next("upgrade qgate"));
+        return Err(Failure::refused(format!("unknown phase {name:?}")).next("upgrade qgate"));
     };
     Ok(match phase {
         Phase::Held => None,
         Phase::Allowed | Phase::Claimed if until == Until::Done => None,
-        Phase::Allowed if !intent["held_back"].is_null() => Some(Exit::HeldBack),
+        Phase::Allowed if intent.held_back.is_some() => Some(Exit::HeldBack),
         Phase::Allowed | Phase::Claimed | Phase::Succeeded | Phase::Delivered => Some(Exit::Done),
         Phase::Failed => Some(Exit::Failed),
         Phase::InDoubt => Some(Exit::InDoubt),
@@ -130,6 +133,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::samples;
 
     #[test]
     #[rustfmt::skip]
@@ -146,10 +150,11 @@ mod tests {
             ("in_doubt",  None,           [Some(16), Some(16)]),
         ];
         for (phase, held_back, expected) in cases {
-            let intent = json!({ "phase": phase, "held_back": held_back });
+            let intent = samples::intent(json!({ "phase": phase, "held_back": held_back }));
             let code = |until| exit_code(&intent, until).unwrap().map(|exit| exit as u8);
-            assert_eq!([Until::Decided, Until::Done].map(code), expected, "{intent}");
+            assert_eq!([Until::Decided, Until::Done].map(code), expected, "{phase}");
         }
-        assert!(exit_code(&json!({ "phase": "newer" }), Until::Decided).is_err());
+        let newer = samples::intent(json!({ "phase": "newer" }));
+        assert!(exit_code(&newer, Until::Decided).is_err());
     }
 }

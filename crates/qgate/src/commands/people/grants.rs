@@ -2,43 +2,43 @@
 
 use audit_json::times::iso;
 use clap::{Args, Subcommand};
-use client::{Request, Shape};
+use client::{ReleasedForm, Request};
 use gate::ids::unix_ms;
-use serde_json::{Number, Value, json};
+use serde_json::Number;
 use types::{DelegationId, IntentId, LogTime, StandingId};
 
 use super::id;
 use crate::commands::agent::seconds;
-use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::names;
-use crate::terminal::output::{Column, harmless, note};
+use crate::terminal::output::{Column, cell, harmless, note};
 
-const STANDING: &[Column] = &[
-    ("standing approval", &["id"]),
-    ("state", &["state"]),
-    ("agent", &["agent_name"]),
-    ("resource", &["resource"]),
-    ("like", &["like"]),
-    ("intents", &["used_intents"]),
-    ("max intents", &["max_intents"]),
-    ("records", &["used_records"]),
-    ("max records", &["max_records"]),
-    ("total", &["/total/used"]),
-    ("max total", &["/total/max"]),
-    ("total of", &["/total/sum"]),
-    ("until", &["until"]),
-    ("where", &["where"]),
+const STANDING: &[Column<api::StandingApproval>] = &[
+    ("standing approval", |row| cell(&row.id)),
+    ("state", |row| cell(&row.state)),
+    ("agent", |row| cell(&row.agent_name)),
+    ("resource", |row| cell(&row.resource)),
+    ("like", |row| cell(&row.like)),
+    ("intents", |row| cell(&row.used_intents)),
+    ("max intents", |row| cell(&row.max_intents)),
+    ("records", |row| cell(&row.used_records)),
+    ("max records", |row| cell(&row.max_records)),
+    ("total", |row| cell(&row.total.as_ref()?.used)),
+    ("max total", |row| cell(&row.total.as_ref()?.max)),
+    ("total of", |row| cell(&row.total.as_ref()?.sum)),
+    ("until", |row| cell(&row.until)),
+    ("where", |row| cell(&row.condition)),
 ];
 
-const DELEGATION: &[Column] = &[
-    ("delegation", &["id"]),
-    ("state", &["state"]),
-    ("from", &["from_name"]),
-    ("from id", &["from_id"]),
-    ("to", &["to_name"]),
-    ("resources", &["resources"]),
-    ("until", &["until"]),
+const DELEGATION: &[Column<api::Delegation>] = &[
+    ("delegation", |row| cell(&row.id)),
+    ("state", |row| cell(&row.state)),
+    ("from", |row| cell(&row.from_name)),
+    ("from id", |row| cell(&row.from_id)),
+    ("to", |row| cell(&row.to_name)),
+    ("resources", |row| cell(&row.resources)),
+    ("until", |row| cell(&row.until)),
 ];
 
 /// See `qgate standing --help`.
@@ -152,10 +152,10 @@ pub(crate) struct ReasonArgs {
 }
 
 impl EndArgs {
-    fn until(self) -> Option<String> {
+    fn until(self) -> String {
         let from_now =
             |seconds: u64| iso(LogTime(unix_ms()).plus_ms(seconds.saturating_mul(1_000)));
-        self.until.or(self.seconds.map(from_now))
+        self.until.or(self.seconds.map(from_now)).expect("clap requires --for or --until")
     }
 }
 
@@ -167,7 +167,7 @@ fn number(text: &str) -> Result<Number, &'static str> {
 pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outcome {
     const ROUTE: &str = "standing-approvals";
     let request = match command {
-        StandingCommand::List => return list(global, ROUTE, "standing_approvals", STANDING).await,
+        StandingCommand::List => return list_standing(global, ROUTE).await,
         StandingCommand::Create {
             like,
             digest,
@@ -179,28 +179,30 @@ pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outco
             end,
             why,
         } => {
-            let mut body = json!({
-                "like": like, "digest": digest, "max_intents": max_intents,
-                "max_records": max_records, "until": end.until(), "reason": why.reason,
-            });
-            // Older nodes refuse members that they do not know, even if they are null.
-            if let Some(condition) = condition {
-                body["where"] = condition.into();
-            }
-            if let Some(sum) = sum {
-                body["total"] = json!({ "sum": sum, "max": max_total });
-            }
-            Request::post(&["v1", ROUTE], &body)
+            let total = sum.zip(max_total).map(|(sum, max)| api::TotalLimit { sum, max });
+            let body = api::StandingApprovalRequest {
+                like,
+                digest,
+                max_intents,
+                max_records,
+                until: end.until(),
+                condition,
+                total,
+                reason: why.reason,
+            };
+            Request::post(&["v1", ROUTE], &body.released_form())
         }
         StandingCommand::Approve { id } => {
-            Request::post(&["v1", ROUTE, &id, "approve"], &json!({}))
+            Request::post(&["v1", ROUTE, &id, "approve"], &api::Empty {})
         }
         StandingCommand::Revoke { id, why } => revocation(ROUTE, &id, &why),
     };
-    let body = change(global, request, STANDING).await?;
-    if let (Some("pending"), Some(id)) = (body["state"].as_str(), body["id"].as_str()) {
-        let needed = &body["required_approvals"];
-        let given = body["approved_by"].as_array().map_or(0, Vec::len);
+    let answer = global.client()?.fetch(request).await?;
+    global.output().answer(&answer, STANDING);
+    let grant = answer.data;
+    note_outdated(&grant);
+    if grant.state == "pending" {
+        let (id, given, needed) = (grant.id, grant.approved_by.len(), grant.required_approvals);
         let next = format!("qgate standing approve {id}");
         note(&format!("with {given} of {needed} approvals it covers nothing yet: {next}"));
     }
@@ -211,33 +213,35 @@ pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outco
 pub(crate) async fn delegation(global: &Global, command: DelegationCommand) -> Outcome {
     const ROUTE: &str = "delegations";
     let request = match command {
-        DelegationCommand::List => return list(global, ROUTE, ROUTE, DELEGATION).await,
+        DelegationCommand::List => {
+            let answer = global.client()?.get(&["v1", ROUTE]).await?;
+            let api::DelegationList { delegations } = answer.read()?;
+            global.output().rows(&answer.body, &delegations, DELEGATION);
+            return Ok(Exit::Done);
+        }
         DelegationCommand::Create { mut to, resources, end, why } => {
             names::resolve(&global.client()?, [&mut to]).await?;
 
-            let body = json!({
-                "to": to, "resources": resources, "until": end.until(), "reason": why.reason,
-            });
-            Request::post(&["v1", ROUTE], &body)
+            let body =
+                api::DelegationRequest { to, resources, until: end.until(), reason: why.reason };
+            Request::post(&["v1", ROUTE], &body.released_form())
         }
         DelegationCommand::Revoke { id, why } => revocation(ROUTE, &id, &why),
     };
-    change(global, request, DELEGATION).await.map(|_| Exit::Done)
+    global.output().answer(&global.client()?.fetch(request).await?, DELEGATION);
+    Ok(Exit::Done)
 }
 
 fn revocation(route: &str, id: &str, why: &ReasonArgs) -> Request {
-    Request::post(&["v1", route, id, "revoke"], &json!({ "reason": why.reason }))
+    Request::post(
+        &["v1", route, id, "revoke"],
+        &api::OptionalReason { reason: why.reason.clone() }.released_form(),
+    )
 }
 
-async fn change(global: &Global, request: Request, columns: &[Column]) -> Result<Value, Failure> {
-    let body = global.client()?.send(request.expecting(&[("id", Shape::Text)])).await?.body;
-    global.output().fields(&body, columns);
-    note_outdated(&body);
-    Ok(body)
-}
-
-fn note_outdated(grant: &Value) {
-    if let (Some(true), Some(id)) = (grant["outdated"].as_bool(), grant["id"].as_str()) {
+fn note_outdated(grant: &api::StandingApproval) {
+    if grant.outdated == Some(true) {
+        let id = &grant.id;
         note(&harmless(&format!(
             "{id} is outdated and covers nothing: its rules or its destination have changed, or \
              it was given before kinds included tables, programs and methods; revoke it, and \
@@ -246,15 +250,13 @@ fn note_outdated(grant: &Value) {
     }
 }
 
-async fn list(global: &Global, route: &str, member: &'static str, columns: &[Column]) -> Outcome {
-    let request = Request::get(&["v1", route]).expecting(&[(member, Shape::List)]);
-    let mut body = global.client()?.send(request).await?.body;
-    for grant in body[member].as_array_mut().into_iter().flatten() {
-        if grant["outdated"] == true && !global.output().is_json() {
-            grant["state"] = "outdated".into();
-        }
+async fn list_standing(global: &Global, route: &str) -> Outcome {
+    let answer = global.client()?.get(&["v1", route]).await?;
+    let mut grants = answer.read::<api::StandingApprovalList>()?.standing_approvals;
+    for grant in grants.iter_mut().filter(|grant| grant.outdated == Some(true)) {
+        grant.state = "outdated".into();
     }
-    global.output().rows(&body, member, columns);
-    body[member].as_array().into_iter().flatten().for_each(note_outdated);
+    global.output().rows(&answer.body, &grants, STANDING);
+    grants.iter().for_each(note_outdated);
     Ok(Exit::Done)
 }

@@ -1,22 +1,28 @@
 //! `qgate group`: the groups of people that approval rules name.
 
 use clap::Subcommand;
-use client::{Request, Shape};
-use serde_json::{Value, json};
+use client::{NewerMember, Request};
 
 use crate::commands::agent::seconds;
 use crate::commands::policy::warn;
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::names::{self, Names, label};
-use crate::terminal::output::Column;
+use crate::terminal::output::{Column, cell, without_values};
 
-const COLUMNS: &[Column] = &[
-    ("group", &["name"]),
-    ("members", &["members"]),
-    ("claims", &["claims"]),
-    ("members by claim", &["members_by_claim"]),
-    ("claims max age (s)", &["claims_max_age_seconds"]),
+const COLUMNS: &[Column<api::GroupSaved>] = &[
+    ("group", |row| cell(&row.name)),
+    ("members", |row| cell(&row.members)),
+    ("claims", |row| cell(&row.claims)),
+    ("claims max age (s)", |row| cell(&row.claims_max_age_seconds)),
+];
+
+const LIST: &[Column<api::Group>] = &[
+    ("group", |row| cell(&row.name)),
+    ("members", |row| names_of(&row.members)),
+    ("claims", |row| cell(&row.claims)),
+    ("members by claim", |row| names_of(&row.members_by_claim)),
+    ("claims max age (s)", |row| cell(&row.claims_max_age_seconds)),
 ];
 
 /// See `qgate group --help`.
@@ -60,33 +66,42 @@ pub(crate) async fn run(global: &Global, command: GroupCommand) -> Outcome {
         GroupCommand::Put { name, mut members, claims, claims_max_age } => {
             names::resolve(&client, &mut members).await?;
 
-            let mut body = json!({ "members": members, "claims": claims });
-            if let Some(seconds) = claims_max_age {
-                body["claims_max_age_seconds"] = seconds.into();
-            }
-            let mut answer = client.put(&["v1", "groups", &name], &body).await?;
-            warn(&answer.body, &[]);
-            Names::new(&client, output).replace(&mut answer.body, "/members").await;
-            output.fields(&answer.body, COLUMNS);
+            let body = api::GroupRequest {
+                members: Some(members),
+                claims: Some(claims),
+                claims_max_age_seconds: claims_max_age,
+            };
+            let mut answer =
+                client.put(&["v1", "groups", &name], &body).await?.typed::<api::GroupSaved>()?;
+            warn(&answer.data.warnings, &[]);
+            Names::new(&client, output).replace(&mut answer.data.members).await;
+            output.answer(&answer, COLUMNS);
         }
         GroupCommand::Delete { name } => {
-            let answer = client.delete(&["v1", "groups", &name]).await?;
-            warn(&answer.body, &[]);
-            output.fields(&answer.body, &[("deleted", &["name"])]);
+            let answer =
+                client.delete(&["v1", "groups", &name]).await?.typed::<api::GroupDeleted>()?;
+            warn(&answer.data.warnings, &[]);
+            output.answer(&answer, &[("deleted", |row| cell(&row.name))]);
         }
         GroupCommand::List => {
-            let request = Request::get(&["v1", "groups"]).expecting(&[("groups", Shape::List)]);
-            let mut body = client.send(request).await?.body;
-            let groups = body["groups"].as_array_mut().filter(|_| !output.is_json());
-            let fields = groups.into_iter().flatten().filter_map(Value::as_object_mut).flatten();
-            let members = fields.filter(|(name, _)| name.starts_with("members"));
-            let members = members.filter_map(|(_, list)| list.as_array_mut());
-            for member in members.flatten() {
-                let text = |name: &str| member[name].as_str().unwrap_or("-");
-                *member = Value::from(label(output, text("name"), text("agent_id")));
+            let request = Request::get(&["v1", "groups"]);
+            let mut answer = client.fetch::<api::GroupList>(request).await?;
+            for group in &mut answer.data.groups {
+                for member in group.members.iter_mut().chain(&mut group.members_by_claim) {
+                    let name = member.name.as_deref().unwrap_or("-");
+                    member.name = Some(label(output, name, &member.agent_id));
+                }
             }
-            output.rows(&body, "groups", COLUMNS);
+            let mut columns = LIST.to_vec();
+            if !answer.rows_have(NewerMember::MembersByClaim) {
+                without_values(&mut columns, "members by claim");
+            }
+            output.rows(&answer.body, &answer.data.groups, &columns);
         }
     }
     Ok(Exit::Done)
+}
+
+fn names_of(members: &[api::PersonRef]) -> Option<String> {
+    cell(&members.iter().map(|member| &member.name).collect::<Vec<_>>())
 }

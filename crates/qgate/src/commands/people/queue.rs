@@ -4,7 +4,7 @@
 //! from one command to the next.
 
 use clap::{Args, Subcommand};
-use client::{Client, Error, Request, Shape};
+use client::{Answer, Client, Error, NewerMember, Page, ReleasedForm, Request};
 use serde_json::{Value, json};
 use types::limits::{PAGE_ROWS_MAX, SELECTION_MAX};
 use types::{Digest, IntentId};
@@ -14,7 +14,9 @@ use super::{confirm, id};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::names;
-use crate::terminal::output::{Column, Output, harmless, note};
+use crate::terminal::output::{
+    Column, Output, cell, filled, harmless, json as print_json, note, without_values,
+};
 
 /// Characters by which a kind is shown, and which name it.
 const KIND_CHARS: usize = 12;
@@ -25,32 +27,49 @@ const NAME_CHARS: usize = 40;
 /// Differing fields whose values a row shows.
 const FIELDS_SHOWN: usize = 3;
 
-const KINDS: &[Column] = &[
-    ("kind", &["short"]),
-    ("intents", &["count"]),
-    ("agent", &["agent_name"]),
-    ("resource", &["resource"]),
-    ("operations", &["operations"]),
-    ("held by", &["held_by"]),
-    ("outliers", &["outliers"]),
-    ("records", &["/impact/records"]),
-    ("cleared", &["/impact/cleared_fields"]),
-    ("not found", &["/impact/missing_records"]),
-    ("first expires", &["expires_at"]),
-    ("example", &["/sample/0/title"]),
+const KINDS: &[Column<api::QueueGroup>] = &[
+    ("kind", |row| Some(row.kind.chars().take(KIND_CHARS).collect())),
+    ("intents", |row| cell(&row.count)),
+    ("agent", |row| row.agent_name.as_deref().map(shortened)),
+    ("resource", |row| Some(shortened(&row.resource))),
+    ("operations", |row| cell(&row.operations)),
+    ("held by", |row| cell(&row.rules.iter().map(|rule| &rule.rule).collect::<Vec<_>>())),
+    ("outliers", |row| cell(&row.outliers)),
+    ("records", |row| cell(&row.impact.records)),
+    ("cleared", |row| cell(&row.impact.cleared_fields)),
+    ("not found", |row| cell(&row.impact.missing_records)),
+    ("first expires", |row| cell(&row.expires_at)),
+    ("example", |row| filled(&row.sample.first()?.description.title)),
 ];
 
-const MEMBERS: &[Column] = &[
-    ("intent", &["id"]),
-    ("action", &["title"]),
-    ("as sent", &["sent"]),
-    ("records", &["/impact/records"]),
-    ("cleared", &["/impact/cleared_fields"]),
-    ("approvals", &["approvals"]),
-    ("as counted", &["shown"]),
-    ("outlier", &["stands_out"]),
-    ("not approved with the rest", &["left_out"]),
+const MEMBERS: &[Column<Member>] = &[
+    ("intent", |row| cell(&row.intent.id)),
+    ("action", |row| filled(&row.intent.description.title)),
+    ("as sent", |row| cell(&row.sent)),
+    ("records", |row| cell(&row.intent.impact.records)),
+    ("cleared", |row| cell(&row.intent.impact.cleared_fields)),
+    ("approvals", |row| Some(format!("{} of {}", row.intent.votes, row.intent.required_approvals))),
+    ("as counted", |row| cell(&row.counted)),
+    ("outlier", |row| cell(&row.intent.outliers.iter().map(outlier_words).collect::<Vec<_>>())),
+    ("not approved with the rest", |row| cell(&row.left_out)),
 ];
+
+/// An intent with what sets it apart from the others of its kind.
+struct Member {
+    intent: api::QueueIntent,
+    sent: Vec<String>,
+    counted: Vec<String>,
+    left_out: Option<String>,
+}
+
+/// The intents of one kind that a decision would cover.
+struct Selection {
+    page: Answer<api::QueueIntents>,
+    group: Answer<api::QueueGroup>,
+    /// How many are left for the next decision.
+    more: usize,
+    digest: String,
+}
 
 /// See `qgate queue --help`.
 #[derive(Debug, Subcommand)]
@@ -148,14 +167,19 @@ pub(crate) async fn run(global: &Global, command: QueueCommand) -> Outcome {
                     .query_if("rule", filter.rule.clone())
                     .query("mine", filter.mine.to_string())
             };
-            let mut body = all(&client, request, "groups").await?;
-            if !output.is_json() {
-                items(&mut body["groups"]).for_each(add_short_forms);
+            let queue = groups(&client, request).await?;
+            let mut columns = KINDS.to_vec();
+            for (member, title) in
+                [(NewerMember::Operations, "operations"), (NewerMember::Outliers, "outliers")]
+            {
+                if !queue.rows_have(member) {
+                    without_values(&mut columns, title);
+                }
             }
-            output.rows(&body, "groups", KINDS);
+            output.rows(&queue.body, &queue.data.groups, &columns);
         }
         QueueCommand::Show(select) => {
-            show(output, selected(&client, &select).await?, (false, None));
+            show(output, &selected(&client, &select).await?, (false, None));
         }
         QueueCommand::Approve(args) => decide(&client, output, args, "approve").await?,
         QueueCommand::Reject(args) => decide(&client, output, args, "reject").await?,
@@ -164,118 +188,116 @@ pub(crate) async fn run(global: &Global, command: QueueCommand) -> Outcome {
 }
 
 /// Every page of a list, once the node has read all held intents.
-async fn all(
+async fn all<P: Page + serde::de::DeserializeOwned>(
     client: &Client,
     request: impl Fn() -> Request,
-    list: &'static str,
-) -> Result<Value, Failure> {
-    let (mut rows, mut after, mut unsorted_before) = (Vec::new(), None, u64::MAX);
+    unsorted_and_next: fn(&P) -> (usize, Option<usize>),
+) -> Result<Answer<P>, Failure> {
+    let (mut rows, mut after, mut unsorted_before) = (Vec::new(), None, usize::MAX);
     loop {
         let request =
             request().query("limit", PAGE_ROWS_MAX.to_string()).query_if("after", after.take());
-        let mut page = client.send(request.expecting(&[(list, Shape::List)])).await?.body;
-        let unsorted = page["unsorted"].as_u64().unwrap_or(0);
+        let mut page = client.fetch(request).await?;
+        let (unsorted, next) = unsorted_and_next(&page.data);
         if rows.is_empty() && (1..unsorted_before).contains(&unsorted) {
             note(&format!("the node has {unsorted} more intents to read"));
             unsorted_before = unsorted;
             continue;
         }
-        rows.extend(items(&mut page[list]).map(Value::take));
-        after = page["next"].as_u64().map(|next| next.to_string());
+        rows.extend(page.take_rows());
+        after = next.map(|next| next.to_string());
         if after.is_none() {
-            page[list] = rows.into();
+            page.set_rows(rows);
             return Ok(page);
         }
     }
 }
 
-fn items(list: &mut Value) -> impl Iterator<Item = &mut Value> {
-    list.as_array_mut().into_iter().flatten()
+async fn groups(
+    client: &Client,
+    request: impl Fn() -> Request,
+) -> Result<Answer<api::Queue>, Failure> {
+    all(client, request, |page: &api::Queue| (page.unsorted, page.next)).await
 }
 
-fn text<'v>(row: &'v Value, name: &str) -> &'v str {
-    row[name].as_str().unwrap_or_default()
-}
-
-fn add_short_forms(group: &mut Value) {
-    group["short"] = text(group, "kind").chars().take(KIND_CHARS).collect::<String>().into();
-    for name in ["agent_name", "resource"] {
-        if let Some((at, _)) = text(group, name).char_indices().nth(NAME_CHARS) {
-            group[name] = format!("{}…", &text(group, name)[..at]).into();
-        }
+fn shortened(name: &str) -> String {
+    match name.char_indices().nth(NAME_CHARS) {
+        Some((at, _)) => format!("{}…", &name[..at]),
+        None => name.to_owned(),
     }
-    group["held_by"] = items(&mut group["rules"]).map(|rule| rule["rule"].take()).collect();
 }
 
 /// The intents that these arguments name, as many as one decision takes, with their `selection`.
-async fn selected(client: &Client, select: &SelectArgs) -> Result<Value, Failure> {
-    let mut kinds = all(client, || Request::get(&["v1", "queue"]), "groups").await?;
-    let mut kinds =
-        items(&mut kinds["groups"]).filter(|one| text(one, "kind").starts_with(&select.kind));
+async fn selected(client: &Client, select: &SelectArgs) -> Result<Selection, Failure> {
+    let kinds = groups(client, || Request::get(&["v1", "queue"])).await?.take_rows();
+    let mut kinds = kinds.into_iter().filter(|one| one.data.kind.starts_with(&select.kind));
     let (Some(kind), None) = (kinds.next(), kinds.next()) else {
         let what =
             format!("no held intents are of kind {}, or several kinds begin so", select.kind);
         return Err(Failure::refused(what).next("qgate queue list"));
     };
     let request = || {
-        let request = Request::get(&["v1", "queue", "intents"]).query("kind", text(kind, "kind"));
+        let request = Request::get(&["v1", "queue", "intents"]).query("kind", &kind.data.kind);
         request.query_if("sort", select.sort.as_deref())
     };
-    let mut body = all(client, request, "intents").await?;
-    let is_in = |ids: &[String], one: &Value| ids.iter().any(|id| id == text(one, "id"));
-    let mut intents: Vec<Value> = items(&mut body["intents"]).map(Value::take).collect();
+    let mut page =
+        all(client, request, |page: &api::QueueIntents| (page.unsorted, page.next)).await?;
+    let mut intents = page.take_rows();
     let mut named = select.only.iter().chain(&select.except);
-    if let Some(id) = named.find(|id| intents.iter().all(|one| one["id"] != **id)) {
+    if let Some(id) = named.find(|id| intents.iter().all(|one| one.data.id != **id)) {
         let what = format!("{id} is not held, or is of another kind");
         return Err(Failure::refused(what).next(format!("qgate intent show {id}")));
     }
     intents.retain(|one| {
-        (select.only.is_empty() || is_in(&select.only, one)) && !is_in(&select.except, one)
+        (select.only.is_empty() || select.only.contains(&one.data.id))
+            && !select.except.contains(&one.data.id)
     });
     if intents.len() > SELECTION_MAX {
         // What an approval leaves out must not fill every decision.
         intents.sort_by_cached_key(|one| {
-            let delegator = one["on_behalf_of"][0]["agent_id"].as_str();
-            [None, delegator].iter().all(|from| left_out(one, (false, *from)).is_some())
+            let delegator = one.data.on_behalf_of.first().map(|from| from.agent_id.as_str());
+            [None, delegator].iter().all(|from| left_out(&one.data, (false, *from)).is_some())
         });
     }
-    body["more"] = intents.len().saturating_sub(SELECTION_MAX).into();
+    let more = intents.len().saturating_sub(SELECTION_MAX);
     intents.truncate(SELECTION_MAX);
     // With all that decides whether an approval leaves it out.
-    let marks = [
-        "id",
-        "approval_digest",
-        "may_approve",
-        "on_behalf_of",
-        "you_approved",
-        "repeats",
-        "rejected_before",
-    ];
-    let seen: Value = intents.iter().flat_map(|one| marks.map(|mark| one[mark].clone())).collect();
-    body["selection"] = types::hex(&Digest::of(seen.to_string().as_bytes()).0[..16]).into();
-    (body["intents"], body["group"]) = (intents.into(), kind.take());
-    Ok(body)
+    let marks = |one: &api::QueueIntent| {
+        [
+            json!(one.id),
+            json!(one.approval_digest),
+            json!(one.may_approve),
+            json!(one.on_behalf_of),
+            json!(one.you_approved),
+            json!(one.repeats),
+            json!(one.rejected_before),
+        ]
+    };
+    let seen: Value = intents.iter().flat_map(|one| marks(&one.data)).collect();
+    let digest = types::hex(&Digest::of(seen.to_string().as_bytes()).0[..16]);
+    page.set_rows(intents);
+    Ok(Selection { page, group: kind, more, digest })
 }
 
 /// `--repeat` and `--on-behalf-of`.
 type Flags<'a> = (bool, Option<&'a str>);
 
 /// Why an approval of the list leaves an intent out.
-fn left_out(one: &Value, (repeats, delegator): Flags<'_>) -> Option<String> {
-    if one["impact"]["missing_records"].as_u64().is_some_and(|missing| missing > 0) {
+fn left_out(one: &api::QueueIntent, (repeats, delegator): Flags<'_>) -> Option<String> {
+    if one.impact.missing_records > 0 {
         Some("names records that the target does not have".into())
-    } else if let Some(other) = one["rejected_before"].as_str() {
+    } else if let Some(other) = &one.rejected_before {
         Some(format!("equal to {other}, which was rejected"))
-    } else if let Some(other) = one["repeats"].as_str().filter(|_| !repeats) {
+    } else if let Some(other) = one.repeats.as_ref().filter(|_| !repeats) {
         Some(format!("repeats {other}"))
-    } else if one["you_approved"] == true {
+    } else if one.you_approved {
         Some("you have approved it".into())
     } else {
-        let mut delegators = one["on_behalf_of"].as_array().into_iter().flatten();
-        match (delegator, one["may_approve"] == true) {
+        let mut delegators = one.on_behalf_of.iter();
+        match (delegator, one.may_approve) {
             (None, true) => None,
-            (Some(id), _) if delegators.clone().any(|from| from["agent_id"] == id) => None,
-            _ => Some(match delegators.next().map(|from| text(from, "agent_id")) {
+            (Some(id), _) if delegators.clone().any(|from| from.agent_id == id) => None,
+            _ => Some(match delegators.next().map(|from| &from.agent_id) {
                 Some(id) => format!("only with --on-behalf-of {id}"),
                 None => "your approval would not count".into(),
             }),
@@ -283,73 +305,75 @@ fn left_out(one: &Value, (repeats, delegator): Flags<'_>) -> Option<String> {
     }
 }
 
-fn show(output: Output, mut body: Value, flags: Flags<'_>) {
+fn show(output: Output, selection: &Selection, flags: Flags<'_>) {
+    let Selection { page, group, more, digest } = selection;
     if output.is_json() {
-        return output.fields(&body, &[]);
+        let mut body = page.body.clone();
+        (body["more"], body["selection"], body["group"]) =
+            (json!(more), json!(digest), json!(group));
+        return print_json(&body);
     }
-    let group = &body["group"];
-    let (agent, resource) = (text(group, "agent_name"), text(group, "resource"));
+    let (list, group) = (&page.data, &group.data);
+    let (agent, resource) = (group.agent_name.as_deref().unwrap_or_default(), &group.resource);
     output.say(&harmless(&format!("{agent} to {resource}")));
-    for rule in group["rules"].as_array().into_iter().flatten() {
-        output.say(&harmless(&format!(
-            "  held by {}, e.g. {}",
-            text(rule, "rule"),
-            text(rule, "message")
-        )));
+    for rule in &group.rules {
+        output.say(&harmless(&format!("  held by {}, e.g. {}", rule.rule, rule.message)));
     }
-    let sent = Sent::new(body["intents"].as_array().map_or(&[], Vec::as_slice));
+    let sent = Sent::new(&list.intents);
     sent.common().for_each(|field| output.say(&format!("  in all: {field}")));
-    let same = body["same"].as_object().into_iter().flatten();
+    let same = list.same.iter();
     for (field, value) in same.filter(|(field, _)| !sent.has(field)) {
         output.say(&harmless(&format!(
             "  counted in all: {field} = {}",
             value.as_str().unwrap_or_default()
         )));
     }
-    for amount in body["amounts"].as_array().into_iter().flatten() {
+    for amount in &list.amounts {
         output.say(&harmless(&amount_line(amount)));
     }
-    let mut differing: Vec<String> =
-        items(&mut body["differs"]).map(|one| text(one, "field").into()).collect();
+    let mut differing: Vec<String> = list.differs.iter().map(|one| one.field.clone()).collect();
     differing.retain(|field| !sent.has(field));
-    for one in items(&mut body["intents"]) {
-        one["sent"] = sent.differing(one);
-        let value = |field: &String| Some(format!("{field} = {}", one["values"][field].as_str()?));
-        one["shown"] = differing.iter().filter_map(value).take(FIELDS_SHOWN).collect();
-        one["approvals"] = format!("{} of {}", one["votes"], one["required_approvals"]).into();
-        one["stands_out"] = items(&mut one["outliers"]).map(|one| outlier_words(one)).collect();
-        one["left_out"] = left_out(one, flags).into();
-    }
+    let member = |one: &api::QueueIntent| {
+        let value =
+            |field: &String| Some(format!("{field} = {}", one.values.get(field)?.as_str()?));
+        Member {
+            intent: one.clone(),
+            sent: sent.differing(one),
+            counted: differing.iter().filter_map(value).take(FIELDS_SHOWN).collect(),
+            left_out: left_out(one, flags),
+        }
+    };
     output.say("");
-    output.rows(&body, "intents", MEMBERS);
+    output.rows(&page.body, &list.intents.iter().map(member).collect::<Vec<_>>(), MEMBERS);
     if differing.len() > FIELDS_SHOWN {
         output.say(&harmless(&format!("also differing: {}", differing[FIELDS_SHOWN..].join(", "))));
     }
     output.say("\n`qgate intent show ID` shows the whole payload of one.");
-    if body["more"] != 0 {
-        output.say(&format!("{} more of this kind: left for the next decision", body["more"]));
+    if *more != 0 {
+        output.say(&format!("{more} more of this kind: left for the next decision"));
     }
-    output.say(&format!("selection {}", text(&body, "selection")));
+    output.say(&format!("selection {digest}"));
 }
 
 /// The total and the range of one amount, over the whole kind.
-fn amount_line(amount: &Value) -> String {
-    let currency = amount["currency"].as_str().map(|code| format!(" ({code})")).unwrap_or_default();
-    let unread = amount["unread"].as_u64().filter(|unread| *unread > 0);
+fn amount_line(amount: &api::GroupAmount) -> String {
+    let currency = amount.currency.as_deref().map(|code| format!(" ({code})")).unwrap_or_default();
     format!(
         "  {}{currency} in the whole kind: total {}, smallest {}, largest {}{}",
-        text(amount, "field"),
-        amount["total"].as_str().unwrap_or("unknown"),
-        text(amount, "smallest"),
-        text(amount, "largest"),
-        if unread.is_some() { "; values that are not numbers are not included" } else { "" },
+        amount.field,
+        amount.total.as_deref().unwrap_or("unknown"),
+        amount.smallest,
+        amount.largest,
+        if amount.unread > 0 { "; values that are not numbers are not included" } else { "" },
     )
 }
 
-fn outlier_words(outlier: &Value) -> String {
-    let field = text(outlier, "field");
-    match outlier["value"].as_str() {
-        Some(value) => format!("{field} = {value} (median {})", text(outlier, "median")),
+fn outlier_words(outlier: &api::Outlier) -> String {
+    let field = &outlier.field;
+    match outlier.value.as_deref() {
+        Some(value) => {
+            format!("{field} = {value} (median {})", outlier.median.as_deref().unwrap_or_default())
+        }
         None => format!("{field} is not a number"),
     }
 }
@@ -361,24 +385,23 @@ async fn decide(
     verb: &str,
 ) -> Result<(), Failure> {
     names::resolve(client, &mut args.on_behalf_of).await?;
-    let body = selected(client, &args.select).await?;
+    let selection = selected(client, &args.select).await?;
     let (kind, flags) = (&args.select.kind, (args.repeat, args.on_behalf_of.as_deref()));
-    if args.selection.as_ref().is_some_and(|seen| body["selection"] != **seen) {
+    if args.selection.as_ref().is_some_and(|seen| selection.digest != **seen) {
         let what = "the list has changed since it was shown: nothing was decided";
         return Err(Failure::refused(what).next(format!("qgate queue show {kind}")));
     }
-    let listed = body["intents"].as_array().map_or(&[][..], Vec::as_slice);
+    let listed = &selection.page.data.intents;
     let decided = listed.iter().filter(|one| verb == "reject" || left_out(one, flags).is_none());
-    let named = |one: &Value| {
-        let (id, digest) = (&one["id"], &one["approval_digest"]);
-        let mut entry = json!({ "id": id, "digest": digest, "repeat": args.repeat });
-        // An older gate does not remember rejections, and would refuse the member.
-        if one.get("rejected_before").is_some() {
-            entry["despite_rejection"] = false.into();
-        }
-        entry
+    // An older gate knows neither member, and would refuse the second.
+    let despite_rejection = selection.page.rows_have(NewerMember::RejectedBefore).then_some(false);
+    let named = |one: &api::QueueIntent| api::SelectedIntent {
+        id: one.id.clone(),
+        digest: one.approval_digest.clone(),
+        repeat: Some(args.repeat),
+        despite_rejection,
     };
-    let intents: Vec<Value> = decided.map(named).collect();
+    let intents: Vec<_> = decided.map(named).collect();
     let (count, left) = (intents.len(), listed.len() - intents.len());
     if count == 0 {
         let what = format!("no listed intent is for you to {verb} with the rest");
@@ -386,18 +409,18 @@ async fn decide(
     }
     if args.selection.is_none() && !args.yes {
         if !output.is_json() {
-            show(output, body.clone(), flags);
+            show(output, &selection, flags);
         }
         let instead = format!("see `qgate queue show {kind}`, then give its --selection DIGEST");
         confirm(output, &format!("Do you {verb} exactly these {count}?"), &instead)?;
     }
-    let mut answer = send(client, &args, verb, intents).await?;
-    let sent = items(&mut answer["intents"]).count();
+    let answer = send(client, &args, verb, intents).await?;
+    let sent = answer.data.intents.len();
     let (count, left) = (sent, left + count - sent);
     if output.is_json() {
-        output.fields(&answer, &[]);
+        output.answer(&answer, &[]);
     }
-    let waiting = items(&mut answer["intents"]).filter(|one| one["phase"] == "held").count();
+    let waiting = answer.data.intents.iter().filter(|one| one.phase == "held").count();
     let done = if verb == "reject" { "rejected" } else { "approved" };
     let counts = [
         (count - waiting, done),
@@ -409,8 +432,8 @@ async fn decide(
             output.say(&format!("{number} {what}"));
         }
     }
-    if body["more"] != 0 {
-        output.say(&format!("{} more of this kind still held", body["more"]));
+    if selection.more != 0 {
+        output.say(&format!("{} more of this kind still held", selection.more));
     }
     Ok(())
 }
@@ -420,28 +443,30 @@ async fn send(
     client: &Client,
     args: &DecideArgs,
     verb: &str,
-    mut intents: Vec<Value>,
-) -> Result<Value, Failure> {
+    mut intents: Vec<api::SelectedIntent>,
+) -> Result<Answer<api::DecidedMany>, Failure> {
     loop {
-        let decision = json!({
-            "decision": verb, "intents": intents, "reason": args.reason,
-            "on_behalf_of_principal": args.on_behalf_of,
-        });
-        let request = Request::post(&["v1", "decisions"], &decision);
-        let refusal = match client.send(request.expecting(&[("intents", Shape::List)])).await {
-            Err(Error::Refused(refusal)) => refusal,
-            answer => return Ok(answer?.body),
+        let decision = api::DecideManyRequest {
+            decision: verb.to_owned(),
+            intents: intents.clone(),
+            reason: args.reason.clone(),
+            on_behalf_of_principal: args.on_behalf_of.clone(),
+            request_changes: None,
         };
-        let changed = refusal.body["changed"].as_array().into_iter().flatten();
-        let repeats: Vec<_> =
-            changed.filter(|one| one["code"] == "equal_intent_approved").collect();
+        let request = Request::post(&["v1", "decisions"], &decision.released_form());
+        let refusal = match client.fetch(request).await {
+            Err(Error::Refused(refusal)) => refusal,
+            answer => return Ok(answer?),
+        };
+        let changed = refusal.details().changed.into_iter().flatten();
+        let repeats: Vec<_> = changed.filter(|one| one.code == "equal_intent_approved").collect();
         let listed = intents.len();
-        intents.retain(|one| repeats.iter().all(|repeat| repeat["id"] != one["id"]));
+        intents.retain(|one| repeats.iter().all(|repeat| repeat.id != one.id));
         if intents.is_empty() || intents.len() == listed {
             return Err(Error::Refused(refusal).into());
         }
         for repeat in repeats {
-            note(&harmless(&format!("{} repeats an approved intent", text(repeat, "id"))));
+            note(&harmless(&format!("{} repeats an approved intent", repeat.id)));
         }
     }
 }

@@ -11,20 +11,22 @@ use crate::terminal::connection::{Flags, context_variable};
 use crate::terminal::contexts::{Context, Contexts};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::{self, Column, Output, harmless};
+use crate::terminal::output::{self, Column, Output, cell, harmless};
 
 /// Enough for the token of an identity provider.
 const KEY_BYTES_MAX: u64 = 16 * 1024;
 
-const LIST: &[Column] = &[
-    ("name", &["name"]),
-    ("current", &["current"]),
-    ("endpoint", &["endpoint"]),
-    ("has key", &["has_key"]),
+const LIST: &[Column<Value>] = &[
+    ("name", |row| cell(&row["name"])),
+    ("current", |row| cell(&row["current"])),
+    ("endpoint", |row| cell(&row["endpoint"])),
+    ("has key", |row| cell(&row["has_key"])),
 ];
 
-const WIDE: &[Column] =
-    &[("ca file", &["ca_file"]), ("client certificate", &["client_certificate"])];
+const WIDE: &[Column<Value>] = &[
+    ("ca file", |row| cell(&row["ca_file"])),
+    ("client certificate", |row| cell(&row["client_certificate"])),
+];
 
 /// Contexts.
 #[derive(Debug, Subcommand)]
@@ -180,9 +182,9 @@ fn print(output: Output, contexts: &Contexts) {
             "client_certificate": context.client_certificate,
         })
     };
-    let rows: Value = contexts.contexts.iter().map(row).collect();
+    let rows: Vec<Value> = contexts.contexts.iter().map(row).collect();
     let columns = [LIST, if output.is_wide() { WIDE } else { &[] }].concat();
-    output.rows(&json!({ "contexts": rows }), "contexts", &columns);
+    output.rows(&json!({ "contexts": rows }), &rows, &columns);
 }
 
 fn context_name(text: &str) -> Result<String, &'static str> {

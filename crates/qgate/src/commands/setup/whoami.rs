@@ -1,29 +1,36 @@
 //! `qgate whoami`: whose key is in use, and at which gate.
 
-use client::{Request, Shape};
+use client::Request;
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
-use crate::terminal::output::Column;
+use crate::terminal::output::{Column, cell};
 
-const CALLER: &[Column] = &[
-    ("name", &["name"]),
-    ("id", &["id"]),
-    ("role", &["role"]),
-    ("status", &["status"]),
-    ("owner", &["owner"]),
-    ("namespace", &["namespace"]),
-    ("endpoint", &["endpoint"]),
-    ("context", &["context"]),
+struct Caller {
+    agent: api::Agent,
+    endpoint: String,
+    context: Option<String>,
+}
+
+const CALLER: &[Column<Caller>] = &[
+    ("name", |row| cell(&row.agent.profile.name)),
+    ("id", |row| cell(&row.agent.id)),
+    ("role", |row| cell(&row.agent.profile.role)),
+    ("status", |row| cell(&row.agent.profile.status)),
+    ("owner", |row| cell(&row.agent.profile.owner)),
+    ("namespace", |row| cell(&row.agent.namespace)),
+    ("endpoint", |row| cell(&row.endpoint)),
+    ("context", |row| cell(&row.context)),
 ];
 
 /// Runs `qgate whoami`.
 pub(crate) async fn run(global: &Global) -> Outcome {
-    let request = Request::get(&["v1", "agents", "self"])
-        .expecting(&[("name", Shape::Text), ("role", Shape::Text)]);
+    let request = Request::get(&["v1", "agents", "self"]);
     let mut answer = global.client()?.send(request).await?;
-    answer.body["endpoint"] = answer.endpoint.into();
-    answer.body["context"] = global.connection()?.name.clone().into();
-    global.output().fields(&answer.body, CALLER);
+    let context = global.connection()?.name.clone();
+    let caller = Caller { agent: answer.read()?, endpoint: answer.endpoint, context };
+    answer.body["endpoint"] = caller.endpoint.clone().into();
+    answer.body["context"] = caller.context.clone().into();
+    global.output().fields(&answer.body, &caller, CALLER);
     Ok(Exit::Done)
 }

@@ -5,7 +5,6 @@ use client::{Client, Error, Request, Shape};
 use serde_json::Value;
 
 use crate::commands::verify::report::{Finding, NotPassed, ensure};
-use crate::commands::verify::survey::list;
 
 /// The job that the rules select.
 const JOB: &str = "quorum-gate";
@@ -68,4 +67,8 @@ async fn ask(
 
 fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
 }

@@ -6,14 +6,12 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use client::{Error, Request, Shape, Verdict};
-use serde_json::Value;
+use client::{Error, Request, Verdict};
 use tlog::{Checkpoint, Hash, Receipt, verify_consistency};
 use types::limits::PAGE_ROWS_MAX;
 
 use crate::commands::audit::files::log_keys;
 use crate::commands::verify::report::{Finding, NotPassed, ensure};
-use crate::commands::verify::survey::list;
 use crate::commands::verify::trial::{PLAIN, Trial, Via};
 
 /// Each waits two seconds for the leader's signature.
@@ -28,8 +26,8 @@ pub(super) async fn check(trial: &Trial, own_keys: Option<&Path>) -> Finding {
         grows(via, &head_of(&earlier)?, &head_of(&receipt(via, &newest).await?)?).await?;
     }
     let all = Request::get(&["v1", "intents"]).query("limit", PAGE_ROWS_MAX.to_string());
-    let all = first.admin.send(all.expecting(&[("intents", Shape::List)])).await?.body;
-    let ids = list(&all["intents"]).iter().filter_map(|row| row["id"].as_str());
+    let all: api::IntentList = first.admin.fetch(all).await?.data;
+    let ids = all.intents.iter().map(|row| row.summary.id.as_str());
     let mut receipts = Vec::new();
     for id in ids {
         for via in &trial.nodes {
@@ -43,7 +41,7 @@ pub(super) async fn check(trial: &Trial, own_keys: Option<&Path>) -> Finding {
     let (file, named_keys) = (home.path().join("receipt"), home.path().join("keys"));
     if own_keys.is_none() {
         // After the receipts: a new leader signs with a new key.
-        let keys = log_keys(&first.admin.get(&["v1", "audit", "keys"]).await?.body);
+        let keys = log_keys(&first.admin.get(&["v1", "audit", "keys"]).await?.read()?);
         let keys = keys.ok_or_else(|| NotPassed::Failed("the nodes' keys are invalid".into()))?;
         fs::write(&named_keys, keys.to_string()).map_err(unwritten)?;
     }
@@ -61,11 +59,10 @@ pub(super) async fn check(trial: &Trial, own_keys: Option<&Path>) -> Finding {
 
 async fn receipt(via: &Via, id: &str) -> Result<String, NotPassed> {
     let request = Request::get(&["v1", "intents", id, "receipt"]);
-    let request = request.expecting(&[("receipt", Shape::Text)]);
     for _ in 0..TRIES_MAX {
         match via.admin.send(request.clone()).await {
             Err(Error::Refused(refusal)) if refusal.is("not_signed_yet") => {}
-            answer => return Ok(answer?.text("receipt").unwrap_or_default().to_owned()),
+            answer => return Ok(answer?.read::<api::Receipt>()?.receipt),
         }
     }
     Err(NotPassed::Failed(format!("node {} has no signed head that covers {id}", via.node)))
@@ -83,9 +80,9 @@ async fn grows(via: &Via, old: &Checkpoint, new: &Checkpoint) -> Result<(), NotP
     let request = Request::get(&["v1", "audit", "proof", "consistency"])
         .query("from", from.to_string())
         .query("to", to.to_string());
-    let answer = via.admin.send(request).await?;
-    let hash = |text: &Value| Hash::try_from(BASE64_STANDARD.decode(text.as_str()?).ok()?).ok();
-    let proof: Option<Vec<Hash>> = list(&answer.body["proof"]).iter().map(hash).collect();
+    let answer: api::ConsistencyProof = via.admin.fetch(request).await?.data;
+    let hash = |text: &String| Hash::try_from(BASE64_STANDARD.decode(text).ok()?).ok();
+    let proof: Option<Vec<Hash>> = answer.proof.iter().map(hash).collect();
     let holds =
         proof.is_some_and(|proof| verify_consistency(from, &old.root, to, &new.root, &proof));
     ensure!(holds, "the log of {to} leaves at node {node} does not extend that of {from}");

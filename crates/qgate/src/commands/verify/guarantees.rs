@@ -5,17 +5,18 @@ use std::collections::BTreeSet;
 
 use client::{ApiResponse, Decision, Error, Refusal, Request, Verdict, fresh_key};
 use futures::future::try_join_all;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::commands::verify::report::{Finding, NotPassed, ensure};
-use crate::commands::verify::survey::{Survey, list};
+use crate::commands::verify::survey::Survey;
 use crate::commands::verify::trial::{FROZEN, HELD, ONCE, PLAIN, Trial, intent};
 
 /// What one node has answered is at once in the state of every node.
 pub(super) async fn durable(trial: &Trial, survey: &Survey) -> Finding {
     for from in &trial.nodes {
         let submitted = from.submit(PLAIN, Verdict::Allowed).await?;
-        let (id, digest) = (&submitted.id, submitted.answer.text("approval_digest"));
+        let (id, digest) =
+            (&submitted.id, submitted.answer.read::<api::Submitted>()?.approval_digest);
         let read =
             trial.nodes.iter().map(|at| at.agent.send_raw(Request::get(&["v1", "intents", id])));
         for (at, found) in trial.nodes.iter().zip(try_join_all(read).await?) {
@@ -24,11 +25,11 @@ pub(super) async fn durable(trial: &Trial, survey: &Survey) -> Finding {
                 found.status != 404,
                 "node {answered} answered {id}, and node {asked} lacks it"
             );
-            let is_same = accepted(found)?.text("approval_digest") == digest;
+            let is_same = accepted(found)?.read::<api::IntentSummary>()?.approval_digest == digest;
             ensure!(is_same, "node {asked} has another {id} than node {answered} answered");
         }
     }
-    let voters = || survey.members().iter().filter(|member| member["role"] == "voter");
+    let voters = || survey.members().iter().filter(|member| member.role == "voter");
     let (reached, all) = (voters().filter(|voter| survey.reaches(voter)).count(), voters().count());
     if reached * 2 <= all {
         let why = format!("{reached} of {all} voters are no majority: name more with --endpoint");
@@ -39,16 +40,15 @@ pub(super) async fn durable(trial: &Trial, survey: &Survey) -> Finding {
 
 /// One intent for each `Idempotency-Key`, `idempotency_key` and dedup window.
 pub(super) async fn keys(trial: &Trial) -> Finding {
-    let (body, header) = (intent(PLAIN), fresh_key());
+    let (body, header) = (intent(PLAIN, None), fresh_key());
     let answers = trial.twice().map(|via| via.agent.submit(&body, Some(&header)));
     let ids: BTreeSet<_> = try_join_all(answers).await?.into_iter().map(|one| one.id).collect();
     ensure!(ids.len() == 1, "one Idempotency-Key made {} intents", ids.len());
 
-    let mut bound = intent(PLAIN);
-    bound["idempotency_key"] = fresh_key().into();
+    let bound = intent(PLAIN, Some(fresh_key()));
     race(trial, &bound, "idempotency_key").await?;
 
-    let windowed = intent(ONCE);
+    let windowed = intent(ONCE, None);
     let first = race(trial, &windowed, "dedup window").await?;
     release_if_restored(trial, &first).await?;
     trial.via(1).complete(&trial.via(0).agent.execute(&first, None).await?).await?;
@@ -67,8 +67,13 @@ async fn release_if_restored(trial: &Trial, id: &str) -> Result<(), NotPassed> {
     let reviewer = &trial.via(0).reviewers[0];
     let shown = reviewer.intent(id).await?;
     let decision = reviewer.get(&["v1", "intents", id, "decision"]).await?;
-    if list(&decision.body["reasons"]).iter().any(|reason| reason["rule"] == "unknown_windows") {
-        let digest = shown.text("approval_digest").map(Into::into);
+    if decision
+        .read::<api::Decision>()?
+        .reasons
+        .iter()
+        .any(|reason| reason.rule == "unknown_windows")
+    {
+        let digest = Some(shown.read::<api::IntentSummary>()?.approval_digest);
         reviewer.approve(id, &Decision { digest, ..Decision::default() }).await?;
     }
     Ok(())
@@ -87,11 +92,12 @@ async fn race(trial: &Trial, body: &Value, what: &str) -> Result<String, NotPass
 /// What needs two people runs only after both have approved what they saw.
 pub(super) async fn approvals(trial: &Trial) -> Finding {
     let held = trial.via(0).submit(HELD, Verdict::Held).await?;
-    let (id, seen) = (&held.id, held.answer.text("approval_digest"));
+    let (id, seen) = (&held.id, held.answer.read::<api::Submitted>()?.approval_digest);
     let of = |digest: Option<&str>| Decision { digest: digest.map(Into::into), ..<_>::default() };
-    let (decision, unseen) = (of(seen), of(Some(&"0".repeat(64))));
+    let (decision, unseen) = (of(Some(&seen)), of(Some(&"0".repeat(64))));
     for via in trial.twice() {
-        let status = via.reviewers[0].approve(id, &decision).await?.body["status"].take();
+        let status =
+            via.reviewers[0].approve(id, &decision).await?.read::<api::DecideAnswer>()?.status;
         ensure!(status == "pending_approval", "node {} counts one person twice", via.node);
     }
     for via in &trial.nodes {
@@ -100,11 +106,12 @@ pub(super) async fn approvals(trial: &Trial) -> Finding {
         ensure!(is_refused(by_its_agent)?, "node {node} lets an agent approve its own intent");
         let blind = via.reviewers[1].approve(id, &unseen).await;
         ensure!(is_refused(blind)?, "node {node} accepts the approval of other content");
-        let order = via.agent.execute(id, None).await;
+        let order = via.ask_for_order(id).await.and_then(accepted);
         ensure!(is_refused(order)?, "node {node} hands out {id} while it is held");
     }
-    let status = trial.via(1).reviewers[1].approve(id, &decision).await?.body["status"].take();
-    ensure!(status == "approved", "{id} is {status} after both approvals");
+    let status =
+        trial.via(1).reviewers[1].approve(id, &decision).await?.read::<api::DecideAnswer>()?.status;
+    ensure!(status == "approved", "{id} is {status:?} after both approvals");
     Ok("one person counted once; the agent's own vote and one on other content were refused".into())
 }
 
@@ -119,7 +126,7 @@ pub(super) async fn fences(trial: &Trial) -> Finding {
         ensure!(orders.len() <= 1, "{id} was handed out {} times", orders.len());
         let Some(order) = orders.pop().or_else(|| refusals.into_iter().next()) else { continue };
         let order = accepted(order)?;
-        let fence = order.body["fence"].as_u64().unwrap_or(0);
+        let fence = order.read::<api::Order>()?.fence;
         ensure!(fence > highest, "the fence of {id} is {fence}, after one of {highest}");
         highest = fence;
         via.complete(&order).await?;
@@ -137,12 +144,17 @@ pub(super) async fn fences(trial: &Trial) -> Finding {
 /// does.
 pub(super) async fn freeze(trial: &Trial) -> Finding {
     let before = trial.via(0).submit(FROZEN, Verdict::Allowed).await?.id;
-    let scope = json!({ "scope": "resource", "match": FROZEN, "reason": "qgate verify" });
+    let scope = api::FreezeRequest {
+        scope: "resource".into(),
+        matches: Some(FROZEN.into()),
+        reason: "qgate verify".into(),
+        until: None,
+    };
     let frozen = trial.via(1).admin.put(&["v1", "freezes"], &scope).await?;
-    let freeze = frozen.text("id").unwrap_or_default();
+    let freeze = &frozen.read::<api::Freeze>()?.id;
     for via in &trial.nodes {
         let (node, since) = (via.node, via.submit(FROZEN, Verdict::Allowed).await?);
-        let is_told = since.answer.text("held_back") == Some("frozen");
+        let is_told = since.answer.read::<api::Submitted>()?.held_back.as_deref() == Some("frozen");
         ensure!(is_told, "node {node} answers a submit under a freeze without `held_back`");
         for id in [&before, &since.id] {
             let order = via.ask_for_order(id).await?;
@@ -152,9 +164,10 @@ pub(super) async fn freeze(trial: &Trial) -> Finding {
             }
         }
     }
-    trial.via(2).admin.post(&["v1", "freezes", freeze, "unfreeze"], &json!({})).await?;
+    trial.via(2).admin.post(&["v1", "freezes", freeze, "unfreeze"], &api::Empty {}).await?;
     let order = trial.via(0).ask_for_order(&before).await?;
-    ensure!(order.text("freeze_id") != Some(freeze), "{freeze} stops {before} after its end");
+    let stopped_by = Refusal::of(&order).details().freeze_id;
+    ensure!(stopped_by.as_ref() != Some(freeze), "{freeze} stops {before} after its end");
     trial.via(0).complete(&accepted(order)?).await?;
     Ok("no node handed anything out under it, and every submit said so".into())
 }

@@ -4,7 +4,7 @@
 use jiff::Timestamp;
 
 use crate::commands::verify::report::{Finding, NotPassed, ensure};
-use crate::commands::verify::survey::{Survey, list};
+use crate::commands::verify::survey::Survey;
 
 /// From the median of all clocks; at twice as much a node cannot lead.
 const CLOCK_OFFSET_US_MAX: u64 = 250_000;
@@ -16,24 +16,24 @@ const DAY_S: i64 = 24 * 60 * 60;
 pub(super) fn nodes(survey: &Survey) -> Finding {
     ensure!(survey.troubles.is_empty(), "{}", survey.troubles.join("; "));
     for node in &survey.nodes {
-        ensure!(node.status["leader_id"].is_u64(), "node {} knows no leader", node.id);
-        for member in list(&node.status["nodes"]) {
-            let (id, healthy) = (&member["id"], &member["healthy"]);
-            ensure!(!healthy.is_null(), "node {} does not hear node {id}", node.id);
+        ensure!(node.status.leader_id.is_some(), "node {} knows no leader", node.id);
+        for member in &node.status.nodes {
+            let (id, healthy) = (&member.id, member.healthy);
+            ensure!(healthy.is_some(), "node {} does not hear node {id}", node.id);
             ensure!(
-                member["behind"] != true,
+                member.behind != Some(true),
                 "node {id} is not being replicated to: see `qgate cluster status`"
             );
-            ensure!(healthy == true, "node {id} is not healthy: see its log");
+            ensure!(healthy == Some(true), "node {id} is not healthy: see its log");
         }
     }
     let members = survey.members();
     if let Some(member) = members.iter().find(|member| !survey.reaches(member)) {
-        let (id, http) = (&member["id"], member["http"].as_str().unwrap_or("its address"));
+        let (id, http) = (&member.id, &member.http);
         let why = format!("nothing is tried through node {id}: add {http} to --endpoint");
         return Err(NotPassed::NotTestable(why));
     }
-    let voters = members.iter().filter(|member| member["role"] == "voter").count();
+    let voters = members.iter().filter(|member| member.role == "voter").count();
     let (all, spare) = (members.len(), voters.saturating_sub(1) / 2);
     Ok(format!("{all} of {all} healthy; of {voters} voting, {spare} may fail"))
 }
@@ -46,8 +46,8 @@ pub(super) fn clocks(survey: &Survey) -> Finding {
     }
     let mut offsets: Vec<(i64, u64)> = Vec::new();
     for member in members {
-        let id = member["id"].as_u64();
-        let offset = if id == own { Some(0) } else { member["clock_offset_us"].as_i64() };
+        let id = Some(member.id);
+        let offset = if id == own { Some(0) } else { member.clock_offset_us };
         offsets.extend(offset.zip(id));
     }
     offsets.sort_unstable();
@@ -65,21 +65,20 @@ pub(super) fn clocks(survey: &Survey) -> Finding {
 /// Every disk has room, and syncs in time.
 pub(super) fn disks(survey: &Survey) -> Finding {
     for node in &survey.nodes {
-        let mut warnings = list(&node.status["warnings"]).iter();
-        let of_a_disk = warnings
-            .find(|warning| warning["code"].as_str().is_some_and(|code| code.starts_with("disk_")));
+        let mut warnings = node.status.warnings.iter();
+        let of_a_disk = warnings.find(|warning| warning.code.starts_with("disk_"));
         if let Some(warning) = of_a_disk {
-            let message = warning["message"].as_str().unwrap_or_default();
-            return Err(NotPassed::Failed(format!("node {}: {message}", warning["node"])));
+            let node = warning.node.unwrap_or(node.id);
+            return Err(NotPassed::Failed(format!("node {node}: {}", warning.message)));
         }
     }
     let (mut free, mut slowest) = (Vec::new(), None);
     for member in survey.members() {
-        let (id, sync_us) = (&member["id"], member["sync_us"].as_u64());
-        ensure!(member["disk_full"] != true, "the disk of node {id} is full: free or add space");
+        let (id, sync_us) = (&member.id, member.sync_us);
+        ensure!(member.disk_full != Some(true), "the disk of node {id} is full: free or add space");
         let ms = sync_us.unwrap_or(0) / 1_000;
         ensure!(sync_us.is_none_or(|us| us <= SYNC_US_MAX), "a sync of node {id} takes {ms} ms");
-        free.extend(member["disk_free_bytes"].as_u64());
+        free.extend(member.disk_free_bytes);
         slowest = slowest.max(sync_us);
     }
     if free.len() < survey.members().len() {
@@ -94,12 +93,12 @@ pub(super) fn disks(survey: &Survey) -> Finding {
 pub(super) async fn certificates(survey: &Survey) -> Finding {
     let (mut ends, mut silent) = (Vec::new(), None);
     for node in &survey.nodes {
-        if node.status["certificates"].is_null() {
+        if !node.shows_certificates {
             silent = Some(format!("the build of node {} does not show its certificates", node.id));
         }
-        for certificate in list(&node.status["certificates"]) {
-            let name = certificate["name"].as_str().unwrap_or_default();
-            let at = certificate["expires_at"].as_str().and_then(|at| at.parse::<Timestamp>().ok());
+        for certificate in &node.status.certificates {
+            let name = &certificate.name;
+            let at = certificate.expires_at.parse::<Timestamp>().ok();
             let whose = format!("the {name} certificate of node {}", node.id);
             ends.push((at.map_or(0, Timestamp::as_second), whose));
         }
@@ -109,7 +108,7 @@ pub(super) async fn certificates(survey: &Survey) -> Finding {
         }
     }
     if let Some(member) = survey.members().iter().find(|member| !survey.reaches(member)) {
-        silent = Some(format!("node {} was not asked", member["id"]));
+        silent = Some(format!("node {} was not asked", member.id));
     }
     let count = ends.len();
     let Some((at_s, whose)) = ends.into_iter().min() else {

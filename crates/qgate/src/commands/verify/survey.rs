@@ -3,9 +3,8 @@
 //! Invariant: only the endpoints that the caller named are asked, never those that nodes advertise:
 //! they get an admin's key.
 
-use client::{Client, Endpoint, Error, Request, Shape};
+use client::{Client, Endpoint, Error, NewerMember, Request};
 use futures::future::join_all;
-use serde_json::Value;
 
 use crate::terminal::failure::Failure;
 use crate::terminal::global::Global;
@@ -17,7 +16,9 @@ pub(super) struct Node {
     /// Asks this endpoint alone, with the caller's key.
     pub(super) client: Client,
     /// Its answer to `GET /v1/cluster`.
-    pub(super) status: Value,
+    pub(super) status: api::Cluster,
+    /// Whether its build reports its certificates.
+    pub(super) shows_certificates: bool,
 }
 
 /// The named endpoints.
@@ -38,9 +39,7 @@ impl Survey {
         let (mut nodes, mut failures) = (Vec::<Node>::new(), Vec::new());
         for answer in join_all(asked).await {
             match (answer, nodes.first()) {
-                (Ok(node), Some(first))
-                    if node.status["cluster_id"] != first.status["cluster_id"] =>
-                {
+                (Ok(node), Some(first)) if node.status.cluster_id != first.status.cluster_id => {
                     let (this, other) = (&node.endpoint, &first.endpoint);
                     failures.push(Failure::refused(format!(
                         "{this} is of another cluster than {other}"
@@ -59,23 +58,28 @@ impl Survey {
     }
 
     /// The nodes of the cluster, as the first endpoint sees them.
-    pub(super) fn members(&self) -> &[Value] {
-        self.nodes.first().map_or(&[], |node| list(&node.status["nodes"]))
+    pub(super) fn members(&self) -> &[api::Node] {
+        self.nodes.first().map_or(&[], |node| &node.status.nodes)
     }
 
     /// Whether one of the endpoints is this member.
-    pub(super) fn reaches(&self, member: &Value) -> bool {
-        self.nodes.iter().any(|node| member["id"] == node.id)
+    pub(super) fn reaches(&self, member: &api::Node) -> bool {
+        self.nodes.iter().any(|node| member.id == node.id)
     }
 }
 
 async fn ask(global: &Global, endpoint: Endpoint) -> Result<Node, Failure> {
     let client = global.client_of(vec![endpoint.clone()])?;
-    let members = [("cluster_id", Shape::Text), ("node_id", Shape::Number), ("nodes", Shape::List)];
-    match client.send(Request::get(&["v1", "cluster"]).expecting(&members)).await {
+    match client.fetch::<api::Cluster>(Request::get(&["v1", "cluster"])).await {
         Ok(answer) => {
-            let id = answer.body["node_id"].as_u64().unwrap_or_default();
-            Ok(Node { id, endpoint, client, status: answer.body })
+            let shows_certificates = NewerMember::Certificates.is_in(&answer.body);
+            Ok(Node {
+                id: answer.data.node_id,
+                endpoint,
+                client,
+                status: answer.data,
+                shows_certificates,
+            })
         }
         Err(error @ Error::Refused(_)) => {
             let failure = Failure::from(error);
@@ -83,9 +87,4 @@ async fn ask(global: &Global, endpoint: Endpoint) -> Result<Node, Failure> {
         }
         Err(error) => Err(error.into()),
     }
-}
-
-/// The items of a list; none of anything else.
-pub(super) fn list(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
 }

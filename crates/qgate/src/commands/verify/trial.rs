@@ -1,7 +1,8 @@
 //! The temporary namespace in which the guarantees are tried, with its policies and principals.
 
-use client::{ApiResponse, Client, Error, Request, Shape, Submitted, Verdict, fresh_key};
-use serde_json::{Value, json};
+use client::{ApiResponse, Client, Error, ReleasedForm, Request, Submitted, Verdict, fresh_key};
+use serde_json::value::to_raw_value;
+use serde_json::{Map, Value, json};
 
 use crate::commands::verify::report::{Finding, NotPassed, ensure};
 use crate::commands::verify::survey::Survey;
@@ -62,11 +63,12 @@ impl Namespace {
     pub(super) async fn create(survey: &Survey) -> Result<Self, Failure> {
         for _ in 0..TRIES_MAX {
             let name = format!("verify-{:.NAME_DIGITS$}", fresh_key());
-            let body = json!({ "name": name, "expires_in": LIFETIME });
+            let body =
+                api::NamespaceRequest { name: name.clone(), expires_in: Some(LIFETIME.to_owned()) };
             let request = Request::post(&["v1", "namespaces"], &body);
-            let made = survey.any.send(request.expecting(&[("admin", Shape::Any)])).await;
-            match made.map_err(not_created)?.body["admin"]["apiKey"].as_str() {
-                Some(key) => return Ok(Self { name, admin_key: key.to_owned() }),
+            let made = survey.any.fetch::<api::NamespaceCreated>(request).await;
+            match made.map_err(not_created)?.data.admin.api_key {
+                Some(admin_key) => return Ok(Self { name, admin_key }),
                 // It expires if this fails too.
                 None => _ = survey.any.delete(&["v1", "namespaces", &name]).await,
             }
@@ -117,7 +119,8 @@ impl Trial {
         let agent = register(&admin, "agent", "agent").await?;
         let first = register(&admin, "first-reviewer", "reviewer").await?;
         let second = register(&admin, "second-reviewer", "reviewer").await?;
-        admin.put(&["v1", "policies"], &json!({ "policies": { "verify": GATES } })).await?;
+        let policies = Map::from_iter([("verify".to_owned(), GATES.into())]);
+        admin.put(&["v1", "policies"], &api::PoliciesRequest { policies, origin: None }).await?;
         let mut nodes = Vec::new();
         for node in &survey.nodes {
             let with = |key: &str| node.client.with_key(key);
@@ -145,17 +148,30 @@ impl Trial {
 
 async fn register(admin: &Client, name: &str, role: &str) -> Result<String, Failure> {
     for _ in 0..TRIES_MAX {
-        let body = json!({ "name": name, "role": role, "framework": "qgate verify" });
-        if let Some(key) = admin.post(&["v1", "agents", "register"], &body).await?.text("apiKey") {
-            return Ok(key.to_owned());
+        let body = api::RegisterRequest {
+            name: name.to_owned(),
+            role: Some(role.to_owned()),
+            framework: Some("qgate verify".to_owned()),
+            ..Default::default()
+        };
+        let answer = admin.post(&["v1", "agents", "register"], &body).await?;
+        if let Some(key) = answer.read::<api::Registered>()?.api_key {
+            return Ok(key);
         }
     }
     Err(Failure::refused("the answers with the key of a new principal were lost"))
 }
 
 /// An intent that equals no other.
-pub(super) fn intent(resource: &str) -> Value {
-    json!({ "resource": resource, "recordCount": 1, "payload": { "key": fresh_key() } })
+pub(super) fn intent(resource: &str, idempotency_key: Option<String>) -> Value {
+    let intent = api::IntentFields {
+        resource: Some(resource.to_owned()),
+        record_count: Some(1),
+        idempotency_key,
+        ..Default::default()
+    };
+    let payload = to_raw_value(&json!({ "key": fresh_key() })).expect("a value is JSON");
+    api::SubmitRequest { intent, payload: Some(payload) }.released_form()
 }
 
 impl Via {
@@ -165,7 +181,7 @@ impl Via {
         resource: &str,
         expected: Verdict,
     ) -> Result<Submitted, NotPassed> {
-        let submitted = self.agent.submit(&intent(resource), None).await?;
+        let submitted = self.agent.submit(&intent(resource, None), None).await?;
         let (node, is, should) = (self.node, submitted.verdict.name(), expected.name());
         ensure!(is == should, "node {node} says {is} where policy says {should}");
         Ok(submitted)
@@ -173,7 +189,7 @@ impl Via {
 
     /// Asks for the order of an intent: any answer, also a refusal.
     pub(super) async fn ask_for_order(&self, id: &str) -> Result<ApiResponse, Error> {
-        self.agent.send_raw(Request::post(&["v1", "intents", id, "execute"], &json!({}))).await
+        self.agent.send_raw(Request::post(&["v1", "intents", id, "execute"], &api::Empty {})).await
     }
 
     /// Reports on an order: any answer, also a refusal.
@@ -182,8 +198,10 @@ impl Via {
         order: &ApiResponse,
         status: &str,
     ) -> Result<ApiResponse, Error> {
-        let path = ["v1", "executions", order.text("executionId").unwrap_or_default(), "report"];
-        self.agent.send_raw(Request::post(&path, &json!({ "status": status }))).await
+        let api::Order { execution_id, .. } = order.read()?;
+        let path = ["v1", "executions", &execution_id, "report"];
+        let body = api::ReportRequest { status: status.to_owned(), ..Default::default() };
+        self.agent.send_raw(Request::post(&path, &body)).await
     }
 
     /// Reports that an order has succeeded.
