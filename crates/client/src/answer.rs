@@ -9,14 +9,14 @@ use crate::error::Error;
 
 /// An answer, or one row of it, that was read as a type of `api`. It serializes as its body.
 #[derive(Debug, Clone)]
-pub struct Answer<T> {
+pub struct TypedBody<T> {
     /// The members that this release knows.
     pub data: T,
     /// The JSON as the gate sent it, with the members of later releases.
     pub body: Value,
 }
 
-impl<T> Serialize for Answer<T> {
+impl<T> Serialize for TypedBody<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.body.serialize(serializer)
     }
@@ -64,8 +64,8 @@ impl ApiResponse {
     ///
     /// # Errors
     /// As [`decode`].
-    pub fn typed<T: DeserializeOwned>(self) -> Result<Answer<T>, Error> {
-        Ok(Answer { data: self.read()?, body: self.body })
+    pub fn typed<T: DeserializeOwned>(self) -> Result<TypedBody<T>, Error> {
+        Ok(TypedBody { data: self.read()?, body: self.body })
     }
 
     /// A header as text.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::answer::{Answer, ApiResponse};
+use crate::answer::{ApiResponse, TypedBody};
 use crate::error::{Error, Refusal};
 use crate::request::Request;
 use crate::send::Client;
@@ -191,9 +191,9 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`].
-    pub async fn whole(&self, request: Request) -> Result<Answer<api::Intent>, Error> {
+    pub async fn whole(&self, request: Request) -> Result<TypedBody<api::Intent>, Error> {
         let answer = self.send(request).await?;
-        Ok(Answer { data: read_intent(&answer)?, body: answer.body })
+        Ok(TypedBody { data: read_intent(&answer)?, body: answer.body })
     }
 
     /// Approves an intent.

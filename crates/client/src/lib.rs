@@ -18,7 +18,7 @@ mod request;
 mod send;
 mod tls;
 
-pub use answer::{Answer, ApiResponse, decode};
+pub use answer::{ApiResponse, TypedBody, decode};
 pub use backoff::Backoff;
 pub use batch::BatchLine;
 pub use endpoint::{Endpoint, EndpointError};

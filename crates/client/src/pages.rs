@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::answer::Answer;
+use crate::answer::TypedBody;
 use crate::released::NewerMember;
 
 /// An answer that contains a list of rows.
@@ -42,21 +42,26 @@ pages! {
     TopAgents.agents: TopAgent,
 }
 
-impl<P: Page> Answer<P> {
+impl<P: Page> TypedBody<P> {
     /// Whether the gate is new enough to send this member in the rows.
     pub fn rows_have(&self, member: NewerMember) -> bool {
         member.is_in(&self.body[P::LIST][0])
     }
 
     /// Removes the rows, and returns each with its JSON.
-    pub fn take_rows(&mut self) -> Vec<Answer<P::Row>> {
+    pub fn take_rows(&mut self) -> Vec<TypedBody<P::Row>> {
         let bodies = self.body.get_mut(P::LIST).and_then(Value::as_array_mut);
         let bodies = bodies.map(std::mem::take).unwrap_or_default();
-        self.data.rows().drain(..).zip(bodies).map(|(data, body)| Answer { data, body }).collect()
+        self.data
+            .rows()
+            .drain(..)
+            .zip(bodies)
+            .map(|(data, body)| TypedBody { data, body })
+            .collect()
     }
 
     /// Replaces the rows.
-    pub fn set_rows(&mut self, rows: Vec<Answer<P::Row>>) {
+    pub fn set_rows(&mut self, rows: Vec<TypedBody<P::Row>>) {
         let (data, bodies) = rows.into_iter().map(|row| (row.data, row.body)).unzip();
         *self.data.rows() = data;
         self.body[P::LIST] = Value::Array(bodies);

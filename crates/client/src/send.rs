@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::answer::{Answer, ApiResponse};
+use crate::answer::{ApiResponse, TypedBody};
 use crate::backoff::Backoff;
 use crate::endpoint::Endpoint;
 use crate::error::{Error, FailedAttempt, Refusal};
@@ -146,7 +146,10 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`] and [`ApiResponse::read`].
-    pub async fn fetch<T: DeserializeOwned>(&self, request: Request) -> Result<Answer<T>, Error> {
+    pub async fn fetch<T: DeserializeOwned>(
+        &self,
+        request: Request,
+    ) -> Result<TypedBody<T>, Error> {
         self.send(request).await?.typed()
     }
 

@@ -11,7 +11,7 @@ pub(crate) fn intent(members: Value) -> api::Intent {
         "resource": "crm.contacts", "destination": "crm.contacts", "message_id": "", "revision": 1,
         "required_approvals": 1, "has_approval_link": false, "approval_digest": "", "attempts": 0,
         "policy_version": 1, "reason_code": "", "approval_state": "", "payload": null,
-        "metadata": null, "reasons": [], "votes": [], "approval_interactions": [],
+        "metadata": null, "reasons": [], "votes": [], "approval_interactions": [], "changed_at": "",
     });
     intent["auditTrail"] = json!([{
         "id": "", "proposal_id": "int_1", "event_type": "proposed", "actor": "bot", "metadata": {},

@@ -1,7 +1,7 @@
 //! `qgate agent …`: principals, their roles and their keys.
 
 use clap::{Args, Subcommand};
-use client::{Answer, ReleasedForm, Request};
+use client::{ReleasedForm, Request, TypedBody};
 use serde_json::Value;
 use types::Role;
 
@@ -179,7 +179,7 @@ pub(crate) async fn run(global: &Global, command: AgentCommand) -> Outcome {
         }
         AgentCommand::RotateKey(args) => {
             let body = api::RotateKeyRequest { overlap_seconds: Some(args.overlap) };
-            let answer: Answer<api::RotatedKey> =
+            let answer: TypedBody<api::RotatedKey> =
                 change(&client, args.agent, "rotate-key", &body).await?;
             note(&kept_or_lost(&answer.data.agent_id, answer.data.api_key.as_deref()));
             output.answer(&answer, ROTATED);
@@ -209,7 +209,7 @@ async fn change<T: serde::de::DeserializeOwned>(
     mut agent: AgentRef,
     verb: &str,
     body: &impl serde::Serialize,
-) -> Result<Answer<T>, Failure> {
+) -> Result<TypedBody<T>, Failure> {
     names::resolve(client, [&mut agent.id]).await?;
 
     let request = Request::post(&["v1", "agents", &agent.id, verb], body);

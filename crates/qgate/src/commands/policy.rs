@@ -4,7 +4,7 @@
 //! gate compiles it again.
 
 use clap::{Args, Subcommand};
-use client::{Answer, Client, Request};
+use client::{Client, Request, TypedBody};
 use policy::Problem;
 
 use crate::commands::policy_lint::LintArgs;
@@ -105,7 +105,7 @@ pub(crate) async fn apply_set(
     sources: &Sources,
     warnings: &[Problem],
     if_version: Option<u64>,
-) -> Result<Answer<api::PoliciesApplied>, Failure> {
+) -> Result<TypedBody<api::PoliciesApplied>, Failure> {
     let body = api::PoliciesRequest { policies: sources.documents()?, origin: None };
     let mut request = Request::put(&["v1", "policies"], &body);
     if let Some(version) = if_version {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
-use client::{Answer, ReleasedForm, Request};
+use client::{ReleasedForm, Request, TypedBody};
 use serde_json::json;
 
 use crate::terminal::failure::{Exit, Outcome};
@@ -22,7 +22,7 @@ const SET: &[Column<Row>] = &[
     }),
 ];
 
-const TOP: &[Column<Answer<api::TopAgent>>] = &[
+const TOP: &[Column<TypedBody<api::TopAgent>>] = &[
     ("agent", |row| cell(&row.data.id)),
     ("name", |row| cell(&row.data.name)),
     ("owner", |row| cell(&row.data.owner)),
@@ -142,7 +142,7 @@ pub(crate) async fn run(global: &Global, command: QuotaCommand) -> Outcome {
         stored_bytes_per_day: limits.stored_bytes_per_day,
     };
     let request = Request::put(&["v1", "quotas"], &body.released_form());
-    let Answer { data: mut quota, body } = client.fetch::<api::Quota>(request).await?;
+    let TypedBody { data: mut quota, body } = client.fetch::<api::Quota>(request).await?;
     Names::new(&client, output).replace(&mut quota.agent).await;
     output.fields(&body, &Row { quota, used: Used::default() }, SET);
     Ok(Exit::Done)
@@ -155,7 +155,7 @@ async fn list(global: &Global, mut args: ListArgs) -> Outcome {
     let request = Request::get(&["v1", "quotas"])
         .query_if("agent", args.agent)
         .query_if("namespace", args.namespace);
-    let Answer { data, body } = client.fetch::<api::QuotaList>(request).await?;
+    let TypedBody { data, body } = client.fetch::<api::QuotaList>(request).await?;
     let defaults = data.defaults.into_iter().map(|quota| Row {
         quota: api::Quota { owner: Some("each, by policy".into()), ..quota },
         used: Used::default(),
@@ -220,7 +220,7 @@ pub(crate) async fn top(global: &Global, TopArgs { by, limit }: TopArgs) -> Outc
     }
     let mut agents = BTreeMap::new();
     for row in nodes.values().flatten() {
-        let add = |Answer { data: sum, body }: &mut Answer<api::TopAgent>| {
+        let add = |TypedBody { data: sum, body }: &mut TypedBody<api::TopAgent>| {
             sum.requests = sum.requests.saturating_add(row.data.requests);
             sum.bytes = sum.bytes.saturating_add(row.data.bytes);
             sum.refused = sum.refused.saturating_add(row.data.refused);

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
-use client::{Answer, Request, Verdict};
+use client::{Request, TypedBody, Verdict};
 use gate::SubmitRequest;
 use gate::ids::unix_ms;
 use http_api::read_intent;
@@ -92,7 +92,7 @@ pub(crate) async fn run(global: &Global, args: SimulateArgs) -> Outcome {
             global.client()?.fetch::<api::Simulation>(request).await?.body
         }
     };
-    let answer = Answer { data: client::decode(&body)?, body };
+    let answer = TypedBody { data: client::decode(&body)?, body };
     print(global.output(), &answer);
     exit_of(&answer.data.outcome, args.exit_decision)
 }
@@ -111,7 +111,7 @@ fn exit_of(said: &str, exit_decision: bool) -> Outcome {
     Ok(Exit::of_verdict(verdict, exit_decision))
 }
 
-fn print(output: Output, answer: &Answer<Decision>) {
+fn print(output: Output, answer: &TypedBody<Decision>) {
     output.answer(answer, DECISION);
     reasons(output, &answer.data.reasons);
     output.remark(&harmless(&answer.data.note));

@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use client::{Answer, Client, Request};
+use client::{Client, Request, TypedBody};
 use ledger::Leaf;
 use serde_json::{Value, json};
 use tlog::{Edge, leaf_hash};
@@ -80,11 +80,11 @@ pub(crate) async fn tell(
 
 /// The claims that led to a call. On a busy machine the leader's lease can lapse between a claim
 /// and its call; the leader then gives the claim back without sending anything, and claims again.
-fn used_claims(events: &[Answer<api::AuditEvent>]) -> u64 {
+fn used_claims(events: &[TypedBody<api::AuditEvent>]) -> u64 {
     number_of(events, "execution_claimed").saturating_sub(number_of(events, "execution_given_back"))
 }
 
-fn number_of(events: &[Answer<api::AuditEvent>], kind: &str) -> u64 {
+fn number_of(events: &[TypedBody<api::AuditEvent>], kind: &str) -> u64 {
     count(events.iter().filter(|event| event.data.event_type == kind).count())
 }
 
@@ -123,7 +123,7 @@ impl Leaves {
     }
 
     /// Every event's leaf is one of these, at its index, and belongs to this intent.
-    fn hold(&self, intent: &str, events: &[Answer<api::AuditEvent>]) -> bool {
+    fn hold(&self, intent: &str, events: &[TypedBody<api::AuditEvent>]) -> bool {
         events.iter().all(|event| {
             let place = usize::try_from(event.data.sequence).ok();
             let bytes = place.and_then(|place| self.0.get(place));
@@ -137,7 +137,7 @@ impl Leaves {
 }
 
 /// One line for each leaf: what it says, and who did it.
-fn by_leaf(events: &[Answer<api::AuditEvent>]) -> Vec<String> {
+fn by_leaf(events: &[TypedBody<api::AuditEvent>]) -> Vec<String> {
     let mut lines = Vec::new();
     for of_leaf in events.chunk_by(|one, next| one.data.sequence == next.data.sequence) {
         let kinds: Vec<&str> = of_leaf
@@ -158,11 +158,11 @@ fn by_leaf(events: &[Answer<api::AuditEvent>]) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn event(sequence: u64, kind: &str, actor: &str) -> Answer<api::AuditEvent> {
+    fn event(sequence: u64, kind: &str, actor: &str) -> TypedBody<api::AuditEvent> {
         let sample = crate::samples::intent(json!({})).audit_trail.remove(0);
         let data =
             api::AuditEvent { sequence, event_type: kind.into(), actor: actor.into(), ..sample };
-        Answer { body: json!(data), data }
+        TypedBody { body: json!(data), data }
     }
 
     #[test]

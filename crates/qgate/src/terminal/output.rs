@@ -6,7 +6,7 @@
 use std::io::{self, Write};
 
 use bytesize::ByteSize;
-use client::Answer;
+use client::TypedBody;
 use comfy_table::{ContentArrangement, Table, presets};
 use serde::Serialize;
 use serde_json::Value;
@@ -63,7 +63,7 @@ impl Output {
     }
 
     /// Prints an answer as JSON, or its fields for people.
-    pub(crate) fn answer<T>(self, answer: &Answer<T>, columns: &[Column<T>]) {
+    pub(crate) fn answer<T>(self, answer: &TypedBody<T>, columns: &[Column<T>]) {
         self.fields(&answer.body, &answer.data, columns);
     }
 

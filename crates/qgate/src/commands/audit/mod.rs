@@ -6,7 +6,7 @@ pub(crate) mod files;
 pub(crate) mod query;
 
 use clap::Subcommand;
-use client::{Answer, Client, Error, Request, decode};
+use client::{Client, Error, Request, TypedBody, decode};
 use serde_json::Value;
 use types::limits::PAGE_ROWS_MAX;
 
@@ -20,7 +20,7 @@ struct Details {
     metadata: Value,
 }
 
-const EVENTS: &[Column<Answer<api::AuditEvent>>] = &[
+const EVENTS: &[Column<TypedBody<api::AuditEvent>>] = &[
     ("time", |row| cell(&row.data.created_at)),
     ("event", |row| cell(&row.data.event_type)),
     ("actor", |row| cell(&row.data.actor)),
@@ -85,7 +85,7 @@ pub(crate) async fn run(global: &Global, command: AuditCommand) -> Outcome {
 pub(crate) async fn whole_trail(
     client: &Client,
     intent: &str,
-) -> Result<Answer<api::AuditTrail>, Error> {
+) -> Result<TypedBody<api::AuditTrail>, Error> {
     let mut events = Vec::new();
     let mut after: Option<u64> = None;
     loop {
@@ -105,9 +105,9 @@ pub(crate) async fn whole_trail(
 
 /// The last page of a trail, with the events of all pages.
 fn with_events(
-    mut last: Answer<api::AuditTrail>,
-    events: Vec<Answer<api::AuditEvent>>,
-) -> Answer<api::AuditTrail> {
+    mut last: TypedBody<api::AuditTrail>,
+    events: Vec<TypedBody<api::AuditEvent>>,
+) -> TypedBody<api::AuditTrail> {
     last.data.count = events.len();
     last.body["count"] = events.len().into();
     last.set_rows(events);
@@ -134,7 +134,7 @@ mod tests {
                 "intentId": "i", "proposalId": "i", "count": events.len(), "events": events,
                 "next": next, "truncated": next.is_some(),
             });
-            Answer::<api::AuditTrail> { data: decode(&body).unwrap(), body }
+            TypedBody::<api::AuditTrail> { data: decode(&body).unwrap(), body }
         };
         let (mut first, mut last) = (page(&[1, 2], Some(2)), page(&[3], None));
         let events = [first.take_rows(), last.take_rows()].concat();

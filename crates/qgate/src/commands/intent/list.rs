@@ -1,7 +1,7 @@
 //! `qgate intent list`: the intents that match all filters, newest first.
 
 use clap::Args;
-use client::{Answer, Request};
+use client::{Request, TypedBody};
 use serde_json::json;
 use types::Phase;
 use types::limits::PAGE_ROWS_DEFAULT;
@@ -12,7 +12,7 @@ use crate::terminal::global::Global;
 use crate::terminal::names;
 use crate::terminal::output::{Column, cell, filled, harmless};
 
-const LIST: &[Column<Answer<api::ListedIntent>>] = &[
+const LIST: &[Column<TypedBody<api::ListedIntent>>] = &[
     ("intent", |row| cell(&row.data.summary.id)),
     ("status", |row| cell(&row.data.summary.status)),
     ("phase", |row| cell(&row.data.summary.phase)),
@@ -25,7 +25,7 @@ const LIST: &[Column<Answer<api::ListedIntent>>] = &[
     ("action", |row| filled(&row.data.description.title)),
 ];
 
-const WIDE: &[Column<Answer<api::ListedIntent>>] = &[
+const WIDE: &[Column<TypedBody<api::ListedIntent>>] = &[
     ("agent id", |row| cell(&row.data.summary.sender_agent_id)),
     ("expires", |row| cell(&row.data.summary.expires_at)),
     ("reason", |row| cell(&row.data.summary.block_reason)),

@@ -1,7 +1,7 @@
 //! An intent as people see it: its content, votes, outcome and reasons, and what an approval would
 //! set off.
 
-use client::{Answer, Client};
+use client::{Client, TypedBody};
 use serde_json::{Value, json};
 
 use crate::commands::audit::whole_trail;
@@ -59,7 +59,7 @@ const PAYLOAD_CHANGES: &[Column<api::PayloadChange>] = &[
 pub(crate) async fn print_whole(
     client: &Client,
     output: Output,
-    answer: &Answer<api::Intent>,
+    answer: &TypedBody<api::Intent>,
 ) -> Result<(), Failure> {
     if output.is_json() {
         output.answer(answer, ONE);

@@ -6,7 +6,7 @@ use std::sync::Once;
 use std::time::{Duration, Instant};
 
 use clap::{Args, ValueEnum};
-use client::{Answer, Client, Error, Request};
+use client::{Client, Error, Request, TypedBody};
 use types::Phase;
 use types::limits::WAIT_MS_MAX;
 
@@ -98,7 +98,7 @@ async fn poll(
     client: &Client,
     args: &WaitArgs,
     seconds_left: u64,
-) -> Result<Answer<api::Intent>, Error> {
+) -> Result<TypedBody<api::Intent>, Error> {
     let seconds = seconds_left.min(WAIT_MS_MAX / 1_000);
     let request = Request::get(&["v1", "intents", &args.intent.id])
         .query("until", args.until.name())

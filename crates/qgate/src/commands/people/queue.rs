@@ -4,7 +4,7 @@
 //! from one command to the next.
 
 use clap::{Args, Subcommand};
-use client::{Answer, Client, Error, NewerMember, Page, ReleasedForm, Request};
+use client::{Client, Error, NewerMember, Page, ReleasedForm, Request, TypedBody};
 use serde_json::{Value, json};
 use types::limits::{PAGE_ROWS_MAX, SELECTION_MAX};
 use types::{Digest, IntentId};
@@ -64,8 +64,8 @@ struct Member {
 
 /// The intents of one kind that a decision would cover.
 struct Selection {
-    page: Answer<api::QueueIntents>,
-    group: Answer<api::QueueGroup>,
+    page: TypedBody<api::QueueIntents>,
+    group: TypedBody<api::QueueGroup>,
     /// How many are left for the next decision.
     more: usize,
     digest: String,
@@ -192,7 +192,7 @@ async fn all<P: Page + serde::de::DeserializeOwned>(
     client: &Client,
     request: impl Fn() -> Request,
     unsorted_and_next: fn(&P) -> (usize, Option<usize>),
-) -> Result<Answer<P>, Failure> {
+) -> Result<TypedBody<P>, Failure> {
     let (mut rows, mut after, mut unsorted_before) = (Vec::new(), None, usize::MAX);
     loop {
         let request =
@@ -216,7 +216,7 @@ async fn all<P: Page + serde::de::DeserializeOwned>(
 async fn groups(
     client: &Client,
     request: impl Fn() -> Request,
-) -> Result<Answer<api::Queue>, Failure> {
+) -> Result<TypedBody<api::Queue>, Failure> {
     all(client, request, |page: &api::Queue| (page.unsorted, page.next)).await
 }
 
@@ -444,7 +444,7 @@ async fn send(
     args: &DecideArgs,
     verb: &str,
     mut intents: Vec<api::SelectedIntent>,
-) -> Result<Answer<api::DecidedMany>, Failure> {
+) -> Result<TypedBody<api::DecidedMany>, Failure> {
     loop {
         let decision = api::DecideManyRequest {
             decision: verb.to_owned(),
