@@ -94,7 +94,7 @@ async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
     own, origin = own_form(api, call), call.origin
     for original in altered.originals(api, call):
         yield own_form(api, original)
-    if "target" in own.marks:
+    if "target" in own.marks and len(own.marks) > 1:
         yield Form(own.payload, {name: v for name, v in own.marks.items() if name != "target"})
     if "owner" in own.marks and len(own.marks) > 1:
         yield Form(own.payload, {"owner": own.marks["owner"]})

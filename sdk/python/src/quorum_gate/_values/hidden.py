@@ -5,13 +5,13 @@ from __future__ import annotations
 import functools
 import inspect
 import weakref
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
 from .._origin import constant_of, data_of, token_of
 from ..errors import Misconfigured
-from .objects import settings_of
+from .objects import closure_of, settings_of
 from .parameters import Parameters
 from .targets import targets_in
 
@@ -27,9 +27,7 @@ _CONVERSATIONS: tuple[Callable[[Any], Any], ...] = (
     lambda context: token_of(context.session),
 )
 
-_places: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
-_objects: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
-_targets: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
+_Reader = Callable[[Any], tuple[Any, ...]]
 
 
 class Hidden:
@@ -80,71 +78,88 @@ class Hidden:
         )
 
 
+def _as_first_seen(read: _Reader) -> _Reader:
+    """Keeps the first result for each function, since a function may change its own variables."""
+    known: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
+
+    @functools.wraps(read)
+    def cached(function: Any) -> tuple[Any, ...]:
+        if not callable(function):
+            return ()
+        with suppress(KeyError, TypeError):
+            return known[function]
+        found = read(function)
+        with suppress(TypeError):
+            known[function] = found
+        return found
+
+    return cached
+
+
+@_as_first_seen
 def place_of(function: Any) -> tuple[Any, ...]:
-    """What a tool's function was built for, such as a project, as it was when it was first seen.
+    """What a tool's function was built for, such as a project.
 
     That is the constants in its closure, and the texts among the attributes of its `self`.
     """
-    if not callable(function):
-        return ()
-    with suppress(KeyError, TypeError):
-        return _places[function]
     bound, cells = _surroundings(function)
     values = [*bound.values(), *cells.values()]
     attributes = getattr(bound.get("self"), "__dict__", {})
     values += [value for value in attributes.values() if isinstance(value, str)]
-    place = tuple(filter(None, (constant_of(v) for v in values if not isinstance(v, type | None))))
-    with suppress(TypeError):
-        _places[function] = place
-    return place
+    return tuple(filter(None, (constant_of(v) for v in values if not isinstance(v, type | None))))
 
 
+@_as_first_seen
 def objects_around(function: Any) -> tuple[Any, ...]:
-    """The settings in all that a function was built with, as they were when it was first seen."""
-    if not callable(function):
-        return ()
-    with suppress(KeyError, TypeError):
-        return _objects[function]
+    """The settings in all that a function was built with."""
     bound, cells = _surroundings(function)
-    found = tuple(map(settings_of, [*bound.values(), *cells.values(), *_presets(function)]))
-    with suppress(TypeError):
-        _objects[function] = found
-    return found
+    return tuple(map(settings_of, [*bound.values(), *cells.values(), *_presets(function)]))
 
 
+@_as_first_seen
 def target_of(function: Any) -> tuple[Any, ...]:
-    """Those of its settings that are named as a place or a person, such as `project`."""
-    if not callable(function):
-        return ()
-    with suppress(KeyError, TypeError):
-        return _targets[function]
-    bound, cells = _surroundings(function)
-    if isinstance(function, functools.partial):
-        bound |= zip(inspect.signature(function.func).parameters, function.args, strict=False)
-    found = tuple(targets_in({name: settings_of(v) for name, v in (bound | cells).items()}))
-    with suppress(TypeError):
-        _targets[function] = found
-    return found
+    """The settings of a function that are named as a place or a person, such as `project`."""
+    layers = list(_layers(function))
+    named = [("self", _surroundings(function)[0].get("self"))]
+    for layer in layers:
+        named += [*_defaults(layer).items(), *closure_of(layer).items()]
+        if isinstance(layer, functools.partial):
+            # Some built-in functions have no signature.
+            with suppress(ValueError):
+                named += zip(inspect.signature(layer.func).parameters, layer.args, strict=False)
+    return tuple(
+        target
+        for name, value in named
+        if name == "self" or not any(value is layer for layer in layers)
+        for target in targets_in({name: settings_of(value)})
+    )
 
 
 def _presets(function: Any) -> list[object]:
     """The objects among its defaults, and the constants of the decorators around it."""
-    found: list[object] = []
-    defaults: list[object] = []
-    while function is not None:
-        if isinstance(function, functools.partial):
-            defaults += function.keywords.values()
-            function = function.func
-            continue
-        function = getattr(function, "__func__", function)
-        defaults += getattr(function, "__defaults__", None) or ()
-        defaults += (getattr(function, "__kwdefaults__", None) or {}).values()
-        inner = getattr(function, "__wrapped__", None)
-        if inner is not None:
-            found += [value for value in _cells(function).values() if constant_of(value)]
-        function = inner
+    layers = list(_layers(function))
+    constants = [v for layer in layers[:-1] for v in closure_of(layer).values() if constant_of(v)]
+    defaults = [value for layer in layers for value in _defaults(layer).values()]
     # A default that is data is in the payload.
-    return [*found, *(value for value in defaults if not data_of(value) and settings_of(value))]
+    return [*constants, *(v for v in defaults if not data_of(v) and settings_of(v))]
+
+
+def _layers(function: Any) -> Iterator[Any]:
+    """The partials and decorators around a function, outermost first, and then the function."""
+    while function is not None:
+        function = getattr(function, "__func__", function)
+        yield function
+        is_partial = isinstance(function, functools.partial)
+        function = function.func if is_partial else getattr(function, "__wrapped__", None)
+
+
+def _defaults(layer: Any) -> dict[str, object]:
+    if isinstance(layer, functools.partial):
+        return layer.keywords
+    values = getattr(layer, "__defaults__", None) or ()
+    code = getattr(layer, "__code__", None)
+    names = code.co_varnames[: code.co_argcount][-len(values) :] if code and values else ()
+    return dict(zip(names, values, strict=False)) | (getattr(layer, "__kwdefaults__", None) or {})
 
 
 def _surroundings(function: Callable[..., Any]) -> tuple[dict[str, object], dict[str, object]]:
@@ -162,16 +177,7 @@ def _surroundings(function: Callable[..., Any]) -> tuple[dict[str, object], dict
             break
     if not inspect.isroutine(function):
         bound["self"] = function
-    return bound, _cells(function)
-
-
-def _cells(function: object) -> dict[str, object]:
-    cells = {}
-    names = getattr(getattr(function, "__code__", None), "co_freevars", ())
-    for name, cell in zip(names, getattr(function, "__closure__", None) or (), strict=False):
-        with suppress(ValueError):
-            cells[name] = cell.cell_contents
-    return cells
+    return bound, closure_of(function)
 
 
 def _is_plumbing(kind: type) -> bool:

@@ -67,6 +67,16 @@ def contents_of(value: object) -> Any:
     return _contents(value, 0, itertools.count())
 
 
+def closure_of(function: object) -> dict[str, object]:
+    """The variables of a function's closure that have a value, by name."""
+    cells = {}
+    names = getattr(getattr(function, "__code__", None), "co_freevars", ())
+    for name, cell in zip(names, getattr(function, "__closure__", None) or (), strict=False):
+        with suppress(ValueError):
+            cells[name] = cell.cell_contents
+    return cells
+
+
 def masked_in(payload: Mapping[str, Any]) -> tuple[Any, ...]:
     """The secrets and excluded fields of Pydantic models, which their JSON does not show."""
     if "pydantic" not in sys.modules or SCALARS.issuperset(map(type, payload.values())):
@@ -122,11 +132,7 @@ def _parts(value: Any) -> dict[str, Any]:
     if issubclass(kind, functools.partial):
         return {"function": value.func, "arguments": value.args, "keywords": value.keywords}
     if kind is types.FunctionType:
-        found = {"function": value.__qualname__}
-        for name, cell in zip(value.__code__.co_freevars, value.__closure__ or (), strict=True):
-            with suppress(ValueError):
-                found[name] = cell.cell_contents
-        return found
+        return {"function": value.__qualname__, **closure_of(value)}
     return _attributes(value)
 
 
