@@ -179,7 +179,7 @@ def _object(members: list[tuple[str, Any]]) -> dict[str, Any]:
 
 def _free_ports(count: int) -> int:
     """Finds consecutive free ports below the range that outgoing connections use."""
-    for first in random.sample(range(10_000, 20_000, count), 100):
+    for first in random.sample(range(18_100, 19_900, count), 50):
         with suppress(OSError), ExitStack() as sockets:
             for port in range(first, first + count):
                 sockets.enter_context(socket.socket()).bind(("127.0.0.1", port))

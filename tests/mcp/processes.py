@@ -60,7 +60,8 @@ def send(url, body=None, headers=None, method=None):
 def free_ports(count):
     """The first of a row of ports below those that the system hands out."""
     while True:
-        first = random.randrange(10_000, 30_000)
+        # The fetch() of Node.js clients refuses some ports, of which the highest is 10080.
+        first = random.randrange(15_000, 17_000)
         with contextlib.ExitStack() as sockets, contextlib.suppress(OSError):
             for port in range(first, first + count):
                 sockets.enter_context(socket.socket()).bind(("127.0.0.1", port))

@@ -36,7 +36,8 @@ before(async () => {
   for (let attempt = 0; attempt < 5; attempt++) {
     const data = join(folder, `.data-${attempt}`);
     const options = ["--data", data, "--policies", folder];
-    options.push("--base-port", `${randomInt(10_000, 30_000)}`);
+    // fetch() refuses some ports, of which the highest is 10080.
+    options.push("--base-port", `${randomInt(17_100, 18_000)}`);
     server = spawn(process.env.QGATE_BIN ?? "qgate", ["dev", ...options], { stdio: "ignore" });
     await once(server, "spawn");
     const ready = join(data, "dev.json");

@@ -242,7 +242,8 @@ export function freePorts(count) {
         return listens;
     };
     return until("free ports", async () => {
-        const first = randomInt(10_000, 30_000);
+        // Browsers and fetch() refuse some ports, of which the highest is 10080.
+        const first = randomInt(11_000, 14_000);
         const free = await Promise.all(Array.from({ length: count }, (_, at) => isFree(first + at)));
         return free.every(Boolean) && first;
     });
