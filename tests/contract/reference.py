@@ -15,13 +15,16 @@ This page lists every route and every body of the HTTP API. Each node serves the
 `GET /openapi.json`, from which you can generate a client. For examples, see the
 [HTTP guide](../http.md).
 
-Send your API key in the header `Authorization: Bearer KEY`. Bodies are JSON unless a route names
-another type. Any route can fail with a [Problem](#problem), which has one of the
+Send your API key in the header `Authorization: Bearer KEY`. Bodies are JSON unless a route lists
+another media type. Any route can fail with a [Problem](#problem), which has one of the
 [error codes](../errors/README.md).
 
-An optional member can be absent, which is different from null. Times are in RFC 3339 format, for
-example `2026-11-22T09:30:00.000Z`. Later releases can add members, so ignore those that you do not
-know."""
+An optional field can be absent, which is different from null. Times are in RFC 3339 format, for
+example `2026-11-22T09:30:00.000Z`. Later releases can add fields, so ignore any that you do not
+recognise.
+
+An *intent* is an agent's request to make one write. A *principal* is an agent, a worker or a person
+who calls the API. The [glossary](../glossary.md) defines the other terms."""
 
 
 def render(document: Document) -> str:
@@ -81,7 +84,7 @@ def _schema(name: str, schema: dict[str, Any]) -> Iterator[str]:
         ]
         for member, value in members
     ]
-    yield _table(["Member", "Type", "Description"], rows)
+    yield _table(["Field", "Type", "Description"], rows)
 
 
 def _body(body: dict[str, Any]) -> str:

@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 use crate::legacy::members::LegacyAgentId;
 
-/// A new principal.
+/// A request to register a principal: an agent, a worker or a person.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct RegisterRequest {
     /// The name of the principal.
@@ -23,7 +23,7 @@ pub struct RegisterRequest {
     /// A label for the agent's risk. The default is `standard`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub risk_tier: Option<String>,
-    /// The policies that the agent may name. An empty list allows all.
+    /// The named policies that the agent may request. An empty list allows all policies.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub allowed_policies: Option<Vec<String>>,
     /// The resources that the principal may use. An empty list allows all.
@@ -35,7 +35,7 @@ pub struct RegisterRequest {
     pub metadata: Option<Value>,
 }
 
-/// The properties of a principal.
+/// The properties of a principal: an agent, a worker or a person.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AgentProfile {
     /// The name of the principal.
@@ -47,16 +47,16 @@ pub struct AgentProfile {
     pub risk_tier: String,
     /// The role, such as `agent`, `reviewer` or `admin`.
     pub role: String,
-    /// One of `active`, `suspended` and `revoked`.
+    /// One of `active`, `suspended` or `revoked`.
     pub status: String,
     /// The framework that the agent is built with.
     #[schema(required)]
     pub framework: Option<String>,
-    /// The policies that the agent may name. An empty list allows all.
+    /// The named policies that the agent may request. An empty list allows all policies.
     pub allowed_policies: Vec<String>,
     /// The resources that the principal may use. An empty list allows all.
     pub allowed_destinations: Vec<String>,
-    /// When it was created.
+    /// When the principal was created.
     #[schema(format = DateTime)]
     pub created_at: String,
 }
@@ -66,10 +66,10 @@ pub struct AgentProfile {
 pub struct Registered {
     /// The id of the principal.
     pub agent_id: String,
-    /// The properties of a principal.
+    /// The properties of a principal: an agent, a worker or a person.
     #[serde(flatten)]
     pub profile: AgentProfile,
-    /// The API key. It is shown only once, so it is null in a replayed answer.
+    /// The API key. It is shown only once, so it is null when a retry repeats this response.
     #[serde(rename = "apiKey")]
     #[schema(required)]
     pub api_key: Option<String>,
@@ -89,7 +89,7 @@ pub struct Registered {
 pub struct ListedAgent {
     /// The id of the principal.
     pub id: String,
-    /// The properties of a principal.
+    /// The properties of a principal: an agent, a worker or a person.
     #[serde(flatten)]
     pub profile: AgentProfile,
 }
@@ -99,7 +99,7 @@ pub struct ListedAgent {
 pub struct Agent {
     /// The id of the principal.
     pub id: String,
-    /// The properties of a principal.
+    /// The properties of a principal: an agent, a worker or a person.
     #[serde(flatten)]
     pub profile: AgentProfile,
     /// Additional data that rules can read.
@@ -117,7 +117,7 @@ pub struct Agent {
 pub struct AgentList {
     /// The principals, oldest first.
     pub agents: Vec<ListedAgent>,
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
     /// Send this as `after` to get the next page. It is null on the last page.
     #[schema(required)]
@@ -136,7 +136,7 @@ pub struct RoleRequest {
 pub struct AgentChanged {
     /// The id of the principal.
     pub agent_id: String,
-    /// One of `active`, `suspended` and `revoked`.
+    /// One of `active`, `suspended` or `revoked`.
     pub status: String,
     /// The role, such as `agent`, `reviewer` or `admin`.
     pub role: String,
@@ -145,7 +145,7 @@ pub struct AgentChanged {
 /// A request for a new key.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct RotateKeyRequest {
-    /// How long the older keys remain valid. The default is 0.
+    /// How long the previous keys remain valid, in seconds. The default is 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub overlap_seconds: Option<u64>,
 }
@@ -157,18 +157,18 @@ pub struct RotatedKey {
     pub agent_id: String,
     /// The id of the key.
     pub key_id: String,
-    /// The API key. It is shown only once, so it is null in a replayed answer.
+    /// The API key. It is shown only once, so it is null when a retry repeats this response.
     #[serde(rename = "apiKey")]
     #[schema(required)]
     pub api_key: Option<String>,
-    /// How long the older keys remain valid. The default is 0.
+    /// How long the previous keys remain valid, in seconds. The default is 0.
     pub overlap_seconds: u64,
 }
 
 /// A new namespace.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct NamespaceRequest {
-    /// Lower-case letters, digits and hyphens, beginning with a letter.
+    /// The name, made of lower-case letters, digits and hyphens. It must begin with a letter.
     pub name: String,
     /// The lifetime of a temporary namespace, from `1s` to `24h`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -178,11 +178,11 @@ pub struct NamespaceRequest {
 /// A namespace, which isolates one team's data.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Namespace {
-    /// The number of the namespace.
+    /// The numeric id of the namespace.
     pub id: u32,
     /// The name of the namespace.
     pub name: String,
-    /// When it was created.
+    /// When the namespace was created.
     #[schema(format = DateTime)]
     pub created_at: String,
     /// When a temporary namespace is removed.
@@ -195,14 +195,14 @@ pub struct Namespace {
 pub struct NamespaceList {
     /// The namespaces.
     pub namespaces: Vec<Namespace>,
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
 }
 
 /// A new namespace and its first admin.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct NamespaceCreated {
-    /// The number of the namespace.
+    /// The numeric id of the namespace.
     pub id: u32,
     /// The name of the namespace.
     pub name: String,
@@ -216,7 +216,7 @@ pub struct NamespaceAdmin {
     /// The id of the principal.
     #[schema(required)]
     pub agent_id: Option<String>,
-    /// The API key. It is shown only once, so it is null in a replayed answer.
+    /// The API key. It is shown only once, so it is null when a retry repeats this response.
     #[serde(rename = "apiKey")]
     #[schema(required)]
     pub api_key: Option<String>,
@@ -225,7 +225,7 @@ pub struct NamespaceAdmin {
 /// A temporary namespace that was removed.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct NamespaceRemoved {
-    /// The number of the namespace.
+    /// The numeric id of the namespace.
     pub id: u32,
     /// The name of the namespace.
     pub name: String,
@@ -233,7 +233,7 @@ pub struct NamespaceRemoved {
     pub removed: bool,
 }
 
-/// A quota for one agent, owner or namespace. A request without limits removes it.
+/// A quota for one agent, owner or namespace. A request without limits removes the quota.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct QuotaRequest {
     /// The id of the agent.
@@ -262,7 +262,7 @@ pub struct QuotaRequest {
 /// The limits of an agent, an owner or a namespace. Null means no limit.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Quota {
-    /// Whom the quota limits: `agent`, `owner` or `namespace`.
+    /// What the quota applies to: `agent`, `owner` or `namespace`.
     pub scope: String,
     /// The id of the agent.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -286,40 +286,40 @@ pub struct Quota {
     pub stored_bytes_per_day: Option<u64>,
 }
 
-/// A quota and its use.
+/// A quota and its current usage.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct QuotaUsage {
     /// The limits of an agent, an owner or a namespace. Null means no limit.
     #[serde(flatten)]
     pub quota: Quota,
-    /// The intents submitted today, if there is a daily limit.
+    /// The number of intents submitted today, if there is a daily limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub intents_today: Option<u64>,
-    /// The bytes stored today, if there is a daily limit.
+    /// The number of bytes stored today, if there is a daily limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub stored_bytes_today: Option<u64>,
-    /// When the daily counts start again.
+    /// When the daily counters are reset.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, format = DateTime)]
     pub resets_at: Option<String>,
-    /// The requests sent to this node in the last minute.
+    /// The number of requests sent to this node in the last minute.
     pub requests_last_minute: u64,
-    /// The bytes sent to this node in the last minute.
+    /// The number of bytes sent to this node in the last minute.
     pub bytes_last_minute: u64,
 }
 
 /// The quotas that apply.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct QuotaList {
-    /// The quotas with their use.
+    /// The quotas and their current usage.
     pub quotas: Vec<QuotaUsage>,
     /// The quotas that policy sets for every agent and owner.
     pub defaults: Vec<Quota>,
 }
 
-/// The principals that sent most to one node in the last minute.
+/// The principals that sent the most traffic to one node in the last minute.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct TopAgents {
     /// The id of the node that answered.

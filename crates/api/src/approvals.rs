@@ -10,19 +10,22 @@ use crate::people::PersonRef;
 /// A reviewer's decision about one intent.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct DecideRequest {
-    /// The `approval_digest` that the reviewer saw. The gate refuses an outdated one.
+    /// The intent's `approval_digest` when the reviewer read it. The gate refuses the request if
+    /// the digest has changed since.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
     /// The reason, which is recorded in the audit log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// Confirms an approval although an equal intent is already approved.
+    /// Set this to true to approve the intent even if an equal intent is already approved, so that
+    /// the action runs again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repeat: Option<bool>,
-    /// With a rejection, asks the agent for the changes that `reason` describes.
+    /// Set this to true in a rejection to ask the agent for the changes described in `reason`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request_changes: Option<bool>,
-    /// With an approval, the reviewer whose delegation the caller uses.
+    /// The reviewer on whose behalf the caller approves. That reviewer must have delegated to the
+    /// caller.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_behalf_of_principal: Option<String>,
     /// A single-use value from `GET /v1/nonce`, which prevents a replay.
@@ -43,7 +46,8 @@ pub struct DecideRequest {
 pub struct DecideAnswer {
     /// The id of the intent.
     pub intent_id: String,
-    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    /// The status of the intent, such as `pending_approval` or `approved`. It is less specific than
+    /// the phase.
     pub status: String,
     /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
     pub phase: String,
@@ -59,7 +63,7 @@ pub struct DecideAnswer {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub required_approvals: Option<u32>,
-    /// The names of those who have approved.
+    /// The names of the reviewers who have approved.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub voted_by: Option<Vec<String>>,
@@ -71,45 +75,49 @@ pub struct DecideAnswer {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Evidence>)]
     pub approval_evidence: Option<Option<Evidence>>,
-    /// The older members of the answer to a decision.
+    /// The older fields of the response to a decision.
     #[serde(flatten)]
     pub legacy: LegacyDecideAnswer,
 }
 
-/// One decision about many intents. The gate decides all of them or none.
+/// A request to approve or reject several intents atomically. If one intent cannot be decided, none
+/// is.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct DecideManyRequest {
-    /// `approve` or `reject`.
+    /// Either `approve` or `reject`.
     pub decision: String,
-    /// From 1 to 1,000 intents.
+    /// The intents to decide, from 1 to 1,000.
     pub intents: Vec<SelectedIntent>,
     /// The reason, which is recorded in the audit log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// With an approval, the reviewer whose delegation the caller uses.
+    /// The reviewer on whose behalf the caller approves. That reviewer must have delegated to the
+    /// caller.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_behalf_of_principal: Option<String>,
-    /// With a rejection, asks the agent for the changes that `reason` describes.
+    /// Set this to true in a rejection to ask the agent for the changes described in `reason`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request_changes: Option<bool>,
 }
 
-/// An intent as the reviewer saw it.
+/// An intent to decide, with the digest of the content that the reviewer saw.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct SelectedIntent {
     /// The id of the intent.
     pub id: String,
     /// The intent's `approval_digest`.
     pub digest: String,
-    /// Confirms an approval although an equal intent is already approved.
+    /// Set this to true to approve the intent even if an equal intent is already approved, so that
+    /// the action runs again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repeat: Option<bool>,
-    /// If false, the gate refuses to approve a request that was rejected before.
+    /// If this is false, the gate refuses to approve the intent when an equal intent was rejected
+    /// earlier.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub despite_rejection: Option<bool>,
 }
 
-/// The result of a decision about many intents.
+/// The result of deciding several intents at once.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DecidedMany {
     /// The number of intents.
@@ -118,7 +126,7 @@ pub struct DecidedMany {
     pub intents: Vec<DecidedIntent>,
 }
 
-/// One of many intents after a decision.
+/// The state of one intent after a bulk decision.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DecidedIntent {
     /// The id of the intent.
@@ -151,18 +159,18 @@ pub struct Nonce {
 pub struct Vote {
     /// The id of the principal.
     pub agent_id: String,
-    /// The name under which the decision is shown.
+    /// The reviewer's name as it is displayed with the decision.
     pub name: String,
     /// The name of the reviewer.
     #[serde(default)]
     #[schema(required)]
     pub agent_name: String,
-    /// When it happened.
+    /// When the approval was recorded.
     #[schema(format = DateTime)]
     pub at: String,
     /// How the reviewer was authenticated, such as `link.single_use.v1`.
     pub factor: String,
-    /// The reviewer whose delegation was used.
+    /// The reviewer on whose behalf a delegate approved.
     #[schema(required)]
     pub on_behalf_of: Option<PersonRef>,
     /// How a decision reached the gate.
@@ -173,27 +181,28 @@ pub struct Vote {
 /// How a decision reached the gate.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct VoteOrigin {
-    /// What the reviewer used, such as `page`, `cli` or `api`.
+    /// The interface through which the reviewer decided, such as `page`, `cli` or `api`.
     #[schema(required)]
     pub channel: Option<String>,
     /// The id of the key.
     #[schema(required)]
     pub key_id: Option<String>,
-    /// Whether the decision named the approval digest.
+    /// Whether the reviewer's request included the intent's `approval_digest`.
     #[schema(required)]
     pub named_digest: Option<bool>,
 }
 
-/// The end of an intent's review. Only a rejection has an origin.
+/// Who ended an intent's review, and when. The fields that describe how the decision reached the
+/// gate are present only for a rejection.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Decided {
-    /// When it happened.
+    /// When the decision was recorded.
     #[schema(format = DateTime)]
     pub at: String,
-    /// The id of the principal who did it.
+    /// The id of the principal responsible for the decision.
     #[schema(required)]
     pub by: Option<String>,
-    /// The name under which the decision is shown.
+    /// The reviewer's name as it is displayed with the decision.
     pub name: String,
     /// The name of the reviewer.
     #[schema(required)]
@@ -208,7 +217,7 @@ pub struct Decided {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub changes_requested: Option<bool>,
-    /// What the reviewer used, such as `page`, `cli` or `api`.
+    /// The interface through which the reviewer decided, such as `page`, `cli` or `api`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub channel: Option<Option<String>>,
@@ -216,23 +225,23 @@ pub struct Decided {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub key_id: Option<Option<String>>,
-    /// Whether the decision named the approval digest.
+    /// Whether the reviewer's request included the intent's `approval_digest`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<bool>)]
     pub named_digest: Option<Option<bool>>,
 }
 
-/// The rejection of an equal request.
+/// The rejection of an earlier intent with the same agent, resource and payload.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RejectedBefore {
     /// The id of the rejected intent.
     pub intent: String,
-    /// The id of the principal who did it.
+    /// The id of the principal responsible for the rejection.
     #[schema(required)]
     pub by: Option<String>,
-    /// The name of that principal.
+    /// The name of the principal responsible for the rejection.
     pub by_name: String,
-    /// When it happened.
+    /// When the rejection was recorded.
     #[schema(format = DateTime)]
     pub at: String,
     /// The reason, which is recorded in the audit log.
@@ -249,11 +258,11 @@ pub struct RejectedBefore {
 pub struct TooFewApprovers {
     /// The number of approvals that the intent needs.
     pub needed: u32,
-    /// The number of people who may approve it.
+    /// The number of people who may approve the intent.
     pub possible: u32,
 }
 
-/// The approvals that a held intent has and needs.
+/// How many approvals a held intent has, and how many it needs.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ApprovalProgress {
     /// The number of approvals that are needed.
@@ -262,7 +271,7 @@ pub struct ApprovalProgress {
     pub approved: u32,
     /// Whether the caller has approved.
     pub you_approved: bool,
-    /// Whether the caller may approve in their own name.
+    /// Whether the caller may approve without using a delegation.
     pub may_approve: bool,
     /// Whether a reviewer who revises the payload may also approve it.
     #[serde(default)]
@@ -270,7 +279,7 @@ pub struct ApprovalProgress {
     pub reviser_may_approve: bool,
     /// The progress of each group that must approve.
     pub needs: Vec<GroupProgress>,
-    /// The reviewers in whose place the caller may approve.
+    /// The reviewers on whose behalf the caller may approve as a delegate.
     pub on_behalf_of: Vec<PersonRef>,
 }
 
@@ -305,7 +314,7 @@ pub struct Evidence {
     pub response_jws: String,
     /// The intent's `message_id`.
     pub responds_to: String,
-    /// `APPROVE` or `REJECT`.
+    /// Either `APPROVE` or `REJECT`.
     pub decision: String,
     /// When the reviewer decided.
     #[schema(format = DateTime)]
@@ -314,19 +323,19 @@ pub struct Evidence {
     pub factor: String,
     /// Who decided.
     pub proof: EvidenceProof,
-    /// The digest of the content that was decided.
+    /// The digest of the content that the reviewers approved or rejected.
     pub approved_intent_hash: String,
     /// When an execution order used the approval.
     #[schema(required, format = DateTime)]
     pub consumed_at: Option<String>,
 }
 
-/// The people behind a decision.
+/// The reviewers who made a decision.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct EvidenceProof {
     /// The name of the last reviewer.
     pub actor: String,
-    /// The typed profile that the metadata follows.
+    /// The typed profile (metadata schema) of the intent.
     #[schema(required)]
     pub profile: Option<EvidenceProfile>,
     /// The delegation that the last reviewer used.
@@ -337,7 +346,7 @@ pub struct EvidenceProof {
     pub voted_by: Option<Vec<String>>,
 }
 
-/// The typed profile of a decided intent.
+/// The typed profile (metadata schema) of an approved or rejected intent.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct EvidenceProfile {
     /// The id of the profile.

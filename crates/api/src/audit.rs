@@ -9,38 +9,39 @@ use utoipa::ToSchema;
 pub struct AuditEntries {
     /// The entries that match the filters.
     pub entries: Vec<AuditEntry>,
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
-    /// When the oldest come first, send this as `after` to continue in the current tree.
+    /// If entries are sorted oldest first, send this as `after` to get later entries, including
+    /// those added since this page was read.
     #[schema(required)]
     pub next: Option<u64>,
     /// Send this as `cursor` to get the next page. It is null on the last page.
     #[schema(required)]
     pub cursor: Option<String>,
-    /// The number of leaves in the tree.
+    /// The number of leaves (entries) in the audit tree.
     pub size: u64,
-    /// The index of the replicated log at which the tree was read.
+    /// The Raft log index at which the audit log was read.
     pub index: u64,
 }
 
-/// One leaf of the audit log.
+/// One entry of the audit log, which is a leaf of its Merkle tree.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AuditEntry {
-    /// The sequence number of the audit leaf.
+    /// The sequence number of the entry in the audit log.
     pub sequence: u64,
     /// The kind of event.
     pub event_type: String,
-    /// When it was recorded.
+    /// When the event was recorded.
     #[schema(format = DateTime)]
     pub created_at: String,
     /// The index of the entry in the replicated log.
     pub index: u64,
-    /// The number of the namespace.
+    /// The numeric id of the namespace.
     pub namespace: u32,
     /// The name of whoever caused the event.
     #[schema(required)]
     pub actor: Option<String>,
-    /// The id of that principal.
+    /// The id of the principal who caused the event.
     #[schema(required)]
     pub actor_id: Option<String>,
     /// The id of the intent.
@@ -49,10 +50,10 @@ pub struct AuditEntry {
     /// The reason or result that came with the event.
     #[schema(required)]
     pub reason: Option<String>,
-    /// The details, whose members depend on `event_type`.
+    /// The details, whose fields depend on `event_type`.
     #[schema(value_type = Object)]
     pub metadata: Value,
-    /// The bytes that the tree hashes, in base64.
+    /// The exact bytes of the entry that are hashed into the Merkle tree, in base64.
     pub leaf: String,
     /// Present if the intent's payload and texts were erased.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -60,77 +61,80 @@ pub struct AuditEntry {
     pub redacted: Option<Redaction>,
 }
 
-/// The event `index`, which confirms how far a stream of the audit log is complete.
+/// The data of an `index` event, which reports the position up to which the stream has covered the
+/// audit log.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AuditProgress {
     /// The index of the replicated log that a majority has confirmed.
     pub index: u64,
-    /// The number of leaves that the stream has covered.
+    /// The number of audit entries that the stream has covered.
     pub size: u64,
 }
 
-/// The current audit tree and its latest signed heads.
+/// The current size and root hash of the audit log's Merkle tree, and its latest signed
+/// checkpoints.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Checkpoint {
-    /// The number of leaves in the tree.
+    /// The number of leaves (entries) in the audit tree.
     pub size: u64,
     /// The root hash of the tree, in hexadecimal.
     pub root: String,
-    /// The index of the replicated log at which the tree was read.
+    /// The Raft log index at which the audit log was read.
     pub index: u64,
-    /// The latest head that a node has signed.
+    /// The latest checkpoint that a node has signed.
     #[schema(required)]
     pub signed: Option<SignedHead>,
-    /// The witnesses, if there are any.
+    /// Which witnesses have cosigned, if any are configured.
     #[schema(required)]
     pub witnesses: Option<Witnesses>,
-    /// The latest head that witnesses have cosigned.
+    /// The latest checkpoint that witnesses have cosigned.
     #[schema(required)]
     pub cosigned: Option<SignedHead>,
 }
 
-/// A signed head of the audit tree.
+/// A checkpoint: the signed size and root hash of the audit log's Merkle tree.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct SignedHead {
-    /// The number of leaves in the tree.
+    /// The number of leaves (entries) in the audit tree.
     pub size: u64,
-    /// When it was signed.
+    /// When the checkpoint was signed.
     #[schema(format = DateTime)]
     pub at: String,
-    /// The head as a signed note.
+    /// The checkpoint as text, in the C2SP signed note format.
     pub note: String,
 }
 
-/// The witnesses of the latest cosigned head.
+/// Which witnesses have signed the latest cosigned checkpoint. A witness is an external server that
+/// cosigns the audit log.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Witnesses {
-    /// The names of those that have signed it.
+    /// The names of the witnesses that have signed the checkpoint.
     pub cosigned: Vec<String>,
-    /// The names of those that have not.
+    /// The names of the witnesses that have not signed the checkpoint.
     pub missing: Vec<String>,
 }
 
 /// The keys that sign the audit tree.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AuditKeys {
-    /// The name of the log in signed notes.
+    /// The name that identifies this audit log in its checkpoints.
     pub origin: String,
     /// The current and former keys.
     pub keys: Vec<AuditKey>,
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
 }
 
 /// The signing key of one node.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AuditKey {
-    /// The public key, as a verifier of signed notes.
+    /// The public key, in the verifier key format of C2SP signed notes.
     pub key: String,
     /// The id of the node.
     pub node_id: u64,
-    /// The leaf at which the key became valid.
+    /// The sequence number of the audit entry at which the key became valid.
     pub since_leaf: u64,
-    /// The leaf at which it stopped being valid.
+    /// The sequence number of the audit entry at which the key stopped being valid.
     #[schema(required)]
     pub until_leaf: Option<u64>,
     /// When the key was recorded.
@@ -143,7 +147,7 @@ pub struct AuditKey {
 pub struct InclusionProof {
     /// The sequence number of the leaf.
     pub leaf: u64,
-    /// The number of leaves in the tree.
+    /// The number of leaves (entries) in the audit tree.
     pub size: u64,
     /// The root hash of the tree, in hexadecimal.
     pub root: String,
@@ -151,13 +155,14 @@ pub struct InclusionProof {
     pub leaf_hash: String,
     /// The hashes of the proof, in base64.
     pub proof: Vec<String>,
-    /// In the answer to a submit, the signed head of the tree.
+    /// The signed checkpoint to verify the proof against. It is present only in the response to a
+    /// submission.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub checkpoint: Option<String>,
 }
 
-/// A proof that a tree extends an earlier one.
+/// A proof that a later version of the audit tree contains an earlier version unchanged.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ConsistencyProof {
     /// The size of the earlier tree.
@@ -170,25 +175,25 @@ pub struct ConsistencyProof {
     pub proof: Vec<String>,
 }
 
-/// The audit leaves of an intent with their proofs.
+/// The audit entries of an intent, with proofs that they are in the audit log.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Receipt {
     /// The id of the intent.
     pub intent_id: String,
-    /// The text that `qgate-verify` checks.
+    /// The receipt as text. Save it to a file to check it with `qgate-verify`.
     pub receipt: String,
 }
 
-/// A page of an export that `qgate-verify` checks.
+/// A page of an audit log export. You can check the complete export with `qgate-verify`.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AuditExport {
-    /// The header of an export that starts with this page.
+    /// The header to write at the top of the export file, if this is the first page.
     pub head: String,
-    /// One line for each leaf.
+    /// The lines of the export file, one for each audit entry.
     pub lines: Vec<String>,
     /// The size of the exported tree. Send it as `to` for later pages.
     pub to: u64,
-    /// The signed head of that tree. Keep the one from the first page.
+    /// The signed checkpoint of the exported tree. Use the value from the first page.
     #[schema(required)]
     pub note: Option<String>,
     /// Send this as `from` to get the next page. It is null on the last page.
@@ -199,7 +204,7 @@ pub struct AuditExport {
 /// When an intent's payload was erased, and by whom.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Redaction {
-    /// When it happened.
+    /// When the redaction was recorded.
     #[schema(format = DateTime)]
     pub at: String,
     /// The id of the admin, or null if a retention policy erased it.
@@ -214,18 +219,18 @@ pub struct Redaction {
 pub struct Redacted {
     /// The id of the intent.
     pub intent_id: String,
-    /// When it was erased, and by whom.
+    /// When the payload was erased, and by whom.
     pub redacted: Redaction,
     /// Where copies of the erased data remain.
     pub still_in: Vec<RemainingCopy>,
 }
 
-/// A place that still has erased data.
+/// A place where a copy of the erased data still exists.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RemainingCopy {
-    /// One of `log`, `state`, `snapshots`, `backups` and `intents`.
+    /// One of `log`, `state`, `snapshots`, `backups` or `intents`.
     pub place: String,
-    /// What has the data.
+    /// A description of where the copy is stored.
     pub what: String,
     /// What must happen for the copy to disappear.
     pub until: String,
@@ -235,13 +240,13 @@ pub struct RemainingCopy {
     pub intents: Option<Vec<String>>,
 }
 
-/// A new legal hold. It needs at least one member other than the reason.
+/// A request to protect intents from erasure. It must set at least one field other than `reason`.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct LegalHoldRequest {
     /// The id of the intent to protect.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub intent: Option<String>,
-    /// The id of the agent whose intents to protect.
+    /// The id of the agent whose intents are to be protected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub agent: Option<String>,
     /// The name or pattern of the resources to protect.
@@ -250,7 +255,7 @@ pub struct LegalHoldRequest {
     /// The start of the period to protect, as a date or a time.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
-    /// The end of that period.
+    /// The end of the period that the legal hold covers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until: Option<String>,
     /// The reason, which is recorded in the audit log.
@@ -272,18 +277,18 @@ pub struct LegalHold {
     /// The start of the protected period.
     #[schema(required, format = DateTime)]
     pub since: Option<String>,
-    /// The end of that period.
+    /// The end of the period that the legal hold covers.
     #[schema(required, format = DateTime)]
     pub until: Option<String>,
     /// The id of the legal hold.
     pub id: String,
     /// The reason, which is recorded in the audit log.
     pub reason: String,
-    /// The id of the principal who did it.
+    /// The id of the principal responsible for the legal hold.
     pub by: String,
-    /// The name of that principal.
+    /// The name of the principal responsible for the legal hold.
     pub by_name: String,
-    /// When it was placed.
+    /// When the legal hold was placed.
     #[schema(format = DateTime)]
     pub placed_at: String,
     /// The index of the entry in the replicated log.
@@ -295,6 +300,6 @@ pub struct LegalHold {
 pub struct LegalHoldList {
     /// The legal holds.
     pub legal_holds: Vec<LegalHold>,
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
 }

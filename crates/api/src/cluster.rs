@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The cluster as one node knows it.
+/// The state of the cluster, as seen by the node that answered.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Cluster {
     /// The id of the cluster.
@@ -21,7 +21,7 @@ pub struct Cluster {
     pub applied_index: u64,
     /// Whether a change of membership is in progress.
     pub changing: bool,
-    /// The timing profile, such as `lan`.
+    /// The set of timeouts that the cluster uses, such as `lan`.
     pub profile: String,
     /// The certificates of this node.
     #[serde(default)]
@@ -29,59 +29,59 @@ pub struct Cluster {
     pub certificates: Vec<Certificate>,
     /// The members of the cluster.
     pub nodes: Vec<Node>,
-    /// The last time that this node gave up leadership.
+    /// The most recent transfer of leadership away from this node.
     #[schema(required)]
     pub lead_given_away: Option<LeaderTransfer>,
-    /// What an operator should look at.
+    /// Problems that need an operator's attention.
     pub warnings: Vec<ClusterWarning>,
     /// The active feature level.
     #[schema(required)]
     pub feature_level: Option<u32>,
 }
 
-/// A member of the cluster. Its measurements are null if it does not answer.
+/// A node of the cluster. The measured values are null if the node does not respond.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Node {
     /// The id of the node.
     pub id: u64,
-    /// `voter` or `learner`.
+    /// Either `voter` or `learner`.
     pub role: String,
     /// The node's region.
     pub region: String,
     /// The node's priority for leadership.
     pub priority: u32,
-    /// The address of its HTTP API.
+    /// The address of the node's HTTP API.
     pub http: String,
-    /// The address at which other nodes reach it.
+    /// The address at which other nodes reach this node.
     pub peer: String,
-    /// The last entry that the leader knows the node to have.
+    /// The index of the last log entry that the leader knows is replicated to the node.
     #[schema(required)]
     pub matched_index: Option<u64>,
     /// Whether the node works and is up to date.
     #[schema(required)]
     pub healthy: Option<bool>,
-    /// Whether it is catching up.
+    /// Whether the node is still catching up with the leader.
     #[schema(required)]
     pub behind: Option<bool>,
     /// The index of the last entry that the node has applied.
     #[schema(required)]
     pub applied_index: Option<u64>,
-    /// The number of entries that it has yet to apply.
+    /// The number of log entries that the node has not applied yet.
     #[schema(required)]
     pub lag: Option<u64>,
     /// The round-trip time to the node, in microseconds.
     #[schema(required)]
     pub round_trip_us: Option<u64>,
-    /// The offset of its clock, in microseconds.
+    /// The offset of the node's clock, in microseconds.
     #[schema(required)]
     pub clock_offset_us: Option<i64>,
-    /// The free space on its disk.
+    /// The free space on the node's disk, in bytes.
     #[schema(required)]
     pub disk_free_bytes: Option<u64>,
-    /// The size of its disk.
+    /// The size of the node's disk, in bytes.
     #[schema(required)]
     pub disk_size_bytes: Option<u64>,
-    /// Whether the disk has reached its reserve or quota.
+    /// Whether the node has reached the limit set by `disk_reserve_bytes` or `disk_quota_bytes`.
     #[schema(required)]
     pub disk_full: Option<bool>,
     /// Whether the disk is slow.
@@ -90,13 +90,13 @@ pub struct Node {
     /// How long a sync to the disk takes, in microseconds.
     #[schema(required)]
     pub sync_us: Option<u64>,
-    /// The timing profile, such as `lan`.
+    /// The set of timeouts that the cluster uses, such as `lan`.
     #[schema(required)]
     pub profile: Option<String>,
-    /// The highest feature level that its build supports.
+    /// The highest feature level that the node's software supports.
     #[schema(required)]
     pub feature_level: Option<u32>,
-    /// The version of its build.
+    /// The version of the node's software.
     #[schema(required)]
     pub version: Option<String>,
 }
@@ -106,7 +106,7 @@ pub struct Node {
 pub struct Certificate {
     /// What the certificate is for.
     pub name: String,
-    /// When it expires.
+    /// When the certificate expires.
     #[schema(format = DateTime)]
     pub expires_at: String,
 }
@@ -119,7 +119,7 @@ pub struct LeaderTransfer {
     /// The id of the chosen successor.
     #[schema(required)]
     pub to: Option<u64>,
-    /// How long ago it happened.
+    /// The number of seconds since the transfer.
     pub seconds_ago: u64,
 }
 
@@ -128,12 +128,12 @@ pub struct LeaderTransfer {
 pub struct ClusterWarning {
     /// A stable name for the problem.
     pub code: String,
-    /// `warning` or `info`.
+    /// Either `warning` or `info`.
     pub level: String,
     /// The id of the node.
     #[schema(required)]
     pub node: Option<u64>,
-    /// An explanation for people.
+    /// A human-readable explanation.
     pub message: String,
 }
 
@@ -151,7 +151,7 @@ pub struct NodeList {
 pub struct NodeAddress {
     /// The id of the node.
     pub id: u64,
-    /// The address of its HTTP API.
+    /// The address of the node's HTTP API.
     pub http: String,
 }
 
@@ -162,7 +162,7 @@ pub struct NodeRequest {
     pub node: u64,
 }
 
-/// A request for another leader.
+/// A request to transfer leadership to another node.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct TransferLeaderRequest {
     /// The id of the new leader. By default the cluster chooses one.
@@ -229,19 +229,19 @@ pub struct JoinToken {
 /// A backup on the disk of one node.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Backup {
-    /// The path of the backup on that node.
+    /// The path of the backup on the node that wrote it.
     pub path: String,
     /// The id of the node that answered.
     pub node_id: u64,
     /// The index of the last entry in the backup.
     pub index: u64,
-    /// The digest of the state.
+    /// The digest of the replicated state in the backup.
     pub state_hash: String,
-    /// The number of audit leaves.
+    /// The number of entries in the audit log.
     pub tree_size: u64,
     /// The root hash of the audit tree.
     pub tree_root: String,
-    /// The latest signed head of the audit tree.
+    /// The latest signed checkpoint of the audit log.
     #[schema(required)]
     pub checkpoint: Option<String>,
 }

@@ -5,7 +5,7 @@ use utoipa::ToSchema;
 
 use crate::legacy::members::LegacyProblem;
 
-/// An object without members.
+/// An empty JSON object.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct Empty {}
 
@@ -24,12 +24,14 @@ pub struct RequiredReason {
     pub reason: String,
 }
 
-/// An error. Its code determines which of the optional members are present.
+/// An error. Its code determines which of the optional fields are present.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Problem {
-    /// The error code. If `code` is present, this is a text that older clients expect.
+    /// The error code, unless `code` is present. In that case, this field contains a text that
+    /// older clients expect.
     pub error: String,
-    /// The error code, if `error` has something else.
+    /// The error code. It is present if `error` contains a text for older clients instead of the
+    /// code.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub code: Option<String>,
@@ -37,12 +39,12 @@ pub struct Problem {
     pub message: String,
     /// The id of the request in the node's log.
     pub request_id: String,
-    /// The members that only some errors have.
+    /// The fields that only some errors have.
     #[serde(flatten)]
     pub details: ProblemDetails,
 }
 
-/// The members that only some errors have.
+/// The fields that only some errors have.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct ProblemDetails {
     /// The JSON path, header or query parameter that is wrong.
@@ -61,7 +63,7 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub column: Option<usize>,
-    /// The valid name that is closest to a misspelled one.
+    /// A suggested correction for a misspelled name.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub nearest: Option<Option<String>>,
@@ -69,7 +71,7 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub problems: Option<Vec<Diagnostic>>,
-    /// The path that no route serves.
+    /// The requested path, which matches no route.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub path: Option<String>,
@@ -97,7 +99,7 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub agent_status: Option<String>,
-    /// Why a decision counts as a replay.
+    /// Why the gate refused the decision as a replay of an earlier request.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub reason: Option<String>,
@@ -109,7 +111,7 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub needed: Option<u32>,
-    /// Whom the quota limits: `agent`, `owner` or `namespace`.
+    /// What the quota applies to: `agent`, `owner` or `namespace`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub scope: Option<String>,
@@ -117,15 +119,15 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub quota: Option<String>,
-    /// The value of that limit.
+    /// The value of the exceeded limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub limit: Option<u64>,
-    /// The largest size of a body.
+    /// The maximum size of a request body, in bytes.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub limit_bytes: Option<usize>,
-    /// The largest number of lines in a batch.
+    /// The maximum number of lines in a batch.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub limit_lines: Option<usize>,
@@ -149,7 +151,7 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub by: Option<String>,
-    /// The id of the intent that occupies the dedup window.
+    /// The id of the intent that is already using the same deduplication key within its window.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub held_by: Option<String>,
@@ -161,19 +163,20 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub twins: Option<Vec<String>>,
-    /// Whether `twins` lists all of them.
+    /// Whether the list in `twins` is complete.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub complete: Option<bool>,
-    /// The intents that cannot be decided as they were listed.
+    /// The intents that prevented a bulk decision, for example because they changed after the
+    /// reviewer listed them.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub changed: Option<Vec<ChangedIntent>>,
-    /// The typed profile that the request named.
+    /// The typed profile (metadata schema) given in the request.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub profile: Option<String>,
-    /// The typed profile that policy requires.
+    /// The typed profile (metadata schema) that the policy requires.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub required_profile: Option<String>,
@@ -181,19 +184,19 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub messages: Option<Vec<String>>,
-    /// The older members of errors.
+    /// The older fields of errors.
     #[serde(flatten)]
     pub legacy: LegacyProblem,
 }
 
-/// An intent that prevented a decision about many.
+/// An intent that caused a bulk decision to be refused.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ChangedIntent {
     /// The id of the intent.
     pub id: String,
     /// The error code for this intent.
     pub code: String,
-    /// An explanation for people.
+    /// A human-readable explanation.
     pub message: String,
 }
 
@@ -202,18 +205,18 @@ pub struct ChangedIntent {
 pub struct Diagnostic {
     /// The name of the document.
     pub file: String,
-    /// The line in that file, counted from 1.
+    /// The line number in `file`, counted from 1.
     pub line: u32,
     /// The column, counted from 1.
     pub column: u32,
-    /// An explanation for people.
+    /// A human-readable explanation.
     pub message: String,
-    /// The valid name that is closest to a misspelled one.
+    /// A suggested correction for a misspelled name.
     #[schema(required)]
     pub nearest: Option<String>,
 }
 
-/// Reads a member for which null and absence differ. Serde would read both as `None`.
+/// Reads a field for which null and absence differ. Serde would read both as `None`.
 pub(crate) fn present<'de, D, T>(deserializer: D) -> Result<Option<T>, D::Error>
 where
     D: serde::Deserializer<'de>,

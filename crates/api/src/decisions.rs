@@ -11,27 +11,27 @@ use crate::common::Diagnostic;
 use crate::legacy::members::LegacyDecision;
 use crate::submit::IntentFields;
 
-/// The finding of one rule.
+/// The result of evaluating one policy rule.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Reason {
-    /// The gate that has the rule.
+    /// The name of the gate (a set of rules in a policy) that contains the rule.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub gate: Option<String>,
-    /// The named policy that has the rule.
+    /// The named policy that contains the rule.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub policy: Option<String>,
     /// The rule's key in the policy, such as `require_approval_over`.
     pub rule: String,
-    /// One of `allow`, `hold`, `block` and `duplicate`.
+    /// One of `allow`, `hold`, `block` or `duplicate`.
     pub outcome: String,
-    /// An explanation for people.
+    /// A human-readable explanation.
     pub message: String,
-    /// The policy file that has the rule.
+    /// The policy file that contains the rule.
     #[schema(required)]
     pub file: Option<String>,
-    /// The line in that file, counted from 1.
+    /// The line number in `file`, counted from 1.
     #[schema(required)]
     pub line: Option<u32>,
     /// The first places in the payload that the rule matched.
@@ -49,28 +49,28 @@ pub struct Hit {
     pub excerpt: String,
 }
 
-/// The decision of policy about an intent, rule by rule.
+/// How the policies decided an intent, rule by rule.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Decision {
     /// The id of the decision.
     pub id: String,
     /// The id of the intent.
     pub intent_id: String,
-    /// The status that policy gave the intent.
+    /// The status that resulted from evaluating the policies.
     pub status: String,
-    /// A code for the most severe finding.
+    /// A code for the most severe rule result.
     pub reason_code: String,
-    /// The message of the most severe finding.
+    /// The message of the most severe rule result.
     #[schema(required)]
     pub reason_detail: Option<String>,
     /// The estimated risk, from 0 to 1.
     #[schema(value_type = f64)]
     pub risk_score: Number,
-    /// The name of the range that the risk score is in.
+    /// The risk category that corresponds to `risk_score`.
     pub risk_level: String,
     /// The number of approvals that a held intent needs.
     pub required_approvals: u32,
-    /// When policy made the decision.
+    /// When the policies were evaluated.
     #[schema(format = DateTime)]
     pub evaluated_at: String,
     /// The signed record of the reviewers' decision, if people decided.
@@ -78,21 +78,22 @@ pub struct Decision {
     pub approval_evidence: Option<Evidence>,
     /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
     pub phase: String,
-    /// One of `allow`, `hold`, `block` and `duplicate`.
+    /// One of `allow`, `hold`, `block` or `duplicate`.
     pub outcome: String,
-    /// The findings of the rules, the most severe first.
+    /// The results of the policy rules, most severe first.
     pub reasons: Vec<Reason>,
     /// Why the intent was held or stopped.
     #[schema(required)]
     pub block_reason: Option<String>,
-    /// The version of the policies that judged the intent.
+    /// The version of the policies that the intent was evaluated against.
     pub policy_version: u64,
-    /// The digest of those policies.
+    /// The digest of the policies that the intent was evaluated against.
     #[schema(required)]
     pub policy_digest: Option<String>,
     /// The digest of the rules that apply to the intent.
     pub rules_digest: String,
-    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    /// A hash of the content that a reviewer sees. Send it as `digest` when you approve or reject
+    /// the intent.
     pub approval_digest: String,
     /// The revision of the payload. The agent's own payload is revision 1.
     pub revision: u32,
@@ -102,7 +103,7 @@ pub struct Decision {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub redacted: Option<Redaction>,
-    /// The older members of a policy decision.
+    /// The older fields of a policy decision.
     #[serde(flatten)]
     pub legacy: LegacyDecision,
 }
@@ -110,7 +111,7 @@ pub struct Decision {
 /// An intent to evaluate without storing it.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct SimulateRequest {
-    /// The members of a new intent other than its payload.
+    /// The fields of a new intent other than its payload.
     #[serde(flatten)]
     pub intent: IntentFields,
     /// The data that the agent wants to write, as any JSON value.
@@ -123,18 +124,19 @@ pub struct SimulateRequest {
     pub policies: Option<Map<String, Value>>,
 }
 
-/// What policy would decide about an intent.
+/// How the policies would decide an intent.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Simulation {
-    /// One of `allow`, `hold`, `block` and `duplicate`.
+    /// One of `allow`, `hold`, `block` or `duplicate`.
     pub outcome: String,
-    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    /// The status of the intent, such as `pending_approval` or `approved`. It is less specific than
+    /// the phase.
     pub status: String,
     /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
     pub phase: String,
-    /// The findings of the rules, the most severe first.
+    /// The results of the policy rules, most severe first.
     pub reasons: Vec<Reason>,
-    /// The message of the most severe finding.
+    /// The message of the most severe rule result.
     #[schema(required)]
     pub reason_detail: Option<String>,
     /// Why the intent was held or stopped.
@@ -150,28 +152,29 @@ pub struct Simulation {
     /// How the gate counted the records.
     #[schema(required)]
     pub counted: Option<String>,
-    /// How the intent would run, if a destination serves its resource.
+    /// How the intent would be executed, if a destination is configured for its resource.
     #[schema(required)]
     pub carried_out: Option<SimulatedExecution>,
-    /// The version of the policies, or null for the caller's own documents.
+    /// The version of the active policies, or null if the request supplied its own `policies`.
     #[schema(required)]
     pub policy_version: Option<u64>,
-    /// The digest of those policies.
+    /// The digest of the policies that the intent was evaluated against.
     pub policy_digest: String,
-    /// The number of dedup windows that the intent would open.
+    /// The number of deduplication windows (periods in which repeats are refused) that the intent
+    /// would start.
     pub windows_it_would_open: usize,
     /// The estimated risk, from 0 to 1.
     #[schema(value_type = f64)]
     pub risk_score: Number,
-    /// The name of the range that the risk score is in.
+    /// The risk category that corresponds to `risk_score`.
     pub risk_level: String,
-    /// Warnings about the caller's own documents.
+    /// Warnings about the `policies` supplied in the request.
     pub warnings: Vec<Diagnostic>,
-    /// Always false.
+    /// Always false, because a simulation stores nothing.
     pub stored: bool,
     /// The checks that the simulation skipped.
     pub not_consulted: Vec<String>,
-    /// The limits of the simulation, in a sentence.
+    /// A sentence that explains the limitations of the simulation.
     pub note: String,
 }
 
@@ -180,12 +183,14 @@ pub struct Simulation {
 pub struct SimulatedExecution {
     /// The kind of the destination, such as `http` or `postgres`.
     pub kind: String,
-    /// When the gate runs an allowed intent. It is null if a caller runs it.
+    /// The destination's `execute` setting, which controls when the gate runs an allowed intent. It
+    /// is null if the gate does not run the intent itself.
     #[schema(required)]
     pub execute: Option<String>,
 }
 
-/// The look-ups that the gate read for an intent at one time.
+/// The results of one round of look-ups, in which the gate reads current records from your systems
+/// for rules to use.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Lookups {
     /// When the gate read the destination.
@@ -194,15 +199,15 @@ pub struct Lookups {
     /// The value of `now` in the rules.
     #[schema(required, format = DateTime)]
     pub now: Option<String>,
-    /// The digest of the answers.
+    /// The digest of the look-up results.
     pub digest: String,
-    /// The sequence number of the audit leaf that commits to the answers.
+    /// The sequence number of the audit entry that contains a hash of the look-up results.
     pub leaf: u64,
-    /// The answer to each look-up.
+    /// The result of each look-up.
     pub answers: Vec<Lookup>,
 }
 
-/// The answer to one look-up.
+/// The result of one look-up.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Lookup {
     /// The name of the look-up in the policy.
@@ -211,7 +216,7 @@ pub struct Lookup {
     pub destination: String,
     /// The keys that were looked up.
     pub keys: Vec<String>,
-    /// One of `found`, `not_found` and `failed`.
+    /// One of `found`, `not_found` or `failed`.
     pub status: String,
     /// The record that was found, or null.
     #[schema(value_type = Value)]
@@ -221,19 +226,21 @@ pub struct Lookup {
     pub error: Option<String>,
 }
 
-/// The use of a budget by one key. Amounts are exact decimal strings.
+/// The usage of a budget for one budget key, such as one customer. Amounts are exact decimal
+/// strings.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Budget {
-    /// The gate that has the rule.
+    /// The name of the gate (a set of rules in a policy) that contains the rule.
     pub gate: String,
     /// The name of the budget.
     pub budget: String,
-    /// The values of the budget's `per` expressions.
+    /// The budget key, such as a customer id. It consists of the values of the budget's `per`
+    /// expressions.
     #[schema(required)]
     pub key: Option<String>,
     /// The amount that is used in the current window.
     pub used: String,
-    /// The amount that the intent adds.
+    /// The amount that the intent adds to the budget's total.
     #[schema(required)]
     pub asked: Option<String>,
     /// The limit, if it is known.
@@ -246,21 +253,21 @@ pub struct Budget {
     pub window: String,
     /// Whether the limit is exceeded.
     pub exceeded: bool,
-    /// When the budget will have room again.
+    /// When more of the budget becomes available.
     #[schema(required, format = DateTime)]
     pub room_at: Option<String>,
-    /// What happens over the limit: `hold` or `block`.
+    /// What happens to an intent that exceeds the limit: `hold` or `block`.
     pub outcome: String,
-    /// The policy file that has the rule.
+    /// The policy file that contains the rule.
     pub file: String,
-    /// The line in that file, counted from 1.
+    /// The line number in `file`, counted from 1.
     pub line: u32,
 }
 
 /// A page of budgets.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct BudgetList {
-    /// One item for each key of each budget.
+    /// One item for each combination of a budget and a budget key, such as a customer.
     pub budgets: Vec<Budget>,
     /// Send this as `after` to get the next page. It is null on the last page.
     #[schema(required)]

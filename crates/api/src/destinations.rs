@@ -42,7 +42,8 @@ pub struct ListedDestination {
     pub name: String,
     /// The kind of the destination, such as `http` or `postgres`.
     pub kind: String,
-    /// When the gate runs an allowed intent. It is null if a caller runs it.
+    /// The destination's `execute` setting, which controls when the gate runs an allowed intent. It
+    /// is null if the gate does not run the intent itself.
     #[schema(required)]
     pub execute: Option<String>,
     /// The environment that policies see, such as `prod`.
@@ -55,9 +56,10 @@ pub struct ListedDestination {
     pub promise: String,
     /// The digest of the document.
     pub digest: String,
-    /// The version of the set of documents. Send it in `If-Match` with a change.
+    /// The version of the set of documents. Send it in `If-Match` to make a change only if the set
+    /// is still at this version.
     pub version: u64,
-    /// The circuit breaker, while it is open.
+    /// Why and since when calls to the target are paused, if the circuit breaker is open.
     #[schema(required)]
     pub paused: Option<CircuitBreaker>,
 }
@@ -74,7 +76,7 @@ pub struct Destination {
     pub promise: String,
     /// The settings, with defaults filled in.
     pub compiled: CompiledDestination,
-    /// The circuit breaker, while it is open.
+    /// Why and since when calls to the target are paused, if the circuit breaker is open.
     #[schema(required)]
     pub paused: Option<CircuitBreaker>,
 }
@@ -82,37 +84,40 @@ pub struct Destination {
 /// An open circuit breaker, which pauses a destination.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct CircuitBreaker {
-    /// When it began.
+    /// When the pause took effect.
     #[schema(format = DateTime)]
     pub since: String,
     /// When the gate will try the target again.
     #[schema(format = DateTime)]
     pub next_try_at: String,
-    /// How many times in a row it has opened.
+    /// How many times in a row the circuit breaker has opened.
     pub times: u32,
-    /// The failure that opened it.
+    /// The failure that opened the circuit breaker.
     pub why: String,
 }
 
-/// What runs when an intent is approved.
+/// How an intent is executed once it is approved.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct CarriedOutBy {
     /// The name of the destination.
     pub name: String,
     /// The kind of the destination, such as `http` or `postgres`.
     pub kind: String,
-    /// When the gate runs an allowed intent. It is null if a caller runs it.
+    /// The destination's `execute` setting, which controls when the gate runs an allowed intent. It
+    /// is null if the gate does not run the intent itself.
     #[schema(required)]
     pub execute: Option<String>,
     /// The HTTP method or the SQL verb.
     #[schema(required)]
     pub method: Option<String>,
-    /// The address, as it is written in the document.
+    /// The address, as written in the YAML document.
     #[schema(required)]
     pub url: Option<String>,
     /// The destination's delivery guarantee, in words.
     pub promise: String,
-    /// What happens to a list after an error: `all_or_nothing`, `resumable` or `rest_is_left`.
+    /// What happens if writing a list of records is interrupted: nothing is written
+    /// (`all_or_nothing`), the gate can continue (`resumable`), or the remaining records stay
+    /// unwritten (`rest_is_left`).
     #[schema(required)]
     pub partial_failure: Option<String>,
     /// The sender of the mail.
@@ -121,8 +126,8 @@ pub struct CarriedOutBy {
     pub from: Option<String>,
 }
 
-/// The settings of a destination. Its kind determines which members are present. Secrets appear
-/// only by name.
+/// The settings of a destination. Its kind determines which fields are present. Secrets appear only
+/// by name.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct CompiledDestination {
     /// The kind of the destination, such as `http` or `postgres`.
@@ -133,15 +138,18 @@ pub struct CompiledDestination {
     /// Present if only look-ups use the destination.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub read_only: bool,
-    /// The path of the value by which intents are run in order.
+    /// A path into the payload. Intents with the same value at this path run one at a time, in
+    /// order.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub order_by: Option<String>,
-    /// What happens to a list after an error: `all_or_nothing`, `resumable` or `rest_is_left`.
+    /// What happens if writing a list of records is interrupted: nothing is written
+    /// (`all_or_nothing`), the gate can continue (`resumable`), or the remaining records stay
+    /// unwritten (`rest_is_left`).
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub partial_failure: Option<String>,
-    /// When the gate runs an allowed intent.
+    /// Whether the gate runs an allowed intent immediately or waits for an `execute` request.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub execute: Option<String>,
@@ -153,19 +161,21 @@ pub struct CompiledDestination {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub idempotency: Option<String>,
-    /// The statuses that mean success.
+    /// The HTTP statuses that indicate success.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub success: Option<Vec<StatusRange>>,
-    /// The statuses that mean that nothing was changed.
+    /// The HTTP statuses that indicate a failure that changed nothing at the target.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub failed_without_effect: Option<Vec<StatusRange>>,
-    /// The values, by path, that a successful answer must have.
+    /// The values that the target's response must contain to count as a success, keyed by their
+    /// path in the body.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object)]
     pub success_when: Option<Map<String, Value>>,
-    /// The values, by path, that mean that nothing was changed.
+    /// The values in the target's response that indicate that nothing was changed, keyed by their
+    /// path in the body.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object)]
     pub failed_without_effect_when: Option<Map<String, Value>>,
@@ -173,7 +183,7 @@ pub struct CompiledDestination {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub retry: Option<Vec<StatusRange>>,
-    /// The target's name for each field that it names differently.
+    /// Maps field names in the payload to the names that the target uses.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = HashMap<String, String>)]
     pub names: Option<Map<String, Value>>,
@@ -209,7 +219,7 @@ pub struct CompiledDestination {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
     pub columns: Option<Option<Vec<String>>>,
-    /// The operations that records may ask for.
+    /// The operations that an intent may perform on a record.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub operations: Option<Vec<String>>,
@@ -229,7 +239,8 @@ pub struct CompiledDestination {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub lock_timeout_ms: Option<u32>,
-    /// Which fields may change between preview and write: `none` or `untouched`.
+    /// Which fields others may change between the preview and the write: `none`, or only fields
+    /// that the intent does not write (`untouched`).
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub drift: Option<String>,
@@ -257,7 +268,7 @@ pub enum StatusRange {
 pub struct HttpRequest {
     /// The HTTP method.
     pub method: String,
-    /// The address, as it is written in the document.
+    /// The address, as written in the YAML document.
     pub url: String,
     /// The headers of the request.
     #[schema(value_type = HashMap<String, String>)]
@@ -277,7 +288,7 @@ pub struct RestRead {
     pub request: HttpRequest,
     /// The number of records in one request.
     pub records_at_a_time: u32,
-    /// The path of the list in the answer.
+    /// The path of the list in the response.
     #[schema(required)]
     pub list: Option<String>,
     /// The path of the id in each item.
@@ -296,22 +307,22 @@ pub struct RestWrite {
     pub request: HttpRequest,
     /// The number of records in one request.
     pub records_at_a_time: u32,
-    /// Where the answer reports the result of each record.
+    /// Where the response reports the result of each record.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub results: Option<RestResults>,
 }
 
-/// Where an answer reports the result of each record.
+/// Where a response reports the result of each record.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RestResults {
-    /// The path of the list in the answer.
+    /// The path of the list in the response.
     #[schema(required)]
     pub list: Option<String>,
     /// The path of the id in each item.
     #[schema(required)]
     pub id: Option<String>,
-    /// The values, by path, that mean success.
+    /// The values that a result contains if its record was written, keyed by their path.
     #[schema(value_type = Object)]
     pub when: Map<String, Value>,
 }
@@ -327,10 +338,10 @@ pub struct PostgresServer {
     pub database: String,
     /// The user that the gate logs in as.
     pub user: String,
-    /// The reference to the secret that has the password.
+    /// A reference to the secret that contains the password.
     #[schema(required)]
     pub password: Option<String>,
-    /// `require` or `off`.
+    /// Either `require` or `off`.
     pub tls: String,
 }
 
@@ -346,7 +357,7 @@ pub struct MailServer {
     /// The user that the gate logs in as.
     #[schema(required)]
     pub user: Option<String>,
-    /// The reference to the secret that has the password.
+    /// A reference to the secret that contains the password.
     #[schema(required)]
     pub password: Option<String>,
 }

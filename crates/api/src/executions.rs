@@ -34,7 +34,7 @@ pub struct ClaimRequest {
     pub lease: Option<String>,
 }
 
-/// The permission to run an intent once.
+/// An execution order, which permits its holder to run an intent once.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Order {
     /// The id of the execution order.
@@ -49,14 +49,15 @@ pub struct Order {
     pub run_by: String,
     /// The intent's resource.
     pub destination: String,
-    /// What the agent wants to do. The default is the resource.
+    /// The name of the action that the agent wants to perform. The default is the name of the
+    /// resource.
     pub action: String,
     /// The path at which the intent can be read.
     pub payload_ref: String,
     /// The SHA-256 digest of the payload.
     #[schema(required)]
     pub payload_hash: Option<String>,
-    /// The secret with which to report the outcome, if the caller may do so.
+    /// The secret token for reporting the outcome. It is given only to a caller who may report.
     #[schema(required)]
     pub execution_token: Option<String>,
     /// The status of the order, such as `scheduled` or `succeeded`.
@@ -81,13 +82,14 @@ pub struct Order {
     pub approval_evidence: Option<Evidence>,
     /// The number of this attempt, counted from 1.
     pub attempt: u32,
-    /// A fencing token. A later order has a larger one.
+    /// A fencing token: a number that increases with each order, so that a target can refuse an
+    /// outdated attempt.
     pub fence: u64,
     /// Present if the intent's payload and texts were erased.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub redacted: Option<Redaction>,
-    /// The older members of an execution order.
+    /// The older fields of an execution order.
     #[serde(flatten)]
     pub legacy: LegacyOrder,
 }
@@ -95,7 +97,7 @@ pub struct Order {
 /// An execution order with the data that is needed to run it.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ClaimedOrder {
-    /// The permission to run an intent once.
+    /// An execution order, which permits its holder to run an intent once.
     #[serde(flatten)]
     pub order: Order,
     /// What the agent wants to write to, such as `crm.contacts`.
@@ -135,9 +137,9 @@ pub struct Heartbeat {
 /// The outcome of an execution order.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct ReportRequest {
-    /// One of `succeeded`, `failed` and `in_doubt`.
+    /// One of `succeeded`, `failed` or `in_doubt`.
     pub status: String,
-    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    /// How much a failed execution changed at the target: `none`, `partial` or `unknown`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub effect: Option<String>,
     /// What the action returned.
@@ -150,12 +152,12 @@ pub struct ReportRequest {
     pub executed_at: Option<String>,
 }
 
-/// A reviewer's finding about an intent in doubt.
+/// The real outcome of an intent that is in doubt, as determined by a reviewer.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct ResolveRequest {
-    /// `succeeded` or `failed`.
+    /// Either `succeeded` or `failed`.
     pub outcome: String,
-    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    /// How much a failed execution changed at the target: `none`, `partial` or `unknown`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub effect: Option<String>,
     /// How the reviewer determined the outcome.
@@ -168,11 +170,12 @@ pub struct ResolveRequest {
 pub struct Resolved {
     /// The id of the intent.
     pub intent_id: String,
-    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    /// The status of the intent, such as `pending_approval` or `approved`. It is less specific than
+    /// the phase.
     pub status: String,
     /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
     pub phase: String,
-    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    /// How much a failed execution changed at the target: `none`, `partial` or `unknown`.
     #[schema(required)]
     pub effect: Option<String>,
     /// The reason, which is recorded in the audit log.

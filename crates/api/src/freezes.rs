@@ -3,28 +3,28 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// A new freeze.
+/// A request for a freeze, which pauses the execution of matching intents.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct FreezeRequest {
-    /// One of `all`, `namespace`, `agent`, `resource`, `destination` and `environment`.
+    /// One of `all`, `namespace`, `agent`, `resource`, `destination` or `environment`.
     pub scope: String,
     /// The agent, resource, destination or environment to freeze.
     #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
     pub matches: Option<String>,
     /// The reason, which is recorded in the audit log.
     pub reason: String,
-    /// When it ends.
+    /// When the freeze ends.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime)]
     pub until: Option<String>,
 }
 
-/// A freeze.
+/// A freeze, which pauses the execution of matching intents.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Freeze {
     /// The id of the freeze.
     pub id: String,
-    /// One of `all`, `namespace`, `agent`, `resource`, `destination` and `environment`.
+    /// One of `all`, `namespace`, `agent`, `resource`, `destination` or `environment`.
     pub scope: String,
     /// The agent, resource, destination or environment to freeze.
     #[serde(rename = "match")]
@@ -32,24 +32,24 @@ pub struct Freeze {
     pub matches: Option<String>,
     /// The reason, which is recorded in the audit log.
     pub reason: String,
-    /// The id of the principal who did it.
+    /// The id of the principal responsible for the freeze.
     #[schema(required)]
     pub by: Option<String>,
-    /// The name of that principal.
+    /// The name of the principal responsible for the freeze.
     pub by_name: String,
-    /// When it began.
+    /// When the freeze took effect.
     #[schema(format = DateTime)]
     pub since: String,
-    /// When it ends.
+    /// When the freeze ends.
     #[schema(required, format = DateTime)]
     pub until: Option<String>,
     /// The index of the entry in the replicated log.
     pub index: u64,
-    /// Whether it is certain that nothing under the freeze can start.
+    /// Whether the freeze has taken full effect, so that no matching intent can start.
     pub settled: bool,
-    /// The number of people who must agree to end it.
+    /// The number of people who must agree to end the freeze.
     pub persons_to_unfreeze: u32,
-    /// The votes to end it.
+    /// The votes so far to end the freeze.
     pub votes: Vec<UnfreezeVote>,
     /// The orders that started before the freeze and have not ended.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -59,7 +59,7 @@ pub struct Freeze {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub running_more: Option<bool>,
-    /// After a vote to unfreeze, whether the freeze has ended.
+    /// Whether the freeze has ended. It is present in the response to an unfreeze request.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub ended: Option<bool>,
@@ -72,7 +72,7 @@ pub struct UnfreezeVote {
     pub agent_id: String,
     /// The name of the principal.
     pub name: String,
-    /// When it happened.
+    /// When the vote was recorded.
     #[schema(format = DateTime)]
     pub at: String,
 }
@@ -91,6 +91,6 @@ pub struct RunningOrder {
 pub struct FreezeList {
     /// The freezes.
     pub freezes: Vec<Freeze>,
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
 }

@@ -16,7 +16,7 @@ use crate::legacy::members::{LegacyIntent, LegacyIntentDetail};
 use crate::payloads::{Description, PayloadChanges, PayloadView, Preview};
 use crate::trail::AuditEvent;
 
-/// The members that an intent has both in a list and on its own.
+/// The fields that an intent has both in a list and on its own.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct IntentSummary {
     /// The id of the intent.
@@ -35,12 +35,13 @@ pub struct IntentSummary {
     /// The named policy that the agent asked for.
     #[schema(required)]
     pub policy_id: Option<String>,
-    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    /// The status of the intent, such as `pending_approval` or `approved`. It is less specific than
+    /// the phase.
     pub status: String,
     /// Why the intent was held or stopped.
     #[schema(required)]
     pub block_reason: Option<String>,
-    /// When it was created.
+    /// When the intent was created.
     #[schema(format = DateTime)]
     pub created_at: String,
     /// When the intent expires.
@@ -52,36 +53,38 @@ pub struct IntentSummary {
     /// The person for whom the agent acts.
     #[schema(required)]
     pub on_behalf_of: Option<String>,
-    /// A key by which the gate refuses duplicates of the intent.
+    /// A deduplication key. The gate refuses another intent with the same key as a duplicate.
     #[schema(required)]
     pub idempotency_key: Option<String>,
     /// The estimated risk, from 0 to 1.
     #[schema(value_type = f64)]
     pub risk_score: Number,
-    /// The name of the range that the risk score is in.
+    /// The risk category that corresponds to `risk_score`.
     pub risk_level: String,
-    /// The agent's labels, as a JSON list inside a string.
+    /// The agent's labels for sensitive data, as a JSON array encoded in a string.
     pub sensitivity_tags: String,
-    /// The larger of the agent's count and the gate's count of records.
+    /// The number of records: the number that the agent declared or the number that the gate
+    /// counted, whichever is larger.
     #[schema(required)]
     pub estimated_records: Option<u64>,
-    /// The agent's estimate of the value, in US dollars.
+    /// The agent's estimate of the action's value, in US dollars.
     #[schema(value_type = Option<f64>, required)]
     pub estimated_value_usd: Option<Number>,
-    /// What the agent wants to do. The default is the resource.
+    /// The name of the action that the agent wants to perform. The default is the name of the
+    /// resource.
     pub action: String,
     /// When the intent was allowed.
     #[schema(required, format = DateTime)]
     pub approved_at: Option<String>,
-    /// The id that approval evidence responds to.
+    /// The id that appears as `responds_to` in the intent's approval evidence.
     pub message_id: String,
-    /// When its approval links expire.
+    /// When the intent's approval links expire.
     #[schema(required)]
     pub approval_link_expires_at: Option<LinkTime>,
     /// When an approval link was used.
     #[schema(required)]
     pub approval_link_used_at: Option<LinkTime>,
-    /// The typed profile that the metadata follows.
+    /// The typed profile (metadata schema) of the intent.
     #[schema(required)]
     pub profile_id: Option<String>,
     /// The digest of the fields that the profile requires.
@@ -100,7 +103,8 @@ pub struct IntentSummary {
     pub revision: u32,
     /// What the agent wants to write to, such as `crm.contacts`.
     pub resource: String,
-    /// What caused the action. Gates can match it.
+    /// The type of operation, such as `write` or `send`. A policy can apply rules to one trigger
+    /// only.
     #[schema(required)]
     pub trigger: Option<String>,
     /// The number of records, if the gate can count them.
@@ -110,16 +114,17 @@ pub struct IntentSummary {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub counted: Option<String>,
-    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    /// A hash of the content that a reviewer sees. Send it as `digest` when you approve or reject
+    /// the intent.
     pub approval_digest: String,
-    /// The version of the policies that judged the intent.
+    /// The version of the policies that the intent was evaluated against.
     pub policy_version: u64,
-    /// A code for the most severe finding.
+    /// A code for the most severe rule result.
     pub reason_code: String,
-    /// The message of the most severe finding.
+    /// The message of the most severe rule result.
     #[schema(required)]
     pub reason_detail: Option<String>,
-    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    /// How much a failed execution changed at the target: `none`, `partial` or `unknown`.
     #[schema(required)]
     pub effect: Option<String>,
     /// When the intent last changed.
@@ -129,18 +134,18 @@ pub struct IntentSummary {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub redacted: Option<Redaction>,
-    /// The older members of an intent.
+    /// The older fields of an intent.
     #[serde(flatten)]
     pub legacy: LegacyIntent,
 }
 
-/// A time of an approval link.
+/// When an approval link expires or was used. The format depends on the route.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(untagged)]
 pub enum LinkTime {
-    /// An RFC 3339 time, in a single intent.
+    /// An RFC 3339 time, returned when you read a single intent.
     Text(String),
-    /// Unix milliseconds, in a list.
+    /// Milliseconds since the Unix epoch, returned when you list intents.
     UnixMs(u64),
 }
 
@@ -148,13 +153,13 @@ pub enum LinkTime {
 /// budgets.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Intent {
-    /// The members that an intent has both in a list and on its own.
+    /// The fields that an intent has both in a list and on its own.
     #[serde(flatten)]
     pub summary: IntentSummary,
-    /// A short description of an intent for people.
+    /// A short, human-readable description of an intent.
     #[serde(flatten)]
     pub description: Description,
-    /// How to lay out the payload.
+    /// Hints for displaying the payload to a reviewer.
     #[serde(default)]
     #[schema(required)]
     pub view: PayloadView,
@@ -167,7 +172,7 @@ pub struct Intent {
     /// Additional data that is stored with the intent.
     #[schema(value_type = Value)]
     pub metadata: Box<RawValue>,
-    /// What the agent says about the call. Rules can read it.
+    /// Background information from the agent, such as its reason for the call. Rules can read it.
     #[schema(value_type = Value)]
     #[serde(default)]
     #[schema(required)]
@@ -180,7 +185,7 @@ pub struct Intent {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Lookups>)]
     pub lookups: Option<Option<Lookups>>,
-    /// Later look-ups, if their answers differed.
+    /// The results of repeating the look-ups before execution, if they differed from `lookups`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Lookups>)]
     pub lookups_before_run: Option<Option<Lookups>>,
@@ -188,18 +193,18 @@ pub struct Intent {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub budgets: Option<Vec<Budget>>,
-    /// The typed profile that the metadata follows.
+    /// The typed profile (metadata schema) of the intent.
     #[schema(required)]
     pub profile: Option<String>,
-    /// The action in one sentence, if it has a typed profile.
+    /// A one-sentence summary of the action, if the intent has a typed profile (metadata schema).
     #[serde(rename = "profileSummary")]
     #[schema(required)]
     pub profile_summary: Option<String>,
-    /// The findings of the rules, the most severe first.
+    /// The results of the policy rules, most severe first.
     pub reasons: Vec<Reason>,
-    /// The approvals that count.
+    /// The approvals that count towards the required number.
     pub votes: Vec<Vote>,
-    /// The approvals of people who may no longer approve.
+    /// The approvals that no longer count, because their reviewers have lost the right to approve.
     #[serde(default)]
     #[schema(required)]
     pub void_votes: Vec<Vote>,
@@ -219,7 +224,7 @@ pub struct Intent {
     #[serde(default)]
     #[schema(required)]
     pub may_request_changes: bool,
-    /// Whether a standing approval can cover intents of this kind.
+    /// Whether intents like this can be approved in advance with a standing approval.
     #[serde(default)]
     #[schema(required)]
     pub is_coverable: bool,
@@ -229,7 +234,7 @@ pub struct Intent {
     /// Who ended the review, and when.
     #[schema(required)]
     pub decided: Option<Decided>,
-    /// What prevents the execution, whatever reviewers decide.
+    /// Why the intent cannot run yet even if it is approved, such as `frozen`.
     #[schema(required)]
     pub held_back: Option<String>,
     /// The id of the freeze that prevents the execution.
@@ -240,7 +245,8 @@ pub struct Intent {
     pub execution_id: Option<String>,
     /// The number of attempts so far.
     pub attempts: u32,
-    /// The destination that serves the resource. Agents get null.
+    /// The destination that is configured for the intent's resource. It is null if the caller is an
+    /// agent.
     #[schema(required)]
     pub carried_out_by: Option<CarriedOutBy>,
     /// The id of the intent that this one rolls back.
@@ -249,15 +255,16 @@ pub struct Intent {
     /// The id of the intent that rolls this one back.
     #[schema(required)]
     pub rolled_back_by: Option<String>,
-    /// The agent's equal intents that were held at the same time.
+    /// Other intents of the same agent that have the same content and were held at the same time.
     #[serde(default)]
     #[schema(required)]
     pub equal_intents: Vec<EqualIntent>,
-    /// The latest rejection of an equal request.
+    /// The latest rejection of an intent with the same agent, resource and payload.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub rejected_before: Option<RejectedBefore>,
-    /// What the gate has read from the target.
+    /// The state of the preview, in which the gate reads the target's current values to show what
+    /// would change.
     #[schema(required)]
     pub preview: Option<Preview>,
     /// The signed record of the reviewers' decision, if people decided.
@@ -269,17 +276,18 @@ pub struct Intent {
     /// If there are more events, send this as `after` to the intent's audit route.
     #[schema(required)]
     pub audit_next: Option<u64>,
-    /// The older members of an intent that lists leave out.
+    /// The older fields of an intent that lists leave out.
     #[serde(flatten)]
     pub legacy: LegacyIntentDetail,
 }
 
-/// The answer to `view=status`: the members that change during an intent's life.
+/// The response to `view=status`: the fields that change during an intent's life.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct IntentStatus {
     /// The id of the intent.
     pub id: String,
-    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    /// The status of the intent, such as `pending_approval` or `approved`. It is less specific than
+    /// the phase.
     pub status: String,
     /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
     pub phase: String,
@@ -288,7 +296,7 @@ pub struct IntentStatus {
     /// When the intent expires.
     #[schema(format = DateTime)]
     pub expires_at: String,
-    /// What prevents the execution, whatever reviewers decide.
+    /// Why the intent cannot run yet even if it is approved, such as `frozen`.
     #[schema(required)]
     pub held_back: Option<String>,
     /// The id of the freeze that prevents the execution.
@@ -297,12 +305,13 @@ pub struct IntentStatus {
     /// The id of the execution order.
     #[schema(required)]
     pub execution_id: Option<String>,
-    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    /// How much a failed execution changed at the target: `none`, `partial` or `unknown`.
     #[schema(required)]
     pub effect: Option<String>,
 }
 
-/// The answer to `view=commitments`: the data that the intent's audit leaves commit to.
+/// The response to `view=commitments`: the data needed to check the salted hashes (commitments) in
+/// the intent's audit entries.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Commitments {
     /// The id of the intent.
@@ -316,18 +325,18 @@ pub struct Commitments {
     /// The context as canonical JSON.
     #[schema(required)]
     pub context: Option<String>,
-    /// The answers of look-ups.
+    /// The results of the intent's look-ups.
     #[serde(default)]
     #[schema(required)]
     pub lookups: Vec<EncodedLookups>,
 }
 
-/// The exact bytes of the answers to look-ups.
+/// The results of look-ups, as the exact bytes that were hashed for the audit log.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct EncodedLookups {
-    /// The sequence number of the audit leaf that commits to the answers.
+    /// The sequence number of the audit entry that contains a hash of the look-up results.
     pub leaf: u64,
-    /// The digest of the answers.
+    /// The digest of the look-up results.
     pub digest: String,
     /// The bytes, in base64.
     pub encoded: String,
@@ -336,10 +345,10 @@ pub struct EncodedLookups {
 /// An intent in a list.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ListedIntent {
-    /// The members that an intent has both in a list and on its own.
+    /// The fields that an intent has both in a list and on its own.
     #[serde(flatten)]
     pub summary: IntentSummary,
-    /// A short description of an intent for people.
+    /// A short, human-readable description of an intent.
     #[serde(flatten)]
     pub description: Description,
     /// The name of the agent.
@@ -350,7 +359,7 @@ pub struct ListedIntent {
 /// A page of intents. A filtered page can be empty and still have a next page.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct IntentList {
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
     /// Send this as `before` to get the next page. It is null on the last page.
     #[schema(required)]
@@ -366,7 +375,8 @@ pub struct EqualIntent {
     pub id: String,
     /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
     pub phase: String,
-    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    /// The status of the intent, such as `pending_approval` or `approved`. It is less specific than
+    /// the phase.
     pub status: String,
 }
 
@@ -382,11 +392,11 @@ pub struct Changes {
 /// A change of an intent's phase.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Change {
-    /// The sequence number of the audit leaf.
+    /// The sequence number of the entry in the audit log.
     pub sequence: u64,
     /// The index of the entry in the replicated log.
     pub index: u64,
-    /// When it happened.
+    /// When the change was recorded.
     #[schema(format = DateTime)]
     pub at: String,
     /// The id of the intent.
@@ -395,11 +405,12 @@ pub struct Change {
     pub event: String,
     /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
     pub phase: String,
-    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    /// The status of the intent, such as `pending_approval` or `approved`. It is less specific than
+    /// the phase.
     pub status: String,
 }
 
-/// The event `cursor`, which keeps an idle stream of changes alive.
+/// The data of a `cursor` event, which keeps an idle stream of changes alive.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ChangeCursor {
     /// Send this as `after` to get later changes.

@@ -10,7 +10,7 @@ use crate::decisions::{Budget, Lookups};
 use crate::legacy::members::{LegacyExpiry, LegacyLinkView};
 use crate::payloads::{Description, DiffSummary, PayloadChanges, PayloadView, Preview};
 
-/// A link whose bearer can decide one intent.
+/// A link with which its holder can approve or reject one intent without an API key.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ApprovalLink {
     /// The secret token of the link.
@@ -31,7 +31,7 @@ pub struct ApprovalLink {
     pub legacy: LegacyExpiry,
 }
 
-/// An intent as the bearer of an approval link sees it.
+/// An intent as it is shown to the holder of an approval link.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LinkView {
     /// The id of the intent.
@@ -39,9 +39,11 @@ pub struct LinkView {
     pub intent_id: String,
     /// The intent's resource.
     pub destination: String,
-    /// What the agent wants to do. The default is the resource.
+    /// The name of the action that the agent wants to perform. The default is the name of the
+    /// resource.
     pub action: String,
-    /// What caused the action. Gates can match it.
+    /// The type of operation, such as `write` or `send`. A policy can apply rules to one trigger
+    /// only.
     #[schema(required)]
     pub trigger: Option<String>,
     /// The person for whom the agent acts.
@@ -57,7 +59,7 @@ pub struct LinkView {
     #[serde(rename = "riskScore")]
     #[schema(value_type = f64)]
     pub risk_score: Number,
-    /// The name of the range that the risk score is in.
+    /// The risk category that corresponds to `risk_score`.
     #[serde(rename = "riskLevel")]
     pub risk_level: String,
     /// When the intent expires.
@@ -68,19 +70,22 @@ pub struct LinkView {
     pub phase: String,
     /// The revision of the payload. The agent's own payload is revision 1.
     pub revision: u32,
-    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    /// A hash of the content that a reviewer sees. Send it as `digest` when you approve or reject
+    /// the intent.
     pub approval_digest: String,
-    /// The larger of the agent's count and the gate's count of records.
+    /// The number of records: the number that the agent declared or the number that the gate
+    /// counted, whichever is larger.
     #[schema(required)]
     pub estimated_records: Option<u64>,
-    /// The message of the most severe finding.
+    /// The message of the most severe rule result.
     #[schema(required)]
     pub reason_detail: Option<String>,
-    /// The findings of the rules, the most severe first.
+    /// The results of the policy rules, most severe first.
     pub reasons: Vec<LinkReason>,
-    /// What the gate has read from the target.
+    /// The state of the preview, in which the gate reads the target's current values to show what
+    /// would change.
     pub preview: Preview,
-    /// The totals of all records.
+    /// The totals of the changes across all records.
     pub summary: DiffSummary,
     /// The name of the agent.
     #[schema(required)]
@@ -94,27 +99,27 @@ pub struct LinkView {
     /// The id of the intent that this one rolls back.
     #[schema(required)]
     pub undoes: Option<String>,
-    /// A short description of an intent for people.
+    /// A short, human-readable description of an intent.
     #[serde(flatten)]
     pub description: Description,
-    /// How to lay out the payload.
+    /// Hints for displaying the payload to a reviewer.
     pub view: PayloadView,
     /// The data that the agent wants to write, as any JSON value.
     #[schema(value_type = Value)]
     pub payload: Box<RawValue>,
-    /// The placeholders that were not filled in.
+    /// The template placeholders, such as `{{first_name}}`, that were left unfilled in the payload.
     pub unfilled: Vec<String>,
     /// What reviewers have changed in the agent's payload.
     #[schema(required)]
     pub revised: Option<PayloadChanges>,
-    /// The latest rejection of an equal request.
+    /// The latest rejection of an intent with the same agent, resource and payload.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub rejected_before: Option<RejectedBefore>,
     /// Additional data that is stored with the intent.
     #[schema(value_type = Value)]
     pub metadata: Box<RawValue>,
-    /// What the agent says about the call. Rules can read it.
+    /// Background information from the agent, such as its reason for the call. Rules can read it.
     #[schema(value_type = Value)]
     pub context: Box<RawValue>,
     /// The value of `now` in the rules.
@@ -123,23 +128,23 @@ pub struct LinkView {
     /// The look-ups that the decision used.
     #[schema(required)]
     pub lookups: Option<Lookups>,
-    /// Later look-ups, if their answers differed.
+    /// The results of repeating the look-ups before execution, if they differed from `lookups`.
     #[schema(required)]
     pub lookups_before_run: Option<Lookups>,
     /// The budgets that the intent counts against.
     pub budgets: Vec<Budget>,
-    /// The older members of an approval link's intent.
+    /// The older fields of an approval link's intent.
     #[serde(flatten)]
     pub legacy: LegacyLinkView,
 }
 
-/// The finding of a rule, without its place in the policy.
+/// The result of a policy rule, without the rule's location in the policy files.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LinkReason {
     /// The rule's key in the policy, such as `require_approval_over`.
     pub rule: String,
-    /// One of `allow`, `hold`, `block` and `duplicate`.
+    /// One of `allow`, `hold`, `block` or `duplicate`.
     pub outcome: String,
-    /// An explanation for people.
+    /// A human-readable explanation.
     pub message: String,
 }

@@ -9,10 +9,10 @@ use crate::audit::Redaction;
 use crate::decisions::Reason;
 use crate::legacy::members::LegacyIntentId;
 
-/// A short description of an intent for people.
+/// A short, human-readable description of an intent.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Description {
-    /// The intent in one sentence.
+    /// A one-sentence summary of the intent.
     #[serde(default)]
     #[schema(required)]
     pub title: String,
@@ -20,10 +20,11 @@ pub struct Description {
     #[serde(default)]
     #[schema(required)]
     pub key_fields: Vec<KeyField>,
-    /// The number of other values, if the payload was read.
+    /// The number of payload values that are not in `key_fields`, or null if the gate did not read
+    /// the payload.
     #[schema(required)]
     pub more_fields: Option<u64>,
-    /// Whether the action or its statement has a destructive verb.
+    /// Whether the action, SQL statement or command contains a destructive verb, such as `delete`.
     #[serde(default)]
     #[schema(required)]
     pub is_destructive: bool,
@@ -42,7 +43,7 @@ pub struct KeyField {
     pub omitted_characters: Option<usize>,
 }
 
-/// A layout for a payload.
+/// Hints for displaying a payload to a reviewer.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct PayloadView {
     /// The kind of layout, such as `sql`, `money` or `fields`.
@@ -50,16 +51,16 @@ pub struct PayloadView {
     /// A JSON pointer into the payload for each part of the layout.
     #[schema(value_type = HashMap<String, String>)]
     pub parts: Map<String, Value>,
-    /// The syntax highlighting of a statement or a command.
+    /// The ranges to highlight in a SQL statement, a query or a shell command.
     pub marks: Vec<Mark>,
 }
 
 /// A highlighted range of text.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Mark {
-    /// The offset at which the range starts.
+    /// The offset at which the range starts, in UTF-16 code units.
     pub start: usize,
-    /// The offset at which the range ends.
+    /// The offset at which the range ends, in UTF-16 code units.
     pub end: usize,
     /// The kind of token, such as `destructive`.
     pub kind: String,
@@ -71,7 +72,8 @@ pub struct ReviseRequest {
     /// The complete new payload.
     #[schema(value_type = Value)]
     pub payload: Box<RawValue>,
-    /// The `approval_digest` that the reviewer saw. The gate refuses an outdated one.
+    /// The intent's `approval_digest` when the reviewer read it. The gate refuses the request if
+    /// the digest has changed since.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
     /// The reason, which is recorded in the audit log.
@@ -90,13 +92,15 @@ pub struct ReviseRequest {
 pub struct Revised {
     /// The id of the intent.
     pub intent_id: String,
-    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    /// The status of the intent, such as `pending_approval` or `approved`. It is less specific than
+    /// the phase.
     pub status: String,
     /// The phase of the intent, such as `held`, `allowed` or `succeeded`.
     pub phase: String,
     /// The revision of the payload. The agent's own payload is revision 1.
     pub revision: u32,
-    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    /// A hash of the content that a reviewer sees. Send it as `digest` when you approve or reject
+    /// the intent.
     pub approval_digest: String,
     /// The number of approvals that a held intent needs.
     pub required_approvals: u32,
@@ -121,7 +125,7 @@ pub struct Revision {
     /// The number of records, if the gate can count them.
     #[schema(required)]
     pub record_count: Option<u64>,
-    /// The findings of the rules, the most severe first.
+    /// The results of the policy rules, most severe first.
     pub reasons: Vec<Reason>,
     /// Present if the intent's payload and texts were erased.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -151,11 +155,12 @@ pub struct PayloadChange {
     pub after: Option<String>,
 }
 
-/// The state of the gate's read of the records that an intent would change.
+/// The state of a preview, in which the gate reads the current values of the records that an intent
+/// would change.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Preview {
-    /// One of `claimed` (not read), `pending`, `observed` and `failed`. A diff can also be
-    /// `redacted`.
+    /// The state of the preview: `claimed` (the gate has not read the target), `pending`,
+    /// `observed` (the read succeeded) or `failed`. In a diff, the state can also be `redacted`.
     pub state: String,
     /// When the gate read the destination.
     #[schema(required, format = DateTime)]
@@ -195,16 +200,18 @@ pub struct PreviewRequested {
 /// A page of the records that an intent would change.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Diff {
-    /// The state of the gate's read of the records that an intent would change.
+    /// The state of a preview, in which the gate reads the current values of the records that an
+    /// intent would change.
     #[serde(flatten)]
     pub preview: Preview,
     /// The id of the intent.
     pub intent_id: String,
     /// The revision of the payload. The agent's own payload is revision 1.
     pub revision: u32,
-    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    /// A hash of the content that a reviewer sees. Send it as `digest` when you approve or reject
+    /// the intent.
     pub approval_digest: String,
-    /// The position of each record of this page among all records, counted from 1.
+    /// For each record on this page, its position among all records of the intent, counted from 1.
     #[serde(default)]
     #[schema(required)]
     pub places: Vec<usize>,
@@ -231,7 +238,7 @@ pub struct Diff {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub statement: Option<StatementPreview>,
-    /// The totals of all records.
+    /// The totals of the changes across all records.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub summary: Option<DiffSummary>,
@@ -279,7 +286,7 @@ pub struct DiffField {
     /// Present if a rollback skips the field because somebody else has changed it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stays: bool,
-    /// The placeholders that were not filled in.
+    /// The template placeholders, such as `{{first_name}}`, that were left unfilled in the payload.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unfilled: Vec<String>,
 }
@@ -301,7 +308,7 @@ pub struct DiffSummary {
     pub changed_fields: usize,
     /// The number of values that would be emptied.
     pub cleared_fields: usize,
-    /// Up to 100 fields. Those that lose values come first.
+    /// The totals for up to 100 fields. Fields in which values would be emptied come first.
     pub fields: Vec<FieldSummary>,
     /// The number of different fields.
     pub fields_total: usize,
@@ -318,7 +325,7 @@ pub struct FieldSummary {
     pub cleared: usize,
     /// The number of values with unfilled placeholders.
     pub unfilled: usize,
-    /// Changes whenever one of the field's values does.
+    /// A checksum of the field's values, which changes if any of the values changes.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub checksum: Option<String>,
@@ -342,6 +349,6 @@ pub struct AffectedTable {
     pub table: String,
     /// The number of affected rows.
     pub rows: u64,
-    /// Whether the number was measured in the database.
+    /// Whether the number of rows was measured in the database.
     pub measured: bool,
 }

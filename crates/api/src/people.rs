@@ -20,7 +20,7 @@ pub struct PersonRef {
 /// A page of people.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct People {
-    /// The principals that are not programs.
+    /// The people on this page.
     pub people: Vec<Person>,
     /// Send this as `after` to get the next page. It is null on the last page.
     #[schema(required)]
@@ -37,16 +37,16 @@ pub struct Person {
     /// The person or team that is responsible for the principal.
     #[schema(required)]
     pub owner: Option<String>,
-    /// The addresses that the person had before.
+    /// The person's previous email addresses.
     pub former_owners: Vec<String>,
     /// The role, such as `agent`, `reviewer` or `admin`.
     pub role: String,
-    /// One of `active`, `suspended` and `revoked`.
+    /// One of `active`, `suspended` or `revoked`.
     pub status: String,
     /// Who suspended the person: `admin`, `reviewer` or `provider`.
     #[schema(required)]
     pub suspended_by: Option<String>,
-    /// `oidc` or `api_key`.
+    /// How the person signs in: `oidc` or `api_key`.
     pub signs_in_with: String,
     /// When the identity provider last confirmed the person.
     #[schema(required, format = DateTime)]
@@ -70,7 +70,7 @@ pub struct Membership {
     /// When the membership ends unless the person signs in again.
     #[schema(required, format = DateTime)]
     pub expires_at: Option<String>,
-    /// Whether it has ended.
+    /// Whether the membership has expired.
     pub expired: bool,
 }
 
@@ -81,7 +81,7 @@ pub struct GroupList {
     pub groups: Vec<Group>,
 }
 
-/// A group that approval rules can name.
+/// A group of people from which a policy can require approvals.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Group {
     /// The name of the group.
@@ -90,11 +90,11 @@ pub struct Group {
     pub members: Vec<PersonRef>,
     /// The identity provider's groups whose members also belong to this group.
     pub claims: Vec<String>,
-    /// The people who are members through those groups.
+    /// The people who are members because they belong to one of the groups in `claims`.
     #[serde(default)]
     #[schema(required)]
     pub members_by_claim: Vec<PersonRef>,
-    /// How long such a membership lasts after a sign-in.
+    /// How long a membership through `claims` lasts after the person signs in, in seconds.
     #[schema(required)]
     pub claims_max_age_seconds: Option<u64>,
 }
@@ -108,7 +108,7 @@ pub struct GroupRequest {
     /// The identity provider's groups whose members also belong to this group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub claims: Option<Vec<String>>,
-    /// How long such a membership lasts after a sign-in.
+    /// How long a membership through `claims` lasts after the person signs in, in seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub claims_max_age_seconds: Option<u64>,
 }
@@ -122,10 +122,10 @@ pub struct GroupSaved {
     pub members: Vec<String>,
     /// The identity provider's groups whose members also belong to this group.
     pub claims: Vec<String>,
-    /// How long such a membership lasts after a sign-in.
+    /// How long a membership through `claims` lasts after the person signs in, in seconds.
     #[schema(required)]
     pub claims_max_age_seconds: Option<u64>,
-    /// The approval rules that nobody can meet now.
+    /// Warnings about approval rules that can no longer be satisfied.
     pub warnings: Vec<Diagnostic>,
 }
 
@@ -136,29 +136,31 @@ pub struct GroupDeleted {
     pub name: String,
     /// Always true.
     pub deleted: bool,
-    /// The approval rules that nobody can meet now.
+    /// Warnings about approval rules that can no longer be satisfied.
     pub warnings: Vec<Diagnostic>,
 }
 
-/// An approval in advance for later intents of one kind.
+/// A request for a standing approval, which approves a limited number of similar intents in
+/// advance.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct StandingApprovalRequest {
-    /// The id of a held intent of the kind to cover.
+    /// The id of a held intent to use as the model. The standing approval covers future intents
+    /// that are similar to it.
     pub like: String,
-    /// That intent's `approval_digest`.
+    /// The `approval_digest` of the intent given in `like`.
     pub digest: String,
-    /// The number of intents that it may allow.
+    /// The maximum number of intents that the standing approval may allow.
     pub max_intents: u64,
-    /// The number of records that it may allow in total.
+    /// The maximum total number of records that the standing approval may allow.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_records: Option<u64>,
-    /// When it ends.
+    /// When the standing approval ends.
     #[schema(format = DateTime)]
     pub until: String,
-    /// An expression that must be true for each intent.
+    /// An expression that must be true for an intent to be covered, such as `record.amount <= 600`.
     #[serde(rename = "where", skip_serializing_if = "Option::is_none")]
     pub condition: Option<String>,
-    /// A limit on a sum over all allowed intents.
+    /// A limit on the total amount across all intents that the standing approval allows.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<TotalLimit>,
     /// The reason, which is recorded in the audit log.
@@ -166,83 +168,86 @@ pub struct StandingApprovalRequest {
     pub reason: Option<String>,
 }
 
-/// A limit on a sum.
+/// A limit on the total amount that a standing approval may allow.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct TotalLimit {
     /// The expression to add up, such as `record.amount`.
     pub sum: String,
-    /// The largest total.
+    /// The maximum total.
     #[schema(value_type = f64)]
     pub max: Number,
 }
 
-/// An approval in advance, and how much of it is used.
+/// A standing approval, which approves similar intents in advance, and its usage so far.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct StandingApproval {
     /// The id of the standing approval.
     pub id: String,
-    /// One of `pending`, `active`, `used_up`, `expired` and `revoked`.
+    /// One of `pending`, `active`, `used_up`, `expired` or `revoked`.
     pub state: String,
-    /// The id of a held intent of the kind to cover.
+    /// The id of a held intent to use as the model. The standing approval covers future intents
+    /// that are similar to it.
     pub like: String,
-    /// The id of the agent whose intents it covers.
+    /// The id of the agent whose intents the standing approval covers.
     pub agent_id: String,
     /// The name of the agent.
     #[schema(required)]
     pub agent_name: Option<String>,
     /// What the agent wants to write to, such as `crm.contacts`.
     pub resource: String,
-    /// The rules whose holds it covers.
+    /// The policy rules whose approval requirement the standing approval satisfies.
     pub rules: Vec<String>,
-    /// The number of intents that it may allow.
+    /// The maximum number of intents that the standing approval may allow.
     pub max_intents: u64,
-    /// The number of intents that it has allowed.
+    /// The number of intents that the standing approval has allowed.
     pub used_intents: u64,
-    /// The number of records that it may allow in total.
+    /// The maximum total number of records that the standing approval may allow.
     #[schema(required)]
     pub max_records: Option<u64>,
-    /// The number of records that it has allowed.
+    /// The number of records that the standing approval has allowed.
     pub used_records: u64,
-    /// An expression that must be true for each intent.
+    /// An expression that must be true for an intent to be covered, such as `record.amount <= 600`.
     #[serde(rename = "where")]
     #[schema(required)]
     pub condition: Option<String>,
-    /// A limit on a sum over all allowed intents.
+    /// A limit on the total amount across all intents that the standing approval allows.
     #[schema(required)]
     pub total: Option<TotalUsed>,
-    /// When it ends.
+    /// When the standing approval ends.
     #[schema(format = DateTime)]
     pub until: String,
-    /// When it was created.
+    /// When the standing approval was created.
     #[schema(format = DateTime)]
     pub created_at: String,
-    /// When it was revoked.
+    /// When the standing approval was revoked.
     #[schema(required, format = DateTime)]
     pub revoked_at: Option<String>,
     /// The reason, which is recorded in the audit log.
     #[schema(required)]
     pub reason: Option<String>,
-    /// The number of approvals that make it active.
+    /// The number of reviewers who must approve before the standing approval becomes active.
     pub required_approvals: u32,
     /// The approvals so far.
     pub approved_by: Vec<StandingVote>,
-    /// Whether the caller may approve in their own name.
+    /// Whether the caller may approve without using a delegation.
     #[serde(default)]
     #[schema(required)]
     pub may_approve: bool,
     /// Whether the caller has approved.
     pub you_approved: bool,
-    /// Whether its rules have changed, so that it covers nothing. It is null once it has ended.
+    /// Whether the policy rules have changed, so that the standing approval no longer applies. It
+    /// is null after the standing approval has ended.
     #[schema(required)]
     pub outdated: Option<bool>,
 }
 
-/// A limit on a sum and its use, as exact decimal strings.
+/// A standing approval's limit on a total amount, and the amount used so far. Both are exact
+/// decimal strings.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct TotalUsed {
     /// The expression to add up, such as `record.amount`.
     pub sum: String,
-    /// The largest total.
+    /// The maximum total.
     pub max: String,
     /// The total so far.
     pub used: String,
@@ -267,14 +272,14 @@ pub struct StandingApprovalList {
     pub standing_approvals: Vec<StandingApproval>,
 }
 
-/// Lets another reviewer approve in the caller's place.
+/// A request to let another reviewer approve on the caller's behalf.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct DelegationRequest {
     /// The id of the delegate.
     pub to: String,
-    /// The names or patterns of the resources that it covers.
+    /// The names or patterns of the resources that the delegation covers.
     pub resources: Vec<String>,
-    /// When it ends.
+    /// When the delegation ends.
     #[schema(format = DateTime)]
     pub until: String,
     /// The reason, which is recorded in the audit log.
@@ -287,11 +292,11 @@ pub struct DelegationRequest {
 pub struct Delegation {
     /// The id of the delegation.
     pub id: String,
-    /// One of `active`, `expired` and `revoked`.
+    /// One of `active`, `expired` or `revoked`.
     pub state: String,
     /// The id of the reviewer who delegated.
     pub from_id: String,
-    /// The name of that reviewer.
+    /// The name of the reviewer who delegated.
     #[schema(required)]
     pub from_name: Option<String>,
     /// The id of the delegate.
@@ -299,15 +304,15 @@ pub struct Delegation {
     /// The name of the delegate.
     #[schema(required)]
     pub to_name: Option<String>,
-    /// The names or patterns of the resources that it covers.
+    /// The names or patterns of the resources that the delegation covers.
     pub resources: Vec<String>,
-    /// When it ends.
+    /// When the delegation ends.
     #[schema(format = DateTime)]
     pub until: String,
-    /// When it was created.
+    /// When the delegation was created.
     #[schema(format = DateTime)]
     pub created_at: String,
-    /// When it was revoked.
+    /// When the delegation was revoked.
     #[schema(required, format = DateTime)]
     pub revoked_at: Option<String>,
     /// The reason, which is recorded in the audit log.

@@ -11,15 +11,16 @@ use crate::common::{Diagnostic, present};
 pub struct PolicyList {
     /// The ids of the documents.
     pub policies: Vec<String>,
-    /// The version of the set of documents. Send it in `If-Match` with a change.
+    /// The version of the set of documents. Send it in `If-Match` to make a change only if the set
+    /// is still at this version.
     pub version: u64,
-    /// The digest of the set.
+    /// The digest of the whole set of documents.
     #[schema(required)]
     pub digest: Option<String>,
     /// When this version was applied.
     #[schema(required, format = DateTime)]
     pub applied_at: Option<String>,
-    /// The id of the admin who applied it.
+    /// The id of the admin who applied this version.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub applied_by: Option<String>,
@@ -38,11 +39,12 @@ pub struct PolicyList {
 pub struct Policy {
     /// The id of the document.
     pub id: String,
-    /// The name of its file.
+    /// The file name of the document.
     pub file: String,
     /// The text of the document.
     pub yaml: String,
-    /// The version of the set of documents. Send it in `If-Match` with a change.
+    /// The version of the set of documents. Send it in `If-Match` to make a change only if the set
+    /// is still at this version.
     pub version: u64,
     /// The digest of the document.
     pub digest: String,
@@ -51,14 +53,14 @@ pub struct Policy {
     pub applied_at: String,
 }
 
-/// A page of the versions in which a document changed.
+/// A page of the change history of a policy document.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct PolicyVersions {
     /// The id of the document.
     pub id: String,
     /// The versions, newest first.
     pub versions: Vec<PolicyVersion>,
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
     /// Send this as `before` to get the next page. It is null on the last page.
     #[schema(required)]
@@ -75,12 +77,12 @@ pub struct PolicyVersion {
     pub digest: Option<String>,
     /// Whether this version deleted the document.
     pub deleted: bool,
-    /// The digest of the set.
+    /// The digest of the whole set of documents.
     pub set_digest: String,
     /// When this version was applied.
     #[schema(format = DateTime)]
     pub applied_at: String,
-    /// The id of the admin who applied it.
+    /// The id of the admin who applied this version.
     pub applied_by: String,
     /// Where the documents came from, such as a commit.
     #[schema(required)]
@@ -112,9 +114,10 @@ pub struct PoliciesApplied {
     /// Present if the document was deleted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub deleted: bool,
-    /// The version of the set of documents. Send it in `If-Match` with a change.
+    /// The version of the set of documents. Send it in `If-Match` to make a change only if the set
+    /// is still at this version.
     pub version: u64,
-    /// The digest of the set.
+    /// The digest of the whole set of documents.
     pub digest: String,
     /// Whether the set differs from the previous one.
     pub changed: bool,

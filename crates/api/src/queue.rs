@@ -7,7 +7,8 @@ use utoipa::ToSchema;
 use crate::payloads::Description;
 use crate::people::PersonRef;
 
-/// A page of held intents, grouped by kind.
+/// A page of held intents, grouped by kind. Intents are of the same kind if they have the same
+/// agent, resource, rules, fields and operations.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Queue {
     /// The number of held intents.
@@ -25,30 +26,30 @@ pub struct Queue {
     pub groups: Vec<QueueGroup>,
 }
 
-/// The held intents of one kind.
+/// A group of similar held intents, called a kind.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct QueueGroup {
-    /// The digest that identifies the kind.
+    /// The digest that identifies the group of similar intents.
     pub kind: String,
     /// The number of intents.
     pub count: usize,
-    /// How many of them the caller may approve.
+    /// The number of intents in the group that the caller may approve.
     pub may_approve: usize,
-    /// How many the caller may approve as a delegate.
+    /// The number of intents in the group that the caller may approve as a delegate.
     pub may_approve_on_behalf: usize,
-    /// How many the caller has approved.
+    /// The number of intents in the group that the caller has approved.
     pub you_approved: usize,
-    /// How many repeat another intent.
+    /// The number of intents in the group that repeat another intent.
     pub repeats: usize,
-    /// How many are equal to a rejected request.
+    /// The number of intents in the group that are equal to a previously rejected intent.
     #[serde(default)]
     #[schema(required)]
     pub rejected_before: usize,
-    /// Whether a standing approval can cover intents of this kind.
+    /// Whether intents like this can be approved in advance with a standing approval.
     #[serde(default)]
     #[schema(required)]
     pub is_coverable: bool,
-    /// The operations that the payloads name.
+    /// The operations that the payloads request.
     #[serde(default)]
     #[schema(required)]
     pub operations: Vec<String>,
@@ -59,18 +60,20 @@ pub struct QueueGroup {
     pub agent_name: Option<String>,
     /// What the agent wants to write to, such as `crm.contacts`.
     pub resource: String,
-    /// What the agent wants to do. The default is the resource.
+    /// The name of the action that the agent wants to perform. The default is the name of the
+    /// resource.
     pub action: String,
-    /// What caused the action. Gates can match it.
+    /// The type of operation, such as `write` or `send`. A policy can apply rules to one trigger
+    /// only.
     #[schema(required)]
     pub trigger: Option<String>,
-    /// The rules that hold the intents.
+    /// The policy rules that caused the intents to be held.
     pub rules: Vec<QueueRule>,
     /// The first fields of the payloads.
     pub fields: Vec<String>,
     /// The number of different fields.
     pub fields_total: usize,
-    /// How much an approval would change.
+    /// How much data would change at the target after approval.
     pub impact: Impact,
     /// The totals and ranges of the amounts in the payloads.
     #[serde(default)]
@@ -83,26 +86,26 @@ pub struct QueueGroup {
     /// When the oldest intent was submitted.
     #[schema(format = DateTime)]
     pub created_at: String,
-    /// When the first intent expires.
+    /// The earliest expiry time of the intents in the group.
     #[schema(format = DateTime)]
     pub expires_at: String,
     /// Up to three of the intents.
     pub sample: Vec<QueueIntent>,
 }
 
-/// A rule that holds the intents of a group.
+/// A policy rule that caused the intents of a group to be held.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct QueueRule {
     /// The rule's key in the policy, such as `require_approval_over`.
     pub rule: String,
-    /// The gate that has the rule.
+    /// The name of the gate (a set of rules in a policy) that contains the rule.
     #[schema(required)]
     pub gate: Option<String>,
-    /// An explanation for people.
+    /// A human-readable explanation.
     pub message: String,
 }
 
-/// A page of held intents. The filter `kind` adds a comparison of their values.
+/// A page of held intents. If you filter by `kind`, the page also shows how their payloads differ.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct QueueIntents {
     /// The number of intents that match the filters.
@@ -134,34 +137,37 @@ pub struct QueueIntents {
 pub struct QueueIntent {
     /// The id of the intent.
     pub id: String,
-    /// A short description of an intent for people.
+    /// A short, human-readable description of an intent.
     #[serde(flatten)]
     pub description: Description,
-    /// Whether the key fields show every important value in full.
+    /// Whether `key_fields` shows every important payload value in full.
     #[serde(default)]
     #[schema(required)]
     pub has_all_key_values: bool,
-    /// The digest that identifies the kind.
+    /// The digest that identifies the group of similar intents.
     pub kind: String,
-    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    /// A hash of the content that a reviewer sees. Send it as `digest` when you approve or reject
+    /// the intent.
     pub approval_digest: String,
     /// The name of the agent.
     #[schema(required)]
     pub agent_name: Option<String>,
     /// What the agent wants to write to, such as `crm.contacts`.
     pub resource: String,
-    /// What the agent wants to do. The default is the resource.
+    /// The name of the action that the agent wants to perform. The default is the name of the
+    /// resource.
     pub action: String,
-    /// What caused the action. Gates can match it.
+    /// The type of operation, such as `write` or `send`. A policy can apply rules to one trigger
+    /// only.
     #[schema(required)]
     pub trigger: Option<String>,
-    /// When it was created.
+    /// When the intent was created.
     #[schema(format = DateTime)]
     pub created_at: String,
     /// When the intent expires.
     #[schema(format = DateTime)]
     pub expires_at: String,
-    /// How much an approval would change.
+    /// How much data would change at the target after approval.
     pub impact: Impact,
     /// The number of approvals so far.
     pub votes: u32,
@@ -169,9 +175,9 @@ pub struct QueueIntent {
     pub required_approvals: u32,
     /// Whether the caller has approved.
     pub you_approved: bool,
-    /// Whether the caller may approve in their own name.
+    /// Whether the caller may approve without using a delegation.
     pub may_approve: bool,
-    /// The reviewers in whose place the caller may approve.
+    /// The reviewers on whose behalf the caller may approve as a delegate.
     pub on_behalf_of: Vec<PersonRef>,
     /// The id of the equal intent that this one repeats.
     #[schema(required)]
@@ -183,7 +189,7 @@ pub struct QueueIntent {
     #[serde(default)]
     #[schema(required)]
     pub amounts: Vec<IntentAmount>,
-    /// The amounts that are unusual for this kind.
+    /// The amounts that are unusual compared with similar held intents.
     #[serde(default)]
     #[schema(required)]
     pub outliers: Vec<Outlier>,
@@ -192,7 +198,7 @@ pub struct QueueIntent {
     pub values: Map<String, Value>,
 }
 
-/// How much intents would change. A number is null if it is not known.
+/// How much data the intents would change. A count is null if it is not known.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Impact {
     /// The number of records.
@@ -211,7 +217,8 @@ pub struct Impact {
     pub preview: String,
 }
 
-/// One amount in all intents of a group.
+/// Statistics for one numeric payload field, such as a refund amount, across the intents of a
+/// group.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct GroupAmount {
     /// The path of the field.
@@ -219,9 +226,9 @@ pub struct GroupAmount {
     /// The currency of the amount.
     #[schema(required)]
     pub currency: Option<String>,
-    /// The number of intents that have the amount.
+    /// The number of intents that contain the field.
     pub intents: usize,
-    /// The number of intents in which the gate cannot read it.
+    /// The number of intents in which the value is not clearly a number, such as `"58k"`.
     pub unread: usize,
     /// The sum of the values.
     #[schema(required)]
@@ -234,7 +241,7 @@ pub struct GroupAmount {
     pub largest: String,
 }
 
-/// One amount in the records of one intent.
+/// Statistics for one numeric payload field across the records of one intent.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct IntentAmount {
     /// The path of the field.
@@ -251,7 +258,7 @@ pub struct IntentAmount {
     pub largest: String,
 }
 
-/// An amount that is unusual for its group.
+/// An amount that is unusual compared with similar held intents.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Outlier {
     /// The path of the field.
@@ -259,7 +266,7 @@ pub struct Outlier {
     /// The currency of the amount.
     #[schema(required)]
     pub currency: Option<String>,
-    /// One of `high`, `low` and `unread`.
+    /// Why the amount is unusual: `high`, `low`, or `unread` if it is not clearly a number.
     pub direction: String,
     /// The unusual value.
     #[schema(required)]
@@ -276,7 +283,7 @@ pub struct DifferingField {
     pub field: String,
     /// The number of different values that the gate has seen.
     pub distinct: usize,
-    /// Whether there may be more values than that.
+    /// Whether the field may have more different values than `distinct` reports.
     pub may_have_more: bool,
     /// Up to three of the values.
     pub examples: Vec<String>,

@@ -15,7 +15,7 @@ pub struct Health {
     pub service: String,
     /// The version of the build.
     pub version: String,
-    /// The older members of the health check.
+    /// The older fields of the health check.
     #[serde(flatten)]
     pub legacy: LegacyHealth,
 }
@@ -30,13 +30,13 @@ pub struct Liveness {
 /// Whether a node can serve requests.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Readiness {
-    /// `ok` or `unavailable`.
+    /// Either `ok` or `unavailable`.
     pub status: String,
     /// Why the node is not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub message: Option<String>,
-    /// The failed checks that do not make the node unready.
+    /// The checks that failed but are not required for readiness.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub degraded: Vec<String>,
     /// With `verbose`, the result of every check.
@@ -50,40 +50,40 @@ pub struct Readiness {
 pub struct ReadinessCheck {
     /// The name of the check.
     pub name: String,
-    /// Whether it passed.
+    /// Whether the check passed.
     pub ok: bool,
-    /// What it means when it passes.
+    /// A description of the condition that the check confirms.
     pub means: String,
-    /// Whether the node is unready when it fails.
+    /// Whether the check must pass for the node to be ready.
     pub required: bool,
 }
 
 /// The numbers of intents in a namespace.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct IntentCounts {
-    /// All intents.
+    /// The total number of intents.
     pub actions_attempted: u64,
-    /// The intents with status `blocked`.
+    /// The number of intents with status `blocked`.
     pub actions_blocked: u64,
-    /// The intents with status `pending_approval`.
+    /// The number of intents with status `pending_approval`.
     pub actions_pending: u64,
-    /// The intents with status `approved`.
+    /// The number of intents with status `approved`.
     pub actions_approved: u64,
-    /// The intents with status `scheduled`.
+    /// The number of intents with status `scheduled`.
     pub actions_scheduled: u64,
-    /// The intents with status `succeeded`.
+    /// The number of intents with status `succeeded`.
     pub actions_succeeded: u64,
-    /// The intents with status `failed`.
+    /// The number of intents with status `failed`.
     pub actions_failed: u64,
-    /// The intents with status `expired`.
+    /// The number of intents with status `expired`.
     pub actions_expired: u64,
-    /// The intents with status `in_doubt`.
+    /// The number of intents with status `in_doubt`.
     pub actions_in_doubt: u64,
-    /// The submits that were refused as duplicates.
+    /// The number of submissions that were refused as duplicates.
     pub duplicate_actions: u64,
-    /// The intents that policy blocked.
+    /// The number of intents that a policy blocked.
     pub policy_violations: u64,
-    /// The average wait for approval.
+    /// The average time that intents waited for approval, in milliseconds.
     #[schema(required)]
     pub avg_approval_latency_ms: Option<u64>,
     /// Always `all_time`.
@@ -96,13 +96,13 @@ pub struct IntentCounts {
 /// The features that the gate supports.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Discovery {
-    /// The versions of the protocol.
+    /// The supported versions of the protocol.
     pub gate_supported: Vec<String>,
     /// How callers authenticate.
     pub auth: AuthMethods,
     /// The ways in which reviewers are reached.
     pub approval_channels: Vec<String>,
-    /// The factors that approval evidence can name.
+    /// The ways of authenticating a reviewer that can appear as `factor` in approval evidence.
     pub evidence_factors: Vec<String>,
     /// The longest lifetime of an execution order.
     pub max_execution_ttl_sec: u64,
@@ -112,11 +112,11 @@ pub struct Discovery {
     pub webhooks: WebhookSupport,
     /// The rules that the policies of namespace `default` use.
     pub policy_features: Vec<String>,
-    /// The number of those policies.
+    /// The number of policies in the namespace `default`.
     pub policies_available: usize,
-    /// The ids of the typed profiles.
+    /// The ids of the supported typed profiles (metadata schemas).
     pub action_profiles: Vec<String>,
-    /// The older members of feature discovery.
+    /// The older fields of feature discovery.
     #[serde(flatten)]
     pub legacy: LegacyDiscovery,
 }
@@ -124,13 +124,14 @@ pub struct Discovery {
 /// How callers authenticate.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AuthMethods {
-    /// `api_key`, and `oidc` if the gate accepts access tokens.
+    /// The authentication methods. The list contains `api_key`, and also `oidc` if the gate accepts
+    /// access tokens.
     pub methods: Vec<String>,
     /// The issuer of access tokens.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub issuer: Option<String>,
-    /// The audiences that a token may name.
+    /// The accepted values of a token's `aud` claim.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub audiences: Option<Vec<String>>,
@@ -143,9 +144,9 @@ pub struct ReplayProtection {
     pub idempotency_window_sec: u64,
     /// The header that makes a retry safe.
     pub idempotency_header: String,
-    /// How long the gate remembers that header.
+    /// How long the gate remembers an `Idempotency-Key` header, in seconds.
     pub idempotency_header_window_sec: u64,
-    /// How far `decided_at` may be from the gate's clock.
+    /// The maximum difference between a decision's `decided_at` and the gate's clock, in seconds.
     pub timestamp_tolerance_sec: u64,
     /// The path that issues nonces.
     pub nonce_endpoint: String,
@@ -160,7 +161,7 @@ pub struct ReplayProtection {
 pub struct WebhookSupport {
     /// Always true.
     pub supported: bool,
-    /// The largest number of attempts.
+    /// The maximum number of attempts to deliver a webhook.
     pub retry_attempts: u32,
     /// The time limit of one attempt.
     pub timeout_sec: u64,

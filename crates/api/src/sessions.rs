@@ -25,7 +25,7 @@ pub struct SessionRequest {
     pub code: String,
     /// The state parameter of the sign-in.
     pub state: String,
-    /// The issuer, if the provider named it.
+    /// The issuer, if the identity provider returned it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub iss: Option<String>,
 }
@@ -58,10 +58,10 @@ pub struct LogoutForm {
     pub logout_token: String,
 }
 
-/// The refused sign-ins whose names are to be erased.
+/// A request to erase people's names from the audit entries of refused sign-ins.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct RedactSignInsRequest {
-    /// The sequence numbers of their audit leaves.
+    /// The sequence numbers of the audit entries of the refused sign-ins.
     pub sequences: Vec<u64>,
     /// The reason, which is recorded in the audit log.
     pub reason: String,
@@ -70,7 +70,7 @@ pub struct RedactSignInsRequest {
 /// The refused sign-ins whose names were erased.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RedactedSignIns {
-    /// The sequence numbers of their audit leaves.
+    /// The sequence numbers of the audit entries of the refused sign-ins.
     pub redacted: Vec<u64>,
 }
 

@@ -9,17 +9,18 @@ use crate::destinations::MailServer;
 /// The active version of a set of documents.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct SetVersion {
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
-    /// The version of the set of documents. Send it in `If-Match` with a change.
+    /// The version of the set of documents. Send it in `If-Match` to make a change only if the set
+    /// is still at this version.
     pub version: u64,
-    /// The digest of the set.
+    /// The digest of the whole set of documents.
     #[schema(required)]
     pub digest: Option<String>,
     /// When this version was applied.
     #[schema(required, format = DateTime)]
     pub applied_at: Option<String>,
-    /// The id of the admin who applied it.
+    /// The id of the admin who applied this version.
     #[schema(required)]
     pub applied_by: Option<String>,
 }
@@ -31,23 +32,25 @@ pub struct Document {
     pub name: String,
     /// The text of the document.
     pub yaml: String,
-    /// The version of the set of documents. Send it in `If-Match` with a change.
+    /// The version of the set of documents. Send it in `If-Match` to make a change only if the set
+    /// is still at this version.
     pub version: u64,
     /// The digest of the document.
     pub digest: String,
     /// When this version was applied.
     #[schema(format = DateTime)]
     pub applied_at: String,
-    /// The id of the admin who applied it.
+    /// The id of the admin who applied this version.
     pub applied_by: String,
 }
 
 /// A set of documents after it was replaced.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct SetApplied {
-    /// The version of the set of documents. Send it in `If-Match` with a change.
+    /// The version of the set of documents. Send it in `If-Match` to make a change only if the set
+    /// is still at this version.
     pub version: u64,
-    /// The digest of the set.
+    /// The digest of the whole set of documents.
     pub digest: String,
     /// Whether the set differs from the previous one.
     pub changed: bool,
@@ -69,9 +72,10 @@ pub struct DocumentSaved {
     /// The digest of the document.
     #[schema(required)]
     pub digest: Option<String>,
-    /// The version of the set of documents. Send it in `If-Match` with a change.
+    /// The version of the set of documents. Send it in `If-Match` to make a change only if the set
+    /// is still at this version.
     pub version: u64,
-    /// The digest of the set.
+    /// The digest of the whole set of documents.
     pub set_digest: String,
     /// Whether the set differs from the previous one.
     pub changed: bool,
@@ -84,9 +88,10 @@ pub struct DocumentDeleted {
     pub name: String,
     /// Always true.
     pub deleted: bool,
-    /// The version of the set of documents. Send it in `If-Match` with a change.
+    /// The version of the set of documents. Send it in `If-Match` to make a change only if the set
+    /// is still at this version.
     pub version: u64,
-    /// The digest of the set.
+    /// The digest of the whole set of documents.
     pub set_digest: String,
     /// Whether the set differs from the previous one.
     pub changed: bool,
@@ -130,7 +135,8 @@ pub struct ListedChannel {
     pub name: String,
     /// The digest of the document.
     pub digest: String,
-    /// The version of the set of documents. Send it in `If-Match` with a change.
+    /// The version of the set of documents. Send it in `If-Match` to make a change only if the set
+    /// is still at this version.
     pub version: u64,
 }
 
@@ -151,15 +157,15 @@ pub struct Channel {
 pub struct CompiledChannel {
     /// The kind of the channel, such as `webhook` or `email`.
     pub kind: String,
-    /// The address, as it is written in the document.
+    /// The address, as written in the YAML document.
     pub url: String,
     /// Whether a signing secret is set.
     pub signed: bool,
     /// The events that cause a notification.
     pub events: Vec<String>,
-    /// The names or patterns of the resources that it covers.
+    /// The names or patterns of the resources that the channel covers.
     pub resources: Vec<String>,
-    /// The groups whose intents it covers.
+    /// Limits the channel to intents that need an approval from one of these groups.
     #[serde(default)]
     #[schema(required)]
     pub groups: Vec<String>,
@@ -171,7 +177,7 @@ pub struct CompiledChannel {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub channel: Option<String>,
-    /// The reviewer's id for each Slack member.
+    /// Maps each Slack member's id to the id of the corresponding reviewer.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = HashMap<String, String>)]
     pub users: Option<Map<String, Value>>,
@@ -206,7 +212,7 @@ pub struct CompiledChannel {
 pub struct DeliveryList {
     /// The deliveries, newest first.
     pub deliveries: Vec<Delivery>,
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
     /// Send this as `before` to get the next page. It is null on the last page.
     #[schema(required)]
@@ -222,11 +228,11 @@ pub struct Delivery {
     pub intent_id: String,
     /// The name of the event.
     pub event: String,
-    /// Whether it edits an earlier message.
+    /// Whether the delivery edits an earlier message.
     #[serde(default)]
     #[schema(required)]
     pub updates_message: bool,
-    /// One of `pending`, `delivered` and `failed`.
+    /// One of `pending`, `delivered` or `failed`.
     pub status: String,
     /// The number of attempts so far.
     pub attempts: u32,
@@ -239,7 +245,7 @@ pub struct Delivery {
     /// When the gate will try again.
     #[schema(required, format = DateTime)]
     pub next_attempt_at: Option<String>,
-    /// When it was delivered or given up.
+    /// When the notification was delivered, or when the gate stopped trying.
     #[schema(required, format = DateTime)]
     pub ended_at: Option<String>,
 }
@@ -277,7 +283,7 @@ pub struct SinkList {
 pub struct ListedSink {
     /// The name of the sink.
     pub name: String,
-    /// Where a sink sends the audit log, and how far it has come.
+    /// Where a sink sends the audit log, and how much it has sent.
     #[serde(flatten)]
     pub state: SinkState,
     /// The digest of the document.
@@ -290,28 +296,29 @@ pub struct Sink {
     /// A document as it was written.
     #[serde(flatten)]
     pub document: Document,
-    /// Where a sink sends the audit log, and how far it has come.
+    /// Where a sink sends the audit log, and how much it has sent.
     #[serde(flatten)]
     pub state: SinkState,
 }
 
-/// Where a sink sends the audit log, and how far it has come.
+/// Where a sink sends the audit log, and how much it has sent.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct SinkState {
     /// The kind of the sink, such as `webhook` or `syslog`.
     pub kind: String,
-    /// The address, as it is written in the document.
+    /// The address, as written in the YAML document.
     #[schema(required)]
     pub to: Option<String>,
     /// Whether a signing secret is set.
     pub signed: bool,
-    /// Where the sink started: `beginning` or `now`.
+    /// Where in the audit log the sink started: at the `beginning`, or with new entries only
+    /// (`now`).
     pub from: String,
-    /// The sequence number of the next leaf to send.
+    /// The sequence number of the next audit entry to send.
     pub next_leaf: u64,
-    /// The number of leaves that are not sent yet.
+    /// The number of audit entries that have not been sent yet.
     pub lag_leaves: u64,
-    /// The time of the oldest of those leaves.
+    /// When the oldest unsent audit entry was recorded.
     #[schema(required, format = DateTime)]
     pub lag_since: Option<String>,
     /// Why the last attempt failed.

@@ -16,7 +16,7 @@ use crate::legacy::members::{LegacyCreated, LegacyDuplicate, LegacyIds, LegacyIn
 /// An action that an agent asks to perform.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct SubmitRequest {
-    /// The members of a new intent other than its payload.
+    /// The fields of a new intent other than its payload.
     #[serde(flatten)]
     pub intent: IntentFields,
     /// The data that the agent wants to write, as any JSON value.
@@ -25,16 +25,18 @@ pub struct SubmitRequest {
     pub payload: Option<Box<RawValue>>,
 }
 
-/// The members of a new intent other than its payload.
+/// The fields of a new intent other than its payload.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct IntentFields {
     /// What the agent wants to write to, such as `crm.contacts`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource: Option<String>,
-    /// What the agent wants to do. The default is the resource.
+    /// The name of the action that the agent wants to perform. The default is the name of the
+    /// resource.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub action: Option<String>,
-    /// What caused the action. Gates can match it.
+    /// The type of operation, such as `write` or `send`. A policy can apply rules to one trigger
+    /// only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trigger: Option<String>,
     /// The named policy that the agent asks for.
@@ -43,66 +45,69 @@ pub struct IntentFields {
     /// The agent's count of records. The gate uses its own count if that is larger.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub record_count: Option<u64>,
-    /// The agent's estimate of the value, in US dollars.
+    /// The agent's estimate of the action's value, in US dollars.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = f64)]
     pub estimated_value_usd: Option<Number>,
     /// Labels for sensitive data, which raise the risk score.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sensitivity_tags: Option<Vec<String>>,
-    /// A key by which the gate refuses duplicates of the intent.
+    /// A deduplication key. The gate refuses another intent with the same key as a duplicate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub idempotency_key: Option<String>,
-    /// Makes a retry safe, as the header `Idempotency-Key` does.
+    /// A key that makes the request safe to retry, like the `Idempotency-Key` header.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request_key: Option<String>,
     /// The person for whom the agent acts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_behalf_of: Option<String>,
-    /// How long the intent may wait, such as `30m`. The default is one hour.
+    /// How long the intent may wait before it expires, such as `30m`. The default is one hour.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expires_in: Option<String>,
     /// Additional data that is stored with the intent.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object)]
     pub metadata: Option<Value>,
-    /// What the agent says about the call. Rules can read it.
+    /// Background information from the agent, such as its reason for the call. Rules can read it.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object)]
     pub context: Option<Value>,
-    /// The typed profile that the metadata follows.
+    /// The typed profile (metadata schema) of the intent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub profile: Option<String>,
-    /// Whether to join an equal open intent instead of creating another.
+    /// If this is true and an equal intent is still open, the gate returns that intent instead of
+    /// creating another.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub join: Option<bool>,
-    /// The older members of a submit.
+    /// The older fields of a submission.
     #[serde(flatten)]
     pub legacy: LegacyIntentFields,
 }
 
-/// The intent that a submit has created or joined.
+/// The response to a submission: the new intent, or the existing intent that `join` matched.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct SubmitAnswer {
-    /// A coarser form of the phase, such as `pending_approval` or `approved`.
+    /// The status of the intent, such as `pending_approval` or `approved`. It is less specific than
+    /// the phase.
     pub status: String,
-    /// The members that a single submit and a line of a batch share.
+    /// The fields that a single submission and a line of a batch share.
     #[serde(flatten)]
     pub intent: Submitted,
-    /// The execution order, if the header `Gate-Claim` has claimed the intent.
+    /// The execution order, if the request claimed the intent with the `Gate-Claim` header.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub order: Option<ClaimedOrder>,
     /// What may affect the review of an intent that was just held.
     #[serde(flatten)]
     pub notes: ReviewNotes,
-    /// With `proof=1`, the proof of the first audit leaf. It is null if no node signed in time.
+    /// The proof that the intent's first audit entry is in the audit log, if you sent `proof=1`. It
+    /// is null if no node signed a checkpoint in time.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<InclusionProof>)]
     pub audit_proof: Option<Option<InclusionProof>>,
 }
 
-/// The members that a single submit and a line of a batch share.
+/// The fields that a single submission and a line of a batch share.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Submitted {
     /// The id of the intent.
@@ -111,7 +116,8 @@ pub struct Submitted {
     pub phase: String,
     /// The revision of the payload. The agent's own payload is revision 1.
     pub revision: u32,
-    /// Identifies what a reviewer sees. Send it as `digest` with a decision.
+    /// A hash of the content that a reviewer sees. Send it as `digest` when you approve or reject
+    /// the intent.
     pub approval_digest: String,
     /// The number of approvals that a held intent needs.
     pub required_approvals: u32,
@@ -121,21 +127,22 @@ pub struct Submitted {
     /// The decision about a newly created intent.
     #[serde(flatten)]
     pub created: Option<Created>,
-    /// Present if the submit joined an equal open intent. The decision is then left out.
+    /// Present if the gate returned an existing equal intent because of `join`. The response then
+    /// omits the policy decision.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub joined: bool,
-    /// An explanation for people.
+    /// A human-readable explanation.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub message: Option<String>,
-    /// What prevents the execution, whatever reviewers decide.
+    /// Why the intent cannot run yet even if it is approved, such as `frozen`.
     #[schema(required)]
     pub held_back: Option<String>,
     /// The id of the freeze that prevents the execution.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub frozen_by: Option<String>,
-    /// Problems with the request that did not stop it.
+    /// Problems that the gate found in the request, although it accepted the request.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<FieldWarning>,
     /// The older names of an intent's id.
@@ -146,17 +153,18 @@ pub struct Submitted {
 /// The decision about a newly created intent.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Created {
-    /// The id that approval evidence responds to.
+    /// The id that appears as `responds_to` in the intent's approval evidence.
     pub message_id: String,
     /// What the agent wants to write to, such as `crm.contacts`.
     pub resource: String,
-    /// What caused the action. Gates can match it.
+    /// The type of operation, such as `write` or `send`. A policy can apply rules to one trigger
+    /// only.
     #[schema(required)]
     pub trigger: Option<String>,
-    /// The typed profile that the metadata follows.
+    /// The typed profile (metadata schema) of the intent.
     #[schema(required)]
     pub profile: Option<String>,
-    /// The action in one sentence, if it has a typed profile.
+    /// A one-sentence summary of the action, if the intent has a typed profile (metadata schema).
     #[serde(rename = "profileSummary")]
     #[schema(required)]
     pub profile_summary: Option<String>,
@@ -164,18 +172,18 @@ pub struct Created {
     #[serde(rename = "standingApprovalId")]
     #[schema(required)]
     pub standing_approval_id: Option<String>,
-    /// The version of the policies that judged the intent.
+    /// The version of the policies that the intent was evaluated against.
     pub policy_version: u64,
-    /// The sequence number of the intent's first audit leaf.
+    /// The sequence number of the intent's first audit entry.
     pub audit_leaf: u64,
     /// The number of records, if the gate can count them.
     #[schema(required)]
     pub record_count: Option<u64>,
-    /// The findings of the rules, the most severe first.
+    /// The results of the policy rules, most severe first.
     pub reasons: Vec<Reason>,
-    /// A code for the most severe finding.
+    /// A code for the most severe rule result.
     pub reason_code: String,
-    /// The message of the most severe finding.
+    /// The message of the most severe rule result.
     #[schema(required)]
     pub reason_detail: Option<String>,
     /// Why the intent was held or stopped.
@@ -184,22 +192,22 @@ pub struct Created {
     /// The estimated risk, from 0 to 1.
     #[schema(value_type = f64)]
     pub risk_score: Number,
-    /// The name of the range that the risk score is in.
+    /// The risk category that corresponds to `risk_score`.
     pub risk_level: String,
     /// What contributed to the risk score.
     pub risk_factors: Vec<String>,
-    /// When the rate limit that blocked the intent has room again.
+    /// When the rate limit that blocked the intent will allow intents again.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, format = DateTime)]
     pub rate_limit_ends_at: Option<String>,
-    /// When it was created.
+    /// When the intent was created.
     #[schema(format = DateTime)]
     pub created_at: String,
     /// Present if the intent's payload and texts were erased.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub redacted: Option<Redaction>,
-    /// The older members of the answer to a submit.
+    /// The older fields of the response to a submission.
     #[serde(flatten)]
     pub legacy: LegacyCreated,
 }
@@ -207,10 +215,10 @@ pub struct Created {
 /// What may affect the review of an intent that was just held.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct ReviewNotes {
-    /// The agent's equal intents that were held at the same time.
+    /// Other intents of the same agent that have the same content and were held at the same time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub equal_intents: Vec<EqualIntent>,
-    /// The latest rejection of an equal request.
+    /// The latest rejection of an intent with the same agent, resource and payload.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub rejected_before: Option<RejectedBefore>,
@@ -223,23 +231,23 @@ pub struct ReviewNotes {
 /// A problem with a request that the gate accepted.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct FieldWarning {
-    /// The JSON path of the member.
+    /// The JSON path of the field.
     pub field: String,
-    /// An explanation for people.
+    /// A human-readable explanation.
     pub message: String,
 }
 
-/// The refusal of a duplicate. No intent was created.
+/// The response to a submission that was refused as a duplicate. No intent was created.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct DuplicateAnswer {
     /// Always `duplicate_blocked`.
     pub status: String,
-    /// The earlier intent that a submit repeats.
+    /// The earlier intent that a submission repeats.
     #[serde(flatten)]
     pub duplicate: Duplicate,
 }
 
-/// The earlier intent that a submit repeats.
+/// The earlier intent that a submission repeats.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Duplicate {
     /// The id of the earlier intent.
@@ -248,31 +256,31 @@ pub struct Duplicate {
     pub duplicate_of: String,
     /// The phase of the earlier intent.
     pub phase: String,
-    /// The gate that has the rule.
+    /// The name of the gate (a set of rules in a policy) that contains the rule.
     #[schema(required)]
     pub gate: Option<String>,
     /// The rule's key in the policy, such as `require_approval_over`.
     pub rule: String,
-    /// When the dedup window ends.
+    /// When the deduplication window ends, after which the same action can be submitted again.
     #[serde(rename = "windowEndsAt")]
     #[schema(required, format = DateTime)]
     pub window_ends_at: Option<String>,
-    /// Why the submit is a duplicate.
+    /// Why the submission is a duplicate.
     pub block_reason: String,
-    /// Problems with the request that did not stop it.
+    /// Problems that the gate found in the request, although it accepted the request.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<FieldWarning>,
-    /// The older members of the refusal of a duplicate.
+    /// The older fields of the refusal of a duplicate.
     #[serde(flatten)]
     pub legacy: LegacyDuplicate,
 }
 
-/// The answer to one line of a batch: an intent, a duplicate or an error.
+/// The response to one line of a batch: an intent, a duplicate or an error.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct BatchLine {
     /// The HTTP status that the line would get as a single request.
     pub status: u16,
-    /// Present if this repeats the answer to an earlier request.
+    /// Present if the line was a retry, and this is the stored response to the original request.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub idempotency_replayed: bool,
     /// The number of seconds to wait before a retry.
@@ -283,21 +291,22 @@ pub struct BatchLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub gate_index: Option<u64>,
-    /// The leader's term.
+    /// The leader's Raft term.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub gate_term: Option<u64>,
-    /// The member `status` of the answer to a single request.
+    /// The `status` field that the response body would have if the line were sent as a single
+    /// request.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub answer_status: Option<String>,
-    /// The members that a single submit and a line of a batch share.
+    /// The fields that a single submission and a line of a batch share.
     #[serde(flatten)]
     pub intent: Option<Submitted>,
-    /// The earlier intent that a submit repeats.
+    /// The earlier intent that a submission repeats.
     #[serde(flatten)]
     pub duplicate: Option<Duplicate>,
-    /// An error. Its code determines which of the optional members are present.
+    /// An error. Its code determines which of the optional fields are present.
     #[serde(flatten)]
     pub problem: Option<Problem>,
 }

@@ -15,7 +15,7 @@ pub struct AuditTrail {
     /// The id of the intent.
     #[serde(rename = "intentId")]
     pub intent_id: String,
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
     /// The events, oldest first.
     pub events: Vec<AuditEvent>,
@@ -36,7 +36,7 @@ pub struct AuditTrail {
     pub legacy: LegacyProposalId,
 }
 
-/// An event of an intent. One audit leaf can produce several events.
+/// An event in an intent's history. One audit log entry can produce several events.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AuditEvent {
     /// The id of the event.
@@ -47,21 +47,21 @@ pub struct AuditEvent {
     pub event_type: String,
     /// The name of whoever caused the event.
     pub actor: String,
-    /// The details, whose members depend on `event_type`.
+    /// The details, whose fields depend on `event_type`.
     pub metadata: EventDetails,
-    /// When it was recorded.
+    /// When the event was recorded.
     #[schema(format = DateTime)]
     pub created_at: String,
-    /// The sequence number of the audit leaf.
+    /// The sequence number of the entry in the audit log.
     pub sequence: u64,
     /// The index of the entry in the replicated log.
     pub index: u64,
 }
 
-/// The details of an event. Its type determines which members are present.
+/// The details of an event. Its type determines which fields are present.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct EventDetails {
-    /// The members that the event shares with its entry in the audit log.
+    /// The fields that the event shares with its entry in the audit log.
     #[serde(flatten)]
     #[schema(value_type = HashMap<String, Value>)]
     pub leaf: Map<String, Value>,
@@ -73,7 +73,7 @@ pub struct EventDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub next: Option<String>,
-    /// The gate that has the rule.
+    /// The name of the gate (a set of rules in a policy) that contains the rule.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub gate: Option<Option<String>>,
@@ -105,7 +105,8 @@ pub struct EventDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub attempt: Option<u32>,
-    /// A fencing token. A later order has a larger one.
+    /// A fencing token: a number that increases with each order, so that a target can refuse an
+    /// outdated attempt.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub fence: Option<u64>,
@@ -125,7 +126,8 @@ pub struct EventDetails {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub on_behalf_of: Option<Option<String>>,
-    /// What caused the action. Gates can match it.
+    /// The type of operation, such as `write` or `send`. A policy can apply rules to one trigger
+    /// only.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub trigger: Option<Option<String>>,
@@ -133,7 +135,7 @@ pub struct EventDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub auto: Option<bool>,
-    /// The status that policy gave, or what the execution returned.
+    /// The status that resulted from evaluating the policies, or the result of the execution.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Value>)]
     pub result: Option<Option<Value>>,
@@ -141,7 +143,7 @@ pub struct EventDetails {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub outcome: Option<Option<String>>,
-    /// What a failed execution changed: `none`, `partial` or `unknown`.
+    /// How much a failed execution changed at the target: `none`, `partial` or `unknown`.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub effect: Option<Option<String>>,
@@ -161,7 +163,7 @@ pub struct EventDetails {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub reason: Option<Option<String>>,
-    /// The version of the policies that judged the intent.
+    /// The version of the policies that the intent was evaluated against.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub policy_version: Option<u64>,
@@ -169,7 +171,7 @@ pub struct EventDetails {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub approval_digest: Option<Option<String>>,
-    /// The names of those who have approved.
+    /// The names of the reviewers who have approved.
     #[serde(rename = "votedBy", skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub voted_by: Option<Vec<String>>,
@@ -193,7 +195,7 @@ pub struct EventDetails {
     #[serde(rename = "deliveryId", skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub delivery_id: Option<String>,
-    /// The notification channel, or what the reviewer used to decide.
+    /// The notification channel, or the interface through which the reviewer decided.
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub channel: Option<Option<String>>,

@@ -25,13 +25,25 @@ mod reference;
     version,
     propagate_version = true,
     after_help = "Examples:\n  \
-        qgate demo                          three incidents, replayed and checked\n  \
-        qgate dev --policies policies       a local gate with your policies\n  \
-        qgate policy lint policies          check policies, offline\n  \
-        qgate intent list --status held     what is waiting for approval\n\n\
-        Exit codes: 0 done whatever the decision, 1 refused or lint failed, 2 usage,\n\
-        3 unreachable, 4 no quorum; with --exit-decision 10 held, 11 blocked, 12 duplicate,\n\
-        13 allowed but held back. `intent wait` adds 14 timed out, 15 failed, 16 in doubt."
+        qgate demo                          replay and check three incidents\n  \
+        qgate dev --policies policies       run a local gate with your policies\n  \
+        qgate policy lint policies          check policies offline\n  \
+        qgate intent list --status held     list intents awaiting approval\n\n\
+        Exit codes:\n  \
+        0   The command succeeded, even if the intent was held or blocked.\n  \
+        1   The request was refused, or a check such as `policy lint` failed.\n  \
+        2   The command line is invalid.\n  \
+        3   The gate is unreachable.\n  \
+        4   The cluster has no quorum.\n\
+        With --exit-decision:\n  \
+        10  The intent is held for review.\n  \
+        11  The intent is blocked.\n  \
+        12  The intent is a duplicate.\n  \
+        13  The intent is allowed but cannot run yet.\n\
+        `intent wait` also uses:\n  \
+        14  The wait timed out.\n  \
+        15  The execution failed.\n  \
+        16  The outcome is in doubt."
 )]
 pub(crate) struct Cli {
     #[command(flatten)]
@@ -47,10 +59,10 @@ pub(crate) enum Command {
     Demo(demo::DemoArgs),
     Serve(serve::ServeArgs),
     Health(health::HealthArgs),
-    /// Show whose key is in use, its role, and which gate answers.
+    /// Show the name and role that belong to your API key, and the gate that you are connected to.
     #[command(after_help = "Example: qgate whoami --context production")]
     Whoami,
-    /// Save gates and their keys under names, and switch between them.
+    /// Save connection settings as named contexts, and switch between them.
     #[command(subcommand, after_help = "Example: qgate context use production")]
     Context(context::ContextCommand),
     Completion(completion::CompletionArgs),
@@ -60,13 +72,13 @@ pub(crate) enum Command {
         after_help = "Example: qgate policy lint policies && qgate policy apply policies"
     )]
     Policy(policy::PolicyCommand),
-    /// Configure destinations: how allowed intents are carried out.
+    /// Configure destinations, which define how allowed intents are executed.
     #[command(
         subcommand,
         after_help = "Example: qgate destination put leads.outbound_call phone.yaml"
     )]
     Destination(destination::DestinationCommand),
-    /// Configure channels: who is notified of what happens to intents.
+    /// Configure channels, which send notifications about intents.
     #[command(subcommand, after_help = "Example: qgate channel put ops ops.yaml")]
     Channel(channel::ChannelCommand),
     /// Configure sinks, which receive the audit log as it grows, and show their progress.
@@ -87,7 +99,7 @@ pub(crate) enum Command {
     /// Manage the groups of people that approval rules refer to.
     #[command(subcommand, after_help = "Example: qgate group list")]
     Group(groups::GroupCommand),
-    /// Work on execution orders: claim them, send heartbeats, report results.
+    /// Claim execution orders, send heartbeats and report results, as a worker does.
     #[command(
         subcommand,
         after_help = "Example: qgate execution claim --destination 'crm.*' --wait 30s"
@@ -98,13 +110,13 @@ pub(crate) enum Command {
     /// Register and administer agents, workers and people.
     #[command(subcommand, after_help = "Example: qgate agent register crm-bot --owner team-a")]
     Agent(agent::AgentCommand),
-    /// Create and list namespaces; remove temporary ones.
+    /// Create and list namespaces, and remove temporary namespaces.
     #[command(subcommand, after_help = "Example: qgate namespace create sales")]
     Namespace(namespace::NamespaceCommand),
-    /// Read the audit trail.
+    /// Search, export and verify the audit log.
     #[command(subcommand, after_help = "Example: qgate audit show int_2c2846cac3071a90")]
     Audit(audit::AuditCommand),
-    /// Show the cluster; add, promote, demote and remove nodes.
+    /// Show the status of the cluster, and manage its nodes and backups.
     #[command(
         subcommand,
         after_help = "Example: qgate cluster token > join.token && qgate cluster status"
@@ -112,11 +124,11 @@ pub(crate) enum Command {
     Cluster(cluster::ClusterCommand),
     Freeze(freeze::FreezeArgs),
     Unfreeze(freeze::UnfreezeArgs),
-    /// Protect payloads that may be evidence from erasure.
+    /// Manage legal holds, which prevent payloads from being erased.
     #[command(subcommand, after_help = "Example: qgate legal-hold list")]
     LegalHold(legal_hold::LegalHoldCommand),
     Verify(verify::VerifyArgs),
-    /// Limit what agents may send, and see what they use.
+    /// Limit how much agents may send, and show their current usage.
     #[command(subcommand, after_help = "Example: qgate quota list")]
     Quota(quota::QuotaCommand),
     /// Show how much of each budget is used, and when more becomes available.

@@ -28,17 +28,19 @@ use crate::trusted::Trusted;
 /// The files to verify, and the trusted keys.
 #[derive(Debug, Clone, Args)]
 pub struct Files {
-    /// What `qgate intent receipt` or `qgate audit export` wrote, e.g. audit.txt
+    /// File to verify, written by `qgate intent receipt`, `qgate audit export` or a sink,
+    /// e.g. audit.txt
     pub file: PathBuf,
-    /// Keys of the nodes, as `qgate audit keys --out` writes them, e.g. keys.txt. Keep your own
-    /// copy: whoever can change this file can forge signatures
+    /// File with the nodes' public keys, from `qgate audit keys --out`, e.g. keys.txt. Keep your
+    /// own copy, because anyone who can change this file can forge signatures
     #[arg(long, value_name = "FILE")]
     pub keys: PathBuf,
-    /// Witness policy that the signed head must satisfy, in C2SP tlog-policy format, e.g.
-    /// witnesses.txt
+    /// File that specifies which witnesses must have cosigned the checkpoint, in C2SP tlog-policy
+    /// format, e.g. witnesses.txt
     #[arg(long, value_name = "FILE")]
     pub witnesses: Option<PathBuf>,
-    /// Last trusted signed head; the new one replaces it, e.g. checkpoint.txt
+    /// File that stores the last checkpoint that you verified, e.g. checkpoint.txt. The audit log
+    /// must be consistent with that checkpoint, and the file is then updated
     #[arg(long, value_name = "FILE")]
     pub trusted: Option<PathBuf>,
 }
@@ -48,10 +50,10 @@ pub struct Files {
 pub struct VerifyOptions {
     #[command(flatten)]
     files: Files,
-    /// The file is the stream of a sink
+    /// Read the file as the output of an audit log sink, instead of as a receipt or an export
     #[arg(long, conflicts_with = "witnesses")]
     stream: bool,
-    /// More files of that stream, in any order, e.g. node-2.ndjson
+    /// Additional files from the same sink, in any order, for use with --stream, e.g. node-2.ndjson
     #[arg(value_name = "FILE", requires = "stream")]
     more: Vec<PathBuf>,
 }

@@ -13,7 +13,7 @@ use clap::Parser;
 /// The exit code for invalid files and arguments.
 const UNREADABLE: u8 = 5;
 
-/// Verify a receipt or an export of the audit log, or the stream of a sink, offline.
+/// Verify a receipt, an audit log export or the output of a sink, without contacting the gate.
 #[derive(Debug, Parser)]
 #[command(
     version,
@@ -22,9 +22,13 @@ const UNREADABLE: u8 = 5;
     qgate audit export --out audit.txt\n  \
     qgate-verify audit.txt --keys keys.txt --trusted checkpoint.txt\n  \
     qgate-verify --stream audit.ndjson --keys keys.txt\n\n\
-    Exits with 0 if valid, 1 if no trusted key signed it or witnesses are missing, 2 if the log\n\
-    forked or was rolled back, 3 if a leaf was changed or is missing, 4 if the leaves violate the\n\
-    rules, 5 if the file or the command line is invalid."
+    Exit codes:\n  \
+    0  The file is valid.\n  \
+    1  No trusted key signed the file, or witness signatures are missing.\n  \
+    2  The audit log forked or was rolled back.\n  \
+    3  An entry was changed or is missing.\n  \
+    4  The recorded events violate the gate's rules.\n  \
+    5  The file or the command line is invalid."
 )]
 struct Args {
     #[command(flatten)]

@@ -2,7 +2,7 @@
 //!
 //! In each pair, the first name is the one that the server reads, and the second is its alias.
 
-/// The aliases in a submit.
+/// The aliases in a submission.
 pub const OF_SUBMITS: [(&str, &str); 11] = [
     ("recordCount", "record_count"),
     ("estimated_value_usd", "estimatedValueUsd"),

@@ -5,11 +5,11 @@ use utoipa::ToSchema;
 
 use crate::intents::ListedIntent;
 
-/// A page of intents under their older name.
+/// A page of intents, which older clients call proposals.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(deprecated)]
 pub struct ProposalList {
-    /// The number of items in this answer.
+    /// The number of items in this response.
     pub count: usize,
     /// Send this as `before` to get the next page. It is null on the last page.
     #[schema(required)]
@@ -18,7 +18,7 @@ pub struct ProposalList {
     pub proposals: Vec<ListedIntent>,
 }
 
-/// A webhook for one intent. Channels replace it.
+/// A webhook for one intent. Use a notification channel instead.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 #[schema(deprecated)]
 #[serde(rename_all = "camelCase")]

@@ -20,7 +20,7 @@ pub struct LegacyIds {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LegacyIntentId {
-    /// Use `intent_id`.
+    /// Use `intent_id` instead.
     pub intent_id: String,
 }
 
@@ -28,7 +28,7 @@ pub struct LegacyIntentId {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LegacyProposalId {
-    /// Use `intentId`.
+    /// Use `intentId` instead.
     pub proposal_id: String,
 }
 
@@ -36,7 +36,7 @@ pub struct LegacyProposalId {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LegacyAgentId {
-    /// Use `agent_id`.
+    /// Use `agent_id` instead.
     pub agent_id: String,
 }
 
@@ -44,7 +44,7 @@ pub struct LegacyAgentId {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LegacyExpiry {
-    /// Use `expires_at`.
+    /// Use `expires_at` instead.
     #[schema(format = DateTime)]
     pub expires_at: String,
 }
@@ -61,51 +61,52 @@ pub struct LegacyIntentRef {
     pub intent_id: Option<String>,
 }
 
-/// The older members of a submit.
+/// The older fields of a submission.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct LegacyIntentFields {
-    /// Use `resource`.
+    /// Use `resource` instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination: Option<String>,
-    /// The gate ignores it.
+    /// The gate ignores this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub run_id: Option<String>,
-    /// The gate ignores it, but refuses an email address or a phone number.
+    /// The gate ignores this field, but refuses the request if the value is an email address or a
+    /// phone number.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub principal_id: Option<String>,
     /// Only `dashboard` is accepted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub approval_provider: Option<String>,
-    /// The gate refuses it. Configure a channel instead.
+    /// The gate refuses a request that sets this field. Configure a channel instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub approval_channel: Option<Value>,
-    /// The gate refuses it unless it is empty.
+    /// The gate refuses the request unless this field is empty.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object)]
     pub assurance: Option<Value>,
 }
 
-/// The older names of the members of a decision.
+/// The older names of the fields of a decision.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LegacyVerdict {
-    /// Use `block_reason`.
+    /// Use `block_reason` instead.
     #[schema(required)]
     pub block_reason: Option<String>,
-    /// Use `risk_score`.
+    /// Use `risk_score` instead.
     #[schema(value_type = f64)]
     pub risk_score: Number,
-    /// Use `risk_level`.
+    /// Use `risk_level` instead.
     pub risk_level: String,
 }
 
-/// The older members of the answer to a submit.
+/// The older fields of the response to a submission.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LegacyCreated {
-    /// Use `message_id`.
+    /// Use `message_id` instead.
     pub message_id: String,
-    /// Use `phase`.
+    /// Use `phase` instead.
     #[schema(required)]
     pub approval_state: Option<String>,
     /// Always null.
@@ -122,72 +123,72 @@ pub struct LegacyCreated {
     /// Always null.
     #[schema(required)]
     pub assurance_level: Option<String>,
-    /// Use `required_approvals`.
+    /// Use `required_approvals` instead.
     pub required_approvals: u32,
-    /// Use `expires_at`.
+    /// Use `expires_at` instead.
     #[schema(format = DateTime)]
     pub expires_at: String,
-    /// Use `risk_factors`.
+    /// Use `risk_factors` instead.
     pub risk_factors: Vec<String>,
-    /// The older names of the members of a decision.
+    /// The older names of the fields of a decision.
     #[serde(flatten)]
     pub verdict: LegacyVerdict,
 }
 
-/// The older members of the refusal of a duplicate.
+/// The older fields of the refusal of a duplicate.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LegacyDuplicate {
     /// The older names of an intent's id.
     #[serde(flatten)]
     pub ids: LegacyIds,
-    /// Use `block_reason`.
+    /// Use `block_reason` instead.
     pub block_reason: String,
-    /// Use `phase`.
+    /// Use `phase` instead.
     pub existing_status: String,
 }
 
-/// The older members of a policy decision.
+/// The older fields of a policy decision.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LegacyDecision {
     /// The intent's policy and resource, as JSON inside a string.
     pub policy_snapshot: String,
-    /// The older names of the members of a decision.
+    /// The older names of the fields of a decision.
     #[serde(flatten)]
     pub verdict: LegacyVerdict,
 }
 
-/// The older members of an intent.
+/// The older fields of an intent.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LegacyIntent {
-    /// Use `id`.
+    /// Use `id` instead.
     #[serde(rename = "intentId", skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub intent_id: Option<String>,
-    /// Use `resource`.
+    /// Use `resource` instead.
     pub destination: String,
-    /// Use `phase`.
+    /// Use `phase` instead.
     pub approval_state: String,
-    /// Use `expires_at`.
+    /// Use `expires_at` instead.
     #[serde(rename = "expiresAt")]
     #[schema(format = DateTime)]
     pub expires_at: String,
-    /// The older names of the members of a decision.
+    /// The older names of the fields of a decision.
     #[serde(flatten)]
     pub verdict: LegacyVerdict,
 }
 
-/// The older members of an intent that lists leave out.
+/// The older fields of an intent that lists leave out.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LegacyIntentDetail {
     /// Always null.
     #[schema(value_type = Option<Object>, required)]
     pub manifest: Option<Value>,
-    /// Use `votes` and `decided`.
+    /// Use `votes` and `decided` instead.
     pub approval_interactions: Vec<ApprovalInteraction>,
 }
 
-/// A request for approval, as the older product describes it.
+/// A request for approval, in the format that older clients expect.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 #[schema(deprecated)]
 #[serde(rename_all = "camelCase")]
@@ -236,10 +237,10 @@ pub struct ApprovalInteraction {
     pub answered_at: Option<String>,
 }
 
-/// The older members of the answer to a decision.
+/// The older fields of the response to a decision.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct LegacyDecideAnswer {
-    /// Use `phase`.
+    /// Use `phase` instead.
     #[serde(rename = "approvalState", skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub approval_state: Option<String>,
@@ -253,20 +254,20 @@ pub struct LegacyDecideAnswer {
     pub gate_exec: Option<bool>,
 }
 
-/// The older members of an approval link's intent.
+/// The older fields of an approval link's intent.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct LegacyLinkView {
     /// The intent's `message_id`.
     pub message_id: String,
-    /// Use `phase`.
+    /// Use `phase` instead.
     pub approval_state: String,
 }
 
-/// The older members of an execution order.
+/// The older fields of an execution order.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LegacyOrder {
-    /// Use `execution_id`.
+    /// Use `execution_id` instead.
     #[serde(rename = "executionId")]
     pub execution_id: String,
     /// An order is always valid for one attempt.
@@ -283,14 +284,14 @@ pub struct RetryPolicy {
     pub backoff_seconds: u32,
 }
 
-/// The older members of the health check.
+/// The older fields of the health check.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LegacyHealth {
-    /// The older product's proxy, which the gate does not have.
+    /// A proxy status that older clients expect. The gate has no such proxy.
     pub proxy: ProxyStatus,
 }
 
-/// The state of the older product's proxy.
+/// A proxy status that older clients expect.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(deprecated)]
 pub struct ProxyStatus {
@@ -298,38 +299,38 @@ pub struct ProxyStatus {
     pub enabled: bool,
 }
 
-/// The older members of feature discovery.
+/// The older fields of feature discovery.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct LegacyDiscovery {
-    /// Only `dashboard`.
+    /// The only value is `dashboard`.
     pub approval_providers: Vec<String>,
-    /// The factors of each provider.
+    /// The authentication factors of each approval provider.
     pub approval_provider_capabilities: ProviderFactors,
     /// Always null.
     #[schema(required)]
     pub approval_callback_endpoint: Option<String>,
 }
 
-/// The factors that each approval provider supports.
+/// The authentication factors that each approval provider supports.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[schema(deprecated)]
 pub struct ProviderFactors {
-    /// The factors of the only provider.
+    /// The authentication factors of the only approval provider.
     pub dashboard: Vec<String>,
 }
 
-/// The older members of errors.
+/// The older fields of errors.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct LegacyProblem {
-    /// Use `phase`.
+    /// Use `phase` instead.
     #[serde(rename = "approvalState", skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub approval_state: Option<String>,
-    /// Use `phase`.
+    /// Use `phase` instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub decision: Option<String>,
-    /// Use `message`.
+    /// Use `message` instead.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub hint: Option<String>,
@@ -337,7 +338,7 @@ pub struct LegacyProblem {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub provider: Option<String>,
-    /// The factors that the provider supports.
+    /// The authentication factors that the approval provider supports.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub capabilities: Option<Vec<String>>,

@@ -8,9 +8,9 @@ use crate::intents::{budgets, simulate};
 use crate::routes::route::{ADMIN, Access, READ, Route, delete, get, post, put};
 
 pub(crate) fn agent_routes() -> Vec<Route> {
-    let stopper = Access::Key("reviewer or admin");
+    let stopper = Access::Key("a reviewer or admin");
     vec![
-        post("/v1/agents/register", agents::register, "Register an agent; shows its key once")
+        post("/v1/agents/register", agents::register, "Register an agent and return its API key")
             .id("registerAgent")
             .body::<api::RegisterRequest>()
             .answer::<api::Registered>(201)
@@ -18,12 +18,12 @@ pub(crate) fn agent_routes() -> Vec<Route> {
         get("/v1/agents", agents::list, "List agents")
             .id("listAgents")
             .answer::<api::AgentList>(200)
-            .who(Access::Key("reviewer, auditor or admin"))
+            .who(Access::Key("a reviewer, auditor or admin"))
             .query(&["limit", "after", "consistency", "min_index"]),
-        get("/v1/agents/{id}", agents::one, "Read an agent; `self` is the caller")
+        get("/v1/agents/{id}", agents::one, "Read an agent (use the id `self` for the caller)")
             .id("getAgent")
             .answer::<api::Agent>(200)
-            .who(Access::Key("the agent itself, or reviewer, auditor or admin"))
+            .who(Access::Key("the agent itself, or of a reviewer, auditor or admin"))
             .query(READ),
         post("/v1/agents/{id}/suspend", agents::suspend, "Suspend an agent")
             .id("suspendAgent")
@@ -46,14 +46,14 @@ pub(crate) fn agent_routes() -> Vec<Route> {
             .id("rotateKey")
             .body::<api::RotateKeyRequest>()
             .answer::<api::RotatedKey>(201)
-            .who(Access::Key("the agent itself, or admin")),
+            .who(Access::Key("the agent itself or an admin")),
     ]
 }
 
 pub(crate) fn policy_routes() -> Vec<Route> {
-    let readers = Access::Key("reviewer, auditor, operator or admin");
+    let readers = Access::Key("a reviewer, auditor, operator or admin");
     vec![
-        get("/v1/policies", policies::list, "List ids of active policies")
+        get("/v1/policies", policies::list, "List the ids of the active policies")
             .id("listPolicies")
             .answer::<api::PolicyList>(200)
             .query(READ),
@@ -62,12 +62,12 @@ pub(crate) fn policy_routes() -> Vec<Route> {
             .body::<api::PoliciesRequest>()
             .answer::<api::PoliciesApplied>(200)
             .who(ADMIN),
-        get("/v1/policies/{id}", policies::one, "Read a policy as written")
+        get("/v1/policies/{id}", policies::one, "Read the YAML source of a policy")
             .id("getPolicy")
             .answer::<api::Policy>(200)
             .who(readers)
             .query(READ),
-        put("/v1/policies/{id}", policy_changes::put_one, "Put one policy")
+        put("/v1/policies/{id}", policy_changes::put_one, "Create or replace a policy")
             .id("putPolicy")
             .document::<api::PoliciesApplied>()
             .who(ADMIN),
@@ -80,21 +80,21 @@ pub(crate) fn policy_routes() -> Vec<Route> {
             .answer::<api::PolicyVersions>(200)
             .who(readers)
             .query(&["limit", "before", "consistency", "min_index"]),
-        get("/v1/budgets", budgets::list, "List budgets, with what each key has used")
+        get("/v1/budgets", budgets::list, "List budgets and their current usage")
             .id("listBudgets")
             .answer::<api::BudgetList>(200)
-            .who(Access::Key("reviewer, auditor or admin"))
+            .who(Access::Key("a reviewer, auditor or admin"))
             .query(budgets::QUERY),
-        post("/v1/policies/simulate", simulate::simulate, "Evaluate policy without storing")
+        post("/v1/policies/simulate", simulate::simulate, "Evaluate an intent without storing it")
             .id("simulateIntent")
             .body::<api::SimulateRequest>()
             .answer::<api::Simulation>(200)
-            .who(Access::Key("agent, reviewer, auditor or admin")),
+            .who(Access::Key("an agent, reviewer, auditor or admin")),
     ]
 }
 
 pub(crate) fn setting_routes() -> Vec<Route> {
-    let readers = Access::Key("reviewer, auditor, operator or admin");
+    let readers = Access::Key("a reviewer, auditor, operator or admin");
 
     vec![
         get("/v1/destinations", settings::destinations, "List active destinations")
@@ -112,10 +112,14 @@ pub(crate) fn setting_routes() -> Vec<Route> {
             .answer::<api::Destination>(200)
             .who(readers)
             .query(READ),
-        put("/v1/destinations/{name}", setting_changes::put_destination, "Put one destination")
-            .id("putDestination")
-            .document::<api::DocumentSaved>()
-            .who(ADMIN),
+        put(
+            "/v1/destinations/{name}",
+            setting_changes::put_destination,
+            "Create or replace a destination",
+        )
+        .id("putDestination")
+        .document::<api::DocumentSaved>()
+        .who(ADMIN),
         delete(
             "/v1/destinations/{name}",
             setting_changes::delete_destination,
@@ -134,19 +138,19 @@ pub(crate) fn setting_routes() -> Vec<Route> {
             .body::<api::ChannelsRequest>()
             .answer::<api::ChannelsApplied>(200)
             .who(ADMIN),
-        get("/v1/channels/{name}", settings::channel, "Read a channel as written")
+        get("/v1/channels/{name}", settings::channel, "Read a channel's definition")
             .id("getChannel")
             .answer::<api::Channel>(200)
             .who(readers)
             .query(READ),
-        put("/v1/channels/{name}", setting_changes::put_channel, "Put one channel")
+        put("/v1/channels/{name}", setting_changes::put_channel, "Create or replace a channel")
             .id("putChannel")
             .document::<api::DocumentSaved>()
             .who(ADMIN),
         get("/v1/channels/{name}/deliveries", deliveries::list, "List a channel's deliveries")
             .id("listDeliveries")
             .answer::<api::DeliveryList>(200)
-            .who(Access::Key("reviewer, auditor, operator or admin"))
+            .who(Access::Key("a reviewer, auditor, operator or admin"))
             .query(&["limit", "before", "consistency", "min_index"]),
         delete("/v1/channels/{name}", setting_changes::delete_channel, "Delete one channel")
             .id("deleteChannel")
@@ -156,9 +160,9 @@ pub(crate) fn setting_routes() -> Vec<Route> {
 }
 
 pub(crate) fn sink_routes() -> Vec<Route> {
-    let readers = Access::Key("reviewer, auditor, operator or admin");
+    let readers = Access::Key("a reviewer, auditor, operator or admin");
     vec![
-        get("/v1/sinks", sinks::list, "List sinks of the audit log with their cursors")
+        get("/v1/sinks", sinks::list, "List the audit log's sinks and their progress")
             .id("listSinks")
             .answer::<api::SinkList>(200)
             .who(readers)
@@ -168,12 +172,12 @@ pub(crate) fn sink_routes() -> Vec<Route> {
             .body::<api::SinksRequest>()
             .answer::<api::SinksApplied>(200)
             .who(ADMIN),
-        get("/v1/sinks/{name}", sinks::one, "Read a sink and its cursor")
+        get("/v1/sinks/{name}", sinks::one, "Read a sink and its progress")
             .id("getSink")
             .answer::<api::Sink>(200)
             .who(readers)
             .query(READ),
-        put("/v1/sinks/{name}", sinks::put_one, "Put one sink")
+        put("/v1/sinks/{name}", sinks::put_one, "Create or replace a sink")
             .id("putSink")
             .document::<api::DocumentSaved>()
             .who(ADMIN),
@@ -185,7 +189,7 @@ pub(crate) fn sink_routes() -> Vec<Route> {
 }
 
 pub(crate) fn freeze_routes() -> Vec<Route> {
-    let people = Access::Key("reviewer, operator or admin");
+    let people = Access::Key("a reviewer, operator or admin");
     vec![
         get("/v1/freezes", freezes::list, "List active freezes")
             .id("listFreezes")
@@ -197,7 +201,7 @@ pub(crate) fn freeze_routes() -> Vec<Route> {
             .answer::<api::Freeze>(200)
             .answer::<api::Freeze>(201)
             .who(people),
-        get("/v1/freezes/{id}", freezes::one, "Read a freeze and what is still running")
+        get("/v1/freezes/{id}", freezes::one, "Read a freeze and list the orders still running")
             .id("getFreeze")
             .answer::<api::Freeze>(200)
             .query(READ),
@@ -212,41 +216,47 @@ pub(crate) fn freeze_routes() -> Vec<Route> {
 
 pub(crate) fn quota_routes() -> Vec<Route> {
     vec![
-        get("/v1/quotas", quotas::list, "List quotas, with what is used")
+        get("/v1/quotas", quotas::list, "List quotas and their current usage")
             .id("listQuotas")
             .answer::<api::QuotaList>(200)
-            .who(Access::Key("an agent for itself, or reviewer, auditor, operator or admin"))
+            .who(Access::Key(
+                "a reviewer, auditor, operator or admin. An agent may list its own quotas",
+            ))
             .query(&["agent", "namespace", "consistency", "min_index"]),
         put("/v1/quotas", quotas::put, "Set or remove a quota")
             .id("setQuota")
             .body::<api::QuotaRequest>()
             .answer::<api::Quota>(200)
             .who(ADMIN),
-        get("/v1/agents/top", quotas::top, "Who sent most to this node in the last minute")
+        get("/v1/agents/top", quotas::top, "List this node's busiest callers in the last minute")
             .id("listTopAgents")
             .answer::<api::TopAgents>(200)
-            .who(Access::Key("reviewer, auditor, operator or admin"))
+            .who(Access::Key("a reviewer, auditor, operator or admin"))
             .query(&["by", "limit"]),
     ]
 }
 
 pub(crate) fn cluster_routes() -> Vec<Route> {
-    let operator = Access::Key("operator or admin of namespace default");
+    let operator = Access::Key("an operator or admin in the namespace `default`");
     vec![
-        get("/v1/cluster", cluster::show, "The cluster as this node knows it")
+        get("/v1/cluster", cluster::show, "Read the cluster's status, as seen by this node")
             .id("getCluster")
             .answer::<api::Cluster>(200)
-            .who(Access::Key("operator, auditor or admin")),
-        post("/v1/cluster/promote", cluster_changes::promote, "Make a learner a voter")
+            .who(Access::Key("an operator, auditor or admin")),
+        post("/v1/cluster/promote", cluster_changes::promote, "Promote a learner to a voting node")
             .id("promoteNode")
             .body::<api::NodeRequest>()
             .who(operator)
             .answer::<api::ClusterChanged>(200),
-        post("/v1/cluster/demote", cluster_changes::demote, "Make a voter a learner")
-            .id("demoteNode")
-            .body::<api::NodeRequest>()
-            .who(operator)
-            .answer::<api::ClusterChanged>(200),
+        post(
+            "/v1/cluster/demote",
+            cluster_changes::demote,
+            "Demote a voter to a non-voting learner",
+        )
+        .id("demoteNode")
+        .body::<api::NodeRequest>()
+        .who(operator)
+        .answer::<api::ClusterChanged>(200),
         post("/v1/cluster/remove", cluster_changes::remove, "Remove a node permanently")
             .id("removeNode")
             .body::<api::NodeRequest>()
@@ -265,7 +275,7 @@ pub(crate) fn cluster_routes() -> Vec<Route> {
             .id("raiseFeatureLevel")
             .body::<api::RaiseLevelRequest>()
             .answer::<api::RaisedLevel>(200)
-            .who(Access::Key("admin of namespace default")),
+            .who(Access::Key("an admin in the namespace `default`")),
         post("/v1/cluster/backup", cluster_changes::backup, "Write a backup on this node")
             .id("createBackup")
             .body::<api::Empty>()
@@ -289,10 +299,10 @@ pub(crate) fn namespace_routes() -> Vec<Route> {
             .id("createNamespace")
             .body::<api::NamespaceRequest>()
             .answer::<api::NamespaceCreated>(201)
-            .who(Access::Key("admin of namespace default")),
+            .who(Access::Key("an admin in the namespace `default`")),
         delete("/v1/namespaces/{name}", namespaces::remove, "Remove a temporary namespace")
             .id("removeNamespace")
             .answer::<api::NamespaceRemoved>(200)
-            .who(Access::Key("admin of namespace default")),
+            .who(Access::Key("an admin in the namespace `default`")),
     ]
 }

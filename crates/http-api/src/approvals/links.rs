@@ -52,22 +52,22 @@ pub(crate) fn routes() -> Vec<Route> {
         get(
             "/v1/intents/{id}/approval-link",
             create_by_get,
-            "Create an approval link, as POST does",
+            "Create an approval link (use POST instead)",
         )
         .id("getApprovalLink")
         .answer::<api::ApprovalLink>(200)
         .deprecated()
         .who(DECIDER),
-        get("/v1/approval-links/{token}", show, "Read what an approval link decides")
+        get("/v1/approval-links/{token}", show, "Read the intent that an approval link is for")
             .id("readApprovalLink")
             .answer::<api::LinkView>(200)
             .who(LINK)
             .query(&["consistency", "min_index"]),
-        post("/v1/approval-links/{token}/approve", approve, "Approve by link")
+        post("/v1/approval-links/{token}/approve", approve, "Approve with an approval link")
             .id("approveByLink")
             .who(LINK)
             .decision(),
-        post("/v1/approval-links/{token}/reject", reject, "Reject by link")
+        post("/v1/approval-links/{token}/reject", reject, "Reject with an approval link")
             .id("rejectByLink")
             .who(LINK)
             .decision(),

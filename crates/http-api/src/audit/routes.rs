@@ -22,47 +22,55 @@ const STREAM: [&str; 10] = [
     "actor",
     "intent",
 ];
-const TREE: Access = Access::Key("any; none if the node is configured with `audit.public`");
+const TREE: Access = Access::Key("any agent or person, unless the node sets `audit.public`");
 
 pub(crate) fn audit_routes() -> Vec<Route> {
     vec![
-        get("/v1/audit/entries", log::entries, "Search audit leaves of the namespace")
+        get("/v1/audit/entries", log::entries, "Search the namespace's audit log")
             .id("listAuditEntries")
             .answer::<api::AuditEntries>(200)
-            .who(Access::Key("reviewer, auditor or admin"))
+            .who(Access::Key("a reviewer, auditor or admin"))
             .query(&ENTRIES),
-        get("/v1/audit/stream", stream::stream, "Stream audit leaves as they are recorded")
+        get("/v1/audit/stream", stream::stream, "Stream audit entries as they are recorded")
             .id("streamAuditEntries")
             .answer_as(200, Content::events::<api::AuditEntry>())
             .answer_as(200, Content::events::<api::AuditProgress>())
-            .who(Access::Key("reviewer, auditor or admin"))
+            .who(Access::Key("a reviewer, auditor or admin"))
             .query(&STREAM),
-        get("/v1/audit/checkpoint", log::checkpoint, "Size and root of the audit tree")
+        get("/v1/audit/checkpoint", log::checkpoint, "Get the audit log's size and root hash")
             .id("getCheckpoint")
             .answer::<api::Checkpoint>(200)
             .query(READ),
-        get("/v1/audit/export", exports::export, "Export audit leaves")
+        get("/v1/audit/export", exports::export, "Export the audit log")
             .id("exportAuditLog")
             .answer::<api::AuditExport>(200)
-            .who(Access::Key("reviewer, auditor or admin"))
+            .who(Access::Key("a reviewer, auditor or admin"))
             .query(&["from", "to", "limit", "witnesses", "consistency", "min_index"]),
         get("/v1/audit/keys", proofs::keys, "List the nodes' signing keys")
             .id("listAuditKeys")
             .answer::<api::AuditKeys>(200)
             .query(READ),
-        get("/v1/audit/proof/inclusion", proofs::inclusion, "Prove that a leaf is in the tree")
-            .id("getInclusionProof")
-            .answer::<api::InclusionProof>(200)
-            .query(&["leaf", "size", "consistency", "min_index"]),
-        get("/v1/audit/proof/consistency", proofs::consistency, "Prove consistency of two trees")
-            .id("getConsistencyProof")
-            .answer::<api::ConsistencyProof>(200)
-            .query(&["from", "to", "consistency", "min_index"]),
-        get("/v1/audit/log/checkpoint", tiles::head, "Signed head of the audit tree, as text")
+        get(
+            "/v1/audit/proof/inclusion",
+            proofs::inclusion,
+            "Prove that an entry is in the audit log",
+        )
+        .id("getInclusionProof")
+        .answer::<api::InclusionProof>(200)
+        .query(&["leaf", "size", "consistency", "min_index"]),
+        get(
+            "/v1/audit/proof/consistency",
+            proofs::consistency,
+            "Prove that the audit log extends an earlier version",
+        )
+        .id("getConsistencyProof")
+        .answer::<api::ConsistencyProof>(200)
+        .query(&["from", "to", "consistency", "min_index"]),
+        get("/v1/audit/log/checkpoint", tiles::head, "Get the signed checkpoint as text")
             .id("getSignedHead")
             .answer_as(200, Content::text("text/plain"))
             .who(TREE),
-        get("/v1/audit/log/tile/{*tile}", tiles::tile, "Hashes of the audit tree, or its leaves")
+        get("/v1/audit/log/tile/{*tile}", tiles::tile, "Get a block of audit hashes or entries")
             .id("getTile")
             .answer_as(200, Content::BYTES)
             .who(TREE),
@@ -74,7 +82,7 @@ pub(crate) fn legal_hold_routes() -> Vec<Route> {
         get("/v1/legal-holds", legal_holds::list, "List active legal holds")
             .id("listLegalHolds")
             .answer::<api::LegalHoldList>(200)
-            .who(Access::Key("reviewer, auditor or admin"))
+            .who(Access::Key("a reviewer, auditor or admin"))
             .query(READ),
         put("/v1/legal-holds", legal_holds::put, "Place a legal hold")
             .id("placeLegalHold")

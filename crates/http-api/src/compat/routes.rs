@@ -14,7 +14,7 @@ pub(crate) fn routes() -> Vec<Route> {
             .body::<api::SubmitRequest>()
             .answer::<api::SubmitAnswer>(200)
             .answer::<api::DuplicateAnswer>(409)
-            .who(Access::Key("agent or admin"))
+            .who(Access::Key("an agent or admin"))
             .query(&["proof"]),
         get("/v1/proposals", listing::proposals, "List intents (legacy route)")
             .id("listProposals")
@@ -25,16 +25,16 @@ pub(crate) fn routes() -> Vec<Route> {
             .answer::<api::Intent>(200)
             .who(OWN)
             .query(&["wait", "until", "consistency", "min_index"]),
-        get("/v1/audit/{id}", log::trail, "Audit trail of an intent (legacy route)")
+        get("/v1/audit/{id}", log::trail, "Read an intent's audit trail (legacy route)")
             .id("getProposalTrail")
             .answer::<api::AuditTrail>(200)
             .who(OWN)
             .query(TRAIL),
-        post("/v1/approve", decide::approve, "Approve (legacy route)")
+        post("/v1/approve", decide::approve, "Approve an intent (legacy route)")
             .id("approveProposal")
             .who(DECIDER)
             .decision(),
-        post("/v1/reject", decide::reject, "Reject (legacy route)")
+        post("/v1/reject", decide::reject, "Reject an intent (legacy route)")
             .id("rejectProposal")
             .who(DECIDER)
             .decision(),
@@ -42,6 +42,6 @@ pub(crate) fn routes() -> Vec<Route> {
             .id("registerWebhook")
             .body::<api::legacy::WebhookRequest>()
             .answer::<api::legacy::WebhookRegistered>(200)
-            .who(Access::Key("the intent's own agent, or reviewer or admin")),
+            .who(Access::Key("the submitting agent, or of a reviewer or admin")),
     ]
 }

@@ -16,7 +16,7 @@ mod standing;
 
 use crate::routes::route::{Access, DECIDER, READ, Route, delete, get, post, put};
 
-const READERS: Access = Access::Key("reviewer, auditor or admin");
+const READERS: Access = Access::Key("a reviewer, auditor or admin");
 
 /// Its routes.
 pub(crate) fn routes() -> Vec<Route> {
@@ -24,7 +24,7 @@ pub(crate) fn routes() -> Vec<Route> {
         get("/v1/nodes", nodes::list, "List the addresses of the nodes")
             .id("listNodes")
             .answer::<api::NodeList>(200),
-        get("/v1/queue", queue::kinds, "List held intents by kind")
+        get("/v1/queue", queue::kinds, "List held intents in groups of similar intents")
             .id("getQueue")
             .answer::<api::Queue>(200)
             .who(READERS)
@@ -34,11 +34,15 @@ pub(crate) fn routes() -> Vec<Route> {
             .answer::<api::QueueIntents>(200)
             .who(READERS)
             .query(&queue::QUERY),
-        post("/v1/decisions", decisions::decide, "Approve or reject up to 1,000 intents, or none")
-            .id("decideMany")
-            .body::<api::DecideManyRequest>()
-            .answer::<api::DecidedMany>(200)
-            .who(DECIDER),
+        post(
+            "/v1/decisions",
+            decisions::decide,
+            "Approve or reject up to 1,000 intents atomically",
+        )
+        .id("decideMany")
+        .body::<api::DecideManyRequest>()
+        .answer::<api::DecidedMany>(200)
+        .who(DECIDER),
         get("/v1/people", directory::list, "List people with their groups")
             .id("listPeople")
             .answer::<api::People>(200)
@@ -53,17 +57,17 @@ pub(crate) fn routes() -> Vec<Route> {
             .id("putGroup")
             .body::<api::GroupRequest>()
             .answer::<api::GroupSaved>(200)
-            .who(Access::Key("admin")),
+            .who(Access::Key("an admin")),
         delete("/v1/groups/{name}", groups::delete, "Delete a group")
             .id("deleteGroup")
             .answer::<api::GroupDeleted>(200)
-            .who(Access::Key("admin")),
+            .who(Access::Key("an admin")),
         get("/v1/standing-approvals", standing::list, "List standing approvals")
             .id("listStandingApprovals")
             .answer::<api::StandingApprovalList>(200)
             .who(READERS)
             .query(READ),
-        post("/v1/standing-approvals", standing::create, "Approve later intents of one kind")
+        post("/v1/standing-approvals", standing::create, "Approve similar intents in advance")
             .id("createStandingApproval")
             .body::<api::StandingApprovalRequest>()
             .answer::<api::StandingApproval>(201)
@@ -71,7 +75,7 @@ pub(crate) fn routes() -> Vec<Route> {
         post(
             "/v1/standing-approvals/{id}/approve",
             standing::approve,
-            "Approve a standing approval",
+            "Vote for a standing approval",
         )
         .id("approveStandingApproval")
         .body::<api::Empty>()
@@ -81,21 +85,21 @@ pub(crate) fn routes() -> Vec<Route> {
             .id("revokeStandingApproval")
             .body::<api::OptionalReason>()
             .answer::<api::StandingApproval>(200)
-            .who(Access::Key("reviewer or admin")),
+            .who(Access::Key("a reviewer or admin")),
         get("/v1/delegations", delegations::list, "List delegations")
             .id("listDelegations")
             .answer::<api::DelegationList>(200)
             .who(READERS)
             .query(READ),
-        post("/v1/delegations", delegations::create, "Let another reviewer approve in one's place")
+        post("/v1/delegations", delegations::create, "Let another reviewer approve on your behalf")
             .id("createDelegation")
             .body::<api::DelegationRequest>()
             .answer::<api::Delegation>(201)
-            .who(Access::Key("reviewer or admin")),
+            .who(Access::Key("a reviewer or admin")),
         post("/v1/delegations/{id}/revoke", delegations::revoke, "Revoke a delegation")
             .id("revokeDelegation")
             .body::<api::OptionalReason>()
             .answer::<api::Delegation>(200)
-            .who(Access::Key("reviewer or admin")),
+            .who(Access::Key("a reviewer or admin")),
     ]
 }

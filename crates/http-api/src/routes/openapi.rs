@@ -19,7 +19,7 @@ use crate::routes::parameters::parameters;
 use crate::routes::route::{Access, Route};
 
 const DESCRIPTION: &str = "An approval gate for the writes of AI agents. Later releases can add \
-                           members to any answer, so clients must ignore those they do not know.";
+                           fields to any response, so clients must ignore unknown fields.";
 /// The name of the security scheme.
 const KEY: &str = "key";
 
@@ -54,10 +54,10 @@ pub(crate) fn document(routes: &[Route], version: &str) -> Vec<u8> {
 fn operation(route: &Route, schemas: &mut Schemas) -> Operation {
     let key = SecurityRequirement::new(KEY, [""; 0]);
     let (access, security) = match route.who {
-        Access::Open => ("Needs no credential.".into(), None),
-        Access::Token(which) => (format!("Needs {which}."), None),
-        Access::Key("any") => ("Accepts any key.".into(), Some(key)),
-        Access::Key(roles) => (format!("Needs a key: {roles}."), Some(key)),
+        Access::Open => ("Requires no authentication.".into(), None),
+        Access::Token(which) => (format!("Requires {which}."), None),
+        Access::Key("any") => ("Requires an API key with any role.".into(), Some(key)),
+        Access::Key(roles) => (format!("Requires the API key of {roles}."), Some(key)),
     };
     let body = route.body.map(|body| {
         let content = openapi::Content::new(Some((body.schema)(schemas)));

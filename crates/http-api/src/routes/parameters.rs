@@ -46,8 +46,10 @@ fn in_path(name: &str) -> Meaning {
         "name" => "The name of the item.",
         "namespace" => "The name of the namespace.",
         "file" => "The name of a file or a folder.",
-        "token" => "The link's token, or `-` if it is sent as the bearer token.",
-        "tile" => "The path of a tile, such as `0/x001/234` or `entries/000.p/7`.",
+        "token" => "The approval link's token, or `-` if you send it as the bearer token.",
+        "tile" => {
+            "The path of a block of the audit tree, such as `0/x001/234` or `entries/000.p/7`."
+        }
         _ => "",
     };
     (String::schema(), description)
@@ -57,39 +59,44 @@ fn in_query(name: &str, operation: &str) -> Meaning {
     match (name, operation) {
         ("consistency", _) => (
             one_of(&["linearizable", "lease", "stale"]),
-            "How current a read must be. The default is `linearizable`.",
+            "The consistency level of the read. The default is `linearizable`.",
         ),
         ("min_index", _) => (
             u64::schema(),
-            "Waits until the node has applied this index, from the header `Gate-Index`.",
+            "The log index that the node must apply before it responds. To read your own write, \
+             pass the `Gate-Index` header from that write's response.",
         ),
-        ("limit", _) => (u64::schema(), "The largest number of items to return."),
+        ("limit", _) => (u64::schema(), "The maximum number of items to return."),
         ("after", "listAgents" | "listPeople" | "listBudgets") => {
-            (String::schema(), "The `next` of the previous page.")
+            (String::schema(), "The `next` value from the previous page.")
         }
         ("after", "streamChanges" | "streamAuditEntries") => {
             (u64::schema(), "The id of the last event that was received.")
         }
-        ("after", _) => (u64::schema(), "The `next` of the previous page."),
-        ("before", "listPolicyVersions") => (u64::schema(), "The `next` of the previous page."),
-        ("before", _) => (String::schema(), "The `next` of the previous page."),
-        ("cursor", _) => (String::schema(), "The `cursor` of the previous page."),
-        ("wait", _) => (String::schema(), "How long to wait for a change, up to `60s`."),
-        ("until", "getIntent" | "getProposal") => {
-            (one_of(&["decided", "done"]), "What to wait for. The default is `decided`.")
+        ("after", _) => (u64::schema(), "The `next` value from the previous page."),
+        ("before", "listPolicyVersions") => {
+            (u64::schema(), "The `next` value from the previous page.")
         }
+        ("before", _) => (String::schema(), "The `next` value from the previous page."),
+        ("cursor", _) => (String::schema(), "The `cursor` value from the previous page."),
+        ("wait", _) => (String::schema(), "How long to wait for a change, up to `60s`."),
+        ("until", "getIntent" | "getProposal") => (
+            one_of(&["decided", "done"]),
+            "Whether `wait` lasts until the intent is `decided` (the default) or `done`.",
+        ),
         ("view", _) => (
             one_of(&["full", "status", "commitments"]),
-            "Which members to return. The default is `full`.",
+            "Which set of fields to return. The default is `full`.",
         ),
-        ("proof", _) => (one_of(&["0", "1"]), "With `1`, the answer includes an audit proof."),
-        ("twins", _) => {
-            (one_of(&["refuse"]), "Refuses the submit if an intent with the same content is open.")
-        }
+        ("proof", _) => (one_of(&["0", "1"]), "Set this to `1` to get an audit proof."),
+        ("twins", _) => (
+            one_of(&["refuse"]),
+            "Refuses the request if the agent already has an open intent with the same content.",
+        ),
         ("sort", _) => (
             String::schema(),
-            "`expires`, `oldest`, `newest`, `records`, `outliers`, `smallest:FIELD` or \
-             `largest:FIELD`.",
+            "The sort order: `expires`, `oldest`, `newest`, `records`, `outliers`, \
+             `smallest:FIELD` or `largest:FIELD`.",
         ),
         ("order", "getDiff") => {
             (one_of(&["payload", "unfilled_first"]), "The order of the records.")
@@ -101,15 +108,16 @@ fn in_query(name: &str, operation: &str) -> Meaning {
         ("witnesses", _) => {
             (u64::schema(), "The number of witnesses that must have cosigned the tree.")
         }
-        ("from", "getConsistencyProof") => (u64::schema(), "The size of the earlier tree."),
-        ("from", _) => (u64::schema(), "The sequence number of the first leaf."),
+        ("from", "getConsistencyProof") => (u64::schema(), "The size of the earlier audit tree."),
+        ("from", _) => (u64::schema(), "The sequence number of the first audit entry."),
         ("to" | "size", _) => {
-            (u64::schema(), "The size of the tree. The default is the latest signed size.")
+            (u64::schema(), "The size of the audit tree. The default is the latest signed size.")
         }
-        ("leaf", _) => (u64::schema(), "The sequence number of the leaf."),
-        ("namespace", _) => {
-            (String::schema(), "Another namespace to read, for admins of `default`.")
-        }
+        ("leaf", _) => (u64::schema(), "The sequence number of the audit entry."),
+        ("namespace", _) => (
+            String::schema(),
+            "The namespace to read. Only admins of `default` may read other namespaces.",
+        ),
         ("by", _) => (
             one_of(&["requests", "bytes", "refused"]),
             "What to sort by. The default is `requests`.",
@@ -122,7 +130,7 @@ fn in_query(name: &str, operation: &str) -> Meaning {
 fn filter(name: &str, operation: &str) -> Meaning {
     match (name, operation) {
         ("until", _) => (String::schema(), "Only items before this time or date."),
-        ("since", _) => (String::schema(), "Only items from this time or date on."),
+        ("since", _) => (String::schema(), "Only items at or after this time or date."),
         ("status", _) => {
             (String::schema(), "Only intents with this status, such as `pending_approval`.")
         }
@@ -140,9 +148,11 @@ fn filter(name: &str, operation: &str) -> Meaning {
             (String::schema(), "Only intents for this resource, or for a pattern such as `crm.*`.")
         }
         ("destination", _) => (String::schema(), "Another name for `resource`."),
-        ("gate", _) => (String::schema(), "Only items of the gate with this name."),
+        ("gate", _) => {
+            (String::schema(), "Only items for this gate (a named set of policy rules).")
+        }
         ("budget", _) => (String::schema(), "Only the budget with this name."),
-        ("rule", _) => (String::schema(), "Only intents that this rule holds."),
+        ("rule", _) => (String::schema(), "Only intents that were held for review by this rule."),
         ("kind", "getQueue" | "listQueueIntents") => {
             (String::schema(), "Only the intents of the group with this `kind`.")
         }
@@ -150,7 +160,7 @@ fn filter(name: &str, operation: &str) -> Meaning {
         ("mine", _) => (bool::schema(), "Only intents that the caller may approve."),
         ("search", _) => (String::schema(), "Only items that contain this text, ignoring case."),
         ("only", _) => {
-            (one_of(&["changed", "cleared", "missing", "unfilled"]), "Only records of this kind.")
+            (one_of(&["changed", "cleared", "missing", "unfilled"]), "Only records in this state.")
         }
         ("field", _) => (String::schema(), "Only records that have this field."),
         _ => (String::schema(), ""),
@@ -171,10 +181,19 @@ fn headers(route: &Route) -> impl Iterator<Item = (&'static str, &'static str)> 
         (
             submits,
             "Gate-Claim",
-            "A random value of 16 to 255 characters. It claims the intent if it is allowed.",
+            "Claims the intent for execution in the same request, if the intent is allowed. Send \
+             a random value of 16 to 255 characters.",
         ),
-        (submits, "Gate-Lease", "The lease of that claim, from `5s` to `15m`."),
-        (is_versioned, "If-Match", "The version that the set must have for the change to apply."),
+        (
+            submits,
+            "Gate-Lease",
+            "How long a `Gate-Claim` claim lasts without a heartbeat, from `5s` to `15m`.",
+        ),
+        (
+            is_versioned,
+            "If-Match",
+            "Applies the change only if the set of documents is still at this version.",
+        ),
         (streams, "Last-Event-ID", "The id of the last event that was received."),
     ];
     all.into_iter().filter_map(|(applies, name, text)| applies.then_some((name, text)))

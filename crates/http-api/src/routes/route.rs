@@ -19,11 +19,12 @@ pub(crate) const TRAIL: &[&str] = &["limit", "after", "consistency", "min_index"
 /// Query parameters of every read.
 pub(crate) const READ: &[&str] = &["consistency", "min_index"];
 /// Admins only.
-pub(crate) const ADMIN: Access = Access::Key("admin");
+pub(crate) const ADMIN: Access = Access::Key("an admin");
 /// Who reads one intent.
-pub(crate) const OWN: Access = Access::Key("the intent's own agent, or reviewer, auditor or admin");
+pub(crate) const OWN: Access =
+    Access::Key("the submitting agent, or of a reviewer, auditor or admin");
 /// Who decides an intent.
-pub(crate) const DECIDER: Access = Access::Key("reviewer or admin, except the submitter");
+pub(crate) const DECIDER: Access = Access::Key("a reviewer or admin who did not submit the intent");
 
 /// Who may call a route.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,7 +33,7 @@ pub(crate) enum Access {
     Open,
     /// A token instead of an API key; the text says which.
     Token(&'static str),
-    /// An API key; the text says of which role.
+    /// An API key. The text is "any", or completes the sentence "Requires the API key of".
     Key(&'static str),
 }
 

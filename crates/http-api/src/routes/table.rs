@@ -27,7 +27,7 @@ use crate::server::{health, page};
 use crate::{HttpConfig, Outside, admin, audit, compat, people, sign_in, slack};
 
 const REPORTER: Access = Access::Key(
-    "the order's token, or a key of its worker, of the intent's own agent or of an admin",
+    "the order's worker, the submitting agent or an admin. The order's token is also accepted",
 );
 
 /// All routes, each with the section under which it is documented.
@@ -61,7 +61,7 @@ pub(crate) fn routes() -> Vec<Route> {
 }
 
 fn intent_routes() -> Vec<Route> {
-    let submit = Access::Key("agent or admin");
+    let submit = Access::Key("an agent or admin");
     vec![
         post("/v1/intents", submit::intents, "Submit an intent")
             .id("submitIntent")
@@ -95,37 +95,41 @@ fn intent_routes() -> Vec<Route> {
             .answer_as(200, Content::events::<api::Change>())
             .answer_as(200, Content::events::<api::ChangeCursor>())
             .query(&["after"]),
-        get("/v1/intents/{id}/revisions/{revision}", revise::revision, "Read one revision")
+        get("/v1/intents/{id}/revisions/{revision}", revise::revision, "Read a payload revision")
             .id("getRevision")
             .answer::<api::Revision>(200)
             .who(OWN)
             .query(READ),
-        get("/v1/intents/{id}/audit", log::trail, "Audit trail of an intent")
+        get("/v1/intents/{id}/audit", log::trail, "Read the audit trail of an intent")
             .id("getAuditTrail")
             .answer::<api::AuditTrail>(200)
             .who(OWN)
             .query(TRAIL),
-        get("/v1/intents/{id}/decision", decision::decision, "Policy decision, rule by rule")
+        get("/v1/intents/{id}/decision", decision::decision, "Read an intent's policy decision")
             .id("getDecision")
             .answer::<api::Decision>(200)
             .who(OWN)
             .query(READ),
-        get("/v1/intents/{id}/diff", diff::diff, "Diff of an intent, record by record")
+        get("/v1/intents/{id}/diff", diff::diff, "Show what an intent would change in each record")
             .id("getDiff")
             .answer::<api::Diff>(200)
             .who(OWN)
             .query(diff::QUERY),
-        get("/v1/intents/{id}/receipt", proofs::receipt, "Audit leaves of an intent with proofs")
-            .id("getReceipt")
-            .answer::<api::Receipt>(200)
-            .who(OWN)
-            .query(&["witnesses", "consistency", "min_index"]),
+        get(
+            "/v1/intents/{id}/receipt",
+            proofs::receipt,
+            "Get an intent's audit entries and proofs",
+        )
+        .id("getReceipt")
+        .answer::<api::Receipt>(200)
+        .who(OWN)
+        .query(&["witnesses", "consistency", "min_index"]),
         post("/v1/intents/{id}/rollback", diff::roll_back, "Submit a rollback of an intent")
             .id("rollBackIntent")
             .body::<api::OptionalReason>()
             .answer::<api::SubmitAnswer>(200)
             .answer::<api::DuplicateAnswer>(409)
-            .who(Access::Key("the intent's own agent, or reviewer or admin")),
+            .who(Access::Key("the submitting agent, or of a reviewer or admin")),
         post("/v1/intents/{id}/preview", diff::refresh, "Refresh the preview of an intent")
             .id("refreshPreview")
             .answer::<api::PreviewRequested>(202)
@@ -140,7 +144,7 @@ fn intent_routes() -> Vec<Route> {
 
 fn decision_routes() -> Vec<Route> {
     vec![
-        get("/v1/nonce", nonces::nonce, "Issue a nonce for one decision")
+        get("/v1/nonce", nonces::nonce, "Get a nonce that protects a decision against replay")
             .id("getNonce")
             .answer::<api::Nonce>(200),
         post("/v1/intents/{id}/approve", decide::approve, "Approve a held intent")
@@ -165,15 +169,15 @@ fn decision_routes() -> Vec<Route> {
         .id("cancelApproval")
         .who(DECIDER)
         .decision(),
-        post("/v1/intents/{id}/cancel", decide::withdraw, "Withdraw an unstarted intent")
+        post("/v1/intents/{id}/cancel", decide::withdraw, "Cancel an intent that has not started")
             .id("cancelIntent")
             .decision()
-            .who(Access::Key("the intent's own agent, or reviewer or admin")),
+            .who(Access::Key("the submitting agent, or of a reviewer or admin")),
     ]
 }
 
 fn execution_routes() -> Vec<Route> {
-    let executor = Access::Key("the intent's own agent, or admin");
+    let executor = Access::Key("the submitting agent or an admin");
     vec![
         post("/v1/intents/{id}/execute", orders::execute, "Issue an intent's execution order")
             .id("executeIntent")
@@ -190,7 +194,7 @@ fn execution_routes() -> Vec<Route> {
             .body::<api::ClaimRequest>()
             .answer::<api::ClaimedOrder>(201)
             .empty_answer(204)
-            .who(Access::Key("worker or admin")),
+            .who(Access::Key("a worker or admin")),
         post("/v1/executions/{id}/heartbeat", workers::heartbeat, "Extend the lease of an order")
             .id("extendLease")
             .body::<api::Empty>()
@@ -201,22 +205,29 @@ fn execution_routes() -> Vec<Route> {
             .body::<api::ReportRequest>()
             .answer::<api::Order>(200)
             .who(REPORTER),
-        post("/v1/intents/{id}/resolve", orders::resolve, "Resolve an intent in doubt")
-            .id("resolveIntent")
-            .body::<api::ResolveRequest>()
-            .answer::<api::Resolved>(200)
-            .who(DECIDER),
+        post(
+            "/v1/intents/{id}/resolve",
+            orders::resolve,
+            "Record the outcome of an intent in doubt",
+        )
+        .id("resolveIntent")
+        .body::<api::ResolveRequest>()
+        .answer::<api::Resolved>(200)
+        .who(DECIDER),
     ]
 }
 
 fn other_routes() -> Vec<Route> {
     vec![
-        get("/", page::page, "The review page").id("getReviewPage").who(Access::Open).page_file(),
-        get("/ui/{file}", page::file, "Files of the review page")
+        get("/", page::page, "Get the review page")
+            .id("getReviewPage")
+            .who(Access::Open)
+            .page_file(),
+        get("/ui/{file}", page::file, "Get a static file of the review page")
             .id("getPageFile")
             .who(Access::Open)
             .page_file(),
-        get("/ui/{file}/{name}", page::file, "Files of the review page, in folders")
+        get("/ui/{file}/{name}", page::file, "Get a static file from a folder of the review page")
             .id("getNestedPageFile")
             .who(Access::Open)
             .page_file(),
@@ -224,25 +235,25 @@ fn other_routes() -> Vec<Route> {
             .id("countIntents")
             .answer::<api::IntentCounts>(200)
             .query(READ),
-        get("/health", health::health, "Health check with the build's version")
+        get("/health", health::health, "Check the node's health and get its version")
             .id("getHealth")
             .answer::<api::Health>(200)
             .who(Access::Open),
-        get("/livez", health::live, "Liveness check")
+        get("/livez", health::live, "Check that the node is running")
             .id("getLiveness")
             .answer::<api::Liveness>(200)
             .who(Access::Open),
-        get("/readyz", health::ready, "Readiness check")
+        get("/readyz", health::ready, "Check that the node is ready to serve requests")
             .id("getReadiness")
             .answer::<api::Readiness>(200)
             .answer::<api::Readiness>(503)
             .who(Access::Open)
             .query(&["verbose"]),
-        get("/.well-known/gate", discovery::well_known, "Supported features")
+        get("/.well-known/gate", discovery::well_known, "List the features that the gate supports")
             .id("getFeatures")
             .answer::<api::Discovery>(200)
             .who(Access::Open),
-        get("/openapi.json", document, "This document")
+        get("/openapi.json", document, "Get the OpenAPI description of this API")
             .id("getOpenApi")
             .answer_as(200, Content::ANY_OBJECT)
             .who(Access::Open),

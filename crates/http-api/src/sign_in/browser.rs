@@ -39,7 +39,7 @@ const SEALED_FOR: &str = "sign-in";
 /// The routes of sign-in.
 pub(crate) fn routes() -> Vec<Route> {
     vec![
-        get("/v1/sign-in", offer, "Name the identity provider, if people can sign in")
+        get("/v1/sign-in", offer, "Get the name of the identity provider, if one is configured")
             .id("getSignInOffer")
             .answer::<api::SignInOffer>(200)
             .who(Access::Open),
@@ -51,21 +51,27 @@ pub(crate) fn routes() -> Vec<Route> {
             .id("createSession")
             .body::<api::SessionRequest>()
             .answer::<api::Session>(201)
-            .who(Access::Token("that header, and the cookie of `POST /v1/sign-in`")),
+            .who(Access::Token(
+                "the header `Gate-Session: cookie` and the cookie set by `POST /v1/sign-in`",
+            )),
         delete("/v1/sessions/current", sign_out, "Sign out on all nodes")
             .id("signOut")
             .answer::<api::SignedOut>(200)
             .who(Access::Token("the session's cookie, and the header `Gate-Session: cookie`")),
-        post("/v1/sessions/backchannel-logout", access::log_out, "End sessions for the provider")
-            .id("backchannelLogout")
-            .body_as(Content::form::<api::LogoutForm>())
-            .answer::<api::SignedOut>(200)
-            .who(Access::Token("a logout token of the identity provider")),
+        post(
+            "/v1/sessions/backchannel-logout",
+            access::log_out,
+            "End sessions after a logout at the identity provider",
+        )
+        .id("backchannelLogout")
+        .body_as(Content::form::<api::LogoutForm>())
+        .answer::<api::SignedOut>(200)
+        .who(Access::Token("a logout token from the identity provider")),
         post("/v1/refused-sign-ins/redact", access::redact, "Erase the names in refused sign-ins")
             .id("redactRefusedSignIns")
             .body::<api::RedactSignInsRequest>()
             .answer::<api::RedactedSignIns>(200)
-            .who(Access::Key("admin")),
+            .who(Access::Key("an admin")),
     ]
 }
 

@@ -47,11 +47,15 @@ const UNREADABLE: &str =
 
 /// Its routes.
 pub(crate) fn routes() -> Vec<Route> {
-    let route = post("/v1/slack/{namespace}/interactions", click, "Decide by a button in Slack")
-        .id("handleSlackInteraction")
-        .body_as(Content::form::<api::SlackForm>())
-        .answer::<api::Empty>(200);
-    vec![route.who(Access::Token("the signature of a Slack app of the namespace"))]
+    let route = post(
+        "/v1/slack/{namespace}/interactions",
+        click,
+        "Receive a reviewer's decision from Slack",
+    )
+    .id("handleSlackInteraction")
+    .body_as(Content::form::<api::SlackForm>())
+    .answer::<api::Empty>(200);
+    vec![route.who(Access::Token("a signature from a Slack app configured in the namespace"))]
 }
 
 /// `POST /v1/slack/{namespace}/interactions`.

@@ -76,7 +76,7 @@ pub(crate) enum AgentCommand {
     /// Suspend an agent or a person until they are resumed. Only an admin can suspend a person.
     #[command(after_help = "Example: qgate agent suspend agt_45c0f6b0910eccd2")]
     Suspend(AgentRef),
-    /// Resume a suspended agent or person. A reviewer can undo only a reviewer's suspension.
+    /// Resume a suspended agent or person. Reviewers can lift only suspensions made by a reviewer.
     #[command(after_help = "Example: qgate agent resume agt_45c0f6b0910eccd2")]
     Resume(AgentRef),
     /// Revoke the access of an agent or a person permanently. Only an admin can revoke a person.
@@ -98,7 +98,7 @@ pub(crate) struct ListArgs {
     after: Option<String>,
 }
 
-/// Register an agent, a worker or a person; the key is shown once.
+/// Register an agent, a worker or a person. The new API key is shown only once.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate agent register crm-bot --owner team-a --allow-destination 'crm.*'\n  \
@@ -106,8 +106,8 @@ pub(crate) struct ListArgs {
 pub(crate) struct RegisterArgs {
     /// Name of the new agent, worker or person, e.g. crm-bot
     name: String,
-    /// Person or team responsible for the agent. An owner cannot approve the agent's intents,
-    /// e.g. team-a
+    /// Person or team responsible for the agent, e.g. team-a. An owner cannot approve the agent's
+    /// intents
     #[arg(long)]
     owner: Option<String>,
     /// Framework that the agent is built with, e.g. langgraph
@@ -116,12 +116,12 @@ pub(crate) struct RegisterArgs {
     /// Label of your choice for how risky the agent is, e.g. high
     #[arg(long, value_name = "WORD")]
     risk_tier: Option<String>,
-    /// Restrict the agent to requesting this policy (repeatable). By default it may request any,
-    /// e.g. crm-basic
+    /// Restrict the agent to requesting this policy (repeatable), e.g. crm-basic. By default it may
+    /// request any
     #[arg(long = "allow-policy", value_name = "ID")]
     policies: Vec<String>,
-    /// Restrict the agent to this destination (repeatable). By default it may write to any,
-    /// e.g. crm.import
+    /// Restrict the agent to this destination (repeatable), e.g. crm.import. By default it may
+    /// write to any
     #[arg(long = "allow-destination", value_name = "NAME")]
     destinations: Vec<String>,
     /// Role to assign: agent, worker, reviewer, auditor, operator or admin, e.g. reviewer
@@ -146,7 +146,7 @@ pub(crate) struct RoleArgs {
 pub(crate) struct RotateArgs {
     #[command(flatten)]
     agent: AgentRef,
-    /// How long older keys stay valid. Use `0s` to invalidate them now, e.g. 1h
+    /// How long older keys stay valid, e.g. 1h. Use `0s` to invalidate them now
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = seconds)]
     overlap: u64,
 }

@@ -46,12 +46,13 @@ const RUN_DIGITS: usize = 12;
     qgate bench --intent call.json --vary /payload/lead_id --rate 200\n  \
     qgate bench --intent call.json --vary /payload/lead_id --rate 2000 --seconds 60 \\\n      \
     --connections 64 --metrics http://127.0.0.1:4003\n  \
-    qgate bench --intent call.json --duplicates --closed     how fast repeats are refused\n\n\
+    qgate bench --intent call.json --duplicates --closed     measure duplicate refusals\n\n\
     With `qgate dev --policies examples/policies` you can replace call.json with\n\
-    tests/fixtures/incident/duplicate-call.json; dev.json names the keys and metrics ports.\n\
-    Several endpoints share the connections.\n\n\
+    tests/fixtures/incident/duplicate-call.json. The keys and metrics ports are in dev.json.\n\
+    If you give several endpoints, the connections are divided among them.\n\n\
     Exits with 1 if the rate is too high, if the run is interrupted, or if an intent was\n\
-    refused; with 3 or 4 if one got no answer. docs/benchmarks.md explains the figures.")]
+    refused. Exits with 3 or 4 if a request got no response.\n\
+    docs/benchmarks.md explains the figures.")]
 pub(crate) struct BenchArgs {
     /// JSON file with the intent, as `qgate intent submit` takes it, e.g. call.json
     #[arg(long, value_name = "FILE")]
@@ -75,7 +76,7 @@ pub(crate) struct BenchArgs {
     #[arg(long, value_name = "S", default_value_t = 10,
         value_parser = clap::value_parser!(u64).range(1..=SECONDS_MAX))]
     seconds: u64,
-    /// Number of connections. Each sends one request at a time, e.g. 64
+    /// Number of connections, e.g. 64. Each sends one request at a time
     #[arg(long, value_name = "C", default_value_t = 16,
         value_parser = clap::value_parser!(u64).range(1..=IN_FLIGHT_PER_KEY_MAX as u64))]
     connections: u64,
@@ -87,8 +88,8 @@ pub(crate) struct BenchArgs {
     #[arg(long, value_name = "S", default_value_t = 5,
         value_parser = clap::value_parser!(u64).range(1..=BACKLOG_SECONDS_MAX))]
     backlog: u64,
-    /// URL of a node's metrics listener. Repeat the option for each node,
-    /// e.g. http://127.0.0.1:4003
+    /// URL of a node's metrics listener, e.g. http://127.0.0.1:4003. Repeat the option for each
+    /// node
     #[arg(long, value_name = "URL")]
     metrics: Vec<Endpoint>,
     /// Run even if the gate is on another machine, or the intents would need review or call targets

@@ -37,12 +37,12 @@ const NODES: u16 = 3;
 #[command(after_help = "Examples:\n  \
     qgate demo\n  \
     qgate demo --keep demo-data         look at the data afterwards\n  \
-    qgate demo --output json            the checks on stdout, the story on stderr")]
+    qgate demo --output json            print checks to stdout and progress to stderr")]
 pub(crate) struct DemoArgs {
     /// Keep the gate's data in this new or empty directory, e.g. demo-data
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
-    /// First of the ports that the gate uses. By default free ports are chosen, e.g. 4000
+    /// First of the ports that the gate uses, e.g. 4000. By default free ports are chosen
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
 }

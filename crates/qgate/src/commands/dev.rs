@@ -40,25 +40,26 @@ const ASK_FOR: Duration = Duration::from_millis(500);
 /// The pause between two polls.
 const ASK_EVERY: Duration = Duration::from_millis(50);
 
-/// Run a local gate for development; SIGINT, SIGTERM or SIGHUP stops it.
+/// Run a local gate for development, until it receives SIGINT, SIGTERM or SIGHUP.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate dev --policies policies --data .qgate/dev\n\n\
-    Writes DIR/env (for shells) and DIR/dev.json when the gate answers. The nodes use mutual TLS,\n\
-    with certificates of an authority in DIR/ca. To restart a node that was killed:\n\
+    Once the gate is ready, the command writes its connection settings to DIR/env (for shells)\n\
+    and DIR/dev.json. The nodes use mutual TLS, with a certificate authority in DIR/ca. To\n\
+    restart a node that was killed, run:\n\
     qgate serve --config DIR/node-<id>/node.yaml")]
 pub(crate) struct DevArgs {
-    /// Number of nodes. The default is the number in the data directory, or 1 for a new directory,
-    /// e.g. 3
+    /// Number of nodes, e.g. 3. The default is the number of nodes already in the data directory,
+    /// or 1 for a new directory
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=NODES_MAX))]
     nodes: Option<u16>,
     /// Serve HTTP and gRPC over TLS, using a certificate authority in `DIR/tls`
     #[arg(long)]
     tls: bool,
-    /// Data directory. Use it again to resume with the same data and keys, e.g. .qgate/dev
+    /// Data directory, e.g. .qgate/dev. Use it again to resume with the same data and keys
     #[arg(long, value_name = "DIR", default_value = ".qgate/dev")]
     data: PathBuf,
-    /// HTTP port of the first node. The next three ports serve gRPC, peers and metrics. Each
-    /// further node uses ports that are 10 higher, e.g. 4000
+    /// HTTP port of the first node, e.g. 4000. The next three ports serve gRPC, peers and metrics.
+    /// Each further node uses ports that are 10 higher
     #[arg(long, value_name = "PORT", default_value_t = 4000)]
     base_port: u16,
     /// Directory of policies to apply at startup, if they changed since the last start,
@@ -72,8 +73,8 @@ pub(crate) struct DevArgs {
     /// e.g. phone_token=env:PHONE_TOKEN
     #[arg(long, value_name = "NAME=env:VARIABLE|file:PATH", value_parser = parse_secret)]
     secret: Vec<(String, String)>,
-    /// Host that the secrets may be sent to (repeatable). The default is this machine,
-    /// e.g. phone.example
+    /// Host that the secrets may be sent to (repeatable), e.g. phone.example. The default is this
+    /// machine
     #[arg(long, value_name = "HOST", requires = "secret")]
     secret_host: Vec<String>,
     /// YAML file with a `secrets:` section, in the format of a node's configuration,

@@ -44,8 +44,8 @@ pub(crate) struct ClaimArgs {
     /// How long to wait for an order if none is available, e.g. 30s
     #[arg(long, value_name = "TIME", value_parser = wait)]
     wait: Option<Duration>,
-    /// How long the claim lasts without a heartbeat, from `5s` to `15m`. The default is `60s`,
-    /// e.g. 2m
+    /// How long the claim lasts without a heartbeat, from `5s` to `15m`, e.g. 2m. The default is
+    /// `60s`
     #[arg(long, value_name = "TIME")]
     lease: Option<String>,
 }
@@ -71,7 +71,7 @@ pub(crate) struct HeartbeatArgs {
     order: OrderRef,
 }
 
-/// Report the result of an order. The first report counts.
+/// Report the result of an execution order. Only the first report takes effect.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate execution report exe_2b79489d5315d7fd --status succeeded --result result.json\n  \
@@ -82,8 +82,8 @@ pub(crate) struct ReportArgs {
     /// Result of the execution, e.g. succeeded
     #[arg(long, value_parser = ["succeeded", "failed", "in_doubt"])]
     status: String,
-    /// How much a failed execution changed at the target. The default is `unknown`. Only `none`
-    /// lets an equal intent be submitted again immediately, e.g. none
+    /// How much a failed execution changed at the target, e.g. none. The default is `unknown`. Only
+    /// `none` lets an equal intent be submitted again immediately
     #[arg(long, value_parser = ["none", "partial", "unknown"])]
     effect: Option<String>,
     /// File with a JSON object to store with the order, or `-` for standard input, e.g. result.json

@@ -40,14 +40,14 @@ pub(crate) struct FreezeArgs {
     /// What to freeze, e.g. resource
     #[arg(value_name = "SCOPE", value_parser = FREEZE_SCOPES, required_unless_present = "list")]
     scope: Option<String>,
-    /// Agent (name or id), resource, destination or environment to freeze. Resources and
-    /// destinations may be patterns, e.g. 'crm.*'
+    /// Agent (name or id), resource, destination or environment to freeze, e.g. 'crm.*'. Resources
+    /// and destinations may be patterns
     #[arg(value_name = "MATCH")]
     matches: Option<String>,
     /// Reason for the freeze, shown to those whom it affects, e.g. "vendor outage"
     #[arg(long, value_name = "TEXT", required_unless_present = "list")]
     reason: Option<String>,
-    /// How long the freeze lasts. By default it lasts until somebody ends it, e.g. 2h
+    /// How long the freeze lasts, e.g. 2h. By default it lasts until somebody ends it
     #[arg(long = "for", value_name = "TIME", value_parser = seconds)]
     seconds: Option<u64>,
     /// Show the active freezes
@@ -55,7 +55,7 @@ pub(crate) struct FreezeArgs {
     list: bool,
 }
 
-/// End a freeze; policy may require more than one person.
+/// End a freeze. The policy may require several people to run this command.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate unfreeze frz_2c2846cac3071a90 --reason \"vendor is back\"")]
 pub(crate) struct UnfreezeArgs {

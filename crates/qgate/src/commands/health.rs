@@ -16,13 +16,14 @@ const ASK: Duration = Duration::from_secs(4);
 /// The pause between two requests.
 const REST: Duration = Duration::from_millis(250);
 
-/// Check that a node is alive, or with --ready that it answers requests; needs no key.
+/// Check that a node is running or, with --ready, that it can serve requests. No API key is needed.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate health --ready --wait 60s && qgate intent list\n\n\
-    A node is alive as long as its process answers: use this without --ready as liveness probe,\n\
-    which restarts nodes. It is ready while a leader is known and a majority confirms it, so a\n\
-    node without a majority is not ready, and a restart would not help.\n\n\
-    Exit codes: 0 alive or ready, 3 no answer, 4 alive and not ready.")]
+    A node is alive if its process responds. It is ready if it knows a leader that a majority\n\
+    of nodes confirms. Do not use --ready in a liveness probe, because restarting a node does\n\
+    not bring back a lost majority.\n\n\
+    Exits with 0 if the check passes, 3 if the node does not respond, or 4 if the node is\n\
+    alive but not ready.")]
 pub(crate) struct HealthArgs {
     /// Check that the node is ready to serve requests, not only that it is running
     #[arg(long)]

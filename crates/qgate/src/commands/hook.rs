@@ -20,15 +20,16 @@ const WAIT_MS_MAX: u64 = 24 * 60 * 60 * 1_000;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: \
     qgate hook --listen 127.0.0.1:4011 --read 'Read,Glob,Grep' --keep outcome\n\n\
-    Set it as an http hook for PreToolUse, with \"onFailure\": \"block\" and a timeout of 30\n\
-    seconds more than --wait, and for PostToolUse, PostToolUseFailure, PermissionDenied,\n\
-    PostToolBatch, UserPromptSubmit, Stop, SubagentStop and SessionEnd.")]
+    In Claude Code, add this server as an http hook for PreToolUse, with \"onFailure\":\n\
+    \"block\" and a timeout 30 seconds longer than --wait. Also add it for PostToolUse,\n\
+    PostToolUseFailure, PermissionDenied, PostToolBatch, UserPromptSubmit, Stop, SubagentStop\n\
+    and SessionEnd.")]
 pub(crate) struct HookArgs {
     /// Address to listen on, e.g. 127.0.0.1:4011
     #[arg(long, value_name = "ADDRESS")]
     listen: SocketAddr,
-    /// Environment variable with the bearer token that Claude Code must send. Required unless
-    /// listening on a loopback address, e.g. HOOK_TOKEN
+    /// Environment variable with the bearer token that Claude Code must send, e.g. HOOK_TOKEN.
+    /// Required unless listening on a loopback address
     #[arg(long, value_name = "VARIABLE")]
     token_env: Option<String>,
     /// Prefix of the resource names, which have the form `PREFIX.TOOL`, e.g. claude.ci

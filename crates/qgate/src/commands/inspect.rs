@@ -27,8 +27,8 @@ pub(crate) struct InspectArgs {
     /// The node's data directory, e.g. .qgate/dev/node-1/data
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// Directory for temporary files, instead of the system's. They take less space on the same
-    /// file system as the data, e.g. ./scratch
+    /// Directory for temporary files, instead of the system's, e.g. ./scratch. The files take less
+    /// space if it is on the same file system as the data
     #[arg(long, value_name = "DIR")]
     scratch: Option<PathBuf>,
     #[command(subcommand)]

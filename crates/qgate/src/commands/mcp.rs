@@ -29,13 +29,13 @@ use crate::terminal::output::note;
     qgate mcp --name crm --listen 127.0.0.1:4010 --upstream https://crm.example/mcp"
 )]
 pub(crate) struct McpArgs {
-    /// Name of the server in resource names (`mcp.NAME.TOOL`). Use the same name for all its
-    /// proxies, e.g. files
+    /// Name of the server in resource names (`mcp.NAME.TOOL`), e.g. files. Use the same name for
+    /// all its proxies
     #[arg(long, value_name = "NAME", value_parser = plain_name)]
     name: String,
-    /// Label for the system and account that the server writes to. Proxies with the same name and
-    /// scope share their calls. The default is derived from the command and its environment, or
-    /// from the URL, e.g. production
+    /// Label for the system and account that the server writes to, e.g. production. Equal calls
+    /// through proxies with the same name and scope share one intent. The default is derived from
+    /// the command and its environment, or from the URL
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     scope: Option<String>,
     #[command(flatten)]
@@ -45,12 +45,12 @@ pub(crate) struct McpArgs {
     #[arg(long, value_name = "EVENT", default_value = "approval",
         value_parser = choice([("approval", RunOn::Approval), ("repeat", RunOn::Repeat)]))]
     run_on: RunOn,
-    /// Tool arguments that only describe a call. A repeated call counts as the same even if they
-    /// differ, e.g. explanation
+    /// Descriptive tool arguments to ignore when checking whether a call repeats an earlier call,
+    /// e.g. explanation
     #[arg(long, value_name = "ARGUMENT,...")]
     label: Vec<Patterns>,
-    /// Tools that change nothing when they return an error. For other tools, the effect of an error
-    /// is recorded as unknown, e.g. 'move_file,create_*'
+    /// Tools that change nothing when they return an error, e.g. 'move_file,create_*'. For other
+    /// tools, the effect of an error is recorded as unknown
     #[arg(long, value_name = "TOOL,...")]
     atomic: Vec<Patterns>,
     /// Name of the tool that returns the results of held calls, e.g. files_result
@@ -65,8 +65,8 @@ pub(crate) struct McpArgs {
     /// e.g. 127.0.0.1:4010
     #[arg(long, value_name = "ADDRESS")]
     listen: Option<SocketAddr>,
-    /// Environment variable with the bearer token that clients must send. Required unless listening
-    /// on a loopback address, e.g. MCP_TOKEN
+    /// Environment variable with the bearer token that clients must send, e.g. MCP_TOKEN. Required
+    /// unless listening on a loopback address
     #[arg(long, value_name = "VARIABLE", requires = "listen")]
     token_env: Option<String>,
     /// The server's Streamable HTTP endpoint, e.g. https://crm.example/mcp
@@ -88,8 +88,8 @@ pub(crate) struct McpArgs {
 /// What the proxy and the hook have in common.
 #[derive(Debug, Args)]
 pub(super) struct CallArgs {
-    /// Read-only tools, whose calls bypass the gate. All other tools are treated as writes,
-    /// e.g. 'read_*,list_*'
+    /// Read-only tools, whose calls bypass the gate, e.g. 'read_*,list_*'. All other tools are
+    /// treated as writes
     #[arg(long, value_name = "TOOL,...")]
     pub(super) read: Vec<Patterns>,
     /// How long reviewers have to decide a held call, up to 30 days, e.g. 4h

@@ -36,7 +36,7 @@ pub(crate) enum NamespaceCommand {
     },
 }
 
-/// Create a namespace; the key of its first admin is shown once.
+/// Create a namespace. The API key of its first admin is shown only once.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate namespace create sales")]
 pub(crate) struct CreateArgs {

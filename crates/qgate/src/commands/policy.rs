@@ -50,7 +50,7 @@ pub(crate) enum PolicyCommand {
     Simulate(SimulateArgs),
 }
 
-/// Apply a directory of policies as one set, which replaces all others.
+/// Replace all active policies with the policies in a directory.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate policy apply policies --if-version 3")]
 pub(crate) struct ApplyArgs {

@@ -13,15 +13,15 @@ use crate::policy_files::{Sources, as_json, shown};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::output::{Output, harmless, json as print_json, line};
 
-/// Check policies offline; each problem is printed as file:line:column: message.
+/// Check policies offline. Each problem is printed as `file:line:column: message`.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate policy lint policies\n  \
     qgate policy lint gates.yaml crm.yaml\n  \
     qgate policy lint --fix policies          restore lost indentation")]
 pub(crate) struct LintArgs {
-    /// Policy files or directories to check. The files of a directory are checked as one set,
-    /// e.g. ./policies
+    /// Policy files or directories to check, e.g. ./policies. The files of a directory are checked
+    /// as one set
     #[arg(value_name = "DIR|FILE", required = true)]
     paths: Vec<PathBuf>,
     /// Restore lost indentation in the files, where it is unambiguous

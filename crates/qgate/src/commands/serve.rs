@@ -42,7 +42,7 @@ use crate::terminal::output::{line, note};
 /// How long a node waits for a leader before it reports that there is none.
 const LEAD_WITHIN: Duration = Duration::from_secs(30);
 
-/// Run one node; SIGINT, SIGTERM or SIGHUP stops it.
+/// Run one node, until it receives SIGINT, SIGTERM or SIGHUP.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate serve --config node.yaml\n\n\
     node.yaml:\n  \
@@ -52,12 +52,13 @@ const LEAD_WITHIN: Duration = Duration::from_secs(30);
     metrics: {listen: \"127.0.0.1:4003\"}\n  \
     peer: {listen: \"127.0.0.1:4002\"}\n  \
     cluster: {profile: lan, initialise: true}\n\n\
-    To add a node, replace initialise with a token from `qgate cluster token` and the nodes to\n\
-    ask:\n  \
+    To add a node, replace `initialise` with `join`. Give the address of an existing node and\n\
+    a token from `qgate cluster token`:\n  \
     cluster: {profile: lan, join: {ask: {1: \"127.0.0.1:4002\"}, token_file: join.token}}\n\
-    Use the same data_key_file. Nodes on several machines need `advertise` in `http` and `peer`,\n\
-    the address for the other nodes, and `tls` in `peer`: ca, certificate and key, in PEM,\n\
-    reloaded while the node runs.\n\n\
+    All nodes must use the same data key (data_key_file). If they run on several machines, set\n\
+    `advertise` in `http` and `peer` to addresses that the other nodes can reach. Also set\n\
+    `ca`, `certificate` and `key` in `peer.tls`. The node reloads these PEM files while it\n\
+    runs.\n\n\
     A new cluster's first admin key is printed once, and stored in data_dir/admin.key, or in\n\
     admin_key_file, until you delete it. `grpc: {listen: \"127.0.0.1:4001\"}` starts the gRPC\n\
     listener too (docs/grpc.md).\n\n\
@@ -72,8 +73,8 @@ pub(crate) struct ServeArgs {
     #[arg(long)]
     check: bool,
 
-    /// Number of threads that serve requests, not counting disk threads. The default is half the
-    /// cores, or 2 on a machine with two or three cores, e.g. 2
+    /// Number of threads that serve requests, not counting disk threads, e.g. 2. The default is
+    /// half the cores, or 2 on a machine with two or three cores
     #[arg(long, env = "QGATE_THREADS", value_name = "NUMBER",
         value_parser = clap::value_parser!(u16).range(1..=THREADS_MAX))]
     threads: Option<u16>,

@@ -64,7 +64,7 @@ const DECISION: &[Column<Decision>] = &[
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate policy simulate intent.json --policies policies     offline\n  \
-    qgate policy simulate intent.json                         with the policies in force")]
+    qgate policy simulate intent.json                         with the active policies")]
 pub(crate) struct SimulateArgs {
     /// JSON file with the intent, or `-` for standard input, e.g. intent.json
     #[arg(value_name = "INTENT.json")]

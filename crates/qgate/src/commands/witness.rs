@@ -56,8 +56,8 @@ pub(crate) struct WitnessArgs {
     /// e.g. ./witness
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// File with the audit log's public keys, from `qgate audit keys --out`. It is read again for
-    /// each checkpoint, e.g. keys.txt
+    /// File with the audit log's public keys, from `qgate audit keys --out`, e.g. keys.txt. It is
+    /// read again for each checkpoint
     #[arg(long, value_name = "FILE")]
     keys: PathBuf,
     /// Address to listen on, e.g. 127.0.0.1:4090

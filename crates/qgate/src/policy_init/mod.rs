@@ -40,7 +40,7 @@ macro_rules! pack {
 const PACKS: [Pack; 5] =
     [pack!("coding-agent"), pack!("sql"), pack!("payments"), pack!("email"), pack!("crm")];
 
-/// Write a policy to start from: a tested pack, or one gate for each tool of an MCP server.
+/// Create starter policies from a ready-made pack, or from the tools of an MCP server.
 #[derive(Debug, Args)]
 #[command(
     group(ArgGroup::new("source").required(true).args(["pack", "mcp"])),
@@ -57,7 +57,7 @@ pub(crate) struct InitArgs {
     #[arg(long, value_name = "NAME,...", value_delimiter = ',',
         value_parser = PossibleValuesParser::new(PACKS.map(|pack| pack.name)))]
     pack: Vec<String>,
-    /// Start the MCP server COMMAND, and write one gate for each of its tools
+    /// Start the MCP server COMMAND, and generate a gate (a set of rules) for each of its tools
     #[arg(long, requires = "command")]
     mcp: bool,
     /// The server's name, as for `qgate mcp --name`, e.g. files

@@ -37,8 +37,8 @@ pub(crate) struct TestArgs {
     /// Also write the results to this file as JUnit XML, e.g. report.xml
     #[arg(long, value_name = "FILE", conflicts_with = "from")]
     junit: Option<PathBuf>,
-    /// Generate a test from this intent. It is written into `DIR` if you give one, and printed
-    /// otherwise, e.g. int_0123456789abcdef
+    /// Generate a test from this intent, e.g. int_0123456789abcdef. It is written into `DIR` if you
+    /// give one, and printed otherwise
     #[arg(long, value_name = "INTENT", value_parser = intent_id)]
     from: Option<String>,
 }

@@ -25,8 +25,8 @@ pub(crate) struct ConnectionOptions {
     /// Saved context to use, in place of QGATE_CONTEXT or the current one, e.g. production
     #[arg(id = CONTEXT_ID, long = "context", value_name = "NAME")]
     context: Option<String>,
-    /// Comma-separated URLs of the gate's nodes. The first node that answers is used,
-    /// e.g. http://10.0.0.1:4000,http://10.0.0.2:4000
+    /// Comma-separated URLs of the gate's nodes, e.g. http://10.0.0.1:4000,http://10.0.0.2:4000.
+    /// The first node that answers is used
     #[arg(
         long, global = true, env = "QGATE_ENDPOINT", value_name = "URL,...",
         default_value = ENDPOINT_DEFAULT

@@ -20,11 +20,11 @@ const COLUMNS_MAX: u16 = 100;
 /// How results are printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Format {
-    /// For people.
+    /// Human-readable output.
     Table,
-    /// For people, with all columns, and with ids next to names.
+    /// Human-readable output with all columns, and with ids next to names.
     Wide,
-    /// For programs.
+    /// Machine-readable JSON.
     Json,
 }
 

@@ -42,8 +42,8 @@ pub(crate) struct ExportArgs {
     /// Output file, e.g. audit.txt
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
-    /// Number of the first audit entry (leaf) to export. Earlier entries must already be verified,
-    /// e.g. 1200
+    /// Number of the first audit entry (leaf) to export, e.g. 1200. Earlier entries must already be
+    /// verified
     #[arg(long, value_name = "LEAF", default_value_t = 0)]
     from: u64,
     #[command(flatten)]
@@ -67,7 +67,8 @@ impl Cosigned {
     }
 }
 
-/// Verify a receipt, an export or the stream of a sink offline, as `qgate-verify` does.
+/// Verify a receipt, an audit log export or the output of a sink. This works offline, like
+/// `qgate-verify`.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate audit verify audit.txt --keys keys.txt\n  \

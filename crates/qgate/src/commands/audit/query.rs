@@ -85,8 +85,8 @@ pub(crate) struct QueryArgs {
     /// Start after the entry with this number, as shown in the `LEAF` column, e.g. 1200
     #[arg(long, value_name = "LEAF", conflicts_with_all = ["newest", "cursor"])]
     after: Option<u64>,
-    /// Continue from the cursor that the previous page printed. Use the same filters,
-    /// e.g. 1234.1200.5f0c6b1a9d3e7c42
+    /// Continue from the cursor that the previous page printed, e.g. 1234.1200.5f0c6b1a9d3e7c42.
+    /// Use the same filters
     #[arg(long, value_name = "CURSOR")]
     cursor: Option<String>,
 }
@@ -100,7 +100,7 @@ pub(crate) struct QueryArgs {
 pub(crate) struct TailArgs {
     #[command(flatten)]
     filters: Filters,
-    /// Start after the entry with this number. By default only new entries are shown, e.g. 1200
+    /// Start after the entry with this number, e.g. 1200. By default only new entries are shown
     #[arg(long, value_name = "LEAF")]
     after: Option<u64>,
 }

@@ -21,16 +21,17 @@ const ISSUED: &[Column<Value>] = &[
     ("key", |row| cell(&row["key"])),
 ];
 
-/// Issue node certificates for mutual TLS, from a certificate authority in a directory, which is
-/// created if it does not exist. For development and small deployments.
+/// Issue node certificates for mutual TLS, for development and small deployments. The certificate
+/// authority is stored in a directory, and is created on first use.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate cluster certificates --dir ca \
     --cluster-id 2f1c9a04b6d84e0f9a3b5c7d8e6f1a20 --nodes 1,2,3\n\n\
-    Writes DIR/ca.pem and DIR/ca.key once, and DIR/node-<id>.pem and DIR/node-<id>.key for each\n\
-    node, replacing earlier ones; a node reloads them by itself. Give each node ca.pem and its\n\
-    own two files, named in peer.tls of its configuration. ca.key stays here: whoever has it can\n\
-    impersonate any node. `qgate cluster status` shows the id of a running cluster; for a new one\n\
-    generate it: openssl rand -hex 16.")]
+    The first run creates DIR/ca.pem and DIR/ca.key. Every run writes or replaces\n\
+    DIR/node-<id>.pem and DIR/node-<id>.key for each node. Give each node ca.pem and its own\n\
+    two files, and set their paths in peer.tls. Nodes reload the files automatically. Do not\n\
+    distribute ca.key, because anyone who has it can impersonate any node.\n\n\
+    `qgate cluster status` shows the id of a running cluster.\n\
+    To generate an id for a new cluster, run `openssl rand -hex 16`.")]
 pub(crate) struct CertificatesArgs {
     /// Directory for the certificate authority and the node certificates, e.g. ca
     #[arg(long, value_name = "DIR")]

@@ -76,9 +76,11 @@ const RAISED: &[Column<api::RaisedLevel>] =
 /// The cluster.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
-    /// Show the cluster as the queried node knows it; works without a quorum too.
+    /// Show the status of the cluster, as seen by the node that answers. This works without a
+    /// quorum.
     #[command(after_help = "Example: qgate cluster status --endpoint http://127.0.0.1:4000\n\n\
-        With -o wide it also shows addresses, priorities, round trips, clock offsets and syncs.")]
+        Use -o wide to add addresses, priorities, round-trip times, clock offsets and disk\n\
+        sync times.")]
     Status,
     /// Print a token with which a new node can join the cluster.
     #[command(after_help = "Example: qgate cluster token --valid 15m > join.token")]
@@ -89,13 +91,14 @@ pub(crate) enum ClusterCommand {
     /// Demote a voter to a learner, which does not vote until you promote it again.
     #[command(after_help = "Example: qgate cluster demote 4")]
     Demote(NodeArgs),
-    /// Remove a node permanently: its id is never used again.
+    /// Remove a node permanently. Its id can never be used again.
     #[command(after_help = "Example: qgate cluster remove 4 && qgate cluster status")]
     Remove(NodeArgs),
-    /// Transfer leadership to another voter: the named one, or the best candidate.
+    /// Transfer leadership to another voter. If you do not give a node, the cluster chooses one.
     #[command(after_help = "Example: qgate cluster transfer-leader 2")]
     TransferLeader(TransferArgs),
-    /// Raise the feature level, once every node runs a build that supports it. Irreversible.
+    /// Enable new features by raising the cluster's feature level. Every node must support the new
+    /// level, and you cannot undo the change.
     #[command(after_help = "Example: qgate cluster status && qgate cluster raise-level")]
     RaiseLevel(RaiseLevelArgs),
     /// Write a backup of the cluster's state on the queried node, without stopping it.

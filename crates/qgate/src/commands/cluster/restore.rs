@@ -42,14 +42,14 @@ const BEGUN: &[Column<Value>] = &[
     ("data", |row| cell(&row["data_dir"])),
 ];
 
-/// Create a new cluster from a backup: one node, in an empty data directory. Works offline.
+/// Restore a backup into an empty data directory, as a new single-node cluster. This works offline.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate cluster restore --config node.yaml \
     --from backup-00000000000000012345 \\\n    --by \"Ada Lovelace\" --reason \"the site burnt \
     down\"\n\n\
-    The node needs an id that no node of the lost cluster had, the old cluster's data key, and\n\
-    for peer.tls a certificate for a new cluster id. Nothing is carried out until a person ends\n\
-    the freeze with which the cluster starts (docs/recovery.md).")]
+    The new node needs the old cluster's data key, and an id that no old node had. If it uses\n\
+    peer.tls, it also needs a certificate for a new cluster id. The new cluster starts frozen,\n\
+    and executes no intents until a person ends the freeze (docs/recovery.md).")]
 pub(crate) struct RestoreArgs {
     /// Directory of the backup, e.g. backup-00000000000000012345
     #[arg(long, value_name = "DIR")]
@@ -58,15 +58,15 @@ pub(crate) struct RestoreArgs {
     begin: BeginArgs,
 }
 
-/// Create a new cluster from the data of one node, when the majority is lost permanently. Works
-/// offline.
+/// Create a new cluster from one surviving node, after a majority of nodes is permanently lost.
+/// This works offline.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: qgate cluster force-new --config node.yaml --from old/data \\\n    \
     --by \"Ada Lovelace\" --reason \"two of three sites are lost\"\n\n\
-    The data of the old node is only read. Never start it again, nor any other node of the lost\n\
-    cluster: two clusters would call every target twice. All else is as for restore\n\
-    (docs/recovery.md)."
+    The command does not change the old node's data. Never start any node of the old cluster\n\
+    again, because both clusters would execute the same intents. The requirements of `qgate\n\
+    cluster restore` also apply (docs/recovery.md)."
 )]
 pub(crate) struct ForceNewArgs {
     /// Data directory of the surviving node, which must be stopped, e.g. old/data

@@ -42,7 +42,7 @@ const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
     ("reason", |row| cell(&row.intent.created.as_ref()?.block_reason)),
 ];
 
-/// Show what an intent would change: each field as it is and as it would be.
+/// Show what an intent would change, with the current and the new value of each field.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate intent diff int_2c2846cac3071a90\n  \

@@ -84,7 +84,7 @@ pub(crate) enum IntentCommand {
     Redact(redact::RedactArgs),
 }
 
-/// Show what an intent would do, as the agent sent it, and the reasons of its decision.
+/// Show an intent as the agent sent it, and the reasons for the gate's decision.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate intent show int_2c2846cac3071a90 --wait 30s")]
 pub(crate) struct ShowArgs {
@@ -130,7 +130,7 @@ pub(crate) struct ApproveArgs {
     reason: Option<String>,
 }
 
-/// Reject a held intent; one rejection ends it.
+/// Reject a held intent. A single rejection is final.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate intent reject int_2c2846cac3071a90 --reason 'wrong list'\n  \
@@ -138,8 +138,9 @@ pub(crate) struct ApproveArgs {
 pub(crate) struct RejectArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Reject only if the intent still has this digest. Required if it changed after it was held,
-    /// e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22
+    /// Reject only if the intent still has this digest,
+    /// e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22. Required if the
+    /// intent changed after it was held
     #[arg(long, value_name = "DIGEST")]
     digest: Option<String>,
     /// Reason to record in the audit log, e.g. 'would blank good values'

@@ -26,8 +26,8 @@ const STILL_IN: &[Column<api::RemainingCopy>] = &[
     ("intents", |row| cell(&row.intents)),
 ];
 
-/// Permanently erase the payload and all texts of a finished intent; the audit log stays complete.
-/// At a terminal you are asked for confirmation.
+/// Permanently erase the payload and all texts of a finished intent. Its entries stay in the audit
+/// log. In a terminal, this asks for confirmation.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: qgate intent redact int_2c2846cac3071a90 --reason 'erasure request 17'"
@@ -35,8 +35,8 @@ const STILL_IN: &[Column<api::RemainingCopy>] = &[
 pub(crate) struct RedactArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Reason for the erasure. It stays in the audit log, so do not quote the erased data,
-    /// e.g. 'erasure request 17'
+    /// Reason for the erasure, e.g. 'erasure request 17'. It stays in the audit log, so do not
+    /// quote the erased data
     #[arg(long, value_name = "TEXT")]
     reason: String,
     /// Erase without asking for confirmation

@@ -49,7 +49,7 @@ const RESOLVED: &[Column<api::Resolved>] = &[
     qgate intent resolve --resource 'crm.*' --until 2026-11-22T12:00:00Z --dry-run\n  \
     qgate intent resolve --all --outcome failed --effect none --reason 'never sent' --count 847\n\n\
     With a filter, you are asked to confirm the number of matches. In a script, pass --count.\n\
-    If it is interrupted, run it again: what is resolved no longer matches."
+    If the command is interrupted, run it again. It skips intents that are already resolved."
 )]
 pub(crate) struct ResolveArgs {
     /// Id of the intent, e.g. int_2c2846cac3071a90
@@ -59,8 +59,8 @@ pub(crate) struct ResolveArgs {
     /// Outcome that you found at the target, e.g. failed
     #[arg(long, value_parser = ["succeeded", "failed"], required_unless_present = "dry_run")]
     outcome: Option<String>,
-    /// How much a failed execution changed at the target. The default is `unknown`. Only `none`
-    /// lets an equal intent be submitted again immediately, e.g. none
+    /// How much a failed execution changed at the target, e.g. none. The default is `unknown`. Only
+    /// `none` lets an equal intent be submitted again immediately
     #[arg(long, value_parser = ["none", "partial", "unknown"])]
     effect: Option<String>,
     /// How you determined the outcome, for the audit log, e.g. 'the provider lists no such call'

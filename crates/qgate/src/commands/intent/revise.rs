@@ -26,8 +26,8 @@ const REVISED: &[Column<api::Revised>] = &[
     ("digest", |row| cell(&row.approval_digest)),
 ];
 
-/// Replace the payload of a held intent. The policies evaluate it again, earlier approvals are
-/// void, and it stays held. In a terminal, this shows the changes and asks for confirmation.
+/// Replace the payload of a held intent. The intent is evaluated again, loses its approvals and
+/// stays held. In a terminal, this shows the changes and asks for confirmation.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  \
     qgate intent show int_2c2846cac3071a90 --output json | jq .payload > payload.json\n  \

@@ -60,18 +60,20 @@ const DUPLICATE: &[Column<api::DuplicateAnswer>] = &[
     qgate intent submit --resource crm.contacts --trigger write --payload '{\"records\":[]}'\n  \
     jq .intent report.json | qgate intent submit -\n  \
     qgate intent submit --batch intents.ndjson --output json\n\n\
-    Without --exit-decision a held or blocked intent exits with 0 too: to continue only if it may \
-    run,\nwrite: qgate intent submit intent.json --exit-decision && do_the_write\n\n\
+    By default, the command exits with 0 even if the intent is held or blocked. To continue\n\
+    only if the intent may run, use --exit-decision:\n  \
+    qgate intent submit intent.json --exit-decision && do_the_write\n\n\
     A batch exits with 4 if the cluster could not decide a line, or 1 if a line was refused.\n\
     Otherwise --exit-decision gives the first of 11, 10, 13 and 12 that applies to any line."
 )]
 pub(crate) struct SubmitArgs {
-    /// JSON file with the request, or `-` for standard input. Options override its fields,
-    /// e.g. intent.json
+    /// JSON file with the request, or `-` for standard input, e.g. intent.json. Options override
+    /// its fields
     #[arg(value_name = "FILE", required_unless_present_any = ["resource", "batch"])]
     file: Option<PathBuf>,
-    /// File with up to 1,000 JSON requests, one per line, or `-` for standard input. A line with a
-    /// `request_key` is safe to send again and gets the same answer, e.g. intents.ndjson
+    /// File with up to 1,000 JSON requests, one per line, or `-` for standard input,
+    /// e.g. intents.ndjson. A line with a `request_key` is safe to send again and gets the same
+    /// answer
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "file", "resource", "trigger", "policy", "payload", "metadata", "record_count",
         "expires_in", "on_behalf_of", "join", "context",
@@ -86,8 +88,8 @@ pub(crate) struct SubmitArgs {
     /// Named policy to evaluate in addition to the gates that match the intent, e.g. crm-basic
     #[arg(long, value_name = "ID")]
     policy: Option<String>,
-    /// Payload of the intent. A value that is not valid JSON is sent as text,
-    /// e.g. '{"lead_id":"lead-1"}'
+    /// Payload of the intent, e.g. '{"lead_id":"lead-1"}'. A value that is not valid JSON is sent
+    /// as text
     #[arg(long, value_name = "JSON")]
     payload: Option<String>,
     /// Metadata as a JSON object, e.g. '{"environment":"staging"}'
@@ -106,7 +108,7 @@ pub(crate) struct SubmitArgs {
     /// User or customer for whom the agent acts, e.g. customer-17
     #[arg(long, value_name = "WHO")]
     on_behalf_of: Option<String>,
-    /// If an equal intent is still open, answer with that one instead of creating another
+    /// If an equal intent is still open, return it instead of creating a new intent
     #[arg(long)]
     join: bool,
     /// Exit with 10 if the intent is held, 11 if it is blocked, 12 if it is a duplicate, or 13 if

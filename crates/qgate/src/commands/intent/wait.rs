@@ -29,19 +29,24 @@ const OUTCOME: &[Column<api::Intent>] = &[
     ("reason", |row| cell(&row.summary.block_reason)),
 ];
 
-/// Wait until an intent is decided or done; the exit code is the outcome.
+/// Wait until an intent is decided or has finished. The exit code reports the outcome.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: \
     qgate intent wait int_2c2846cac3071a90 --until done --timeout 1h\n\n\
-    Exit codes: 0 allowed (with --until done: succeeded), 11 blocked, rejected, cancelled,\n\
-    superseded or expired, 13 allowed but held back, 14 timed out, 15 failed, 16 in doubt.")]
+    Exit codes:\n  \
+    0   The intent is allowed or, with --until done, has succeeded.\n  \
+    11  The intent was blocked, rejected, cancelled or superseded, or has expired.\n  \
+    13  The intent is allowed but cannot run yet.\n  \
+    14  The wait timed out.\n  \
+    15  The execution failed.\n  \
+    16  The outcome is in doubt.")]
 pub(crate) struct WaitArgs {
     #[command(flatten)]
     intent: IntentRef,
     /// Whether to wait for the decision or for the end of the execution, e.g. done
     #[arg(long, visible_alias = "for", value_name = "STATE", default_value = "decided")]
     until: Until,
-    /// How long to wait. Use `0s` to check only once, e.g. 1h
+    /// How long to wait, e.g. 1h. Use `0s` to check only once
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = seconds)]
     timeout: u64,
 }

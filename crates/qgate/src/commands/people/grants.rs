@@ -51,8 +51,8 @@ pub(crate) enum StandingCommand {
         --for 3d"
     )]
     Create {
-        /// Held intent to use as the model. Future intents are covered if they are of the same
-        /// kind, as `qgate queue list` groups them, e.g. int_2c2846cac3071a90
+        /// Held intent to use as the model, e.g. int_2c2846cac3071a90. Future intents are covered
+        /// if they are of the same kind, as `qgate queue list` groups them
         #[arg(value_name = "INTENT", value_parser = id::<IntentId>)]
         like: String,
         /// Digest of the model intent, as `qgate intent show` prints it, e.g. 5041bf1f…

@@ -28,7 +28,7 @@ const LIST: &[Column<api::Group>] = &[
 /// See `qgate group --help`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum GroupCommand {
-    /// Create a group, or replace all its members and claims.
+    /// Create a group, or replace its members and its linked identity provider groups.
     #[command(
         after_help = "Example: qgate group put security --member agt_2c2846cac3071a90 --claim sec"
     )]

@@ -81,12 +81,12 @@ pub(crate) enum QueueCommand {
     /// List the held intents of one kind, and show how they differ.
     #[command(after_help = "Example: qgate queue show 5041bf1f713d")]
     Show(SelectArgs),
-    /// Approve up to 1,000 intents of one kind: all of them, or none if one has changed.
+    /// Approve up to 1,000 similar intents at once. If any of them has changed, none is approved.
     #[command(
         after_help = "Example: qgate queue approve 5041bf1f713d --reason 'checked with sales'"
     )]
     Approve(DecideArgs),
-    /// Reject up to 1,000 intents of one kind: all of them, or none if one has changed.
+    /// Reject up to 1,000 similar intents at once. If any of them has changed, none is rejected.
     #[command(after_help = "Example: qgate queue reject 5041bf1f713d --reason 'wrong list'")]
     Reject(DecideArgs),
 }

@@ -38,7 +38,7 @@ pub(crate) enum ContextCommand {
     /// Stop using the current context, without deleting it.
     #[command(after_help = "Example: qgate context unset")]
     Unset,
-    /// Print the name of the context that commands use; fails if they use none.
+    /// Print the name of the context in use. The command fails if no context is in use.
     #[command(after_help = "Example: qgate context current")]
     Current,
     /// List the saved contexts, without their keys.
@@ -49,7 +49,7 @@ pub(crate) enum ContextCommand {
     Delete(ContextRef),
 }
 
-/// Create or change a context, from --endpoint, a key and the TLS options.
+/// Create or update a context, which saves --endpoint, an API key and the TLS options.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: \
     qgate context set production --endpoint https://gate.example --key-stdin < key.txt\n\n\

@@ -30,10 +30,10 @@ const GUARANTEES: [&str; 6] = ["durable", "keys", "approvals", "fences", "freeze
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate verify --endpoint https://a:4000,https://b:4000,\
     https://c:4000 \\\n    --prometheus http://monitoring:9090\n\n\
-    Name every node with --endpoint, and use an admin's key of namespace default. Each check is\n\
-    pass, fail or not testable, with the reason.\n\n\
-    Exit codes: 0 no check failed, 1 one failed or the namespace was refused, 3 unreachable,\n\
-    4 no quorum.")]
+    List every node in --endpoint, and use the API key of an admin in the namespace `default`.\n\
+    Each check reports pass, fail or not testable, with a reason.\n\n\
+    Exits with 0 if no check failed, 1 if a check failed or the temporary namespace could not\n\
+    be created, 3 if the gate is unreachable, or 4 if the cluster has no quorum.")]
 pub(crate) struct VerifyArgs {
     /// URL of the Prometheus server whose alert rules to check, e.g. http://monitoring:9090
     #[arg(long, value_name = "URL")]
