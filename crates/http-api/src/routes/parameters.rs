@@ -48,7 +48,8 @@ fn in_path(name: &str) -> Meaning {
         "file" => "The name of a file or a folder.",
         "token" => "The approval link's token, or `-` if you send it as the bearer token.",
         "tile" => {
-            "The path of a block of the audit tree, such as `0/x001/234` or `entries/000.p/7`."
+            "The path of a block of the audit tree, such as `0/x001/234` or `entries/000.p/7`. \
+             Only auditors and admins in the namespace `default` may read `entries/`."
         }
         _ => "",
     };
