@@ -8,7 +8,7 @@
 #       of the image
 #
 # The image runs `qgate serve --config /etc/quorum-gate/node.yaml` as user 10001 and stores
-# everything below /var/lib/quorum-gate. Allow it time to stop: docker stop --time 160.
+# everything below /var/lib/quorum-gate. Allow it time to stop: docker stop -t 160.
 
 ARG DEBIAN=bookworm
 ARG RUST=1.95

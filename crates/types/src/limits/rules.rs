@@ -34,7 +34,7 @@ pub const PARAMETER_COPY_BYTES_MAX: usize = 32 * 1024 * 1024;
 pub const SHELL_BYTES_MAX: usize = 256 * 1024;
 /// Commands in the command lines of one payload.
 pub const SHELL_COMMANDS_MAX: usize = 1_000;
-/// Unquoted parentheses, braces, negations and compound commands in one command line.
+/// Unquoted parentheses, braces, negations and compound commands in one payload.
 pub const SHELL_GROUPS_MAX: usize = 128;
 /// Levels of substitutions and of programs that run other programs.
 pub const SHELL_DEPTH_MAX: usize = 16;
