@@ -8,6 +8,7 @@
 
 mod arrivals;
 mod audit;
+mod bodies;
 mod feed;
 mod health;
 mod http;
