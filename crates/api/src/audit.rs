@@ -1,7 +1,7 @@
 //! The audit log, its proofs, redaction and legal holds.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 /// A page of the audit log.
@@ -51,7 +51,7 @@ pub struct AuditEntry {
     pub reason: Option<String>,
     /// The details, whose members depend on `event_type`.
     #[schema(value_type = Object)]
-    pub metadata: Value,
+    pub metadata: Box<RawValue>,
     /// The bytes that the tree hashes, in base64.
     pub leaf: String,
     /// Present if the intent's payload and texts were erased.

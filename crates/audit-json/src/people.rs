@@ -1,69 +1,166 @@
 //! The fields of leaves about groups, standing approvals, delegations and sessions.
 
 use ledger::{LeafAccess, LeafPeople};
-use serde_json::{Value, json};
+use serde::Serialize;
 
 use crate::times::iso;
-use crate::votes::with_origin;
+use crate::votes::key_id;
 
-/// The same in the log of a namespace and in an intent's trail.
-#[must_use]
-pub fn of_people(leaf: &LeafPeople) -> Value {
-    match leaf {
-        LeafPeople::GroupSet(row) => {
-            let members: Vec<String> = row.members.iter().map(ToString::to_string).collect();
-            let mut shown = json!({ "group": row.name, "members": members, "claims": row.claims });
-            if let Some(seconds) = row.claims_max_age_seconds {
-                shown["claims_max_age_seconds"] = seconds.into();
-            }
-            shown
-        }
-        LeafPeople::GroupRemoved(name) => json!({ "group": name }),
-        LeafPeople::StandingCreated { id, like, limits, required, .. } => json!({
-            "standing_approval_id": id.to_string(), "like": like.to_string(),
-            "max_intents": limits.intents, "max_records": limits.records,
-            "until": iso(limits.until), "required": required,
-        }),
-        LeafPeople::StandingBounded(id, _, max) => json!({
-            "standing_approval_id": id.to_string(), "max_total": max.map(|max| max.to_string()),
-        }),
-        LeafPeople::StandingApproved(id, votes, key, origin) => {
-            let shown = json!({
-                "standing_approval_id": id.to_string(), "votes": votes, "key_id": key.to_string(),
-            });
-            if origin.is_some() { with_origin(*key, *origin, shown) } else { shown }
-        }
-        LeafPeople::StandingRevoked(id, _) => json!({ "standing_approval_id": id.to_string() }),
-        LeafPeople::StandingApplied(id, used, records) => json!({
-            "standing_approval_id": id.to_string(), "use": used, "records": records,
-        }),
-        LeafPeople::DelegationCreated { id, to, resources, until, .. } => json!({
-            "delegation_id": id.to_string(), "to": to.to_string(), "resources": resources,
-            "until": iso(*until),
-        }),
-        LeafPeople::DelegationRevoked(id, _) => json!({ "delegation_id": id.to_string() }),
-        LeafPeople::DelegationUsed(id, from) => {
-            json!({ "delegation_id": id.to_string(), "on_behalf_of": from.to_string() })
-        }
-        LeafPeople::SlackUsed => json!({}),
-        LeafPeople::Escalated(groups) => json!({ "groups": groups }),
-        LeafPeople::SignedIn { key, expires_at, role, groups } => json!({
-            "key_id": key.to_string(), "expires_at": expires_at.map(iso), "role": role.name(),
-            "groups": groups,
-        }),
-        LeafPeople::Access(access) => of_access(access),
-        LeafPeople::SignedOut(key) => json!({ "key_id": key.to_string() }),
-    }
+/// The metadata of an entry about people.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(crate) enum PeopleMetadata<'a> {
+    GroupSet {
+        group: &'a str,
+        members: Vec<String>,
+        claims: &'a [String],
+        #[serde(skip_serializing_if = "Option::is_none")]
+        claims_max_age_seconds: Option<u64>,
+    },
+    GroupRemoved {
+        group: &'a str,
+    },
+    StandingCreated {
+        standing_approval_id: String,
+        like: String,
+        max_intents: u64,
+        max_records: Option<u64>,
+        until: String,
+        required: u32,
+    },
+    StandingBounded {
+        standing_approval_id: String,
+        max_total: Option<String>,
+    },
+    StandingApproved {
+        standing_approval_id: String,
+        votes: u32,
+        key_id: Option<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        channel: Option<&'a str>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        named_digest: Option<bool>,
+    },
+    StandingRevoked {
+        standing_approval_id: String,
+    },
+    StandingApplied {
+        standing_approval_id: String,
+        #[serde(rename = "use")]
+        use_number: u64,
+        records: u64,
+    },
+    DelegationCreated {
+        delegation_id: String,
+        to: String,
+        resources: &'a [String],
+        until: String,
+    },
+    DelegationRevoked {
+        delegation_id: String,
+    },
+    DelegationUsed {
+        delegation_id: String,
+        on_behalf_of: String,
+    },
+    SlackUsed {},
+    Escalated {
+        groups: &'a [String],
+    },
+    SignedIn {
+        key_id: String,
+        expires_at: Option<String>,
+        role: &'a str,
+        groups: &'a [String],
+    },
+    SignedOut {
+        key_id: String,
+    },
+    SignInRefused {
+        cause: &'a str,
+        limited_until: Option<String>,
+    },
+    LoggedOut {
+        key_ids: Vec<String>,
+    },
+    SignInsRedacted {
+        sequences: &'a [u64],
+    },
 }
 
-fn of_access(leaf: &LeafAccess) -> Value {
-    match leaf {
-        LeafAccess::Refused { cause, limited_until, .. } => {
-            json!({ "cause": cause.name(), "limited_until": limited_until.map(iso) })
+impl<'a> From<&'a LeafPeople> for PeopleMetadata<'a> {
+    fn from(leaf: &'a LeafPeople) -> Self {
+        match leaf {
+            LeafPeople::GroupSet(row) => Self::GroupSet {
+                group: &row.name,
+                members: row.members.iter().map(ToString::to_string).collect(),
+                claims: &row.claims,
+                claims_max_age_seconds: row.claims_max_age_seconds,
+            },
+            LeafPeople::GroupRemoved(group) => Self::GroupRemoved { group },
+            LeafPeople::StandingCreated { id, like, limits, required, .. } => {
+                Self::StandingCreated {
+                    standing_approval_id: id.to_string(),
+                    like: like.to_string(),
+                    max_intents: limits.intents,
+                    max_records: limits.records,
+                    until: iso(limits.until),
+                    required: *required,
+                }
+            }
+            LeafPeople::StandingBounded(id, _, max) => Self::StandingBounded {
+                standing_approval_id: id.to_string(),
+                max_total: max.map(|max| max.to_string()),
+            },
+            LeafPeople::StandingApproved(id, votes, key, origin) => Self::StandingApproved {
+                standing_approval_id: id.to_string(),
+                votes: *votes,
+                // Entries from before origins were recorded never have null here.
+                key_id: if origin.is_some() { key_id(*key) } else { Some(key.to_string()) },
+                channel: origin.map(|origin| origin.channel.name()),
+                named_digest: origin.map(|origin| origin.named_digest),
+            },
+            LeafPeople::StandingRevoked(id, _) => {
+                Self::StandingRevoked { standing_approval_id: id.to_string() }
+            }
+            LeafPeople::StandingApplied(id, used, records) => Self::StandingApplied {
+                standing_approval_id: id.to_string(),
+                use_number: *used,
+                records: *records,
+            },
+            LeafPeople::DelegationCreated { id, to, resources, until, .. } => {
+                Self::DelegationCreated {
+                    delegation_id: id.to_string(),
+                    to: to.to_string(),
+                    resources,
+                    until: iso(*until),
+                }
+            }
+            LeafPeople::DelegationRevoked(id, _) => {
+                Self::DelegationRevoked { delegation_id: id.to_string() }
+            }
+            LeafPeople::DelegationUsed(id, from) => Self::DelegationUsed {
+                delegation_id: id.to_string(),
+                on_behalf_of: from.to_string(),
+            },
+            LeafPeople::SlackUsed => Self::SlackUsed {},
+            LeafPeople::Escalated(groups) => Self::Escalated { groups },
+            LeafPeople::SignedIn { key, expires_at, role, groups } => Self::SignedIn {
+                key_id: key.to_string(),
+                expires_at: expires_at.map(iso),
+                role: role.name(),
+                groups,
+            },
+            LeafPeople::SignedOut(key) => Self::SignedOut { key_id: key.to_string() },
+            LeafPeople::Access(LeafAccess::Refused { cause, limited_until, .. }) => {
+                Self::SignInRefused { cause: cause.name(), limited_until: limited_until.map(iso) }
+            }
+            LeafPeople::Access(LeafAccess::LoggedOut(keys)) => {
+                Self::LoggedOut { key_ids: keys.iter().map(ToString::to_string).collect() }
+            }
+            LeafPeople::Access(LeafAccess::Redacted(sequences, _)) => {
+                Self::SignInsRedacted { sequences }
+            }
         }
-        LeafAccess::LoggedOut(keys) => {
-            json!({ "key_ids": keys.iter().map(ToString::to_string).collect::<Value>() })
-        }
-        LeafAccess::Redacted(entries, _) => json!({ "sequences": entries }),
     }
 }

@@ -1,33 +1,31 @@
-//! How an approval or a rejection came, as JSON: the same in audit entries and in intents.
+//! How a reviewer sent an approval or a rejection.
 
-use ledger::{LeafBody, NO_KEY, Rejection, VoteOrigin};
-use serde_json::Value;
+use ledger::{NO_KEY, VoteOrigin};
+use serde::Serialize;
 use types::KeyId;
 
-/// Adds the origin of the decision in a leaf to an object. Leaves from before feature level 11 add
-/// nothing, so that their entries stay as sinks have received them.
-#[must_use]
-pub fn with_origin_of(body: &LeafBody, object: Value) -> Value {
-    match body {
-        LeafBody::Approved { credential, origin: origin @ Some(_), .. } => {
-            with_origin(*credential, *origin, object)
+/// The origin of a decision. Leaves from before feature level 11 have none, and their entries leave
+/// these members out, so that they stay as sinks have received them.
+#[derive(Debug, Serialize)]
+pub struct Origin {
+    channel: &'static str,
+    key_id: Option<String>,
+    named_digest: bool,
+}
+
+impl Origin {
+    /// Describes a decision that was made with this key.
+    #[must_use]
+    pub fn new(key: KeyId, origin: VoteOrigin) -> Self {
+        Self {
+            channel: origin.channel.name(),
+            key_id: key_id(key),
+            named_digest: origin.named_digest,
         }
-        LeafBody::Ended { rejection, .. } => with_rejection(*rejection, object),
-        _ => object,
     }
 }
 
-/// Adds the origin of a rejection to an object, and whether it requests changes.
-fn with_rejection(rejection: Option<Rejection>, mut object: Value) -> Value {
-    let Some(Rejection { credential, origin, requests_changes }) = rejection else { return object };
-    object["changes_requested"] = requests_changes.into();
-    with_origin(credential, Some(origin), object)
-}
-
-/// Adds `channel`, `key_id` and `named_digest` to an object; what is not known is null.
-pub(crate) fn with_origin(key: KeyId, origin: Option<VoteOrigin>, mut object: Value) -> Value {
-    object["channel"] = origin.map(|origin| origin.channel.name()).into();
-    object["key_id"] = (key != NO_KEY).then(|| key.to_string()).into();
-    object["named_digest"] = origin.map(|origin| origin.named_digest).into();
-    object
+/// Returns the id of the key, if the reviewer used one.
+pub(crate) fn key_id(key: KeyId) -> Option<String> {
+    (key != NO_KEY).then(|| key.to_string())
 }

@@ -127,7 +127,7 @@ pub(crate) fn entry_message(entry: api::AuditEntry) -> Result<AuditEntry, Status
         actor_id: entry.actor_id.unwrap_or_default(),
         intent_id: entry.intent_id.unwrap_or_default(),
         reason: entry.reason.unwrap_or_default(),
-        metadata: entry.metadata.to_string(),
+        metadata: entry.metadata.get().to_owned(),
         leaf: from_base64(&entry.leaf)?,
     })
 }

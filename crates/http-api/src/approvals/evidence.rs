@@ -9,7 +9,8 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use gate::Gate;
 use gate::seal::{DataKey, mac};
 use ledger::{Content, Fault, Head, OrderRow, Read, Vote, query};
-use serde_json::json;
+use serde::Serialize;
+use serde_json::Number;
 use types::{Digest, IntentId, LogTime, NamespaceId, PayloadKind, Phase};
 
 use crate::intents::view::{factor, message_id, profile_fields_hash, rejected_through};
@@ -40,6 +41,37 @@ fn sign(key: &str, payload: &str) -> String {
     let header = URL_SAFE_NO_PAD.encode(HEADER);
     let parts: [&[u8]; 3] = [header.as_bytes(), b".", payload.as_bytes()];
     format!("{header}..{}", URL_SAFE_NO_PAD.encode(mac(key.as_bytes(), &parts)))
+}
+
+/// The payload of `response_jws`. Clients rebuild it to verify the signature, so it cannot change.
+#[derive(Serialize)]
+struct SignedDecision<'a> {
+    protocol: &'a str,
+    interaction_id: &'a str,
+    responds_to: &'a str,
+    decision: &'a str,
+    decided_at: u64,
+    factor: &'a str,
+    approved_intent_hash: &'a str,
+}
+
+/// The input of `approved_intent_hash`. An absent value is hashed as null.
+#[derive(Serialize)]
+struct HashedIntent<'a> {
+    action: &'a str,
+    destination: &'a str,
+    estimated_value_usd: Option<Number>,
+    intent_id: String,
+    message_id: String,
+    payload_hash: Option<String>,
+    policy_id: Option<&'a str>,
+    profile_fields_hash: Option<String>,
+    profile_id: Option<&'a str>,
+    sensitivity_tags: &'a [String],
+}
+
+fn canonical(members: &impl Serialize) -> String {
+    policy::json::canonical(&serde_json::to_value(members).expect("it has only string keys"))
 }
 
 /// What people decided.
@@ -104,22 +136,23 @@ fn signed(
 ) -> api::Evidence {
     let (interaction, message) = (interaction_id(head.id), message_id(head.id));
     let hash = approved_intent_hash(head, content);
-    let words = json!({
-        "protocol": PROTOCOL,
-        "interaction_id": interaction,
-        "responds_to": message,
-        "decision": verdict.word,
-        "decided_at": verdict.at.0,
-        "factor": verdict.factor,
-        "approved_intent_hash": hash,
-    });
+    let decision = SignedDecision {
+        protocol: PROTOCOL,
+        interaction_id: &interaction,
+        responds_to: &message,
+        decision: verdict.word,
+        decided_at: verdict.at.0,
+        factor: verdict.factor,
+        approved_intent_hash: &hash,
+    };
+    let response_jws = sign(&key.text(), &canonical(&decision));
     let fields_hash = profile_fields_hash(&content.proposal);
     let profile = content.proposal.profile.as_deref();
     api::Evidence {
         protocol: PROTOCOL.into(),
         interaction_id: interaction,
         request_jws: None,
-        response_jws: sign(&key.text(), &policy::json::canonical(&words)),
+        response_jws,
         responds_to: message,
         decision: verdict.word.into(),
         decided_at: iso(verdict.at),
@@ -139,19 +172,19 @@ fn signed(
 fn approved_intent_hash(head: &Head, content: &Content) -> String {
     let proposal = &content.proposal;
     let hashed = proposal.payload_kind != PayloadKind::Reference;
-    let about = json!({
-        "action": proposal.action,
-        "destination": proposal.destination,
-        "estimated_value_usd": proposal.value_usd_micros.map(dollars),
-        "intent_id": head.id.to_string(),
-        "message_id": message_id(head.id),
-        "payload_hash": proposal.payload_digest.filter(|_| hashed).map(|hash| hash.to_string()),
-        "policy_id": proposal.policy,
-        "profile_fields_hash": profile_fields_hash(proposal),
-        "profile_id": proposal.profile,
-        "sensitivity_tags": proposal.sensitivity_tags,
-    });
-    Digest::of(policy::json::canonical(&about).as_bytes()).to_string()
+    let intent = HashedIntent {
+        action: &proposal.action,
+        destination: &proposal.destination,
+        estimated_value_usd: proposal.value_usd_micros.map(dollars),
+        intent_id: head.id.to_string(),
+        message_id: message_id(head.id),
+        payload_hash: proposal.payload_digest.filter(|_| hashed).map(|hash| hash.to_string()),
+        policy_id: proposal.policy.as_deref(),
+        profile_fields_hash: profile_fields_hash(proposal),
+        profile_id: proposal.profile.as_deref(),
+        sensitivity_tags: &proposal.sensitivity_tags,
+    };
+    Digest::of(canonical(&intent).as_bytes()).to_string()
 }
 
 fn verdict(head: &Head) -> Option<Verdict<'_>> {

@@ -3,6 +3,7 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ledger::query::LeafEntry;
+use serde_json::value::to_raw_value;
 
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
@@ -23,7 +24,7 @@ fn entry(LeafEntry { leaf, detail, bytes }: &LeafEntry) -> api::AuditEntry {
         actor_id: leaf.actor.map(|id| id.to_string()),
         intent_id: leaf.intent.map(|id| id.to_string()),
         reason: gate::shown_reason(leaf, detail).map(Into::into),
-        metadata: audit_json::metadata(&leaf.body),
+        metadata: to_raw_value(&audit_json::metadata(&leaf.body)).expect("it has only string keys"),
         leaf: BASE64_STANDARD.encode(bytes),
         redacted: detail.redacted.as_ref().map(redaction_view),
     }

@@ -3,8 +3,9 @@
 //! New events get new names; every row has the hash of the leaf that it comes from.
 
 use api::EventDetails;
-use audit_json::{of_a_preview, of_a_revision, of_retention};
+use audit_json::votes::Origin;
 use ledger::{Content, Leaf, LeafBody, LeafDetail};
+use serde::Serialize;
 use serde_json::Value;
 use types::{IntentId, Outcome, Phase};
 
@@ -78,8 +79,10 @@ fn line(event: &'static str, actor: &str, metadata: EventDetails) -> Line {
 }
 
 /// Details that are the same as in the audit log.
-fn from_leaf(metadata: Value) -> EventDetails {
-    let Value::Object(leaf) = metadata else { return EventDetails::default() };
+fn from_leaf(metadata: impl Serialize) -> EventDetails {
+    let Ok(Value::Object(leaf)) = serde_json::to_value(metadata) else {
+        return EventDetails::default();
+    };
     EventDetails { leaf, ..Default::default() }
 }
 
@@ -235,17 +238,13 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
             };
             vec![line(leaf.body.kind(), SYSTEM, metadata)]
         }
-        LeafBody::RowsRead(_) | LeafBody::Drifted(..) => {
+        LeafBody::RowsRead(_)
+        | LeafBody::Drifted(..)
+        | LeafBody::Revised(_)
+        | LeafBody::Retention(_) => {
             let metadata = EventDetails {
                 reason: Some(reason.map(Into::into)),
-                ..from_leaf(of_a_preview(&leaf.body))
-            };
-            vec![line(leaf.body.kind(), actor, metadata)]
-        }
-        LeafBody::Revised(revised) => {
-            let metadata = EventDetails {
-                reason: Some(reason.map(Into::into)),
-                ..from_leaf(of_a_revision(revised))
+                ..from_leaf(audit_json::metadata(&leaf.body))
             };
             vec![line(leaf.body.kind(), actor, metadata)]
         }
@@ -256,18 +255,8 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
                 EventDetails { rollback: Some(rollback.to_string()), ..Default::default() },
             )]
         }
-        LeafBody::Retention(kept) => {
-            let metadata = EventDetails {
-                reason: Some(reason.map(Into::into)),
-                ..from_leaf(of_retention(kept))
-            };
-            vec![line(leaf.body.kind(), actor, metadata)]
-        }
-        LeafBody::People(people) => {
-            vec![line(leaf.body.kind(), actor, from_leaf(audit_json::of_people(people)))]
-        }
-        LeafBody::Evidence(evidence) => {
-            vec![line(leaf.body.kind(), actor, from_leaf(audit_json::of_evidence(evidence)))]
+        LeafBody::People(_) | LeafBody::Evidence(_) => {
+            vec![line(leaf.body.kind(), actor, from_leaf(audit_json::metadata(&leaf.body)))]
         }
         other => vec![line(other.kind(), actor, EventDetails::default())],
     }
@@ -275,7 +264,9 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
 
 /// A vote, and the approval if it is the last one.
 fn approved(body: &LeafBody, actor: &str, detail: &LeafDetail) -> Vec<Line> {
-    let LeafBody::Approved { digest, votes, required, .. } = body else { return Vec::new() };
+    let LeafBody::Approved { digest, votes, required, credential, origin, .. } = body else {
+        return Vec::new();
+    };
     let (digest, reason) = (digest.to_string(), detail.reason.as_deref());
     let counts = EventDetails {
         votes: Some(*votes),
@@ -287,7 +278,7 @@ fn approved(body: &LeafBody, actor: &str, detail: &LeafDetail) -> Vec<Line> {
     };
     let mut lines = Vec::new();
     if *required > 1 {
-        let origin = from_leaf(audit_json::votes::with_origin_of(body, Value::Null));
+        let origin = from_leaf(origin.map(|origin| Origin::new(*credential, origin)));
         let metadata = EventDetails { leaf: origin.leaf, ..counts };
         lines.push(line("approval_vote_recorded", actor, metadata));
     }
