@@ -27,6 +27,6 @@ pub use events::{Event, Events};
 pub use intents::{Decision, Resolution, Submission, Submitted, Verdict};
 pub use pages::Page;
 pub use released::{NewerMember, ReleasedForm};
-pub use request::{Method, Request, Shape, fresh_key};
+pub use request::{Method, Request, fresh_key};
 pub use send::{Client, Settings};
 pub use tls::{TlsFiles, explain_ca_certificate};

@@ -105,6 +105,8 @@ pub enum NewerMember {
     Groups,
     /// [`api::Cluster::certificates`].
     Certificates,
+    /// [`api::Simulation::carried_out`].
+    CarriedOut,
 }
 
 impl NewerMember {
@@ -119,6 +121,7 @@ impl NewerMember {
             Self::MembersByClaim => "members_by_claim",
             Self::Groups => "groups",
             Self::Certificates => "certificates",
+            Self::CarriedOut => "carried_out",
         };
         object.get(name).is_some()
     }

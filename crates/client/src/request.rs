@@ -5,7 +5,6 @@
 use std::time::Duration;
 
 use serde::Serialize;
-use serde_json::Value;
 
 /// The HTTP method.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -18,33 +17,6 @@ pub enum Method {
     Put,
     /// Removes a document.
     Delete,
-}
-
-/// The type of a member in a valid response.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Shape {
-    /// A string.
-    Text,
-    /// A number that is not negative.
-    Number,
-    /// True or false.
-    Truth,
-    /// A list.
-    List,
-    /// Present, with any value, null too.
-    Any,
-}
-
-impl Shape {
-    fn fits(self, value: &Value) -> bool {
-        match self {
-            Self::Text => value.is_string(),
-            Self::Number => value.is_u64(),
-            Self::Truth => value.is_boolean(),
-            Self::List => value.is_array(),
-            Self::Any => true,
-        }
-    }
 }
 
 /// The body of a request.
@@ -69,7 +41,6 @@ pub struct Request {
     pub(crate) has_drawn_key: bool,
     pub(crate) patience: Duration,
     pub(crate) anonymous: bool,
-    pub(crate) expected: Vec<(&'static str, Shape)>,
 }
 
 impl Request {
@@ -86,7 +57,6 @@ impl Request {
             has_drawn_key: method == Method::Post,
             patience: Duration::ZERO,
             anonymous: false,
-            expected: Vec::new(),
         }
     }
 
@@ -185,27 +155,12 @@ impl Request {
         self
     }
 
-    /// Requires these members in the response; without them it is not one of a gate.
-    #[must_use]
-    pub fn expecting(mut self, members: &[(&'static str, Shape)]) -> Self {
-        self.expected.extend_from_slice(members);
-        self
-    }
-
     /// Without the `Authorization` header, for routes without authentication.
     #[must_use]
     pub fn anonymous(mut self) -> Self {
         self.anonymous = true;
         self
     }
-}
-
-/// The first required member that the body lacks.
-pub(crate) fn missing(expected: &[(&'static str, Shape)], body: &Value) -> Option<&'static str> {
-    let fits = |(name, shape): &&(&'static str, Shape)| {
-        body.get(name).is_some_and(|value| shape.fits(value))
-    };
-    expected.iter().find(|member| !fits(member)).map(|(name, _)| *name)
 }
 
 /// A random `Idempotency-Key` or request id: 32 hex digits.
@@ -226,7 +181,7 @@ mod tests {
     #[test]
     fn only_posts_get_a_key_and_each_its_own() {
         let keys: Vec<_> = (0..100)
-            .map(|_| Request::post(&["v1", "intents"], &Value::Null).idempotency_key)
+            .map(|_| Request::post(&["v1", "intents"], &api::Empty {}).idempotency_key)
             .collect();
         assert!(keys.iter().all(|key| key.as_ref().is_some_and(|key| key.len() == 32)));
         assert_eq!(keys.iter().collect::<std::collections::BTreeSet<_>>().len(), 100);

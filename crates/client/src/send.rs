@@ -16,7 +16,7 @@ use crate::answer::{ApiResponse, TypedBody};
 use crate::backoff::Backoff;
 use crate::endpoint::Endpoint;
 use crate::error::{Error, FailedAttempt, Refusal};
-use crate::request::{Body, Method, Request, fresh_key, missing};
+use crate::request::{Body, Method, Request, fresh_key};
 use crate::tls::{self, TlsFiles};
 
 /// Deadline of a request with all retries, without its patience.
@@ -190,20 +190,13 @@ impl Client {
     /// # Errors
     /// [`Error::Unreachable`] if no endpoint answered, [`Error::NoQuorum`] if all that answered
     /// returned 503, [`Error::Refused`] for every other status that is not 2xx,
-    /// [`Error::NotAGate`] for a 2xx without the required members.
+    /// [`Error::NotAGate`] for an answer that is not JSON.
     pub async fn send(&self, request: Request) -> Result<ApiResponse, Error> {
-        let expected = request.expected.clone();
         let answer = self.send_raw(request).await?;
         if !answer.is_success() {
             return Err(Error::Refused(Box::new(Refusal::of(&answer))));
         }
-        match missing(&expected, &answer.body) {
-            None => Ok(answer),
-            Some(name) => {
-                let what = format!("status {} without a valid `{name}`", answer.status);
-                Err(Error::NotAGate { endpoint: answer.endpoint, what })
-            }
-        }
+        Ok(answer)
     }
 
     /// Reads plain text, such as metrics: from the first endpoint only, without retries or the key.

@@ -6,7 +6,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use client::{Client, Endpoint, Error, Request, Settings, Shape, Verdict};
+use client::{Client, Endpoint, Error, Request, Settings, Verdict};
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
@@ -215,7 +215,8 @@ async fn an_answer_without_what_was_asked_for_is_no_gates() {
         let decision = client::Decision::default();
         let resolution =
             client::Resolution { succeeded: true, effect: None, reason: "seen".into() };
-        let listed = Request::get(&["v1", "intents"]).expecting(&[("intents", Shape::List)]);
+        let listed = client.fetch::<api::IntentList>(Request::get(&["v1", "intents"])).await;
+        assert!(matches!(listed, Err(Error::NotAGate { .. })), "list {body}: {listed:?}");
         let tried = [
             ("show", client.intent("int_1").await),
             ("approve", client.approve("int_1", &decision).await),
@@ -223,7 +224,6 @@ async fn an_answer_without_what_was_asked_for_is_no_gates() {
             ("cancel", client.cancel("int_1", &decision).await),
             ("execute", client.execute("int_1", None).await),
             ("resolve", client.resolve("int_1", &resolution).await),
-            ("list", client.send(listed).await),
         ];
         for (verb, result) in tried {
             assert!(matches!(result, Err(Error::NotAGate { .. })), "{verb} {body}: {result:?}");

@@ -1,7 +1,7 @@
 //! Whether an alert would reach somebody: Prometheus scrapes the nodes, evaluates the rules, and
 //! has an Alertmanager. No alert is sent.
 
-use client::{Client, Error, Request, Shape};
+use client::{Client, Error, Request};
 use serde_json::Value;
 
 use crate::commands::verify::report::{Finding, NotPassed, ensure};
@@ -48,16 +48,22 @@ pub(super) async fn check(prometheus: Option<&Client>, nodes: usize) -> Finding 
     ))
 }
 
+/// A successful answer of Prometheus.
+#[derive(serde::Deserialize)]
+struct Envelope {
+    data: Value,
+}
+
 /// The `data` of a route of Prometheus's HTTP API.
 async fn ask(
     prometheus: &Client,
     route: &str,
     filter: Option<(&str, &str)>,
 ) -> Result<Value, NotPassed> {
-    let request = Request::get(&["api", "v1", route]).expecting(&[("data", Shape::Any)]);
+    let request = Request::get(&["api", "v1", route]);
     let request = filter.into_iter().fold(request, |all, (name, value)| all.query(name, value));
-    match prometheus.send(request).await {
-        Ok(mut answer) => Ok(answer.body["data"].take()),
+    match prometheus.send(request).await.and_then(|answer| answer.read()) {
+        Ok(Envelope { data }) => Ok(data),
         Err(Error::NotAGate { endpoint, what }) => {
             Err(NotPassed::Failed(format!("{endpoint} did not respond like Prometheus: {what}")))
         }
