@@ -4,8 +4,10 @@
 //! looks nothing up. A handle records to the recorder that was active on its thread when it was
 //! made, and does nothing if there was none. Invariant: label values come from small fixed sets, or
 //! are ids of the cluster's nodes or names of sinks and destinations set by admins, never an
-//! agent's ids, names or text; a test compares docs/metrics.md.
+//! agent's ids, names or text.
 
+#[cfg(test)]
+mod reference;
 mod table;
 
 pub use metrics::{Counter, Gauge, Histogram};
@@ -161,25 +163,6 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-
-    const PAGE: &str = include_str!("../../../docs/metrics.md");
-
-    #[test]
-    fn the_page_says_what_the_table_says() {
-        let rows = PAGE.lines().filter(|line| line.starts_with("| `gate_"));
-        let listed: Vec<String> = ALL
-            .iter()
-            .map(|metric| {
-                let labels = match metric.labels {
-                    [] => String::new(),
-                    names => format!("{{{}}}", names.join(",")),
-                };
-                let (name, kind) = (metric.name, metric.kind.name());
-                format!("| `{name}{labels}` | {kind} | {} |", metric.meaning())
-            })
-            .collect();
-        assert_eq!(rows.collect::<Vec<_>>(), listed);
-    }
 
     #[test]
     fn names_are_unique_and_end_in_their_unit() {

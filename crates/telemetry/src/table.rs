@@ -1,4 +1,5 @@
-//! The table itself. docs/metrics.md repeats it for users; a test compares.
+//! The table of metrics. Each comment becomes the metric's help text and its description in
+//! `docs/metrics.md`, under the heading that is given in brackets.
 //!
 //! Invariant: every row is in [`ALL`], because both come from the same line.
 
@@ -33,12 +34,12 @@ const BYTES: &[f64] = &[
 ];
 
 macro_rules! table {
-    ($(
+    ($([$heading:literal] $(
         $(#[doc = $meaning:literal])+
         $constant:ident: $kind:ident in $unit:ident $(by $buckets:ident)?,
         $name:literal [$($label:literal),*];
-    )*) => {
-        $(
+    )*)*) => {
+        $($(
             $(#[doc = $meaning])+
             pub const $constant: Metric = Metric {
                 name: $name,
@@ -48,283 +49,345 @@ macro_rules! table {
                 buckets: table!(@buckets $($buckets)?),
                 meaning: concat!($($meaning),+),
             };
-        )*
+        )*)*
         /// Every metric, in the order of the documentation.
-        pub const ALL: &[Metric] = &[$($constant),*];
+        pub const ALL: &[Metric] = &[$($($constant,)*)*];
+        /// The metrics under each heading of the documentation.
+        #[cfg(test)]
+        pub(crate) const SECTIONS: &[(&str, &[Metric])] = &[$(($heading, &[$($constant),*])),*];
     };
     (@buckets) => { &[] };
     (@buckets $buckets:ident) => { $buckets };
 }
 
 table! {
-    /// Requests by route, method and status class; `gone` if the client disconnected.
+    ["HTTP"]
+    /// Counts HTTP requests by route, method and status class. The status is `gone` if the client
+    /// disconnected.
     HTTP_REQUESTS: Counter in Count, "gate_http_requests_total" ["route", "method", "status"];
-    /// Time from the request head to the response head, long polls included; for a batch, to its
-    /// last line.
+    /// Measures the time from a request's headers to the response's headers, including the wait of
+    /// a long poll. A batch is measured up to its last line.
     HTTP_REQUEST_SECONDS: Histogram in Seconds by SPANS,
         "gate_http_request_seconds" ["route", "method"];
-    /// Requests in progress.
+    /// Reports the number of HTTP requests that are in progress.
     HTTP_REQUESTS_IN_FLIGHT: Gauge in Count, "gate_http_requests_in_flight" [];
-    /// Requests refused for lack of capacity or of a leader: statuses 429 and 503.
+    /// Counts the requests that were refused with status 429 or 503, because the node had no
+    /// capacity or no leader.
     HTTP_REFUSED: Counter in Count, "gate_http_refused_total" ["status"];
 
-    /// Commands sent to the log, by command and outcome. Each retry inside the gate, invisible to
-    /// the caller, counts as `again`.
+    ["Commands and decisions"]
+    /// Counts the commands that this node sent to the Raft log. Each internal retry, which the
+    /// caller does not see, is counted with the outcome `again`.
     COMMANDS: Counter in Count, "gate_commands_total" ["command", "outcome"];
-    /// Time from queueing a command to its answer, whatever the outcome.
+    /// Measures the time from when a command is queued until it is answered, whatever its outcome.
     COMMAND_SECONDS: Histogram in Seconds by SPANS, "gate_command_seconds" ["command"];
-    /// Policy decisions on intents submitted to this node. Replayed answers do not count.
+    /// Counts the policy decisions on intents that were submitted to this node. A retry that gets a
+    /// stored answer is not counted.
     DECISIONS: Counter in Count, "gate_decisions_total" ["outcome"];
-    /// Commands that got no answer from the ledger, by reason.
+    /// Counts the commands that got no answer from the ledger, for example because there was no
+    /// leader.
     COMMANDS_FAILED: Counter in Count, "gate_commands_failed_total" ["reason"];
-
-    /// Bytes of large commands before and after this node compressed them for the log.
+    /// Counts the bytes of large commands, both before and after this node compressed them for the
+    /// Raft log.
     PACKED_BYTES: Counter in Bytes, "gate_packed_bytes_total" ["form"];
-
-    /// Repeated commands recognised by a dedup window, an `idempotency_key` in the body, or an
-    /// `Idempotency-Key` header, whose answer is replayed.
+    /// Counts the commands that the gate recognised as repeats by a deduplication window, an
+    /// `idempotency_key` in the body, or an `Idempotency-Key` header. A repeated header gets the
+    /// stored answer.
     DEDUP_HITS: Counter in Count, "gate_dedup_hits_total" ["kind"];
-    /// Time from the submission of an intent to its approval or rejection by people.
+    /// Measures the time from the submission of an intent until reviewers approve or reject it.
     APPROVAL_WAIT_SECONDS: Histogram in Seconds by WAITS, "gate_approval_wait_seconds" ["outcome"];
 
-    /// Intents by current phase, in all namespaces.
+    ["Ledger"]
+    /// Reports the number of intents that are in each phase, across all namespaces.
     INTENTS: Gauge in Count, "gate_intents" ["phase"];
-    /// Leaves of the audit tree.
+    /// Reports the number of entries in the audit log, which are the leaves of its Merkle tree.
     AUDIT_TREE_SIZE: Gauge in Count, "gate_audit_tree_size" [];
-    /// Age of the oldest leaf that no signed checkpoint covers; 0 if all are covered.
+    /// Reports the age of the oldest audit entry that no signed checkpoint covers yet. The value is
+    /// 0 if all entries are covered.
     CHECKPOINT_AGE_SECONDS: Gauge in Seconds, "gate_checkpoint_age_seconds" [];
-    /// Age of the oldest leaf that no cosigned checkpoint covers; NaN if no witnesses are
-    /// configured.
+    /// Reports the age of the oldest audit entry that is not yet in a checkpoint cosigned by
+    /// witnesses. The value is NaN if no witnesses are configured.
     WITNESS_COSIGN_AGE_SECONDS: Gauge in Seconds, "gate_witness_cosign_age_seconds" [];
-    /// Configured witnesses that did not cosign the newest cosigned checkpoint.
+    /// Reports the number of configured witnesses whose signature is missing from the newest
+    /// cosigned checkpoint.
     WITNESSES_MISSING: Gauge in Count, "gate_witnesses_missing" [];
-    /// Namespaces.
+    /// Reports the number of namespaces in the cluster.
     NAMESPACES: Gauge in Count, "gate_namespaces" [];
-    /// Active feature level.
+    /// Reports the cluster's active feature level.
     FEATURE_LEVEL: Gauge in Count, "gate_feature_level" [];
-    /// Destinations whose circuit breaker is open after consecutive failed calls.
+    /// Reports the number of destinations that a circuit breaker has paused because several calls
+    /// in a row failed.
     DESTINATIONS_PAUSED: Gauge in Count, "gate_destinations_paused" [];
-    /// How long the oldest unprocessed deadline is overdue; 0 if none is.
+    /// Reports how late the gate is in processing its oldest deadline, such as the expiry of an
+    /// intent. The value is 0 if no deadline is overdue.
     DUE_AGE_SECONDS: Gauge in Seconds, "gate_due_age_seconds" [];
-    /// How long the oldest in-doubt intent has been in doubt; 0 if there is none. Covers the 1,000
-    /// newest of each namespace.
+    /// Reports the longest time that an intent now in the phase `in_doubt` has spent in that phase.
+    /// Only the newest 1,000 such intents of each namespace are checked. The value is 0 if there
+    /// are none.
     IN_DOUBT_AGE_SECONDS: Gauge in Seconds, "gate_in_doubt_age_seconds" [];
 
-    /// 1 if this node serves requests and is being replicated to: not stopping, failed or behind.
+    ["Cluster"]
+    /// The value is 1 if this node serves requests and keeps up with replication. It is 0 if the
+    /// node is stopping, has failed or has fallen behind.
     HEALTHY: Gauge in Count, "gate_healthy" [];
-    /// 1 if this node hears a leader.
+    /// The value is 1 if this node is in contact with a leader.
     HAS_LEADER: Gauge in Count, "gate_has_leader" [];
-    /// 1 if this node leads and hears a majority.
+    /// The value is 1 if this node is the leader and is in contact with a majority of the voters.
     IS_LEADER: Gauge in Count, "gate_is_leader" [];
-    /// Leader changes that this node has seen, its own elections included.
+    /// Counts the changes of leader that this node has seen, including the elections that it won.
     LEADER_CHANGES: Counter in Count, "gate_leader_changes_total" [];
-    /// Leadership transfers because of this node's disk, also those that found no other leader.
+    /// Counts the times that this node tried to hand over leadership because of a problem with its
+    /// disk, even if no other node took over.
     LEAD_GIVEN_AWAY: Counter in Count, "gate_lead_given_away_total" ["why"];
-    /// Other voters whose round-trip time is too long for this node's profile.
+    /// Reports the number of other voters whose round-trip time is too long for the timeouts of
+    /// this node's `profile` setting.
     VOTERS_TOO_FAR: Gauge in Count, "gate_voters_too_far" [];
-    /// Raft term of this node.
+    /// Reports this node's current Raft term.
     TERM: Gauge in Count, "gate_term" [];
-    /// Voters.
+    /// Reports the number of voting nodes in the cluster.
     VOTERS: Gauge in Count, "gate_voters" [];
-    /// Learners: nodes that replicate without voting.
+    /// Reports the number of learners, which are nodes that replicate the log but do not vote.
     LEARNERS: Gauge in Count, "gate_learners" [];
-    /// Index of the last entry in this node's log.
+    /// Reports the index of the last entry in this node's Raft log.
     LAST_LOG_INDEX: Gauge in Count, "gate_last_log_index" [];
-    /// Index of the last entry known to be committed.
+    /// Reports the index of the last log entry that this node knows to be committed.
     COMMITTED_INDEX: Gauge in Count, "gate_committed_index" [];
-    /// Index of the last entry in this node's ledger.
+    /// Reports the index of the last log entry that this node has applied to its ledger.
     APPLIED_INDEX: Gauge in Count, "gate_applied_index" [];
-    /// Committed entries that are not yet applied here.
+    /// Reports the number of committed log entries that this node has not yet applied.
     APPLY_LAG: Gauge in Count, "gate_apply_lag" [];
-    /// Index of the last entry in the newest snapshot.
+    /// Reports the index of the last log entry that the newest snapshot includes.
     SNAPSHOT_INDEX: Gauge in Count, "gate_snapshot_index" [];
-    /// Index up to which the log was purged.
+    /// Reports the index up to which this node has deleted old entries from its Raft log.
     PURGED_INDEX: Gauge in Count, "gate_purged_index" [];
-    /// Time since a majority last answered this leader; NaN on other nodes and for a single voter.
+    /// Reports the time since a majority of the voters last answered the leader. The value is NaN
+    /// if this node is not the leader, or is the only voter.
     QUORUM_ACK_AGE_SECONDS: Gauge in Seconds, "gate_quorum_ack_age_seconds" [];
-    /// How far the leader's clock is ahead of the wall clock; NaN on other nodes.
+    /// Reports how far the clock with which the leader timestamps log entries is ahead of its
+    /// system clock. The value is NaN if this node is not the leader.
     CLOCK_OFFSET_SECONDS: Gauge in Seconds, "gate_clock_offset_seconds" [];
-    /// How far the median of all voters' clocks is ahead of this node's wall clock; beyond half a
-    /// second this node does not lead.
+    /// Reports how far the median of all voters' clocks is ahead of this node's system clock. If
+    /// they differ by more than half a second, this node does not act as the leader.
     CLOCK_MEDIAN_OFFSET_SECONDS: Gauge in Seconds, "gate_clock_median_offset_seconds" [];
-    /// 1 if this node is a voter, 0 if it is a learner.
+    /// The value is 1 if this node is a voter, and 0 if it is a learner.
     IS_VOTER: Gauge in Count, "gate_is_voter" [];
-    /// Leadership transfers that this node attempted as the leader, by outcome.
+    /// Counts this node's attempts to transfer its leadership to another node.
     LEADER_TRANSFERS: Counter in Count, "gate_leader_transfers_total" ["outcome"];
-    /// Time until this node's certificate, or the last CA that it trusts, expires; negative
-    /// afterwards.
+    /// Reports the time until each of this node's certificates expires. For `authority`, it reports
+    /// the trusted CA that expires last. The value is negative after the expiry.
     CERTIFICATE_EXPIRY_SECONDS: Gauge in Seconds,
         "gate_certificate_expiry_seconds" ["certificate"];
-
-    /// Times this node found that its state differs from the majority's, or restarted after that;
-    /// it is out of service then.
+    /// Counts the times that this node found its state to differ from the majority's, or restarted
+    /// after such a finding. In both cases, the node stops serving requests.
     STATE_HASH_MISMATCHES: Counter in Count, "gate_state_hash_mismatch_total" [];
-    /// Times this node found its state damaged, or restarted after that; it is out of service then.
+    /// Counts the times that this node found its state to be damaged, or restarted after such a
+    /// finding. In both cases, the node stops serving requests.
     STATE_DAMAGED: Counter in Count, "gate_state_damaged_total" [];
 
-    /// Entries of the leader's log not known to be replicated to the peer; on the leader only.
+    ["Other nodes"]
+    /// Reports the number of entries in the leader's log that the peer has not yet acknowledged.
+    /// Only the leader has this metric.
     PEER_REPLICATION_LAG: Gauge in Count, "gate_peer_replication_lag" ["peer"];
-    /// 1 if the peer is a voter, 0 if it is a learner.
+    /// The value is 1 if the peer is a voter, and 0 if it is a learner.
     PEER_IS_VOTER: Gauge in Count, "gate_peer_is_voter" ["peer"];
-    /// 1 if the peer answered within the last five seconds, serves requests and is not behind.
+    /// The value is 1 if the peer has answered within the last five seconds, serves requests and
+    /// has not fallen behind.
     PEER_IS_HEALTHY: Gauge in Count, "gate_peer_is_healthy" ["peer"];
-    /// 1 if the peer answers, but has lacked entries or a leader for ten seconds or more.
+    /// The value is 1 if the peer is reachable, but has been missing log entries or has had no
+    /// leader for at least ten seconds.
     PEER_IS_BEHIND: Gauge in Count, "gate_peer_is_behind" ["peer"];
-    /// Time since the peer last answered this node, which probes it twice a second; if it never
-    /// did, since the first probe.
+    /// Reports the time since the peer last answered this node, which probes it twice a second. If
+    /// the peer has never answered, the time is measured from the first probe.
     PEER_CONTACT_AGE_SECONDS: Gauge in Seconds, "gate_peer_contact_age_seconds" ["peer"];
-    /// Round-trip time of the last answered probe; absent once that is five seconds ago.
+    /// Reports the round-trip time of the last probe that the peer answered. The metric is absent
+    /// after five seconds without an answer.
     PEER_ROUND_TRIP_SECONDS: Gauge in Seconds, "gate_peer_round_trip_seconds" ["peer"];
-    /// How far the peer's wall clock is ahead of this node's; absent after five seconds without an
-    /// answer.
+    /// Reports how far the peer's system clock is ahead of this node's. The metric is absent after
+    /// five seconds without an answer.
     PEER_CLOCK_OFFSET_SECONDS: Gauge in Seconds, "gate_peer_clock_offset_seconds" ["peer"];
-    /// Heartbeats that this node sent as the leader and the peer did not answer in time.
+    /// Counts the heartbeats that the peer did not answer in time while this node was the leader.
     PEER_HEARTBEAT_FAILURES: Counter in Count, "gate_peer_heartbeat_failures_total" ["peer"];
-    /// 1 while this node sends the peer a snapshot.
+    /// The value is 1 while this node is sending a snapshot to the peer.
     PEER_SNAPSHOT_SENDING: Gauge in Count, "gate_peer_snapshot_sending" ["peer"];
 
-    /// Commands queued for the log.
+    ["Write path"]
+    /// Reports the number of commands that are waiting to be written to the Raft log.
     QUEUE_COMMANDS: Gauge in Count, "gate_queue_commands" [];
-    /// Bytes of commands queued for the log.
+    /// Reports the total size of the commands that are waiting to be written to the Raft log.
     QUEUE_BYTES: Gauge in Bytes, "gate_queue_bytes" [];
-    /// Commands in one proposed entry.
+    /// Measures how many commands are batched into each proposed log entry.
     BATCH_COMMANDS: Histogram in Count by SIZES, "gate_batch_commands" [];
-    /// Bytes of one proposed entry.
+    /// Measures the size of each proposed log entry.
     BATCH_BYTES: Histogram in Bytes by BYTES, "gate_batch_bytes" [];
-    /// One ReadIndex round to the majority, which makes reads linearizable.
+    /// Measures the duration of each Raft ReadIndex round, in which a majority confirms the leader
+    /// so that reads are linearizable.
     READ_INDEX_SECONDS: Histogram in Seconds by SPANS, "gate_read_index_seconds" [];
-    /// Reads served by one such round.
+    /// Measures how many reads each Raft ReadIndex round serves.
     READ_ROUND_READS: Histogram in Count by SIZES, "gate_read_round_reads" [];
-    /// Bytes of entries sent to other nodes and not yet acknowledged, in total.
+    /// Reports the total size of the log entries that were sent to other nodes and are not yet
+    /// acknowledged.
     REPLICATION_HELD_BYTES: Gauge in Bytes, "gate_replication_held_bytes" [];
-    /// Applying one run of entries: evaluating them and writing the changes.
+    /// Measures the time to apply one batch of log entries, which includes evaluating the entries
+    /// and writing their changes.
     APPLY_SECONDS: Histogram in Seconds by SPANS, "gate_apply_seconds" [];
-    /// Entries applied in one write of the state.
+    /// Measures how many log entries are applied in each write to the state database.
     APPLY_ENTRIES: Histogram in Count by SIZES, "gate_apply_entries" [];
 
-    /// One sync of the log to the disk; its count is the number of syncs.
+    ["Disk"]
+    /// Measures the duration of each sync of the Raft log to disk. The histogram's count is the
+    /// number of syncs.
     WAL_FSYNC_SECONDS: Histogram in Seconds by SPANS, "gate_wal_fsync_seconds" [];
-    /// Entries that one sync made durable; 0 for a sync of a vote, a truncate or a purge.
+    /// Measures how many log entries each sync makes durable. A sync that only records a Raft vote,
+    /// or that truncates or purges the log, has 0 entries.
     WAL_BATCH_ENTRIES: Histogram in Count by SIZES, "gate_wal_batch_entries" [];
-    /// Bytes of entries that one sync made durable, frames included.
+    /// Measures the size of the log entries that each sync makes durable, including their framing.
     WAL_BATCH_BYTES: Histogram in Bytes by BYTES, "gate_wal_batch_bytes" [];
-    /// How long the running sync of the log has taken so far; 0 while none runs.
+    /// Reports how long the current sync of the Raft log has been running. The value is 0 if no
+    /// sync is running.
     WAL_STALL_SECONDS: Gauge in Seconds, "gate_wal_stall_seconds" [];
-    /// Usual duration of a log sync: the median over ten seconds of the mean of each half second;
-    /// NaN while there is nothing to sync.
+    /// Reports the typical duration of a sync of the Raft log. The node averages the syncs of each
+    /// half second, and takes the median of these averages over ten seconds. The value is NaN while
+    /// there is nothing to sync.
     WAL_FSYNC_USUAL_SECONDS: Gauge in Seconds, "gate_wal_fsync_usual_seconds" [];
-    /// Entries appended to the log.
+    /// Counts the entries that were appended to the Raft log.
     WAL_ENTRIES: Counter in Count, "gate_wal_entries_total" [];
-    /// Bytes of entries appended to the log, frames included.
+    /// Counts the bytes of the entries that were appended to the Raft log, including their framing.
     WAL_BYTES: Counter in Bytes, "gate_wal_bytes_total" [];
-    /// Writes of the high-water mark, by which a restart detects lost entries; each is a sync too.
+    /// Counts the writes of the high-water mark, which records how far the log is synced so that a
+    /// restart can detect lost entries. Each write is also a disk sync.
     WAL_MARKS: Counter in Count, "gate_wal_marks_total" [];
-    /// 1 if the log accepts no more writes after one failed.
+    /// The value is 1 if the Raft log refuses all writes because an earlier write failed.
     POISONED: Gauge in Count, "gate_poisoned" [];
-    /// Times stored data was read back with a wrong checksum.
+    /// Counts the reads of stored data that found a wrong checksum.
     CHECKSUM_FAILURES: Counter in Count, "gate_checksum_failures_total" [];
-    /// Complete passes of the scrubber over the audit tree that matched the signed head.
+    /// Counts the completed background checks (scrubs) that found the stored audit log to match its
+    /// signed checkpoint.
     SCRUB_ROUNDS: Counter in Count, "gate_scrub_rounds_total" [];
-    /// Leaves read in the scrubber's last or current pass.
+    /// Reports the number of audit entries that the current or most recent background check (scrub)
+    /// has read.
     SCRUBBED_LEAVES: Gauge in Count, "gate_scrubbed_leaves" [];
-    /// Free bytes on the file system of the data directory.
+    /// Reports the free space on the file system that contains the data directory.
     DISK_FREE_BYTES: Gauge in Bytes, "gate_disk_free_bytes" [];
-    /// Disk reserve: with fewer bytes free, nothing new is accepted.
+    /// Reports the disk reserve. If the free space falls below this value, the node accepts no new
+    /// work.
     DISK_RESERVE_BYTES: Gauge in Bytes, "gate_disk_reserve_bytes" [];
-    /// With fewer bytes free, the node stops.
+    /// Reports the amount of free space below which the node stops.
     DISK_STOP_BYTES: Gauge in Bytes, "gate_disk_stop_bytes" [];
-    /// Size of the file system of the data directory.
+    /// Reports the size of the file system that contains the data directory.
     DISK_SIZE_BYTES: Gauge in Bytes, "gate_disk_size_bytes" [];
-    /// Bytes used by the data directory without its ballast, updated every five seconds.
+    /// Reports the size of the data directory, excluding the placeholder file `ballast`. The value
+    /// is updated every five seconds.
     DISK_USED_BYTES: Gauge in Bytes, "gate_disk_used_bytes" [];
-    /// Disk quota: with more bytes used, nothing new is accepted; NaN if none is configured.
+    /// Reports the disk quota. If the data directory grows beyond this size, the node accepts no
+    /// new work. The value is NaN if no quota is configured.
     DISK_QUOTA_BYTES: Gauge in Bytes, "gate_disk_quota_bytes" [];
-    /// Bytes that deleting the ballast frees; 0 if there is none.
+    /// Reports the space that you can free by deleting the placeholder file `ballast`. The value is
+    /// 0 if the file does not exist.
     DISK_BALLAST_BYTES: Gauge in Bytes, "gate_disk_ballast_bytes" [];
-    /// 1 while this node's disk is full up to its reserve or quota.
+    /// The value is 1 while this node has reached its disk reserve or its disk quota.
     DISK_FULL: Gauge in Count, "gate_disk_full" [];
-    /// 1 while syncs of this node's log are slow, and much slower than another node's.
+    /// The value is 1 while this node's log syncs are slow, and also much slower than those of
+    /// another node.
     DISK_SLOW: Gauge in Count, "gate_disk_slow" [];
-    /// 1 while a sync of this node's log hangs: it neither votes nor leads.
+    /// The value is 1 while a sync of this node's Raft log hangs. During that time, the node
+    /// neither votes nor acts as the leader.
     DISK_STUCK: Gauge in Count, "gate_disk_stuck" [];
-    /// Writing one applied run of entries; part of `gate_apply_seconds`.
+    /// Measures the time to write the changes from one batch of log entries to the state database.
+    /// This time is included in `gate_apply_seconds`.
     STATE_WRITE_SECONDS: Histogram in Seconds by SPANS, "gate_state_write_seconds" [];
-    /// One flush of the state to the disk.
+    /// Measures the duration of each flush of the state database to disk.
     STATE_FLUSH_SECONDS: Histogram in Seconds by LONG_SPANS, "gate_state_flush_seconds" [];
-    /// Building one snapshot; its count is the number of snapshots built.
+    /// Measures the time to build a snapshot. The histogram's count is the number of snapshots that
+    /// were built.
     SNAPSHOT_BUILD_SECONDS: Histogram in Seconds by LONG_SPANS, "gate_snapshot_build_seconds" [];
-    /// Installing one snapshot received from another node.
+    /// Measures the time to install a snapshot that was received from another node.
     SNAPSHOT_INSTALL_SECONDS: Histogram in Seconds by LONG_SPANS,
         "gate_snapshot_install_seconds" [];
-    /// Sending one snapshot to another node, until it is installed there.
+    /// Measures the time to send a snapshot to another node, including its installation on that
+    /// node.
     SNAPSHOT_SEND_SECONDS: Histogram in Seconds by LONG_SPANS, "gate_snapshot_send_seconds" [];
-    /// Bytes of the newest snapshot's files; 0 before the first.
+    /// Reports the total size of the newest snapshot's files. The value is 0 until the first
+    /// snapshot exists.
     SNAPSHOT_BYTES: Gauge in Bytes, "gate_snapshot_bytes" [];
-    /// Estimated number of keys.
+    /// Reports RocksDB's estimate of the number of keys in the database.
     ROCKSDB_KEYS: Gauge in Count, "gate_rocksdb_keys" ["database"];
-    /// Bytes of all SST files.
+    /// Reports the total size of RocksDB's data files (SST files).
     ROCKSDB_SST_BYTES: Gauge in Bytes, "gate_rocksdb_sst_bytes" ["database"];
-    /// Bytes of memtables, including those waiting for a flush.
+    /// Reports the size of RocksDB's write buffers (memtables), including those that are waiting to
+    /// be flushed.
     ROCKSDB_MEMTABLE_BYTES: Gauge in Bytes, "gate_rocksdb_memtable_bytes" ["database"];
-    /// Memtables waiting for a flush.
+    /// Reports the number of RocksDB write buffers (memtables) that are waiting to be flushed.
     ROCKSDB_IMMUTABLE_MEMTABLES: Gauge in Count, "gate_rocksdb_immutable_memtables" ["database"];
-    /// Bytes in the block cache.
+    /// Reports the size of the data in RocksDB's block cache.
     ROCKSDB_BLOCK_CACHE_BYTES: Gauge in Bytes, "gate_rocksdb_block_cache_bytes" ["database"];
-    /// Memory for the indexes and filters of SST files; it grows with the data.
+    /// Reports the memory that RocksDB uses for the indexes and filters of its SST files. This
+    /// memory grows with the amount of stored data.
     ROCKSDB_TABLE_READERS_BYTES: Gauge in Bytes, "gate_rocksdb_table_readers_bytes" ["database"];
-    /// Estimated bytes that compaction has yet to rewrite.
+    /// Reports RocksDB's estimate of how much data its compaction still has to rewrite.
     ROCKSDB_PENDING_COMPACTION_BYTES: Gauge in Bytes,
         "gate_rocksdb_pending_compaction_bytes" ["database"];
 
-    /// Completed calls of the executor, by kind of destination and outcome.
+    ["Outbound work"]
+    /// Counts the calls to targets that the executor has completed, by kind of destination and by
+    /// outcome.
     EXECUTIONS: Counter in Count, "gate_executions_total" ["kind", "outcome"];
-    /// Time from a claim to the outcome of its call, connection attempts included.
+    /// Measures the time from when the executor claims an intent until the call to the target ends,
+    /// including connection attempts.
     EXECUTION_SECONDS: Histogram in Seconds by SPANS, "gate_execution_seconds" ["kind"];
-    /// Intents that the executor is working on.
+    /// Reports the number of intents that the executor is working on.
     EXECUTIONS_RUNNING: Gauge in Count, "gate_executions_running" [];
-    /// Intents not claimed because this node has no access to a secret of their destination.
+    /// Reports the number of intents that the executor has not started because this node cannot
+    /// read a secret that their destination needs.
     EXECUTIONS_WITHOUT_SECRET: Gauge in Count, "gate_executions_without_secret" [];
-    /// Log index at which this node's executor took over; 0 while it does not run.
+    /// Reports the index of the Raft log at which this node's executor took over. The value is 0
+    /// while the executor is not running.
     EXECUTOR_EPOCH: Gauge in Count, "gate_executor_epoch" [];
-    /// Claims of this node's executor refused because another one had taken over.
+    /// Counts the times that this node's executor could not claim an intent because another
+    /// executor had taken over.
     FENCE_REJECTIONS: Counter in Count, "gate_fence_rejections_total" [];
-    /// Reads that this node made for look-ups, by destination and result.
+    /// Counts the reads from destinations that this node made for policy look-ups.
     LOOKUP_READS: Counter in Count, "gate_lookup_reads_total" ["destination", "result"];
-    /// Time of one read for a look-up, including the wait for a connection.
+    /// Measures the duration of each read for a policy look-up, including the wait for a
+    /// connection.
     LOOKUP_READ_SECONDS: Histogram in Seconds by SPANS, "gate_lookup_read_seconds" ["destination"];
-    /// Attempts to deliver a notification, by receiver and outcome.
+    /// Counts the attempts to deliver a notification.
     DELIVERY_ATTEMPTS: Counter in Count, "gate_delivery_attempts_total" ["receiver", "outcome"];
-    /// Notifications abandoned after their last attempt.
+    /// Counts the notifications that were abandoned because their last delivery attempt failed.
     DELIVERIES_GIVEN_UP: Counter in Count, "gate_deliveries_given_up_total" ["receiver"];
-    /// One attempt to deliver a notification.
+    /// Measures the duration of each attempt to deliver a notification.
     DELIVERY_SECONDS: Histogram in Seconds by SPANS, "gate_delivery_seconds" ["receiver"];
-    /// Notifications being delivered.
+    /// Reports the number of notifications that are being delivered.
     DELIVERIES_RUNNING: Gauge in Count, "gate_deliveries_running" [];
-    /// Requests to witnesses to cosign a checkpoint, by outcome.
+    /// Counts the requests that asked a witness to cosign a checkpoint of the audit log.
     WITNESS_REQUESTS: Counter in Count, "gate_witness_requests_total" ["outcome"];
-    /// Failed attempts to get a secret, by component; each is retried.
+    /// Counts the failed attempts to read a secret, by the component that needed it. Every failed
+    /// attempt is retried.
     SECRETS_UNAVAILABLE: Counter in Count, "gate_secrets_unavailable_total" ["by"];
-    /// Parts of the audit log sent to sinks, by kind of sink and outcome.
+    /// Counts the batches of audit entries that were sent to sinks, by kind of sink and by outcome.
     SINK_PARTS: Counter in Count, "gate_sink_parts_total" ["kind", "outcome"];
-    /// Leaves of the audit log not yet delivered to the sink; for the 100 sinks that lag most.
+    /// Reports the number of audit entries that are not yet delivered to the sink. Only the 100
+    /// sinks that are furthest behind are reported.
     SINK_LAG_LEAVES: Gauge in Count, "gate_sink_lag_leaves" ["sink"];
-    /// Age of the oldest leaf not yet delivered to the sink; 0 if there is none.
+    /// Reports the age of the oldest audit entry that is not yet delivered to the sink. The value
+    /// is 0 if the sink is up to date.
     SINK_LAG_SECONDS: Gauge in Seconds, "gate_sink_lag_seconds" ["sink"];
 
-    /// 1, with the version of the build as its label.
+    ["Process"]
+    /// The value is always 1, and the label gives the version of this build.
     BUILD_INFO: Gauge in Count, "gate_build_info" ["version"];
-    /// CPU time of the process, in whole seconds.
+    /// Counts the CPU time that the process has used, in whole seconds.
     PROCESS_CPU_SECONDS: Counter in Seconds, "gate_process_cpu_seconds_total" [];
-    /// When the process started, in seconds since the Unix epoch.
+    /// Reports when the process started, in seconds since the Unix epoch.
     PROCESS_START_TIME_SECONDS: Gauge in Seconds, "gate_process_start_time_seconds" [];
-    /// Resident memory of the process.
+    /// Reports the resident memory of the process.
     PROCESS_RESIDENT_MEMORY_BYTES: Gauge in Bytes, "gate_process_resident_memory_bytes" [];
-    /// Virtual memory of the process.
+    /// Reports the virtual memory of the process.
     PROCESS_VIRTUAL_MEMORY_BYTES: Gauge in Bytes, "gate_process_virtual_memory_bytes" [];
-    /// Open file descriptors of the process.
+    /// Reports the number of file descriptors that the process has open.
     PROCESS_OPEN_FDS: Gauge in Count, "gate_process_open_fds" [];
-    /// Limit of open file descriptors; 0 for no limit.
+    /// Reports how many file descriptors the process may have open. The value is 0 if there is no
+    /// limit.
     PROCESS_MAX_FDS: Gauge in Count, "gate_process_max_fds" [];
-    /// Threads of the process.
+    /// Reports the number of threads in the process.
     PROCESS_THREADS: Gauge in Count, "gate_process_threads" [];
 }
