@@ -109,94 +109,126 @@ impl From<Fault> for GateError {
     }
 }
 
-/// Every error code of the fields `error` and `code`; each has an entry in docs/errors.
-pub const CODES: &[&str] = &[
-    "agent_inactive",
-    "already_answered",
-    "already_initialised",
-    "already_reported",
-    "approval_cancelled",
-    "approval_digest_mismatch",
-    "approval_expired",
-    "approval_not_needed",
-    "body_too_large",
-    "cluster_change_refused",
-    "delegation_not_found",
-    "digest_required",
-    "disk_quota",
-    "equal_intent_approved",
-    "feature_level_too_low",
-    "forbidden",
-    "freeze_ended",
-    "freeze_unsettled",
-    "freezes_full",
-    "frozen",
-    "idempotency_key_reused",
-    "internal",
-    "invalid_channel",
-    "invalid_destination",
-    "invalid_feature_level",
-    "invalid_link",
-    "invalid_policy",
-    "invalid_principal",
-    "invalid_profile_payload",
-    "invalid_provider",
-    "invalid_request",
-    "invalid_sink",
-    "last_admin",
-    "legal_hold",
-    "legal_holds_full",
-    "limit_reached",
-    "link_already_used",
-    "link_expired",
-    "namespace_exists",
-    "namespaces_full",
-    "no_executor",
-    "no_quorum",
-    "no_rows",
-    "not_allowed",
-    "not_coverable",
-    "not_found",
-    "not_in_doubt",
-    "not_over",
-    "not_revised",
-    "not_signed_yet",
-    "not_temporary",
-    "not_yet_applied",
-    "nothing_written",
-    "out_of_service",
-    "outcome_unknown",
-    "order_over",
-    "overloaded",
-    "policy_blocks",
-    "policy_changed",
-    "policy_moving",
-    "policy_version_mismatch",
-    "preview_pending",
-    "profile_mismatch",
-    "profile_required",
-    "provider_unavailable",
-    "quota_exceeded",
-    "quotas_full",
-    "redacted",
-    "replay_rejected",
-    "revoked",
-    "rolled_back",
-    "run_by_gate",
-    "selection_changed",
-    "self_approval",
-    "settings_full",
-    "settings_moving",
-    "settings_version_mismatch",
-    "sign_in_failed",
-    "standing_approval_ended",
-    "submitter_inactive",
-    "temporary_namespace",
-    "too_many_idempotency_keys",
-    "too_many_keys",
-    "too_many_requests",
-    "twins_open",
-    "unauthorized",
-    "unsupported_factor",
-    "window_held",
-];
+macro_rules! error_codes {
+    ($($variant:ident: $name:literal, $status:literal;)*) => {
+        /// The code in the member `error` or `code` of an error response.
+        ///
+        /// The headings and statuses in `docs/errors/README.md` are generated from these codes.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum ErrorCode {
+            $(#[doc = concat!("`", $name, "`.")] $variant,)*
+        }
+
+        impl ErrorCode {
+            /// Every code, in alphabetical order.
+            pub const ALL: &[Self] = &[$(Self::$variant),*];
+
+            /// Returns the code as clients see it.
+            #[must_use]
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Self::$variant => $name,)*
+                }
+            }
+
+            /// Returns the HTTP status that the error has unless a route sets another.
+            #[must_use]
+            pub fn status(self) -> u16 {
+                match self {
+                    $(Self::$variant => $status,)*
+                }
+            }
+        }
+    };
+}
+
+error_codes! {
+    AgentInactive: "agent_inactive", 403;
+    AlreadyAnswered: "already_answered", 409;
+    AlreadyInitialised: "already_initialised", 409;
+    AlreadyReported: "already_reported", 409;
+    ApprovalCancelled: "approval_cancelled", 409;
+    ApprovalDigestMismatch: "approval_digest_mismatch", 409;
+    ApprovalExpired: "approval_expired", 410;
+    ApprovalNotNeeded: "approval_not_needed", 403;
+    BodyTooLarge: "body_too_large", 413;
+    ClusterChangeRefused: "cluster_change_refused", 409;
+    DelegationNotFound: "delegation_not_found", 403;
+    DigestRequired: "digest_required", 409;
+    DiskQuota: "disk_quota", 507;
+    EqualIntentApproved: "equal_intent_approved", 409;
+    FeatureLevelTooLow: "feature_level_too_low", 409;
+    Forbidden: "forbidden", 403;
+    FreezeEnded: "freeze_ended", 409;
+    FreezeUnsettled: "freeze_unsettled", 503;
+    FreezesFull: "freezes_full", 409;
+    Frozen: "frozen", 409;
+    IdempotencyKeyReused: "idempotency_key_reused", 422;
+    Internal: "internal", 500;
+    InvalidChannel: "invalid_channel", 400;
+    InvalidDestination: "invalid_destination", 400;
+    InvalidFeatureLevel: "invalid_feature_level", 400;
+    InvalidLink: "invalid_link", 404;
+    InvalidPolicy: "invalid_policy", 400;
+    InvalidPrincipal: "invalid_principal", 400;
+    InvalidProfilePayload: "invalid_profile_payload", 400;
+    InvalidProvider: "invalid_provider", 400;
+    InvalidRequest: "invalid_request", 400;
+    InvalidSink: "invalid_sink", 400;
+    LastAdmin: "last_admin", 409;
+    LegalHold: "legal_hold", 409;
+    LegalHoldsFull: "legal_holds_full", 409;
+    LimitReached: "limit_reached", 409;
+    LinkAlreadyUsed: "link_already_used", 410;
+    LinkExpired: "link_expired", 410;
+    NamespaceExists: "namespace_exists", 409;
+    NamespacesFull: "namespaces_full", 409;
+    NoExecutor: "no_executor", 503;
+    NoQuorum: "no_quorum", 503;
+    NoRows: "no_rows", 409;
+    NotAllowed: "not_allowed", 409;
+    NotCoverable: "not_coverable", 409;
+    NotFound: "not_found", 404;
+    NotInDoubt: "not_in_doubt", 409;
+    NotOver: "not_over", 409;
+    NotRevised: "not_revised", 409;
+    NotSignedYet: "not_signed_yet", 409;
+    NotTemporary: "not_temporary", 409;
+    NotYetApplied: "not_yet_applied", 503;
+    NothingWritten: "nothing_written", 409;
+    OrderOver: "order_over", 409;
+    OutOfService: "out_of_service", 503;
+    OutcomeUnknown: "outcome_unknown", 503;
+    Overloaded: "overloaded", 503;
+    PolicyBlocks: "policy_blocks", 409;
+    PolicyChanged: "policy_changed", 409;
+    PolicyMoving: "policy_moving", 503;
+    PolicyVersionMismatch: "policy_version_mismatch", 412;
+    PreviewPending: "preview_pending", 409;
+    ProfileMismatch: "profile_mismatch", 400;
+    ProfileRequired: "profile_required", 400;
+    ProviderUnavailable: "provider_unavailable", 503;
+    QuotaExceeded: "quota_exceeded", 429;
+    QuotasFull: "quotas_full", 409;
+    Redacted: "redacted", 409;
+    ReplayRejected: "replay_rejected", 409;
+    Revoked: "revoked", 409;
+    RolledBack: "rolled_back", 409;
+    RunByGate: "run_by_gate", 409;
+    SelectionChanged: "selection_changed", 409;
+    SelfApproval: "self_approval", 403;
+    SettingsFull: "settings_full", 409;
+    SettingsMoving: "settings_moving", 503;
+    SettingsVersionMismatch: "settings_version_mismatch", 412;
+    SignInFailed: "sign_in_failed", 400;
+    StandingApprovalEnded: "standing_approval_ended", 409;
+    SubmitterInactive: "submitter_inactive", 409;
+    TemporaryNamespace: "temporary_namespace", 409;
+    TooManyIdempotencyKeys: "too_many_idempotency_keys", 429;
+    TooManyKeys: "too_many_keys", 409;
+    TooManyRequests: "too_many_requests", 429;
+    TwinsOpen: "twins_open", 409;
+    Unauthorized: "unauthorized", 401;
+    UnsupportedFactor: "unsupported_factor", 400;
+    WindowHeld: "window_held", 409;
+}

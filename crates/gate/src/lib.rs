@@ -35,7 +35,7 @@ pub use audit::checkpoints::run_checkpoints;
 pub use audit::heads::NewestHead;
 pub use audit::results::shown_reason;
 pub use audit::sinks::SinkPart;
-pub use errors::{CODES, GateError};
+pub use errors::{ErrorCode, GateError};
 pub use execution::execute::{IssuedOrder, ReportRequest, TOKEN_PREFIX};
 pub use execution::notify::{
     Dispatch, NotifiedIntent, NotifiedValues, Target, TargetChanges, WebhookRequest,

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use axum::extract::State;
-use axum::http::StatusCode;
+use gate::ErrorCode;
 use gate::log::{Change, ReadPoint};
 use ledger::{Reply, RequestKey};
 use types::limits::{JOIN_TOKEN_MS_DEFAULT, JOIN_TOKEN_MS_MAX};
@@ -88,7 +88,7 @@ pub(crate) async fn raise_level(
     let (call, key, mut fields) = opened(call, body).await?;
     let wanted = fields.whole("level", u64::from(u32::MAX))?;
     fields.nothing_else(&[])?;
-    let not_yet = |message| Problem::new(StatusCode::BAD_REQUEST, "invalid_feature_level", message);
+    let not_yet = |message| Problem::new(ErrorCode::InvalidFeatureLevel, message);
     let known = level_of_all(&app.gate.log().status()).map_err(|NodeId(node)| {
         not_yet(format!(
             "node {node} does not answer, so its feature level is unknown: start it, or remove \

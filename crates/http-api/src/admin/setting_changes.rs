@@ -6,7 +6,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::ETAG;
-use gate::{GateError, NewSettings, SettingChange};
+use gate::{ErrorCode, GateError, NewSettings, SettingChange};
 use ledger::{Refusal, Reply};
 use serde::Serialize;
 use serde_json::Value;
@@ -198,8 +198,7 @@ fn answer<T: Serialize>(
             Err(Problem::forbidden(FORBIDDEN).committed(committed))
         }
         Reply::Refused(refusal @ Refusal::VersionMismatch { current }) => {
-            let status = StatusCode::PRECONDITION_FAILED;
-            let problem = Problem::new(status, "settings_version_mismatch", refusal.to_string());
+            let problem = Problem::new(ErrorCode::SettingsVersionMismatch, refusal.to_string());
             Err(problem.with(|body| &mut body.current, *current).committed(committed))
         }
         Reply::Refused(refusal) => Err(refused(refusal).committed(committed)),

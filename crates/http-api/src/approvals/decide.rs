@@ -5,7 +5,7 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::log::Consistency;
-use gate::{DecideRequest, Freshness, Gate};
+use gate::{DecideRequest, ErrorCode, Freshness, Gate};
 use ledger::{Refusal, Reply, Vote, query};
 use types::{Digest, IntentId, LogIndex, NamespaceId, Phase, Role};
 
@@ -298,7 +298,7 @@ fn policy_changed(intent: IntentId, digest: Digest) -> Problem {
         "policies or destinations changed while {intent} was held, or a budget or an order rule \
          objects to it now, so earlier votes are void; read it again and decide on digest {digest}"
     );
-    Problem::new(StatusCode::CONFLICT, "policy_changed", message)
+    Problem::new(ErrorCode::PolicyChanged, message)
         .with(|body| &mut body.approval_digest, digest.to_string())
 }
 
@@ -314,14 +314,15 @@ pub(crate) fn refusal_of(refusal: &Refusal, verb: Verb) -> Problem {
 
 /// Too late to decide, with the messages and the order of checks of existing clients.
 fn not_held(refusal: &Refusal, phase: Phase, verb: Verb) -> Problem {
-    let (code, status) = match phase {
-        Phase::Expired => ("approval_expired", StatusCode::GONE),
-        Phase::Cancelled | Phase::Superseded => ("approval_cancelled", StatusCode::CONFLICT),
-        Phase::Blocked => ("policy_blocks", StatusCode::CONFLICT),
-        _ => ("already_answered", StatusCode::CONFLICT),
+    let code = match phase {
+        Phase::Expired => ErrorCode::ApprovalExpired,
+        Phase::Cancelled | Phase::Superseded => ErrorCode::ApprovalCancelled,
+        Phase::Blocked => ErrorCode::PolicyBlocks,
+        _ => ErrorCode::AlreadyAnswered,
     };
     let with_phase = |status| {
-        Problem::new(status, code, refusal.to_string())
+        Problem::new(code, refusal.to_string())
+            .with_status(status)
             .with(|body| &mut body.phase, phase.name())
             .with(|body| &mut body.status, phase.status())
     };
@@ -338,7 +339,7 @@ fn not_held(refusal: &Refusal, phase: Phase, verb: Verb) -> Problem {
             Phase::Blocked | Phase::Rejected | Phase::Cancelled | Phase::Superseded,
             Verb::Approve,
         ) => with_phase(StatusCode::CONFLICT).says("Cannot approve a blocked proposal"),
-        (Phase::Expired, Verb::Approve) => with_phase(status),
+        (Phase::Expired, Verb::Approve) => with_phase(StatusCode::GONE),
         (
             Phase::Blocked
             | Phase::Rejected

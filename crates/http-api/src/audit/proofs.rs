@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use axum::http::StatusCode;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use gate::ErrorCode;
 use gate::log::ReadPoint;
 use ledger::{
     AgentRow, CheckpointRow, ClusterRow, ProofError, ProvenLeaf, Read, Receipt, origin, query,
@@ -192,7 +192,7 @@ where
                      moment, or check /v1/audit/checkpoint for missing ones"
                 ),
             };
-            return Err(Problem::new(StatusCode::CONFLICT, "not_signed_yet", message).at(point));
+            return Err(Problem::new(ErrorCode::NotSignedYet, message).at(point));
         }
         sleep(LOOK_EVERY).await;
     }
@@ -235,7 +235,7 @@ pub(crate) fn signed(
     size: Option<u64>,
     field: &'static str,
 ) -> Result<(CheckpointRow, u64), Problem> {
-    let none = || Problem::new(StatusCode::CONFLICT, "not_signed_yet", NONE_SIGNED);
+    let none = || Problem::new(ErrorCode::NotSignedYet, NONE_SIGNED);
     let head = query::checkpoint(state)?.ok_or_else(none)?;
     match size {
         Some(size) if size > head.size => {

@@ -4,7 +4,7 @@
 //! supported, so such a request is refused rather than silently approved by weaker means.
 //! Invariant: this depends on the request alone, and is checked whatever policy decides.
 
-use axum::http::StatusCode;
+use gate::ErrorCode;
 use serde_json::Value;
 
 use crate::intents::view::factor;
@@ -28,7 +28,7 @@ pub(crate) fn refuse_unmet(fields: &mut Fields) -> Result<(), Problem> {
     let assurance = fields.object("assurance")?;
     if let Some(provider) = provider.filter(|provider| provider != PROVIDER) {
         let message = format!("unsupported provider {provider:?}; leave it out or use {PROVIDER}");
-        return Err(unmet("invalid_provider", &fields.path("approval_provider"), message));
+        return Err(unmet(ErrorCode::InvalidProvider, &fields.path("approval_provider"), message));
     }
     if principal.is_some_and(|principal| is_address(&principal)) {
         let message = "an e-mail address or phone number is not a principal; send an opaque id";
@@ -42,13 +42,13 @@ pub(crate) fn refuse_unmet(fields: &mut Fields) -> Result<(), Problem> {
         }
         let message = "notifying an address per intent is not supported; leave it out, and have an \
                        admin put a channel for the resource";
-        return Err(unmet("invalid_channel", &path, message));
+        return Err(unmet(ErrorCode::InvalidChannel, &path, message));
     }
     let asked = assurance.iter().flatten().find(|(_, value)| !says_nothing(value));
     if let Some((name, _)) = asked {
         let message = "required levels and factors are not supported: an approval counts the same \
                        with a key and by a link; leave it out";
-        return Err(unmet("unsupported_factor", &format!("$.assurance.{name}"), message)
+        return Err(unmet(ErrorCode::UnsupportedFactor, &format!("$.assurance.{name}"), message)
             .with(|body| &mut body.legacy.provider, PROVIDER)
             .with(|body| &mut body.legacy.capabilities, [factor(None).to_owned()])
             // Refused before policy is evaluated.
@@ -57,13 +57,13 @@ pub(crate) fn refuse_unmet(fields: &mut Fields) -> Result<(), Problem> {
     Ok(())
 }
 
-fn unmet(code: &'static str, field: &str, message: impl std::fmt::Display) -> Problem {
-    Problem::new(StatusCode::BAD_REQUEST, code, format!("{field}: {message}"))
-        .with(|body| &mut body.field, field)
+fn unmet(code: ErrorCode, field: &str, message: impl std::fmt::Display) -> Problem {
+    Problem::new(code, format!("{field}: {message}")).with(|body| &mut body.field, field)
 }
 
 fn invalid_principal(field: &str, message: &str) -> Problem {
-    unmet("invalid_principal", field, message).with(|body| &mut body.messages, [message.to_owned()])
+    unmet(ErrorCode::InvalidPrincipal, field, message)
+        .with(|body| &mut body.messages, [message.to_owned()])
 }
 
 fn says_nothing(value: &Value) -> bool {

@@ -5,8 +5,8 @@
 
 use api::legacy::aliases::OF_WEBHOOKS;
 use axum::extract::State;
-use axum::http::{StatusCode, Uri};
-use gate::WebhookRequest;
+use axum::http::Uri;
+use gate::{ErrorCode, WebhookRequest};
 use ledger::{Refusal, Reply, WebhookRow};
 use types::{IntentId, Notice};
 
@@ -38,8 +38,9 @@ pub(crate) async fn register(
     fields.nothing_else(&[])?;
     let (Some(named), Some(url)) = (named, url) else {
         let message = "name the intent in `intentId` and the receiver in `url`";
-        return Err(Problem::new(StatusCode::BAD_REQUEST, "invalid_request", message)
-            .says("intentId and url are required"));
+        return Err(
+            Problem::new(ErrorCode::InvalidRequest, message).says("intentId and url are required")
+        );
     };
     if !can_be_sent_to(&url) {
         let message = "expected an http or https URL with a host and without a user";

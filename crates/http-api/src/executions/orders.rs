@@ -6,9 +6,8 @@
 
 use api::legacy::aliases::OF_REPORTS;
 use axum::extract::{FromRequestParts, State};
-use axum::http::StatusCode;
 use axum::http::request::Parts;
-use gate::{ReportRequest, TOKEN_PREFIX};
+use gate::{ErrorCode, ReportRequest, TOKEN_PREFIX};
 use ledger::{Head, OrderRow, Read, Refusal, Reply, Resolve, USUAL_MODE, query};
 use serde_json::Value;
 use types::{Effect, ExecutionId, NamespaceId, Phase, Role};
@@ -55,7 +54,7 @@ pub(crate) async fn execute(
         Reply::PolicyChanged { digest, .. } => {
             let message = "policies, destinations or the answers of look-ups changed since this \
                            was allowed, and it is held again; read the intent for the reasons";
-            return Err(Problem::new(StatusCode::CONFLICT, "policy_changed", message)
+            return Err(Problem::new(ErrorCode::PolicyChanged, message)
                 .with(|body| &mut body.status, Phase::Held.status())
                 .with(|body| &mut body.approval_digest, digest.to_string())
                 .committed(&issued.answer));

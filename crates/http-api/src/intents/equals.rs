@@ -4,9 +4,8 @@
 
 use std::sync::Arc;
 
-use axum::http::StatusCode;
 use gate::log::Consistency;
-use gate::{Freshness, Gate, GateError, may_approve};
+use gate::{ErrorCode, Freshness, Gate, GateError, may_approve};
 use ledger::{Content, Head, Read};
 use types::{IntentId, LogIndex, NamespaceId, Phase};
 
@@ -81,7 +80,7 @@ pub(crate) async fn refuse_unseen_repeat(
                 "the equal intent {other} was approved while {id} was held; send `repeat: true` \
                  to execute this one too, or reject it"
             );
-            Err(Problem::new(StatusCode::CONFLICT, "equal_intent_approved", message)
+            Err(Problem::new(ErrorCode::EqualIntentApproved, message)
                 .with(|body| &mut body.equal_intent, other.to_string())
                 .with(|body| &mut body.phase, phase.name()))
         }

@@ -4,6 +4,7 @@
 
 use api::legacy::{LegacyCreated, LegacyDuplicate, LegacyIds};
 use axum::http::StatusCode;
+use gate::ErrorCode;
 use ledger::{Content, Duplicate, Head, OpenIntent};
 use types::{IntentId, Phase, Proposal};
 
@@ -160,7 +161,7 @@ pub(crate) fn twins_open(twins: &[IntentId], is_complete: bool) -> Problem {
         }
     };
     let message = format!("{cause}; if this call is not a retry, submit it again without `twins`");
-    Problem::new(StatusCode::CONFLICT, "twins_open", message)
+    Problem::new(ErrorCode::TwinsOpen, message)
         .with(|body| &mut body.twins, twins.iter().map(ToString::to_string).collect::<Vec<_>>())
         .with(|body| &mut body.complete, is_complete)
 }

@@ -7,8 +7,7 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 use axum::extract::State;
-use axum::http::StatusCode;
-use gate::{DecideRequest, GateError, Sameness, approved_since, has_effect};
+use gate::{DecideRequest, ErrorCode, GateError, Sameness, approved_since, has_effect};
 use ledger::{Counted, Head, Read, Refusal, Reply, query};
 use serde_json::Value;
 use types::limits::SELECTION_MAX;
@@ -81,7 +80,7 @@ pub(super) async fn decide(
         }
         Reply::Refused(Refusal::SelectionChanged(all)) => {
             let one = |(id, refusal): &(IntentId, Refusal)| {
-                changed(*id, refusal_of(refusal, verb).code(), &refusal.to_string())
+                changed(*id, refusal_of(refusal, verb).code().name(), &refusal.to_string())
             };
             Err(selection_changed(all.iter().map(one).collect()).committed(&answer))
         }
@@ -145,8 +144,7 @@ fn selection_changed(changed: Vec<api::ChangedIntent>) -> Problem {
          {first}",
         changed.len()
     );
-    Problem::new(StatusCode::CONFLICT, "selection_changed", message)
-        .with(|body| &mut body.changed, changed)
+    Problem::new(ErrorCode::SelectionChanged, message).with(|body| &mut body.changed, changed)
 }
 
 async fn refuse_unseen_repeats(call: &Authed, listed: Vec<Listed>) -> Result<(), Problem> {

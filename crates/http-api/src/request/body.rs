@@ -11,7 +11,7 @@ use axum::http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use bytes::{Bytes, BytesMut};
 use futures::StreamExt;
-use gate::Charge;
+use gate::{Charge, ErrorCode};
 use policy::json::JsonError;
 use serde_json::Value;
 use types::Digest;
@@ -186,7 +186,7 @@ fn is_type(declared: &HeaderValue, expected: &str) -> bool {
 
 /// 400 for invalid JSON, with its position.
 pub(crate) fn malformed(error: &JsonError) -> Problem {
-    Problem::new(StatusCode::BAD_REQUEST, "invalid_request", error.to_string())
+    Problem::new(ErrorCode::InvalidRequest, error.to_string())
         .with(|body| &mut body.field, error.path.as_str())
         .with(|body| &mut body.line, error.line)
         .with(|body| &mut body.column, error.column)
@@ -205,11 +205,8 @@ async fn read(request: Request, app: &App, bytes_max: usize) -> Result<Bytes, Pr
     let collecting = collect(request.into_body(), app, &room, bytes_max);
     let collected = tokio::time::timeout(limit, collecting).await;
     let bytes = collected.unwrap_or_else(|_| {
-        Err(Problem::new(
-            StatusCode::REQUEST_TIMEOUT,
-            "invalid_request",
-            "the body did not arrive in time",
-        ))
+        Err(Problem::new(ErrorCode::InvalidRequest, "the body did not arrive in time")
+            .with_status(StatusCode::REQUEST_TIMEOUT))
     })?;
     if let Some(caller) = room.uncharged() {
         charge(app, &caller, Charge::Bytes(bytes.len() as u64)).await?;
@@ -268,12 +265,12 @@ fn plainly_coded(headers: &HeaderMap) -> Result<(), Problem> {
 }
 
 fn unsupported(header: &str, message: &str) -> Problem {
-    let status = StatusCode::UNSUPPORTED_MEDIA_TYPE;
-    Problem::new(status, "invalid_request", message).with(|body| &mut body.field, header)
+    Problem::new(ErrorCode::InvalidRequest, message)
+        .with_status(StatusCode::UNSUPPORTED_MEDIA_TYPE)
+        .with(|body| &mut body.field, header)
 }
 
 pub(crate) fn too_large(bytes_max: usize) -> Problem {
     let message = format!("a body has at most {bytes_max} bytes here");
-    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "body_too_large", message)
-        .with(|body| &mut body.limit_bytes, bytes_max)
+    Problem::new(ErrorCode::BodyTooLarge, message).with(|body| &mut body.limit_bytes, bytes_max)
 }

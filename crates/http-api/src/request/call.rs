@@ -10,9 +10,9 @@ use std::time::Duration;
 use axum::extract::{FromRequestParts, Query, RawPathParams};
 use axum::http::header::{AUTHORIZATION, IF_MATCH};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use gate::log::{Consistency, Progress, ProposeError, ReadPoint};
-use gate::{Caller, Freshness, GateError};
+use gate::{Caller, ErrorCode, Freshness, GateError};
 use ledger::{AgentRow, Fault, Read, query};
 use tls::ClientName;
 use types::limits::{PAGE_ROWS_MAX, READ_WAIT_MS_MAX};
@@ -255,7 +255,7 @@ impl Call {
                 "the client certificate's common name {name:?} is no principal's id (`agt_…`, or \
                  `NAMESPACE/agt_…`); use such a certificate, or send an API key"
             );
-            Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", message)
+            Problem::new(ErrorCode::Unauthorized, message)
         })
     }
 }

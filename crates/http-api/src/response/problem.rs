@@ -10,14 +10,12 @@ use std::sync::Arc;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use gate::GateError;
 use gate::log::{ChangeError, ProposeError, ReadPoint};
+use gate::{ErrorCode, GateError};
 use ledger::TreeFault;
 use types::limits::LOG_COMMAND_BYTES_MAX;
 
 use crate::response::answer::{json_bytes, put_point};
-
-const OUT_OF_SERVICE: &str = "out_of_service";
 
 /// An error response, boxed so that results stay small.
 #[derive(Debug, Clone)]
@@ -27,7 +25,7 @@ pub(crate) struct Problem(Box<Details>);
 struct Details {
     status: StatusCode,
     error: Cow<'static, str>,
-    code: &'static str,
+    code: ErrorCode,
     message: String,
     more: api::ProblemDetails,
     retry_after_s: Option<u32>,
@@ -38,11 +36,11 @@ struct Details {
 
 impl Problem {
     /// A problem whose `error` is its code.
-    pub(crate) fn new(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
-        debug_assert!(gate::CODES.contains(&code), "{code} has no page");
+    pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+        let status = StatusCode::from_u16(code.status()).expect("every code has a valid status");
         Self(Box::new(Details {
             status,
-            error: Cow::Borrowed(code),
+            error: Cow::Borrowed(code.name()),
             code,
             message: message.into(),
             more: api::ProblemDetails::default(),
@@ -55,6 +53,12 @@ impl Problem {
     /// Sets `error` to the sentence that existing clients expect.
     pub(crate) fn says(mut self, error: impl Into<Cow<'static, str>>) -> Self {
         self.0.error = error.into();
+        self
+    }
+
+    /// Replaces the usual status of the code. Its entry in `docs/errors` must mention the case.
+    pub(crate) fn with_status(mut self, status: StatusCode) -> Self {
+        self.0.status = status;
         self
     }
 
@@ -89,8 +93,7 @@ impl Problem {
     pub(crate) fn field(field: impl Into<String>, message: impl Into<String>) -> Self {
         let field = field.into();
         let message = format!("{field}: {}", message.into());
-        Self::new(StatusCode::BAD_REQUEST, "invalid_request", message)
-            .with(|body| &mut body.field, field)
+        Self::new(ErrorCode::InvalidRequest, message).with(|body| &mut body.field, field)
     }
 
     /// The message, for use without HTTP.
@@ -100,7 +103,7 @@ impl Problem {
 
     /// 404 with the message of one route.
     pub(crate) fn not_found(error: &'static str, message: impl Into<String>) -> Self {
-        Self::new(StatusCode::NOT_FOUND, "not_found", message).says(error)
+        Self::new(ErrorCode::NotFound, message).says(error)
     }
 
     /// Replaces the message of a 404 by that of another route.
@@ -110,39 +113,37 @@ impl Problem {
 
     /// 403.
     pub(crate) fn forbidden(message: impl Into<String>) -> Self {
-        Self::new(StatusCode::FORBIDDEN, "forbidden", message)
+        Self::new(ErrorCode::Forbidden, message)
     }
 
     /// 401 without a usable header.
     pub(crate) fn no_key() -> Self {
         let message = GateError::NoKey.to_string();
-        Self::new(StatusCode::UNAUTHORIZED, "unauthorized", message)
-            .says("Missing or invalid Authorization header")
+        Self::new(ErrorCode::Unauthorized, message).says("Missing or invalid Authorization header")
     }
 
     /// 401 for an unknown key.
     pub(crate) fn unknown_key() -> Self {
         let message = GateError::UnknownKey.to_string();
-        Self::new(StatusCode::UNAUTHORIZED, "unauthorized", message).says("Invalid API key")
+        Self::new(ErrorCode::Unauthorized, message).says("Invalid API key")
     }
 
     /// 403 for a suspended or revoked principal.
     pub(crate) fn inactive(status: &'static str) -> Self {
         let message = GateError::Inactive(status).to_string();
-        Self::new(StatusCode::FORBIDDEN, "agent_inactive", message)
-            .with(|body| &mut body.status, status)
+        Self::new(ErrorCode::AgentInactive, message).with(|body| &mut body.status, status)
     }
 
     /// 429: this key has too many requests in flight.
     pub(crate) fn too_many_requests(message: impl Into<String>) -> Self {
-        let mut problem = Self::new(StatusCode::TOO_MANY_REQUESTS, "too_many_requests", message);
+        let mut problem = Self::new(ErrorCode::TooManyRequests, message);
         problem.0.retry_after_s = Some(1);
         problem
     }
 
     /// 429 until a quota lets the request pass.
     pub(crate) fn quota_exceeded(exhausted: &ledger::Exhausted) -> Self {
-        Self::new(StatusCode::TOO_MANY_REQUESTS, "quota_exceeded", exhausted.to_string())
+        Self::new(ErrorCode::QuotaExceeded, exhausted.to_string())
             .retry_after(u32::try_from(exhausted.wait_seconds()).unwrap_or(u32::MAX))
             .with(|body| &mut body.scope, exhausted.subject.kind())
             .with(|body| &mut body.quota, exhausted.name.as_str())
@@ -150,14 +151,13 @@ impl Problem {
             .with(|body| &mut body.outcome, "none")
     }
 
-    pub(crate) fn code(&self) -> &'static str {
+    pub(crate) fn code(&self) -> ErrorCode {
         self.0.code
     }
 
     /// 429: the ledger has reached its limit of stored `Idempotency-Key`s.
     pub(crate) fn too_many_keys(message: impl Into<String>) -> Self {
-        let status = StatusCode::TOO_MANY_REQUESTS;
-        let mut problem = Self::new(status, "too_many_idempotency_keys", message);
+        let mut problem = Self::new(ErrorCode::TooManyIdempotencyKeys, message);
         problem.0.retry_after_s = Some(60);
         problem
     }
@@ -165,7 +165,7 @@ impl Problem {
     /// 500 without details; they are in this node's log under the request id.
     pub(crate) fn internal() -> Self {
         let message = "internal error; this node's log has the details under the request id";
-        Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", message)
+        Self::new(ErrorCode::Internal, message)
     }
 
     /// Adds the cause for this node's log; callers never see it.
@@ -186,7 +186,7 @@ impl Problem {
 
     /// Newly detected damage; `None` if the node was out of service before.
     pub(crate) fn damage(&self) -> Option<&str> {
-        self.cause().filter(|_| self.0.code == OUT_OF_SERVICE)
+        self.cause().filter(|_| self.0.code == ErrorCode::OutOfService)
     }
 
     /// Whether it is a 500.
@@ -195,20 +195,20 @@ impl Problem {
     }
 
     /// 503: `outcome` says whether anything may have happened.
-    fn unavailable(code: &'static str, message: impl Into<String>, outcome: &str) -> Self {
-        let mut problem = Self::new(StatusCode::SERVICE_UNAVAILABLE, code, message);
+    fn unavailable(code: ErrorCode, message: impl Into<String>, outcome: &str) -> Self {
+        let mut problem = Self::new(code, message);
         problem.0.retry_after_s = Some(1);
         problem.with(|body| &mut body.outcome, outcome)
     }
 
     /// 503: this node is overloaded; nothing happened.
     pub(crate) fn overloaded(message: impl Into<String>) -> Self {
-        Self::unavailable("overloaded", message, "none")
+        Self::unavailable(ErrorCode::Overloaded, message, "none")
     }
 
     /// 503 for a read without a quorum; nothing happened.
     pub(crate) fn unconfirmed_read() -> Self {
-        Self::unavailable("no_quorum", ProposeError::NoLeader.to_string(), "none")
+        Self::unavailable(ErrorCode::NoQuorum, ProposeError::NoLeader.to_string(), "none")
     }
 
     /// Whether it is a 401: the credential is missing or unknown.
@@ -234,7 +234,7 @@ impl Problem {
     fn body(&self, request_id: &str) -> api::Problem {
         api::Problem {
             error: self.0.error.to_string(),
-            code: (self.0.error != self.0.code).then(|| self.0.code.into()),
+            code: (self.0.error != self.0.code.name()).then(|| self.0.code.name().into()),
             message: self.0.message.clone(),
             request_id: request_id.into(),
             details: self.0.more.clone(),
@@ -290,70 +290,68 @@ impl From<GateError> for Problem {
         match error {
             GateError::Log(
                 ProposeError::QueueFull | ProposeError::Slow | ProposeError::Stopping,
-            ) => Self::unavailable("overloaded", error.to_string(), "none"),
+            ) => Self::unavailable(ErrorCode::Overloaded, error.to_string(), "none"),
             GateError::ReadsBusy => Self::overloaded(error.to_string()),
             GateError::Log(ProposeError::OutOfService) => {
-                Self::unavailable(OUT_OF_SERVICE, error.to_string(), "none")
+                Self::unavailable(ErrorCode::OutOfService, error.to_string(), "none")
             }
             GateError::Log(ProposeError::TooLarge) => {
-                let status = StatusCode::PAYLOAD_TOO_LARGE;
-                let problem = Self::new(status, "body_too_large", error.to_string());
+                let problem = Self::new(ErrorCode::BodyTooLarge, error.to_string());
                 problem
                     .with(|body| &mut body.limit_bytes, LOG_COMMAND_BYTES_MAX)
                     .with(|body| &mut body.outcome, "none")
             }
             GateError::Log(ProposeError::NoLeader) => {
-                Self::unavailable("no_quorum", error.to_string(), "none")
+                Self::unavailable(ErrorCode::NoQuorum, error.to_string(), "none")
             }
             GateError::Log(ProposeError::Behind) => {
-                Self::unavailable("not_yet_applied", error.to_string(), "none")
+                Self::unavailable(ErrorCode::NotYetApplied, error.to_string(), "none")
             }
             GateError::Log(ProposeError::DiskFull) => {
-                let status = StatusCode::INSUFFICIENT_STORAGE;
-                let problem = Self::new(status, "disk_quota", error.to_string());
+                let problem = Self::new(ErrorCode::DiskQuota, error.to_string());
                 problem.retry_after(60).with(|body| &mut body.outcome, "none")
             }
             GateError::Log(ProposeError::Unknown) => {
-                Self::unavailable("outcome_unknown", error.to_string(), "unknown")
+                Self::unavailable(ErrorCode::OutcomeUnknown, error.to_string(), "unknown")
             }
             GateError::Change(ChangeError::Refused(message)) => {
-                Self::new(StatusCode::CONFLICT, "cluster_change_refused", message)
+                Self::new(ErrorCode::ClusterChangeRefused, message)
             }
             // It was recorded, and may have been partly applied.
             GateError::Change(ChangeError::NoLeader) => {
-                Self::unavailable("no_quorum", error.to_string(), "unknown")
+                Self::unavailable(ErrorCode::NoQuorum, error.to_string(), "unknown")
             }
             GateError::Change(ChangeError::Unknown(_)) => {
-                Self::unavailable("outcome_unknown", error.to_string(), "unknown")
+                Self::unavailable(ErrorCode::OutcomeUnknown, error.to_string(), "unknown")
             }
             GateError::Quota(exhausted) => Self::quota_exceeded(&exhausted),
             GateError::NoFreeId => Self::internal().because(&error),
             GateError::PolicyMoving => {
-                Self::unavailable("policy_moving", error.to_string(), "none")
+                Self::unavailable(ErrorCode::PolicyMoving, error.to_string(), "none")
             }
             GateError::SettingsMoving => {
-                Self::unavailable("settings_moving", error.to_string(), "none")
+                Self::unavailable(ErrorCode::SettingsMoving, error.to_string(), "none")
             }
             GateError::Unsettled(freeze) => {
-                Self::unavailable("freeze_unsettled", error.to_string(), "unknown")
+                Self::unavailable(ErrorCode::FreezeUnsettled, error.to_string(), "unknown")
                     .with(|body| &mut body.freeze_id, freeze.to_string())
             }
-            GateError::FreezeEnded(freeze) => {
-                Self::new(StatusCode::CONFLICT, "freeze_ended", error.to_string())
-                    .with(|body| &mut body.freeze_id, freeze.to_string())
-            }
+            GateError::FreezeEnded(freeze) => Self::new(ErrorCode::FreezeEnded, error.to_string())
+                .with(|body| &mut body.freeze_id, freeze.to_string()),
             GateError::Fault(fault) => Self::internal().because(&fault),
             GateError::NoKey => Self::no_key(),
             GateError::UnknownKey => Self::unknown_key(),
             GateError::Inactive(status) => Self::inactive(status),
             GateError::Forbidden(message) => Self::forbidden(message),
             GateError::TooManyRecords => Self::field("$.payload", error.to_string()),
-            GateError::InvalidPolicy(problems) => invalid("invalid_policy", &problems),
-            GateError::InvalidDestination(problems) => invalid("invalid_destination", &problems),
-            GateError::InvalidChannel(problems) => invalid("invalid_channel", &problems),
-            GateError::InvalidSink(problems) => invalid("invalid_sink", &problems),
+            GateError::InvalidPolicy(problems) => invalid(ErrorCode::InvalidPolicy, &problems),
+            GateError::InvalidDestination(problems) => {
+                invalid(ErrorCode::InvalidDestination, &problems)
+            }
+            GateError::InvalidChannel(problems) => invalid(ErrorCode::InvalidChannel, &problems),
+            GateError::InvalidSink(problems) => invalid(ErrorCode::InvalidSink, &problems),
             GateError::LevelTooLow { needed, .. } => {
-                Self::new(StatusCode::CONFLICT, "feature_level_too_low", error.to_string())
+                Self::new(ErrorCode::FeatureLevelTooLow, error.to_string())
                     .with(|body| &mut body.needed, needed)
             }
             GateError::NotFound(message) => Self::not_found("not_found", message),
@@ -363,17 +361,16 @@ impl From<GateError> for Problem {
 
 /// 400: no policy covers the request, with the message of existing clients.
 pub(crate) fn uncovered(message: impl Into<String>) -> Problem {
-    Problem::new(StatusCode::BAD_REQUEST, "invalid_request", message)
-        .says("destination and policy are required")
+    Problem::new(ErrorCode::InvalidRequest, message).says("destination and policy are required")
 }
 
 /// 400 with the first problem at the top level, and all of them in a list.
-fn invalid(code: &'static str, problems: &[policy::Problem]) -> Problem {
+fn invalid(code: ErrorCode, problems: &[policy::Problem]) -> Problem {
     let message = match problems.first() {
         Some(first) => first.to_string(),
         None => "the documents are not valid".into(),
     };
-    let problem = Problem::new(StatusCode::BAD_REQUEST, code, message);
+    let problem = Problem::new(code, message);
     let problem = match problems.first() {
         Some(first) => problem
             .with(|body| &mut body.file, first.file.as_str())

@@ -2,7 +2,7 @@
 //!
 //! One table for all routes; routes whose clients expect exact sentences override it.
 
-use axum::http::StatusCode;
+use gate::ErrorCode;
 use ledger::{PeopleRefusal, Refusal, Reply, RetentionRefusal};
 use policy::ProfileFault;
 
@@ -13,7 +13,7 @@ use crate::response::times::iso;
 /// The default problem for a refusal.
 pub(crate) fn refused(refusal: &Refusal) -> Problem {
     let message = refusal.to_string();
-    let conflict = |code: &'static str| Problem::new(StatusCode::CONFLICT, code, message.clone());
+    let problem = |code| Problem::new(code, message.clone());
     match refusal {
         Refusal::InvalidKey => Problem::unknown_key(),
         Refusal::Inactive { status } => Problem::inactive(status.name()),
@@ -21,43 +21,37 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
         Refusal::UnknownIntent { .. } => Problem::not_found("Proposal not found", message),
         Refusal::UnknownAgent { .. } => Problem::not_found("Agent not found", message),
         Refusal::NotHeld { phase, .. } => {
-            conflict("already_answered").with(|body| &mut body.phase, phase.name())
+            problem(ErrorCode::AlreadyAnswered).with(|body| &mut body.phase, phase.name())
         }
-        Refusal::Expired { .. } => {
-            Problem::new(StatusCode::GONE, "approval_expired", message).says("Proposal has expired")
-        }
-        Refusal::DigestMismatch { current, .. } => conflict("approval_digest_mismatch")
+        Refusal::Expired { .. } => problem(ErrorCode::ApprovalExpired).says("Proposal has expired"),
+        Refusal::DigestMismatch { current, .. } => problem(ErrorCode::ApprovalDigestMismatch)
             .with(|body| &mut body.approval_digest, current.to_string()),
-        Refusal::DigestRequired { current, .. } => {
-            conflict("digest_required").with(|body| &mut body.approval_digest, current.to_string())
-        }
-        Refusal::SelfApproval { .. } => {
-            Problem::new(StatusCode::FORBIDDEN, "self_approval", message)
-        }
-        Refusal::PolicyBlocks { .. } | Refusal::RuleBlocks(..) => conflict("policy_blocks"),
-        Refusal::RequestKeyReused => {
-            Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "idempotency_key_reused", message)
-        }
+        Refusal::DigestRequired { current, .. } => problem(ErrorCode::DigestRequired)
+            .with(|body| &mut body.approval_digest, current.to_string()),
+        Refusal::SelfApproval { .. } => problem(ErrorCode::SelfApproval),
+        Refusal::PolicyBlocks { .. } | Refusal::RuleBlocks(..) => problem(ErrorCode::PolicyBlocks),
+        Refusal::RequestKeyReused => problem(ErrorCode::IdempotencyKeyReused),
         Refusal::RequestKeysFull => Problem::too_many_keys(message),
         Refusal::Quota(exhausted) => Problem::quota_exceeded(exhausted),
-        Refusal::QuotasFull => conflict("quotas_full"),
-        Refusal::AlreadyInitialised => conflict("already_initialised"),
+        Refusal::QuotasFull => problem(ErrorCode::QuotasFull),
+        Refusal::AlreadyInitialised => problem(ErrorCode::AlreadyInitialised),
         Refusal::VersionMismatch { current } => {
-            Problem::new(StatusCode::PRECONDITION_FAILED, "policy_version_mismatch", message)
-                .with(|body| &mut body.current, *current)
+            problem(ErrorCode::PolicyVersionMismatch).with(|body| &mut body.current, *current)
         }
-        Refusal::NamespaceExists => conflict("namespace_exists"),
-        Refusal::NamespacesFull => conflict("namespaces_full"),
+        Refusal::NamespaceExists => problem(ErrorCode::NamespaceExists),
+        Refusal::NamespacesFull => problem(ErrorCode::NamespacesFull),
         Refusal::UnknownNamespace => Problem::not_found("Namespace not found", message),
-        Refusal::NotTemporary => conflict("not_temporary"),
-        Refusal::InTemporaryNamespace => conflict("temporary_namespace"),
-        Refusal::Revoked { .. } => conflict("revoked").with(|body| &mut body.status, "revoked"),
-        Refusal::LastAdmin => conflict("last_admin"),
-        Refusal::SubmitterInactive { status, .. } => {
-            conflict("submitter_inactive").with(|body| &mut body.agent_status, status.name())
+        Refusal::NotTemporary => problem(ErrorCode::NotTemporary),
+        Refusal::InTemporaryNamespace => problem(ErrorCode::TemporaryNamespace),
+        Refusal::Revoked { .. } => {
+            problem(ErrorCode::Revoked).with(|body| &mut body.status, "revoked")
         }
-        Refusal::KeysFull { .. } => conflict("too_many_keys"),
-        Refusal::Frozen { freeze, until, .. } => conflict("frozen")
+        Refusal::LastAdmin => problem(ErrorCode::LastAdmin),
+        Refusal::SubmitterInactive { status, .. } => {
+            problem(ErrorCode::SubmitterInactive).with(|body| &mut body.agent_status, status.name())
+        }
+        Refusal::KeysFull { .. } => problem(ErrorCode::TooManyKeys),
+        Refusal::Frozen { freeze, until, .. } => problem(ErrorCode::Frozen)
             .with(|body| &mut body.freeze_id, freeze.to_string())
             .with(|body| &mut body.until, until.map(iso)),
         Refusal::UnknownFreeze { .. } => Problem::not_found("Freeze not found", message),
@@ -65,73 +59,66 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
         Refusal::FreezeOver => Problem::field("$.until", message),
         // Not reached: each route checks its fields itself.
         Refusal::NameTooLong => Problem::field("$", message),
-        Refusal::FreezesFull => conflict("freezes_full"),
-        Refusal::PreviewPending { .. } => conflict("preview_pending"),
-        Refusal::NothingWritten { phase, .. } => conflict("nothing_written")
+        Refusal::FreezesFull => problem(ErrorCode::FreezesFull),
+        Refusal::PreviewPending { .. } => problem(ErrorCode::PreviewPending),
+        Refusal::NothingWritten { phase, .. } => problem(ErrorCode::NothingWritten)
             .with(|body| &mut body.status, phase.status())
             .with(|body| &mut body.phase, phase.name()),
         Refusal::RolledBack { by, .. } => {
-            conflict("rolled_back").with(|body| &mut body.by, by.to_string())
+            problem(ErrorCode::RolledBack).with(|body| &mut body.by, by.to_string())
         }
-        Refusal::NotRevised { .. } => conflict("not_revised"),
-        Refusal::NoRows { .. } => conflict("no_rows"),
+        Refusal::NotRevised { .. } => problem(ErrorCode::NotRevised),
+        Refusal::NoRows { .. } => problem(ErrorCode::NoRows),
         Refusal::Retention(refusal) => kept(refusal, &message),
         Refusal::People(refusal) => of_people(refusal, &message),
-        Refusal::SelectionChanged(_) => conflict("selection_changed"),
+        Refusal::SelectionChanged(_) => problem(ErrorCode::SelectionChanged),
         Refusal::NotYours { .. } => Problem::forbidden(message),
-        Refusal::NotAllowed { phase, .. } => conflict("not_allowed")
+        Refusal::NotAllowed { phase, .. } => problem(ErrorCode::NotAllowed)
             .with(|body| &mut body.status, phase.status())
             .with(|body| &mut body.phase, phase.name()),
         Refusal::WindowHeld { first, .. } => {
-            conflict("window_held").with(|body| &mut body.held_by, first.to_string())
+            problem(ErrorCode::WindowHeld).with(|body| &mut body.held_by, first.to_string())
         }
-        Refusal::NotInDoubt { phase, .. } => conflict("not_in_doubt")
+        Refusal::NotInDoubt { phase, .. } => problem(ErrorCode::NotInDoubt)
             .with(|body| &mut body.status, phase.status())
             .with(|body| &mut body.phase, phase.name()),
         Refusal::UnknownExecution { .. } => Problem::not_found("Execution not found", message),
-        Refusal::AlreadyReported { .. } => conflict("already_reported"),
-        Refusal::OrderOver { phase, .. } => conflict("order_over")
+        Refusal::AlreadyReported { .. } => problem(ErrorCode::AlreadyReported),
+        Refusal::OrderOver { phase, .. } => problem(ErrorCode::OrderOver)
             .with(|body| &mut body.status, phase.status())
             .with(|body| &mut body.phase, phase.name()),
-        Refusal::SettingsFull => conflict("settings_full"),
+        Refusal::SettingsFull => problem(ErrorCode::SettingsFull),
         // Refusals of commands that only nodes send, never clients.
         Refusal::EpochOver | Refusal::UnknownSigner { .. } | Refusal::ForeignTree { .. } => {
             Problem::internal().because(&message)
         }
-        Refusal::NoExecutor { .. } => {
-            Problem::new(StatusCode::SERVICE_UNAVAILABLE, "no_executor", message).retry_after(1)
-        }
-        Refusal::RunByGate { .. } => conflict("run_by_gate"),
+        Refusal::NoExecutor { .. } => problem(ErrorCode::NoExecutor).retry_after(1),
+        Refusal::RunByGate { .. } => problem(ErrorCode::RunByGate),
         // Refusal of a command that only the leader sends, for a joining node.
-        Refusal::NodeIdUsed { .. } => conflict("cluster_change_refused"),
+        Refusal::NodeIdUsed { .. } => problem(ErrorCode::ClusterChangeRefused),
         Refusal::NothingCovers => uncovered(message),
         Refusal::Replay { reason } => {
-            conflict("replay_rejected").with(|body| &mut body.reason, reason.name())
+            problem(ErrorCode::ReplayRejected).with(|body| &mut body.reason, reason.name())
         }
-        Refusal::NoDelegation { .. } => {
-            Problem::new(StatusCode::FORBIDDEN, "delegation_not_found", message)
-        }
-        Refusal::UnknownLink => Problem::new(StatusCode::NOT_FOUND, "invalid_link", message),
-        Refusal::LinkUsed => Problem::new(StatusCode::GONE, "link_already_used", message),
-        Refusal::LinkExpired => Problem::new(StatusCode::GONE, "link_expired", message),
+        Refusal::NoDelegation { .. } => problem(ErrorCode::DelegationNotFound),
+        Refusal::UnknownLink => problem(ErrorCode::InvalidLink),
+        Refusal::LinkUsed => problem(ErrorCode::LinkAlreadyUsed),
+        Refusal::LinkExpired => problem(ErrorCode::LinkExpired),
         Refusal::Profile(fault) => unfit_profile(fault, message),
-        Refusal::FeatureLevel { .. } => {
-            Problem::new(StatusCode::BAD_REQUEST, "invalid_feature_level", message)
-        }
+        Refusal::FeatureLevel { .. } => problem(ErrorCode::InvalidFeatureLevel),
     }
 }
 
 /// 400 for the typed profile, with the codes of existing clients.
 pub(crate) fn unfit_profile(fault: &ProfileFault, message: String) -> Problem {
-    let problem = |code| Problem::new(StatusCode::BAD_REQUEST, code, message);
+    let problem = |code| Problem::new(code, message);
     match fault {
-        ProfileFault::Required { required } => {
-            problem("profile_required").with(|body| &mut body.required_profile, required.as_str())
-        }
-        ProfileFault::Mismatch { required, sent } => problem("profile_mismatch")
+        ProfileFault::Required { required } => problem(ErrorCode::ProfileRequired)
+            .with(|body| &mut body.required_profile, required.as_str()),
+        ProfileFault::Mismatch { required, sent } => problem(ErrorCode::ProfileMismatch)
             .with(|body| &mut body.required_profile, required.as_str())
             .with(|body| &mut body.profile, sent.as_str()),
-        ProfileFault::Invalid { profile, messages } => problem("invalid_profile_payload")
+        ProfileFault::Invalid { profile, messages } => problem(ErrorCode::InvalidProfilePayload)
             .with(|body| &mut body.messages, messages.clone())
             .with(|body| &mut body.profile, profile.as_str()),
     }
@@ -147,42 +134,38 @@ pub(crate) fn unexpected(reply: &Reply) -> Problem {
 /// 409 if the state does not allow a redaction or legal hold; 404 for an unknown legal hold, 400
 /// for one that covers nothing.
 fn kept(refusal: &RetentionRefusal, message: &str) -> Problem {
-    let conflict = |code| Problem::new(StatusCode::CONFLICT, code, message);
+    let problem = |code| Problem::new(code, message);
     match refusal {
-        RetentionRefusal::NotOver { id, phase } => conflict("not_over")
+        RetentionRefusal::NotOver { id, phase } => problem(ErrorCode::NotOver)
             .with(|body| &mut body.intent_id, id.to_string())
             .with(|body| &mut body.status, phase.status())
             .with(|body| &mut body.phase, phase.name()),
         RetentionRefusal::Redacted { at, .. } => {
-            conflict("redacted").with(|body| &mut body.at, iso(*at))
+            problem(ErrorCode::Redacted).with(|body| &mut body.at, iso(*at))
         }
-        RetentionRefusal::Held { id, hold } => conflict("legal_hold")
+        RetentionRefusal::Held { id, hold } => problem(ErrorCode::LegalHold)
             .with(|body| &mut body.intent_id, id.to_string())
             .with(|body| &mut body.legal_hold_id, hold.to_string()),
-        RetentionRefusal::HoldsFull => conflict("legal_holds_full"),
+        RetentionRefusal::HoldsFull => problem(ErrorCode::LegalHoldsFull),
         RetentionRefusal::UnknownHold { .. } => Problem::not_found("Legal hold not found", message),
         RetentionRefusal::CoversNothing { .. } => Problem::field(path("intent"), message),
     }
 }
 
 fn of_people(refusal: &PeopleRefusal, message: &str) -> Problem {
-    let conflict = |code| Problem::new(StatusCode::CONFLICT, code, message);
+    let problem = |code| Problem::new(code, message);
     match refusal {
-        PeopleRefusal::NotNeeded(_) => {
-            Problem::new(StatusCode::FORBIDDEN, "approval_not_needed", message)
-        }
+        PeopleRefusal::NotNeeded(_) => problem(ErrorCode::ApprovalNotNeeded),
         PeopleRefusal::Excluded(..) | PeopleRefusal::Involved(_) => {
-            Problem::new(StatusCode::FORBIDDEN, "self_approval", message)
+            problem(ErrorCode::SelfApproval)
         }
-        PeopleRefusal::DigestRequired(_) => conflict("digest_required"),
+        PeopleRefusal::DigestRequired(_) => problem(ErrorCode::DigestRequired),
         PeopleRefusal::Unknown(_) => Problem::not_found("Not found", message),
-        PeopleRefusal::GroupsFull | PeopleRefusal::GrantsFull => conflict("limit_reached"),
+        PeopleRefusal::GroupsFull | PeopleRefusal::GrantsFull => problem(ErrorCode::LimitReached),
         PeopleRefusal::Invalid(member, _) => Problem::field(path(member), message),
-        PeopleRefusal::NotCoverable(..) => conflict("not_coverable"),
-        PeopleRefusal::Ended => conflict("standing_approval_ended"),
-        PeopleRefusal::Superseded => {
-            Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", message)
-        }
+        PeopleRefusal::NotCoverable(..) => problem(ErrorCode::NotCoverable),
+        PeopleRefusal::Ended => problem(ErrorCode::StandingApprovalEnded),
+        PeopleRefusal::Superseded => problem(ErrorCode::Unauthorized),
         PeopleRefusal::NotAProgram | PeopleRefusal::SuspendedByAdmin(_) => {
             Problem::forbidden(message)
         }

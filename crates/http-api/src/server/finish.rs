@@ -13,6 +13,7 @@ use axum::http::{HeaderName, HeaderValue, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use futures::FutureExt;
+use gate::ErrorCode;
 use tracing::Instrument;
 use tracing::field::Empty;
 use types::limits::REQUEST_ID_CHARS_MAX;
@@ -52,7 +53,7 @@ pub(crate) async fn finish(
     if let Some(problem) = response.extensions_mut().remove::<Arc<Problem>>() {
         response = problem.render(id.text());
         if let Some((app, caller)) = room.caller() {
-            note_refusal(&app, &caller, response.status(), problem.code());
+            note_refusal(&app, &caller, response.status(), problem.code().name());
         }
         if let Some(cause) = problem.cause() {
             tracing::error!(cause, "a request failed");
@@ -85,7 +86,8 @@ pub(crate) fn no_such_route(uri: &Uri) -> Problem {
 /// 405.
 pub(crate) async fn unknown_method(uri: Uri) -> Problem {
     let message = "this route does not support this method; /openapi.json lists those it does";
-    Problem::new(StatusCode::METHOD_NOT_ALLOWED, "invalid_request", message)
+    Problem::new(ErrorCode::InvalidRequest, message)
+        .with_status(StatusCode::METHOD_NOT_ALLOWED)
         .says("Method not allowed")
         .with(|body| &mut body.path, uri.path())
 }

@@ -12,10 +12,11 @@ use axum::http::header::{ORIGIN, SET_COOKIE};
 use axum::http::{HeaderMap, StatusCode};
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+use gate::ErrorCode;
 use gate::ids::{random, unix_ms};
 use ledger::Reply;
 use oidc::{Callback, PendingSignIn, Provider, Settings, SignInError};
-use serde_json::json;
+use serde::{Deserialize, Serialize};
 use types::LogTime;
 use types::limits::{JWT_BYTES_MAX, READ_WAIT_MS_MAX, SIGN_IN_MS_MAX};
 
@@ -35,6 +36,10 @@ use crate::sign_in::sessions::{cookie_hash, holder_of_session, open};
 
 /// What the cookie of a sign-in is sealed for.
 const SEALED_FOR: &str = "sign-in";
+
+/// The content of that cookie: when it expires, in Unix milliseconds, and the sign-in to finish.
+#[derive(Serialize, Deserialize)]
+struct SignInCookie(u64, PendingSignIn);
 
 /// The routes of sign-in.
 pub(crate) fn routes() -> Vec<Route> {
@@ -80,7 +85,8 @@ async fn begin(call: Call, headers: HeaderMap) -> Result<Success, Problem> {
     let _place = enter_without_key(&call.app)?;
     let settings = provider.settings();
     let (url, pending) = provider.begin(redirect_url(settings, &headers)?).await?;
-    let text = json!([unix_ms() + SIGN_IN_MS_MAX, pending]).to_string();
+    let text = serde_json::to_string(&SignInCookie(unix_ms() + SIGN_IN_MS_MAX, pending))
+        .map_err(|error| Problem::internal().because(&error))?;
     let sealed = call.app.gate.settings().data_key.seal(SEALED_FOR, &text);
     let value = BASE64_URL_SAFE_NO_PAD.encode(sealed);
     let cookie = Cookie::SignIn.set(settings, &value, SIGN_IN_MS_MAX / 1_000)?;
@@ -151,7 +157,7 @@ fn for_people(app: &App) -> Option<&Provider> {
 fn asked_by_page<'a>(app: &'a App, headers: &HeaderMap) -> Result<&'a Provider, Problem> {
     if !cookies::are_wanted(headers) {
         let message = "send the header `Gate-Session: cookie`";
-        return Err(Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", message));
+        return Err(Problem::new(ErrorCode::Unauthorized, message));
     }
     for_people(app).ok_or_else(|| {
         Problem::not_found("not_found", "this node has no `oidc.redirect_urls`; use an API key")
@@ -176,7 +182,7 @@ fn redirect_url<'s>(settings: &'s Settings, headers: &HeaderMap) -> Result<&'s s
 fn pending(app: &App, settings: &Settings, headers: &HeaderMap) -> Option<PendingSignIn> {
     let sealed = BASE64_URL_SAFE_NO_PAD.decode(Cookie::SignIn.read(settings, headers)?).ok()?;
     let text = app.gate.settings().data_key.unseal(SEALED_FOR, &sealed).ok()?;
-    let (ends_ms, pending): (u64, PendingSignIn) = serde_json::from_str(&text).ok()?;
+    let SignInCookie(ends_ms, pending) = serde_json::from_str(&text).ok()?;
     (unix_ms() < ends_ms).then_some(pending)
 }
 

@@ -7,8 +7,8 @@ use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use axum::http::{HeaderMap, StatusCode};
-use gate::{Caller, CommandReply, Freshness, GateError, NewSession};
+use axum::http::HeaderMap;
+use gate::{Caller, CommandReply, ErrorCode, Freshness, GateError, NewSession};
 use ledger::{AgentRow, Identity, RefusalCause, Reply, query};
 use oidc::{Issuer, Principal, Provider, RefusedCaller, SignInError};
 use parking_lot::Mutex;
@@ -213,7 +213,7 @@ fn session_ended() -> Problem {
 }
 
 fn unauthorized(message: impl Into<String>) -> Problem {
-    Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", message)
+    Problem::new(ErrorCode::Unauthorized, message)
 }
 
 impl From<SignInError> for Problem {
@@ -221,13 +221,10 @@ impl From<SignInError> for Problem {
         let message = error.to_string();
         match error {
             SignInError::Unavailable(_) => {
-                let status = StatusCode::SERVICE_UNAVAILABLE;
-                let problem = Self::new(status, "provider_unavailable", message);
+                let problem = Self::new(ErrorCode::ProviderUnavailable, message);
                 problem.retry_after(3).with(|body| &mut body.outcome, "none")
             }
-            SignInError::Invalid(_) => {
-                Self::new(StatusCode::BAD_REQUEST, "sign_in_failed", message)
-            }
+            SignInError::Invalid(_) => Self::new(ErrorCode::SignInFailed, message),
             SignInError::Refused(..) => Self::forbidden(message),
         }
     }

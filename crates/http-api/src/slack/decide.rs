@@ -91,7 +91,7 @@ async fn decide(
     if click.approves
         && let Err(problem) = refuse_unseen_repeat(gate, namespace, click.intent).await
     {
-        if problem.code() != "equal_intent_approved" {
+        if problem.code() != gate::ErrorCode::EqualIntentApproved {
             return Err(Unanswered::NotSent(problem));
         }
         return Ok(format!(

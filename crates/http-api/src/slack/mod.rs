@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use axum::body::to_bytes;
 use axum::extract::Request;
-use axum::http::{HeaderMap, StatusCode};
-use gate::Freshness;
+use axum::http::HeaderMap;
 use gate::ids::unix_ms;
 use gate::log::Consistency;
+use gate::{ErrorCode, Freshness};
 use ledger::query;
 use notifier::{Context, Interaction, SlackSignature};
 use tokio::time::{Instant, timeout, timeout_at};
@@ -137,7 +137,7 @@ async fn answer(app: &App, context: &Context, namespace: NamespaceId, interactio
 fn unsigned() -> Problem {
     let message = "the request is not signed by a Slack app of this namespace, or is more than \
                    five minutes old; check the channel's `signing_secret` and this node's clock";
-    Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", message)
+    Problem::new(ErrorCode::Unauthorized, message)
 }
 
 fn busy() -> Problem {

@@ -1,6 +1,4 @@
-//! Documents that must not drift: the OpenAPI document, the page of limits, the error pages.
-
-use std::collections::BTreeSet;
+//! Documents that must not drift: the OpenAPI document and the page of limits.
 
 use crate::support::TestApi;
 
@@ -27,7 +25,7 @@ async fn nothing_of_the_first_release_is_gone() {
         assert!(document["paths"][&path][method].is_object(), "{route}");
     }
     for code in names("errors") {
-        assert!(gate::CODES.contains(&&*code), "{code}");
+        assert!(gate::ErrorCode::ALL.iter().any(|known| known.name() == code), "{code}");
     }
     for kind in names("audit_kinds") {
         assert!(ledger::LeafBody::KINDS.contains(&&*kind), "{kind}");
@@ -90,16 +88,4 @@ fn value_of(name: &str) -> u128 {
         .split('*')
         .map(|factor| factor.trim().replace('_', "").parse::<u128>().unwrap())
         .product()
-}
-
-#[test]
-fn every_code_has_an_entry_that_says_what_to_do() {
-    let page = include_str!("../../../../../docs/errors/README.md");
-    let entries = page.split("\n## ").skip(1).map(|entry| entry.split_once('\n').unwrap());
-    let entries: std::collections::BTreeMap<&str, &str> = entries.collect();
-    let codes: BTreeSet<&str> = gate::CODES.iter().copied().collect();
-    assert!(entries.keys().eq(&codes), "{:?} are not {codes:?}", entries.keys());
-    for (code, entry) in entries {
-        assert!(entry.contains("\nStatus ") && entry.contains("\n- "), "{code}: {entry}");
-    }
 }

@@ -2,6 +2,7 @@
 
 pub(crate) mod documents;
 pub(crate) mod envelope;
+mod error_reference;
 pub(crate) mod exposition;
 pub(crate) mod loads;
 pub(crate) mod long_reads;
