@@ -1,7 +1,7 @@
 //! The audit log, its proofs, redaction and legal holds.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 /// A page of the audit log.
@@ -52,7 +52,7 @@ pub struct AuditEntry {
     pub reason: Option<String>,
     /// The details, whose fields depend on `event_type`.
     #[schema(value_type = Object)]
-    pub metadata: Value,
+    pub metadata: Box<RawValue>,
     /// The exact bytes of the entry that are hashed into the Merkle tree, in base64.
     pub leaf: String,
     /// Present if the intent's payload and texts were erased.
