@@ -3,6 +3,7 @@
 //! The log keeps nothing on disk and otherwise behaves as promised: a reply comes after its command
 //! is applied, effects and progress follow, a fresh read needs a leader.
 
+mod answers;
 mod log;
 
 use std::sync::Arc;
@@ -172,6 +173,7 @@ impl TestApi {
         request: Result<Request<Body>, axum::http::Error>,
     ) -> TestResponse {
         let request = request.expect("the request is well formed");
+        let (method, uri) = (request.method().clone(), request.uri().clone());
         let response = self.router.clone().oneshot(request).await.expect("the router answers");
         let (status, headers) = (response.status(), response.headers().clone());
         let bytes = to_bytes(response.into_body(), usize::MAX).await.expect("the body arrives");
@@ -187,7 +189,9 @@ impl TestApi {
             Some(text) if text.starts_with(b"text/") => String::from_utf8_lossy(&bytes).into(),
             other => panic!("{status}: {other:?}"),
         };
-        TestResponse { status: StatusCode::as_u16(&status), headers, body }
+        let answer = TestResponse { status: StatusCode::as_u16(&status), headers, body };
+        answers::record(&method, &uri, &answer);
+        answer
     }
 
     /// Submits an intent and returns its id.
