@@ -3,7 +3,7 @@
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run demo test test-agents test-browser lint alerts tools
+.PHONY: help run demo test test-agents test-browser lint tidy clippy alerts tools
 
 # Where cargo puts its output; follows CARGO_TARGET_DIR when that is set.
 TARGET := $(or $(CARGO_TARGET_DIR),target)
@@ -23,15 +23,24 @@ demo: tools ## replay three incidents on a real gate with real targets, and chec
 	@$(STAGE) build cargo build $(BUILD)
 	$(TARGET)/release/qgate demo
 
+# Most tests spend their time waiting for disks and timers, so two programs or suites run at once.
+export TEST_JOBS ?= 2
+# The Rust tests record their HTTP answers here, and the contract tests validate them.
+ANSWERS := $(abspath $(TARGET))/answers.jsonl
+
 test: lint alerts docs ## check the form, then run every test
 	@$(STAGE) build-tests cargo quick $(CARGO_FLAGS) --no-run
 	@$(STAGE) build-released scripts/build-commit a23f655
-	@$(STAGE) tests scripts/run-tests cargo quick $(CARGO_FLAGS)
-	@$(MAKE) --no-print-directory test-agents QGATE_BIN=$(abspath $(TARGET))/release/qgate
-	@$(MAKE) --no-print-directory test-browser QGATE_BIN=$(abspath $(TARGET))/release/qgate
-	@QGATE_BIN=$(TARGET)/release/qgate $(STAGE) schemas scripts/test-schemas
 	@$(STAGE) doc-tests cargo quick $(CARGO_FLAGS) --doc --quiet
+	@cargo quick $(CARGO_FLAGS) --no-run --quiet --message-format json >$(TARGET)/tests.jsonl
 	@$(STAGE) crash-tests cargo quick $(CARGO_FLAGS) --features store/crash-points --test crash
+	@# Nothing below may run cargo: from here on, .ci/run holds cargo's lock in the background.
+	@rm -f $(ANSWERS)
+	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) tests scripts/run-tests $(TARGET)/tests.jsonl
+	@echo 'running the agent and browser suites; each prints its output when it ends'
+	@$(MAKE) --no-print-directory --jobs=$(TEST_JOBS) --output-sync=line test-agents test-browser \
+		QGATE_BIN=$(abspath $(TARGET))/release/qgate QGATE_ANSWERS=$(ANSWERS)
+	@QGATE_BIN=$(TARGET)/release/qgate $(STAGE) schemas scripts/test-schemas
 
 test-agents: export QGATE_BIN ?= $(abspath $(TARGET))/release/qgate
 test-agents: ## check and test the Python SDK, its adapters, the examples and `qgate mcp` with the gate that is built
@@ -50,9 +59,13 @@ test-browser: tools ## lint the review page, and test it in Chromium with the ga
 alerts: tools ## check alert rules, their tests and the dashboard with promtool
 	@$(STAGE) alerts scripts/check-alerts
 
-lint: tools ## check the repository's structure, formatting and clippy
+lint: tidy clippy ## check the repository's structure, formatting and clippy
+
+tidy: tools
 	@$(STAGE) tidy cargo test --release $(CARGO_FLAGS) --package tidy --quiet
 	@$(STAGE) format cargo fmt --all --check
+
+clippy: tools
 	@$(STAGE) clippy cargo clippy $(BUILD) --all-targets -- -D warnings
 
 .PHONY: docs docs-images
@@ -133,7 +146,7 @@ bench-regions: dist ## three regions with 40 ms between them (as root): failover
 	@QGATE_FAULTS=needed $(STAGE) bench-regions cargo bench --workspace $(CARGO_FLAGS) --bench regions -- \
 		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
 
-.PHONY: simulate simulator
+.PHONY: simulate simulator planted-bugs
 # The whole workspace is named, so that dependencies keep the features of other builds and are not
 # compiled again.
 SIM := --release --workspace --features sim/simulated $(CARGO_FLAGS) \
@@ -145,8 +158,10 @@ simulator: tools ## build the simulator, and run its own tests
 	@# Naming a test keeps the features of dev-dependencies, so that no crate compiles twice.
 	@$(STAGE) build-simulator cargo build $(SIM) --bin qgate-sim --test simulated
 
-simulate: simulator ## check that simulated clusters reveal each planted bug, and run them for three minutes, from new seeds that are printed; SECONDS_OF_SEEDS=3600 FIRST_SEED=1 changes a run
+planted-bugs: simulator
 	@$(STAGE) planted-bugs scripts/faults/planted-bugs $(TARGET)/release/qgate-sim
+
+simulate: planted-bugs ## check that simulated clusters reveal each planted bug, and run them for three minutes, from new seeds that are printed; SECONDS_OF_SEEDS=3600 FIRST_SEED=1 changes a run
 	@$(STAGE) simulate scripts/simulate $(TARGET)/release/qgate-sim $(SECONDS_OF_SEEDS) $(FIRST_SEED)
 
 .PHONY: moments measured

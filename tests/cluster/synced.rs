@@ -89,9 +89,8 @@ fn calls(trace: &str) -> Vec<Call> {
 }
 
 /// The end of the first sync of that file after the write.
-fn synced(calls: &[Call], written: &Call) -> Option<usize> {
-    let of_it = |call: &&Call| call.is_sync() && call.path == written.path;
-    let after = calls.iter().filter(of_it).filter(|sync| sync.begin > written.end);
+fn synced(syncs: &[&Call], written: &Call) -> Option<usize> {
+    let after = syncs.iter().filter(|sync| sync.begin > written.end && sync.path == written.path);
     after.map(|sync| sync.end).min()
 }
 
@@ -99,24 +98,24 @@ fn synced(calls: &[Call], written: &Call) -> Option<usize> {
 /// called before their claim was.
 fn unsynced(calls: &[Call], markers: &[String]) -> Vec<String> {
     let mut missing = Vec::new();
+    let [writes, syncs, answers] = [Call::is_log_write, Call::is_sync, Call::is_answer]
+        .map(|is_wanted| calls.iter().filter(|call| is_wanted(call)).collect::<Vec<_>>());
     let mut calling = calls.iter().filter(|call| call.is_call());
     for marker in markers {
-        let submit = calls
-            .iter()
-            .find(|call| call.is_log_write() && call.arguments.contains(marker.as_str()));
+        let submit = writes.iter().find(|call| call.arguments.contains(marker.as_str()));
         let submit = submit.unwrap_or_else(|| panic!("{marker} was never written to the log"));
-        let answers = calls.iter().filter(|call| call.is_answer() && call.begin > submit.begin);
+        let answers = answers.iter().filter(|call| call.begin > submit.begin);
         let answer = answers.min_by_key(|call| call.begin);
         let answer = answer.unwrap_or_else(|| panic!("{marker} was never answered"));
-        let submit_synced = synced(calls, submit);
+        let submit_synced = synced(&syncs, submit);
         if submit_synced.is_none_or(|end| end > answer.begin) {
             missing.push(format!("the answer to {marker}"));
         }
         // They come in the order of the submits, each with its claim: the write after the submit's.
         let call = calling.next().unwrap_or_else(|| panic!("no call was made for {marker}"));
         let since = submit_synced.unwrap_or(submit.end);
-        let mut claims = calls.iter().filter(|write| write.is_log_write() && write.begin > since);
-        if !claims.any(|claim| synced(calls, claim).is_some_and(|end| end < call.begin)) {
+        let mut claims = writes.iter().filter(|write| write.begin > since);
+        if !claims.any(|claim| synced(&syncs, claim).is_some_and(|end| end < call.begin)) {
             missing.push(format!("the call for {marker}"));
         }
     }
