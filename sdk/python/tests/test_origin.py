@@ -177,6 +177,7 @@ PLACES = {
     "dict": lambda region: {"cloud": {"project": len(region) + (region == "eu")}},
     "class": lambda region: type(region, (), {})(),
     "list": lambda region: [region],
+    "url": lambda region: {"url": pydantic.AnyUrl(f"https://{region}.example")},
     "method": lambda region: Crm(region).update,
     "secret": lambda region: Login(password=region),
 }

@@ -1,11 +1,28 @@
 """Which settings of a tool must stay the same between a pause and its resume."""
 
+from collections import namedtuple
 from functools import partial, wraps
 from types import SimpleNamespace
+from urllib.parse import urlparse
 
+import pydantic
 import pytest
 
+from quorum_gate._calls.target_digest import agree, digest
 from quorum_gate._values.hidden import target_of
+
+
+class Client:
+    def __init__(self, project, host=None):
+        self.project = project
+        self.db = host and SimpleNamespace(host=host)
+
+    def deploy(self):
+        pass
+
+
+def may_resume(paused, resumed):
+    return agree(digest("key", target_of(paused)), digest("key", target_of(resumed)))
 
 
 def tool_with(settings):
@@ -37,6 +54,18 @@ def with_default(preset):
         (lambda value: lambda records, *, project=value: None, True),
         (lambda value: partial(lambda project: None, project=value), True),
         (lambda value: partial(with_default(None), client=SimpleNamespace(project=value)), True),
+        (lambda value: tool_with(namedtuple("Config", "project")(value)), True),
+        (lambda value: tool_with(urlparse(f"https://{value}/")), True),
+        (lambda value: tool_with({"url": pydantic.AnyUrl(f"https://{value}/")}), True),
+        (lambda value: tool_with({"dsn": f"postgres://app:secret@{value}/crm"}), True),
+        (lambda value: tool_with({"repo": ("acme", value)}), True),
+        (lambda value: tool_with({"s3": {"bucket": value}}), True),
+        (lambda value: tool_with(Client(value).deploy), True),
+        (lambda value: tool_with(partial(lambda project: None, value)), True),
+        (lambda value: tool_with(type("Config", (), {"project": value})), True),
+        (lambda value: tool_with(type("Config", (), {"project": value})()), True),
+        (lambda value: tool_with({"a" * n + "_db": "x" for n in range(40)} | {"url": value}), True),
+        (lambda value: tool_with({"dsn": f"postgres://app:{value}@db/crm"}), False),
         (lambda value: decorated(token=value), False),
         (lambda value: with_default(SimpleNamespace(token=value)), False),
         (lambda project_token: lambda: project_token, False),
@@ -49,4 +78,23 @@ def with_default(preset):
 )
 def test_only_settings_that_are_named_as_a_place_or_a_person_are_compared(build, is_compared):
     assert target_of(build("one")) == target_of(build("one"))
-    assert (target_of(build("one")) != target_of(build("two"))) is is_compared
+    assert may_resume(build("one"), build("two")) is not is_compared
+
+
+@pytest.mark.parametrize(
+    ("one", "other", "is_same"),
+    [
+        (Client("staging"), Client("staging", "db-1"), True),
+        (Client("staging", "db-2"), Client("staging", "db-1"), False),
+        (Client("production"), Client("staging", "db-1"), False),
+        (Client(None), Client("production"), False),
+        ({}, {"project": "production"}, False),
+    ],
+)
+def test_a_client_may_connect_later_but_a_setting_may_not_appear(one, other, is_same):
+    assert may_resume(tool_with(one), tool_with(other)) is is_same
+    assert may_resume(tool_with(other), tool_with(one)) is is_same
+
+
+def test_a_tool_without_settings_does_not_resume_one_with_settings():
+    assert not may_resume(tool_with(Client("staging")), lambda: None)

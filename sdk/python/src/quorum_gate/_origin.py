@@ -47,7 +47,7 @@ class Origin:
     place: tuple[Any, ...] = ()
     """The same, as far as the objects around the function show it."""
     target: tuple[Any, ...] = ()
-    """The part of that which must not change even between a pause and its resume."""
+    """The names and values of the settings that must not change between a pause and its resume."""
     secrets: tuple[Any, ...] = ()
     """What the arguments contain, but their JSON masks or leaves out."""
     has_unique_key: bool = True

@@ -192,6 +192,8 @@ class Guard:
         else:
             has_key = call.key is not None
             found, place = self._hidden.of_call(hidden, has_key), self._hidden.place(has_key)
+            if has_key:
+                origin = changed(origin, target=self._hidden.target)
         return changed(call, origin=changed(origin, presumed=origin.presumed + found, place=place))
 
     def _own_context(

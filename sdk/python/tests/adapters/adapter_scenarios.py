@@ -316,7 +316,7 @@ class SuspendScenarios(AdapterScenarios):
     def test_a_resume_may_have_a_new_token_but_not_another_project(self, crm):
         paused = self.project_agent(crm, "staging").call(contacts(3))
         crm.dev.reviewer.approve(*paused.intent_ids)
-        with pytest.raises(Exception, match="built for another place"):
+        with pytest.raises(Exception, match=r"built for another place.*differs in: .*project"):
             self.project_agent(crm, "production").resume(paused)
         assert self.project_agent(crm, "staging").resume(paused) == "written"
         assert (crm.writes, crm.phases()) == ([{"project": "staging"}], ["succeeded"])

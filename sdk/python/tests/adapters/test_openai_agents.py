@@ -164,6 +164,24 @@ def test_without_a_run_id_a_call_is_resumed_although_its_context_changed(crm):
     assert [intent.phase for intent in crm.intents()] == ["succeeded"] * 2
 
 
+def test_a_tool_that_reads_its_context_is_not_resumed_for_another_project(crm):
+    def update_contacts(context: RunContextWrapper[dict], records: list[Contact]) -> str:
+        return crm.write(project=context.context["project"])
+
+    async def resume(**context):
+        state = await RunState.from_string(agent, saved, context_override=context)
+        await Runner.run(agent, await wake(state))
+
+    agent = gated(crm, function_tool(update_contacts))
+    paused = Runner.run_sync(agent, json.dumps([contacts(3)]), context={"project": "staging"})
+    saved = paused.to_state().to_string()
+    crm.dev.reviewer.approve(crm.intents()[0].id)
+    with pytest.raises(Exception, match=r"differs in: context\.project"):
+        asyncio.run(resume(project="production"))
+    asyncio.run(resume(project="staging", customer_id="found later"))
+    assert crm.writes == [{"project": "staging"}]
+
+
 def test_a_run_id_may_be_a_text_and_tell_needs_one(crm):
     tool = function_tool(crm.function(), strict_mode=False)
     for run_id in ("job-1", "job-2", "job-1"):

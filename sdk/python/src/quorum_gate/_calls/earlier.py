@@ -18,7 +18,7 @@ from .._values.fields import with_values_of
 from ..call import Call
 from ..errors import InDoubt, Misconfigured
 from ..models import Intent
-from . import altered
+from . import altered, target_digest
 from .settling import settled
 
 # None stands for the newest intents in any phase.
@@ -38,7 +38,13 @@ class Form:
 
     def agrees_with(self, own: Form, names: Sequence[str] = _MARKS) -> bool:
         """Whether no digest says that this is another call than `own`."""
-        return all(self.marks.get(name) in (None, own.marks.get(name)) for name in names)
+        return all(
+            target_digest.agree(mark, own.marks.get(name, ""))
+            if name == "target"
+            else mark == own.marks.get(name)
+            for name, mark in self.marks.items()
+            if name in names
+        )
 
 
 def origin_digest(secret: str, call: Call) -> str | None:
@@ -108,13 +114,17 @@ async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
         if form.agrees_with(own, ["secrets", "target"] if may_change_owner else _MARKS):
             yield form
         elif may_change_owner and not form.agrees_with(own, ["target"]):
-            elsewhere = elsewhere or intent
+            elsewhere = elsewhere or (intent, form)
     if elsewhere is not None:
-        raise elsewhere.explain(
+        intent, form = elsewhere
+        secret = api.transport.settings.api_key
+        names = target_digest.differing(secret, origin.target, form.marks["target"])
+        raise intent.explain(
             Misconfigured,
             f"the call of {call.action} was not run, because it was made with a tool that was "
-            "built for another place or person, such as another project. Resume the run with that "
-            "tool. If both write to the same place, set scope= on the adapter for future runs",
+            f"built for another place or person (it differs in: {', '.join(names) or 'settings'}). "
+            "Resume the run with that tool. If both write to the same place, set scope= on the "
+            "adapter for future runs",
         )
 
 
@@ -155,8 +165,11 @@ async def is_overtaken(api: Api, intent_id: str) -> bool:
 
 def own_form(api: Api, call: Call) -> Form:
     secret, origin = api.transport.settings.api_key, call.origin
-    parts = zip(_MARKS, (origin.owner, origin.place, origin.secrets, origin.target), strict=True)
-    return Form(call.arguments, {name: seal(secret, part) for name, part in parts if part})
+    parts = {"owner": origin.owner, "place": origin.place, "secrets": origin.secrets}
+    marks = {name: seal(secret, part) for name, part in parts.items() if part}
+    if origin.target:
+        marks["target"] = target_digest.digest(secret, origin.target)
+    return Form(call.arguments, marks)
 
 
 async def _matches(

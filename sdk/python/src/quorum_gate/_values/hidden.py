@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import functools
-import inspect
 import weakref
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
 from .._origin import constant_of, data_of, token_of
 from ..errors import Misconfigured
-from .objects import closure_of, settings_of
+from .functions import closure_of, defaults_of, layers_of, surroundings_of, variables_of
+from .objects import settings_of
 from .parameters import Parameters
 from .targets import targets_in
 
@@ -35,11 +35,12 @@ class Hidden:
 
     def __init__(self, function: Callable[..., Any], parameters: Parameters) -> None:
         self._parameters = parameters
-        self._bound, cells = _surroundings(function)
+        self._bound, cells = surroundings_of(function)
         # As they are now: a function may count its own calls in a variable around it.
         self._enclosed = [_fixed(value) for value in cells.values()]
         self._presets = tuple(map(settings_of, _presets(function)))
         self._place = objects_around(function)
+        self.target = target_of(function)
 
     def place(self, has_key: bool) -> tuple[Any, ...]:
         """What `of_call` leaves out: under a key, that includes the objects in the closure."""
@@ -102,7 +103,7 @@ def place_of(function: Any) -> tuple[Any, ...]:
 
     That is the constants in its closure, and the texts among the attributes of its `self`.
     """
-    bound, cells = _surroundings(function)
+    bound, cells = surroundings_of(function)
     values = [*bound.values(), *cells.values()]
     attributes = getattr(bound.get("self"), "__dict__", {})
     values += [value for value in attributes.values() if isinstance(value, str)]
@@ -112,72 +113,23 @@ def place_of(function: Any) -> tuple[Any, ...]:
 @_as_first_seen
 def objects_around(function: Any) -> tuple[Any, ...]:
     """The settings in all that a function was built with."""
-    bound, cells = _surroundings(function)
+    bound, cells = surroundings_of(function)
     return tuple(map(settings_of, [*bound.values(), *cells.values(), *_presets(function)]))
 
 
 @_as_first_seen
 def target_of(function: Any) -> tuple[Any, ...]:
     """The settings of a function that are named as a place or a person, such as `project`."""
-    layers = list(_layers(function))
-    named = [("self", _surroundings(function)[0].get("self"))]
-    for layer in layers:
-        named += [*_defaults(layer).items(), *closure_of(layer).items()]
-        if isinstance(layer, functools.partial):
-            # Some built-in functions have no signature.
-            with suppress(ValueError):
-                named += zip(inspect.signature(layer.func).parameters, layer.args, strict=False)
-    return tuple(
-        target
-        for name, value in named
-        if name == "self" or not any(value is layer for layer in layers)
-        for target in targets_in({name: settings_of(value)})
-    )
+    return targets_in(variables_of(function))
 
 
 def _presets(function: Any) -> list[object]:
     """The objects among its defaults, and the constants of the decorators around it."""
-    layers = list(_layers(function))
+    layers = list(layers_of(function))
     constants = [v for layer in layers[:-1] for v in closure_of(layer).values() if constant_of(v)]
-    defaults = [value for layer in layers for value in _defaults(layer).values()]
+    defaults = [value for layer in layers for value in defaults_of(layer).values()]
     # A default that is data is in the payload.
     return [*constants, *(v for v in defaults if not data_of(v) and settings_of(v))]
-
-
-def _layers(function: Any) -> Iterator[Any]:
-    """The partials and decorators around a function, outermost first, and then the function."""
-    while function is not None:
-        function = getattr(function, "__func__", function)
-        yield function
-        is_partial = isinstance(function, functools.partial)
-        function = function.func if is_partial else getattr(function, "__wrapped__", None)
-
-
-def _defaults(layer: Any) -> dict[str, object]:
-    if isinstance(layer, functools.partial):
-        return layer.keywords
-    values = getattr(layer, "__defaults__", None) or ()
-    code = getattr(layer, "__code__", None)
-    names = code.co_varnames[: code.co_argcount][-len(values) :] if code and values else ()
-    return dict(zip(names, values, strict=False)) | (getattr(layer, "__kwdefaults__", None) or {})
-
-
-def _surroundings(function: Callable[..., Any]) -> tuple[dict[str, object], dict[str, object]]:
-    """What is bound to the function, and the variables of its closure, by name."""
-    bound: dict[str, object] = {}
-    while True:
-        if inspect.ismethod(function):
-            bound["self"], function = function.__self__, function.__func__
-        elif isinstance(function, functools.partial):
-            bound |= {f"argument {n + 1}": v for n, v in enumerate(function.args)}
-            function = function.func
-        elif hasattr(function, "__wrapped__"):
-            function = function.__wrapped__
-        else:
-            break
-    if not inspect.isroutine(function):
-        bound["self"] = function
-    return bound, closure_of(function)
 
 
 def _is_plumbing(kind: type) -> bool:

@@ -14,7 +14,7 @@ import threading
 import types
 import uuid
 import weakref
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from pathlib import PurePath
 from typing import Any
@@ -22,59 +22,54 @@ from typing import Any
 from .._json import SCALARS, is_model
 from .._origin import data_of, token_of
 from .._recent import Recent
+from .functions import closure_of
 
-_DEPTH_MAX = 4
-_VALUES_MAX = 10_000
+DEPTH_MAX = 4
+VALUES_MAX = 10_000
 _PINNED_MAX = 256
 _SDK = __name__.partition(".")[0]
 _RECORDS = ("SimpleNamespace", "Namespace", "UserDict")
 
-_lock = threading.Lock()
-_first_seen: dict[int, Any] = {}
-# Without weak references, an object has to stay alive for its id to keep its meaning.
-_pinned: Recent[int, tuple[object, Any]] = Recent(size_max=_PINNED_MAX)
+
+class FirstSeen:
+    """Reads each object once, because a write may keep its own state in the object afterwards."""
+
+    def __init__(self, read: Callable[[object], Any]) -> None:
+        self._read = read
+        self._lock = threading.Lock()
+        self._known: dict[int, Any] = {}
+        # Without weak references, an object has to stay alive for its id to keep its meaning.
+        self._pinned: Recent[int, tuple[object, Any]] = Recent(size_max=_PINNED_MAX)
+
+    def __call__(self, value: object) -> Any:
+        address = id(value)
+        if address in self._known:
+            return self._known[address]
+        pinned = self._pinned.get(address)
+        found = self._read(value) if pinned is None else pinned[1]
+        try:
+            weakref.finalize(value, self._known.pop, address, None).atexit = False
+        except TypeError:
+            if issubclass(type(value), dict | list) or attributes_of(value):
+                with self._lock:
+                    self._pinned[address] = (value, found)
+            return found
+        return self._known.setdefault(address, found)
+
+
+_first_settings = FirstSeen(lambda value: _settings(value, 0, False, itertools.count()))
 
 
 def settings_of(value: object) -> Any:
-    """The texts and whole numbers in an object, as they were when this process first saw it.
-
-    Later changes are left out, because a write may keep its own state in the object.
-    """
+    """The texts and whole numbers in an object, as they were when this process first saw it."""
     if type(value) is types.MethodType:
         return [settings_of(value.__self__), settings_of(value.__func__)]
-    address = id(value)
-    if address in _first_seen:
-        return _first_seen[address]
-    pinned = _pinned.get(address)
-    found = current_settings(value) if pinned is None else pinned[1]
-    try:
-        weakref.finalize(value, _first_seen.pop, address, None).atexit = False
-    except TypeError:
-        if issubclass(type(value), dict | list) or _attributes(value):
-            with _lock:
-                _pinned[address] = (value, found)
-        return found
-    return _first_seen.setdefault(address, found)
-
-
-def current_settings(value: object) -> Any:
-    """The texts and whole numbers in an object, as they are now."""
-    return _settings(value, 0, False, itertools.count())
+    return _first_settings(value)
 
 
 def contents_of(value: object) -> Any:
     """All that an object has now. Parts that are no data count by their identity."""
     return _contents(value, 0, itertools.count())
-
-
-def closure_of(function: object) -> dict[str, object]:
-    """The variables of a function's closure that have a value, by name."""
-    cells = {}
-    names = getattr(getattr(function, "__code__", None), "co_freevars", ())
-    for name, cell in zip(names, getattr(function, "__closure__", None) or (), strict=False):
-        with suppress(ValueError):
-            cells[name] = cell.cell_contents
-    return cells
 
 
 def masked_in(payload: Mapping[str, Any]) -> tuple[Any, ...]:
@@ -93,15 +88,15 @@ def _settings(value: Any, depth: int, is_in_library: bool, seen: Iterator[int]) 
         return data_of(value)
     if issubclass(kind, type):
         return value.__qualname__
-    if depth >= _DEPTH_MAX:
+    if depth >= DEPTH_MAX:
         return None
-    maker = _maker(kind)
+    maker = maker_of(kind)
     is_in_library = is_in_library or maker == "library"
     members = _parts(value) if depth == 0 or not issubclass(kind, list) else {}
     # Each place may have a class of its own.
     found: dict[str, Any] = {"__class__": kind.__name__} if maker == "program" else {}
     for name, member in members.items():
-        if next(seen) >= _VALUES_MAX:
+        if next(seen) >= VALUES_MAX:
             break
         if (setting := _settings(member, depth + 1, is_in_library, seen)) is not None:
             found[name] = setting
@@ -110,12 +105,12 @@ def _settings(value: Any, depth: int, is_in_library: bool, seen: Iterator[int]) 
 
 def _contents(value: Any, depth: int, seen: Iterator[int]) -> Any:
     kind = type(value)
-    is_open = issubclass(kind, dict | list | tuple) or _maker(kind) == "program"
+    is_open = issubclass(kind, dict | list | tuple) or maker_of(kind) == "program"
     if not is_open or issubclass(kind, enum.Enum | str | int | float | type):
         return data_of(value) or token_of(value)
     members = _parts(value)
     is_container = issubclass(kind, dict | list | tuple)
-    if depth >= 2 * _DEPTH_MAX or next(seen) >= _VALUES_MAX or not (members or is_container):
+    if depth >= 2 * DEPTH_MAX or next(seen) >= VALUES_MAX or not (members or is_container):
         return data_of(value) or token_of(value)
     return {name: _contents(member, depth + 1, seen) for name, member in members.items()}
 
@@ -123,21 +118,21 @@ def _contents(value: Any, depth: int, seen: Iterator[int]) -> Any:
 def _parts(value: Any) -> dict[str, Any]:
     kind = type(value)
     if issubclass(kind, dict | types.MappingProxyType):
-        items = list(itertools.islice(value.items(), _VALUES_MAX))
+        items = list(itertools.islice(value.items(), VALUES_MAX))
         return {str(data_of(key)): item for key, item in items}
     if issubclass(kind, list | tuple):
-        return {str(index): item for index, item in enumerate(value[:_VALUES_MAX])}
+        return {str(index): item for index, item in enumerate(value[:VALUES_MAX])}
     if kind is types.MethodType:
         return {"self": value.__self__, "function": value.__func__}
     if issubclass(kind, functools.partial):
         return {"function": value.func, "arguments": value.args, "keywords": value.keywords}
     if kind is types.FunctionType:
         return {"function": value.__qualname__, **closure_of(value)}
-    return _attributes(value)
+    return attributes_of(value)
 
 
-def _attributes(value: object) -> dict[str, Any]:
-    if _maker(type(value)) == "runtime":
+def attributes_of(value: object) -> dict[str, Any]:
+    if maker_of(type(value)) == "runtime":
         return {}
     found: dict[str, Any] = {}
     with suppress(AttributeError, TypeError, RuntimeError):
@@ -151,7 +146,7 @@ def _attributes(value: object) -> dict[str, Any]:
     return found
 
 
-def _maker(kind: type) -> str:
+def maker_of(kind: type) -> str:
     """Whose class it is: the `program`'s, an installed `library`'s, or Python's or this SDK's."""
     module = str(kind.__module__)
     package = module.partition(".")[0]

@@ -29,8 +29,9 @@ from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode
 from .._origin import Origin, constant_of
 from .._values.fields import without
-from .._values.hidden import objects_around, place_of
+from .._values.hidden import objects_around, place_of, target_of
 from .._values.objects import settings_of
+from .._values.targets import targets_in
 from ..client import BaseGate
 from ..errors import GateError, Misconfigured
 from ..outcomes import with_note
@@ -95,6 +96,7 @@ def guard_tool(
     fields["args_schema"] = noting_generated(tool.args_schema)
     guarded = GuardedTool(**fields)
     guarded._scope, guarded._owner, guarded._place = scope, _owner(tool), _place(tool)
+    guarded._target = _target(tool)
     guarded._tool, guarded._route, guarded._hold, guarded._run_id = tool, route, hold, run_id
     return guarded
 
@@ -117,6 +119,7 @@ class GuardedTool(BaseTool):
     _scope: str | Callable[[], str] | None = PrivateAttr()
     _owner: tuple[Any, ...] = PrivateAttr()
     _place: tuple[Any, ...] = PrivateAttr()
+    _target: tuple[Any, ...] = PrivateAttr()
 
     def _run(self, /, *args: Any, **kwargs: Any) -> Any:
         def invoke(revised: dict[str, Any] | None) -> Any:
@@ -172,7 +175,13 @@ class GuardedTool(BaseTool):
         # The keys of a guarded function's calls have always included its labels.
         identity: list[object] = ["crewai", run, self.name, payload if route.guard else essential]
         if self._scope is None:
-            origin = replace(origin, owner=self._owner, place=self._place, has_unique_key=False)
+            origin = replace(
+                origin,
+                owner=self._owner,
+                place=self._place,
+                target=self._target,
+                has_unique_key=False,
+            )
         else:
             scope = read_scope(self._scope)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
@@ -222,21 +231,31 @@ def _finish(coroutine: Any) -> Any:
 
 
 def _owner(tool: BaseTool) -> tuple[Any, ...]:
-    constants = filter(None, map(constant_of, _own_fields(tool)))
+    constants = filter(None, map(constant_of, _own_fields(tool).values()))
     return (*constants, *place_of(getattr(tool, "func", None)))
 
 
 def _place(tool: BaseTool) -> tuple[Any, ...]:
     if hasattr(tool, "func"):
         return objects_around(tool.func)
+    return (*map(settings_of, _own_attributes(tool).values()), *objects_around(type(tool)._run))
+
+
+def _target(tool: BaseTool) -> tuple[Any, ...]:
+    if hasattr(tool, "func"):
+        return target_of(tool.func)
+    return (*targets_in(_own_attributes(tool).items()), *target_of(type(tool)._run))
+
+
+def _own_attributes(tool: BaseTool) -> dict[str, object]:
     private = (tool.__pydantic_private__ or {}).items()
-    values = [value for name, value in private if name not in BaseTool.__private_attributes__]
-    return (*map(settings_of, [*_own_fields(tool), *values]), *objects_around(type(tool)._run))
+    inherited = BaseTool.__private_attributes__
+    return _own_fields(tool) | {name: value for name, value in private if name not in inherited}
 
 
-def _own_fields(tool: BaseTool) -> list[object]:
+def _own_fields(tool: BaseTool) -> dict[str, object]:
     names = sorted(type(tool).model_fields.keys() - BaseTool.model_fields.keys())
-    return [getattr(tool, name) for name in names]
+    return {name: getattr(tool, name) for name in names}
 
 
 def _failure(error: GateError) -> ToolFailure:

@@ -53,6 +53,7 @@ from .._origin import Origin, data_of, token_of
 from .._recent import Recent
 from .._values.hidden import objects_around, place_of, target_of
 from .._values.objects import contents_of
+from .._values.targets import current_targets
 from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
@@ -216,6 +217,7 @@ class _Gated:
         self._place = objects_around(function or tool.on_invoke_tool) if scope is None else ()
         self._target = target_of(function or tool.on_invoke_tool) if scope is None else ()
         self._owners: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
+        self._targets: Recent[tuple[str, str], tuple[Any, ...]] = Recent(size_max=_OWNERS_MAX)
         self._schema = Schema(tool.params_json_schema)
         self._function = _signature(tool)
         # By default the SDK turns exceptions and timeouts into results, which would be successes.
@@ -361,6 +363,15 @@ class _Gated:
             }
         return self._owners[key]
 
+    def _context_target(self, context: RunContextWrapper[Any], call_id: str) -> tuple[Any, ...]:
+        """The places and people in the run's context when the call was made."""
+        if self._scope is not None or (self._function and not self._function.takes_context):
+            return ()
+        key = (token_of(context.usage), call_id)
+        if key not in self._targets:
+            self._targets[key] = current_targets("context", context.context)
+        return self._targets[key]
+
     async def _formatted(self, context: ToolContext[Any], error: Exception) -> str | None:
         """What the application's own error function or formatter makes of the tool's error."""
         text = await maybe_invoke_function_tool_failure_error_function(
@@ -386,13 +397,16 @@ class _Gated:
         # Another owner's call with this key is refused before it can pause.
         is_resumed = is_paused or bool(context.is_tool_approved(self.name, call_id))
         is_unique = is_resumed or self._is_random(call_id)
-        origin = replace(origin, has_unique_key=is_unique, target=self._target)
+        target = (*self._target, *self._context_target(context, call_id))
+        origin = replace(origin, has_unique_key=is_unique, target=target)
         if has_used(context.turn_input, call_id):
             identity.append(prompts_in(context.turn_input))
             # After `always_approve` every id counts as approved, also that of a new call.
             was_paused = is_paused or (is_resumed and not context.is_tool_approved(self.name, ""))
             # With a target, this call's intent cannot be taken for one of an earlier version.
-            origin = replace(origin, may_have_older_key=was_paused, target=(*self._target, "turn"))
+            origin = replace(
+                origin, may_have_older_key=was_paused, target=(*target, ("turn", None))
+            )
         if self._may_be_reused(call_id):
             origin = replace(origin, **self._owner(context, call_id))
         elif run is not None:

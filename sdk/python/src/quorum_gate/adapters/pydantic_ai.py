@@ -31,9 +31,9 @@ from .._json import dump, encode, same
 from .._origin import Origin, constant_of
 from .._values.fields import Path, keep_unset
 from .._values.hidden import objects_around, place_of, target_of
-from .._values.objects import current_settings, masked_in
+from .._values.objects import masked_in
 from .._values.restore import with_first_values
-from .._values.targets import targets_in
+from .._values.targets import current_targets
 from ..call import current_scope
 from ..client import BaseGate
 from ..errors import GateError, Held, NotDone
@@ -250,7 +250,7 @@ def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any
         tuple(deps or ()),
         owner=owner,
         place=objects_around(_function(tool)),
-        target=(*target_of(_function(tool)), *targets_in({"deps": current_settings(ctx.deps)})),
+        target=(*target_of(_function(tool)), *current_targets("deps", ctx.deps)),
         # Another owner's call with this key is refused before it can be deferred.
         has_unique_key=ctx.tool_call_approved,
     )
