@@ -14,7 +14,7 @@ def shape(value: object) -> Hashable:
     """Returns the member names and types of a value. Many answers differ in nothing else."""
     if isinstance(value, dict):
         return tuple((name, shape(member)) for name, member in value.items())
-    return frozenset(map(shape, value)) if isinstance(value, list) else type(value)
+    return frozenset(map(shape, value)) if isinstance(value, list) else type(value).__name__
 
 
 @pytest.mark.skipif("QGATE_ANSWERS" not in os.environ, reason="`make test` records the answers")
