@@ -84,10 +84,11 @@ pub(crate) enum Command {
     /// Configure sinks, which receive the audit log as it grows, and show their progress.
     #[command(subcommand, after_help = "Example: qgate sink put siem siem.yaml")]
     Sink(sink::SinkCommand),
-    /// Submit, read and decide intents.
+    /// Submit, read, approve and reject intents. An intent is an agent's request to make one write.
     #[command(subcommand, after_help = "Example: qgate intent list --status held")]
     Intent(intent::IntentCommand),
-    /// Review held intents in groups of similar ones, called kinds, and decide many at once.
+    /// Review held intents in groups of similar ones, called kinds, and approve or reject many at
+    /// once.
     #[command(subcommand, after_help = "Example: qgate queue list")]
     Queue(queue::QueueCommand),
     /// Manage standing approvals, which approve a limited number of similar intents in advance.
@@ -99,7 +100,7 @@ pub(crate) enum Command {
     /// Manage the groups of people that approval rules refer to.
     #[command(subcommand, after_help = "Example: qgate group list")]
     Group(groups::GroupCommand),
-    /// Claim execution orders, send heartbeats and report results, as a worker does.
+    /// Act as a worker: claim allowed intents to execute, send heartbeats and report results.
     #[command(
         subcommand,
         after_help = "Example: qgate execution claim --destination 'crm.*' --wait 30s"
@@ -128,7 +129,7 @@ pub(crate) enum Command {
     #[command(subcommand, after_help = "Example: qgate legal-hold list")]
     LegalHold(legal_hold::LegalHoldCommand),
     Verify(verify::VerifyArgs),
-    /// Limit how much agents may send, and show their current usage.
+    /// Limit the requests, intents and bytes that agents may send, and show their current usage.
     #[command(subcommand, after_help = "Example: qgate quota list")]
     Quota(quota::QuotaCommand),
     /// Show how much of each budget is used, and when more becomes available.

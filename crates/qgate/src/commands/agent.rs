@@ -116,8 +116,8 @@ pub(crate) struct RegisterArgs {
     /// Label of your choice for how risky the agent is, e.g. high
     #[arg(long, value_name = "WORD")]
     risk_tier: Option<String>,
-    /// Restrict the agent to requesting this policy (repeatable), e.g. crm-basic. By default it may
-    /// request any
+    /// Named policy that the agent may request when it submits an intent (repeatable), e.g.
+    /// crm-basic. By default it may request any
     #[arg(long = "allow-policy", value_name = "ID")]
     policies: Vec<String>,
     /// Restrict the agent to this destination (repeatable), e.g. crm.import. By default it may

@@ -36,11 +36,11 @@ const BACKLOG_SECONDS_MAX: u64 = 600;
 /// Digits of a run's id: enough that no two runs of one dedup window share one.
 const RUN_DIGITS: usize = 12;
 
-/// Load a gate with real intents, and measure throughput and latency.
+/// Submit real intents to a running gate, and measure throughput and latency.
 ///
 /// The intents are stored, evaluated and audited like any others, so use a test gate or a dedicated
-/// resource. They are scheduled at even intervals. Latency is measured from the scheduled time, so
-/// it includes any wait for a free connection.
+/// resource. With `--rate`, the intents are scheduled at even intervals. Latency is measured from
+/// the scheduled time, so it includes any wait for a free connection.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate bench --intent call.json --vary /payload/lead_id --rate 200\n  \
@@ -48,8 +48,8 @@ const RUN_DIGITS: usize = 12;
     --connections 64 --metrics http://127.0.0.1:4003\n  \
     qgate bench --intent call.json --duplicates --closed     measure duplicate refusals\n\n\
     With `qgate dev --policies examples/policies` you can replace call.json with\n\
-    tests/fixtures/incident/duplicate-call.json. The keys and metrics ports are in dev.json.\n\
-    If you give several endpoints, the connections are divided among them.\n\n\
+    tests/fixtures/incident/duplicate-call.json. The API keys and metrics ports are in\n\
+    dev.json. If you give several endpoints, the connections are divided among them.\n\n\
     Exits with 1 if the rate is too high, if the run is interrupted, or if an intent was\n\
     refused. Exits with 3 or 4 if a request got no response.\n\
     docs/benchmarks.md explains the figures.")]
@@ -84,7 +84,8 @@ pub(crate) struct BenchArgs {
     #[arg(long, value_name = "S", default_value_t = 2,
         value_parser = clap::value_parser!(u64).range(0..=SECONDS_MAX))]
     warm_up: u64,
-    /// Treat the rate as too high if an intent waits more than this many seconds to be sent, e.g. 5
+    /// End the run, and report the rate as too high, if an intent waits more than this many seconds
+    /// to be sent, e.g. 5
     #[arg(long, value_name = "S", default_value_t = 5,
         value_parser = clap::value_parser!(u64).range(1..=BACKLOG_SECONDS_MAX))]
     backlog: u64,

@@ -31,7 +31,7 @@ pub(crate) enum BudgetCommand {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate budget list --gate refunds --budget customer")]
 pub(crate) struct ListArgs {
-    /// Show only the budgets of this gate in the policies, e.g. refunds
+    /// Show only the budgets of this entry under `gates` in the policies, e.g. refunds
     #[arg(long, value_name = "NAME")]
     gate: Option<String>,
     /// Show only budgets with this name, e.g. customer

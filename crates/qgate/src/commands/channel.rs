@@ -67,7 +67,7 @@ pub(crate) struct PutArgs {
     /// YAML file that defines the channel, or `-` for standard input, e.g. ops.yaml
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Make the change only if the channel configuration is still at this version, e.g. 3
+    /// Make the change only if the version that all channels share is still this number, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }
@@ -78,12 +78,12 @@ pub(crate) struct PutArgs {
 pub(crate) struct DeleteArgs {
     /// Name of the channel, e.g. ops
     name: String,
-    /// Make the change only if the channel configuration is still at this version, e.g. 3
+    /// Make the change only if the version that all channels share is still this number, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }
 
-/// List the deliveries of a channel, sent and pending, newest first.
+/// List a channel's sent and pending notifications (deliveries), newest first.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate channel deliveries ops --limit 20")]
 pub(crate) struct DeliveriesArgs {

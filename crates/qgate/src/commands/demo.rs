@@ -26,13 +26,13 @@ use crate::terminal::output::Output;
 /// Nodes of the gate.
 const NODES: u16 = 3;
 
-/// Replay three incidents on a real local gate, and check that it stops each.
+/// Replay three mistakes by agents on a local gate, and check that the gate stops each mistake.
 ///
 /// Starts a three-node gate on this machine, with a simulated Salesforce CRM, phone line, mail
 /// server and chat. Agents then try to overwrite 847 records, first at once and then in nine parts.
 /// They request the same phone call before and after the leader is killed, and submit emails with a
-/// broken template. All reported numbers come from the targets or the gate. Exits with 0 if every
-/// check passes, and with 1 otherwise.
+/// broken template. All reported numbers come from the simulated systems or the gate. Exits with 0
+/// if every check passes, and with 1 otherwise.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate demo\n  \

@@ -66,7 +66,7 @@ pub(crate) struct PutArgs {
     /// YAML file that defines the destination, or `-` for standard input, e.g. crm.yaml
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Make the change only if the destination configuration is still at this version, e.g. 3
+    /// Make the change only if the version that all destinations share is still this number, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }
@@ -77,7 +77,7 @@ pub(crate) struct PutArgs {
 pub(crate) struct DeleteArgs {
     /// Name of the destination, e.g. crm.contacts
     name: String,
-    /// Make the change only if the destination configuration is still at this version, e.g. 3
+    /// Make the change only if the version that all destinations share is still this number, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }

@@ -55,7 +55,7 @@ pub(crate) struct DevArgs {
     /// Serve HTTP and gRPC over TLS, using a certificate authority in `DIR/tls`
     #[arg(long)]
     tls: bool,
-    /// Data directory, e.g. .qgate/dev. Use it again to resume with the same data and keys
+    /// Data directory, e.g. .qgate/dev. Use it again to resume with the same data and API keys
     #[arg(long, value_name = "DIR", default_value = ".qgate/dev")]
     data: PathBuf,
     /// HTTP port of the first node, e.g. 4000. The next three ports serve gRPC, peers and metrics.
@@ -66,11 +66,11 @@ pub(crate) struct DevArgs {
     /// e.g. ./policies
     #[arg(long, value_name = "DIR")]
     policies: Option<PathBuf>,
-    /// Let anybody on this machine register agents without a key
+    /// Let anybody on this machine register agents without an API key
     #[arg(long)]
     open_registration: bool,
-    /// Define a secret that configuration documents can use as `${secret:NAME}` (repeatable),
-    /// e.g. phone_token=env:PHONE_TOKEN
+    /// Define a secret that destinations, channels and sinks can use as `${secret:NAME}`
+    /// (repeatable), e.g. phone_token=env:PHONE_TOKEN
     #[arg(long, value_name = "NAME=env:VARIABLE|file:PATH", value_parser = parse_secret)]
     secret: Vec<(String, String)>,
     /// Host that the secrets may be sent to (repeatable), e.g. phone.example. The default is this

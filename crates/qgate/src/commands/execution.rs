@@ -34,14 +34,15 @@ pub(crate) enum ExecutionCommand {
     Report(ReportArgs),
 }
 
-/// Claim the oldest allowed intent that you may carry out. Prints nothing if there is none.
+/// Reserve the oldest allowed intent that you may carry out, and print its execution order. Prints
+/// nothing if there is no such intent.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate execution claim --destination 'crm.*' --wait 30s")]
 pub(crate) struct ClaimArgs {
-    /// Claim only orders for this destination, by name or pattern (repeatable), e.g. 'crm.*'
+    /// Claim only intents for this destination, by name or pattern (repeatable), e.g. 'crm.*'
     #[arg(long = "destination", value_name = "NAME")]
     destinations: Vec<String>,
-    /// How long to wait for an order if none is available, e.g. 30s
+    /// How long to wait for an allowed intent if none is available, e.g. 30s
     #[arg(long, value_name = "TIME", value_parser = wait)]
     wait: Option<Duration>,
     /// How long the claim lasts without a heartbeat, from `5s` to `15m`, e.g. 2m. The default is
@@ -53,17 +54,17 @@ pub(crate) struct ClaimArgs {
 /// An order by its id, and its token.
 #[derive(Debug, Args)]
 struct OrderRef {
-    /// Id of the order, e.g. exe_2b79489d5315d7fd
+    /// Id of the execution order, e.g. exe_2b79489d5315d7fd
     #[arg(value_name = "ORDER", value_parser = execution_id)]
     id: String,
-    /// Token of the order, used instead of an API key. Prefer the environment variable, since other
-    /// users can see options, e.g. gex_...
+    /// Token of the execution order, used instead of an API key. Prefer the environment variable,
+    /// since other users can see command-line arguments, e.g. gex_...
     #[arg(long, env = "QGATE_EXECUTION_TOKEN", value_name = "TOKEN", hide_env_values = true)]
     token: Option<String>,
 }
 
-/// Extend the lease of a claimed order. This fails if the order has ended, and the worker must then
-/// stop.
+/// Extend the time (lease) that a worker has to finish an execution order. This fails if the order
+/// has ended, and the worker must then stop.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate execution heartbeat exe_2b79489d5315d7fd")]
 pub(crate) struct HeartbeatArgs {
@@ -83,10 +84,11 @@ pub(crate) struct ReportArgs {
     #[arg(long, value_parser = ["succeeded", "failed", "in_doubt"])]
     status: String,
     /// How much a failed execution changed at the target, e.g. none. The default is `unknown`. Only
-    /// `none` lets an equal intent be submitted again immediately
+    /// `none` lets the same write be submitted again immediately without counting as a duplicate
     #[arg(long, value_parser = ["none", "partial", "unknown"])]
     effect: Option<String>,
-    /// File with a JSON object to store with the order, or `-` for standard input, e.g. result.json
+    /// File with a JSON object to store with the execution order, or `-` for standard input,
+    /// e.g. result.json
     #[arg(long, value_name = "FILE")]
     result: Option<PathBuf>,
 }

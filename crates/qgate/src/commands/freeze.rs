@@ -55,7 +55,7 @@ pub(crate) struct FreezeArgs {
     list: bool,
 }
 
-/// End a freeze. The policy may require several people to run this command.
+/// End a freeze. If the policy requires several people to end it, each must run this command.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate unfreeze frz_2c2846cac3071a90 --reason \"vendor is back\"")]
 pub(crate) struct UnfreezeArgs {

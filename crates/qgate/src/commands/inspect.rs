@@ -28,7 +28,7 @@ pub(crate) struct InspectArgs {
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
     /// Directory for temporary files, instead of the system's, e.g. ./scratch. The files take less
-    /// space if it is on the same file system as the data
+    /// space if this directory is on the same file system as the data
     #[arg(long, value_name = "DIR")]
     scratch: Option<PathBuf>,
     #[command(subcommand)]
@@ -38,8 +38,8 @@ pub(crate) struct InspectArgs {
 /// What to check.
 #[derive(Debug, Clone, Copy, Subcommand)]
 enum InspectCommand {
-    /// Replay the committed log and compare the result with the stored state, without changing the
-    /// data. Exits with 1 if the state differs, is behind or is missing.
+    /// Replay the committed Raft log and compare the result with the stored state, without changing
+    /// the data. Exits with 1 if the stored state differs, is behind the Raft log or is missing.
     #[command(after_help = "Example: qgate inspect --data .qgate/dev/node-1/data replay")]
     Replay,
 }

@@ -29,19 +29,19 @@ use crate::terminal::output::note;
     qgate mcp --name crm --listen 127.0.0.1:4010 --upstream https://crm.example/mcp"
 )]
 pub(crate) struct McpArgs {
-    /// Name of the server in resource names (`mcp.NAME.TOOL`), e.g. files. Use the same name for
-    /// all its proxies
+    /// Name of the MCP server in resource names (`mcp.NAME.TOOL`), e.g. files. Use the same name
+    /// for all its proxies
     #[arg(long, value_name = "NAME", value_parser = plain_name)]
     name: String,
-    /// Label for the system and account that the server writes to, e.g. production. Equal calls
+    /// Label for the system and account that the MCP server writes to, e.g. production. Equal calls
     /// through proxies with the same name and scope share one intent. The default is derived from
-    /// the command and its environment, or from the URL
+    /// the server's start command and environment variables, or from its URL
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     scope: Option<String>,
     #[command(flatten)]
     calls: CallArgs,
-    /// Whether a held call runs once it is approved, or only when the agent then repeats it,
-    /// e.g. repeat
+    /// Whether a held tool call runs as soon as it is approved, or only when the agent then repeats
+    /// it, e.g. repeat
     #[arg(long, value_name = "EVENT", default_value = "approval",
         value_parser = choice([("approval", RunOn::Approval), ("repeat", RunOn::Repeat)]))]
     run_on: RunOn,
@@ -50,10 +50,11 @@ pub(crate) struct McpArgs {
     #[arg(long, value_name = "ARGUMENT,...")]
     label: Vec<Patterns>,
     /// Tools that change nothing when they return an error, e.g. 'move_file,create_*'. For other
-    /// tools, the effect of an error is recorded as unknown
+    /// tools, the gate records that a failed call may have changed something
     #[arg(long, value_name = "TOOL,...")]
     atomic: Vec<Patterns>,
-    /// Name of the tool that returns the results of held calls, e.g. files_result
+    /// Name of the extra tool that the proxy offers for fetching the results of held tool calls,
+    /// e.g. files_result
     #[arg(long, value_name = "NAME", default_value = "gate_result", value_parser = plain_name)]
     result_tool: String,
     /// Time after which a running call is marked as in doubt if the proxy dies, from `5s` to `15m`,
@@ -69,13 +70,13 @@ pub(crate) struct McpArgs {
     /// unless listening on a loopback address
     #[arg(long, value_name = "VARIABLE", requires = "listen")]
     token_env: Option<String>,
-    /// The server's Streamable HTTP endpoint, e.g. https://crm.example/mcp
+    /// The MCP server's Streamable HTTP endpoint, e.g. https://crm.example/mcp
     #[arg(long, value_name = "URL")]
     upstream: Option<ServerUrl>,
-    /// Environment variable with the bearer token to send to the server, e.g. CRM_TOKEN
+    /// Environment variable with the bearer token to send to the MCP server, e.g. CRM_TOKEN
     #[arg(long, value_name = "VARIABLE", conflicts_with = "command")]
     upstream_token_env: Option<String>,
-    /// Header to send to the server, and the environment variable that contains its value
+    /// Header to send to the MCP server, and the environment variable that contains its value
     /// (repeatable), e.g. X-Api-Key=CRM_KEY
     #[arg(long, value_name = "HEADER=VARIABLE", conflicts_with = "command")]
     upstream_header_env: Vec<String>,
@@ -92,7 +93,7 @@ pub(super) struct CallArgs {
     /// treated as writes
     #[arg(long, value_name = "TOOL,...")]
     pub(super) read: Vec<Patterns>,
-    /// How long reviewers have to decide a held call, up to 30 days, e.g. 4h
+    /// How long reviewers have to approve or reject a held tool call, up to 30 days, e.g. 4h
     #[arg(long, value_name = "TIME", default_value = "3d",
         value_parser = time(1_000, EXPIRES_IN_MS_MAX))]
     pub(super) expires_in: Duration,

@@ -24,10 +24,11 @@ pub(crate) struct LintArgs {
     /// as one set
     #[arg(value_name = "DIR|FILE", required = true)]
     paths: Vec<PathBuf>,
-    /// Restore lost indentation in the files, where it is unambiguous
+    /// Repair YAML files that lost their indentation when copied, if only one repair is possible
     #[arg(long)]
     fix: bool,
-    /// Number of available reviewers, used to warn about rules that need more approvals, e.g. 3
+    /// Number of available reviewers, used to warn about rules that need more approvers than that,
+    /// e.g. 3
     #[arg(long, value_name = "N")]
     people: Option<u32>,
 }

@@ -59,9 +59,9 @@ const LEAD_WITHIN: Duration = Duration::from_secs(30);
     `advertise` in `http` and `peer` to addresses that the other nodes can reach. Also set\n\
     `ca`, `certificate` and `key` in `peer.tls`. The node reloads these PEM files while it\n\
     runs.\n\n\
-    A new cluster's first admin key is printed once, and stored in data_dir/admin.key, or in\n\
-    admin_key_file, until you delete it. `grpc: {listen: \"127.0.0.1:4001\"}` starts the gRPC\n\
-    listener too (docs/grpc.md).\n\n\
+    A new cluster's first admin API key is printed once, and stored in data_dir/admin.key or\n\
+    admin_key_file until you delete that file. `grpc: {listen: \"127.0.0.1:4001\"}` starts the\n\
+    gRPC listener too (docs/grpc.md).\n\n\
     disk_reserve_bytes, disk_quota_bytes, disk_stop_bytes and disk_ballast_bytes limit what a\n\
     node uses of its disk (docs/operations.md).")]
 pub(crate) struct ServeArgs {

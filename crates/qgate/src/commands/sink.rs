@@ -28,7 +28,7 @@ const LIST: &[Column<api::ListedSink>] = &[
 /// Sinks.
 #[derive(Debug, Subcommand)]
 pub(crate) enum SinkCommand {
-    /// List the configured sinks and their progress.
+    /// List the configured sinks, and how much of the audit log each has received.
     #[command(after_help = "Example: qgate sink list")]
     List,
     Show(ShowArgs),
@@ -46,7 +46,7 @@ pub(crate) struct ShowArgs {
     name: String,
 }
 
-/// Create or replace a sink. A replacement continues where the old sink stopped.
+/// Create or replace a sink. A replacement continues from the old sink's position in the audit log.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate sink put siem siem.yaml")]
 pub(crate) struct PutArgs {
@@ -55,7 +55,7 @@ pub(crate) struct PutArgs {
     /// YAML file that defines the sink, or `-` for standard input, e.g. siem.yaml
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Make the change only if the sink configuration is still at this version, e.g. 3
+    /// Make the change only if the version that all sinks share is still this number, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }
@@ -66,7 +66,7 @@ pub(crate) struct PutArgs {
 pub(crate) struct DeleteArgs {
     /// Name of the sink, e.g. siem
     name: String,
-    /// Make the change only if the sink configuration is still at this version, e.g. 3
+    /// Make the change only if the version that all sinks share is still this number, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
 }

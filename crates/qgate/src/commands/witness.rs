@@ -52,7 +52,7 @@ pub(crate) struct WitnessArgs {
     /// Name under which the witness signs, e.g. witness.example
     #[arg(long, value_name = "NAME")]
     name: String,
-    /// Directory that stores the witness's key and the last checkpoint that it cosigned,
+    /// Directory that stores the witness's signing key and the last checkpoint that it cosigned,
     /// e.g. ./witness
     #[arg(long, value_name = "DIR")]
     data: PathBuf,

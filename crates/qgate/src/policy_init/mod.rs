@@ -60,7 +60,7 @@ pub(crate) struct InitArgs {
     /// Start the MCP server COMMAND, and generate a gate (a set of rules) for each of its tools
     #[arg(long, requires = "command")]
     mcp: bool,
-    /// The server's name, as for `qgate mcp --name`, e.g. files
+    /// Name of the MCP server, as you pass it to `qgate mcp --name`, e.g. files
     #[arg(long, value_name = "NAME", default_value = "server", conflicts_with = "pack",
         value_parser = plain_name)]
     name: String,

@@ -32,8 +32,8 @@ pub(crate) struct ConnectionOptions {
         default_value = ENDPOINT_DEFAULT
     )]
     endpoint: String,
-    /// API key. Prefer the environment variable, since other users of the machine can see options,
-    /// e.g. gate_sk_...
+    /// API key. Prefer the environment variable, since other users of the machine can see
+    /// command-line arguments, e.g. gate_sk_...
     #[arg(long, global = true, env = "QGATE_API_KEY", value_name = "KEY", hide_env_values = true)]
     key: Option<String>,
     /// File of CA certificates to trust for HTTPS, instead of the system's, e.g. ca.pem

@@ -30,8 +30,8 @@ pub(crate) enum Caller {
 pub(crate) struct Global {
     #[command(flatten)]
     pub(crate) options: ConnectionOptions,
-    /// Key that makes a change safe to retry: the same command with the same key takes effect only
-    /// once, e.g. import-2026-11-22
+    /// String of your choice that makes a change safe to retry: the same command with the same
+    /// string takes effect only once, e.g. import-2026-11-22
     #[arg(long, global = true, value_name = "KEY", value_parser = header_text)]
     pub(crate) idempotency_key: Option<String>,
     /// Output format, e.g. json

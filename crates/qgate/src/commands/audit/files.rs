@@ -42,8 +42,8 @@ pub(crate) struct ExportArgs {
     /// Output file, e.g. audit.txt
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
-    /// Number of the first audit entry (leaf) to export, e.g. 1200. Earlier entries must already be
-    /// verified
+    /// Number of the first audit entry (leaf) to export, e.g. 1200. Use it to continue an earlier
+    /// export that you have verified
     #[arg(long, value_name = "LEAF", default_value_t = 0)]
     from: u64,
     #[command(flatten)]
@@ -78,7 +78,7 @@ pub(crate) struct VerifyArgs {
     asked: verify::VerifyOptions,
 }
 
-/// Write a receipt, which proves everything recorded about an intent, to a file.
+/// Write a receipt: a file with an intent's audit entries and proof that they are in the audit log.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate intent receipt int_2c2846cac3071a90 --out receipt.txt")]
 pub(crate) struct ReceiptArgs {

@@ -41,7 +41,7 @@ const CHECKPOINT: &[Column<api::Checkpoint>] = &[
 /// The audit trail.
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuditCommand {
-    /// Show every event of one intent.
+    /// Show every audit log entry about one intent.
     #[command(after_help = "Example: qgate audit show int_2c2846cac3071a90")]
     Show(IntentRef),
     #[command(alias = "entries")]

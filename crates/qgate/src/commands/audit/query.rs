@@ -28,8 +28,8 @@ pub(crate) struct Filters {
     /// Show only entries about intents for this resource, e.g. crm.contacts
     #[arg(long, value_name = "NAME", alias = "destination")]
     resource: Option<String>,
-    /// Show only entries about intents that this gate or policy evaluated,
-    /// e.g. crm-enrichment-guard
+    /// Show only entries about intents that were checked against this `gates` entry or named
+    /// policy, e.g. crm-enrichment-guard
     #[arg(long, value_name = "NAME")]
     gate: Option<String>,
     /// Show only entries after which the intent was in this phase, e.g. in_doubt
@@ -61,7 +61,7 @@ impl Filters {
 }
 
 /// Search the audit log. Its entries (leaves) cover intents and changes to policies, destinations,
-/// channels, agents, roles and keys.
+/// channels, agents, roles and API keys.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate audit query --newest --limit 20\n  \
@@ -91,7 +91,8 @@ pub(crate) struct QueryArgs {
     cursor: Option<String>,
 }
 
-/// Print new audit entries until interrupted. If a node fails, continue at the next endpoint.
+/// Print new audit entries until interrupted. If a node fails, continue at the next URL in
+/// `--endpoint`.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate audit tail\n  \

@@ -85,10 +85,10 @@ pub(crate) enum ClusterCommand {
     /// Print a token with which a new node can join the cluster.
     #[command(after_help = "Example: qgate cluster token --valid 15m > join.token")]
     Token(TokenArgs),
-    /// Promote a learner (a node without a vote) to a voter.
+    /// Promote a learner (a node that replicates data but has no Raft vote) to a voter.
     #[command(after_help = "Example: qgate cluster promote 4")]
     Promote(NodeArgs),
-    /// Demote a voter to a learner, which does not vote until you promote it again.
+    /// Demote a voter to a learner, which has no Raft vote until you promote it again.
     #[command(after_help = "Example: qgate cluster demote 4")]
     Demote(NodeArgs),
     /// Remove a node permanently. Its id can never be used again.
@@ -101,7 +101,8 @@ pub(crate) enum ClusterCommand {
     /// level, and you cannot undo the change.
     #[command(after_help = "Example: qgate cluster status && qgate cluster raise-level")]
     RaiseLevel(RaiseLevelArgs),
-    /// Write a backup of the cluster's state on the queried node, without stopping it.
+    /// Write a backup of the cluster's state to the disk of the node in `--endpoint`, while that
+    /// node keeps running.
     #[command(after_help = "Example: qgate cluster backup --endpoint http://127.0.0.1:4010")]
     Backup,
     Restore(RestoreArgs),
@@ -128,7 +129,7 @@ pub(crate) struct RaiseLevelArgs {
 /// The new leader.
 #[derive(Debug, Args)]
 pub(crate) struct TransferArgs {
-    /// Id of the new leader, by default the best candidate, e.g. 2
+    /// Id of the new leader, e.g. 2. If you omit it, voters with a higher priority are preferred
     #[arg(value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
     node: Option<u64>,
 }

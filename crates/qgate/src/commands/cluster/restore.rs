@@ -85,8 +85,8 @@ struct BeginArgs {
     /// Your name, for the audit log, e.g. "Ada Lovelace"
     #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
     by: String,
-    /// Reason for the recovery, shown in the audit log and on the new cluster's freeze, e.g. "the
-    /// site burnt down"
+    /// Reason for the recovery, shown in the audit log and as the reason for the freeze with which
+    /// the new cluster starts, e.g. "the site burnt down"
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     reason: String,
 }

@@ -50,8 +50,8 @@ pub(crate) struct ListArgs {
     /// Show only intents of this agent, by name or id, e.g. crm-bot
     #[arg(long)]
     agent: Option<String>,
-    /// Show only intents with this text in a name, the payload or the metadata,
-    /// e.g. ada@example.com
+    /// Show only intents with this text in their payload, metadata, resource, action, agent's name,
+    /// `on_behalf_of` or `idempotency_key`, e.g. ada@example.com
     #[arg(long, value_name = "TEXT")]
     search: Option<String>,
     /// Show only intents submitted at or after this time, e.g. 2026-11-20T17:00:00Z

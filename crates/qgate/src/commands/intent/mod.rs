@@ -90,7 +90,7 @@ pub(crate) enum IntentCommand {
 pub(crate) struct ShowArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Wait up to this long for the intent to be decided, e.g. 30s
+    /// Wait up to this long for reviewers to approve or reject a held intent, e.g. 30s
     #[arg(long, value_name = "TIME", value_parser = wait)]
     wait: Option<Duration>,
     /// Make --wait continue until the intent has finished, not only until it is decided
@@ -112,14 +112,16 @@ pub(crate) struct ShowArgs {
 pub(crate) struct ApproveArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Approve without a prompt, but only if the intent still has this digest, which `qgate intent
-    /// show` prints, e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22
+    /// Approve without a prompt, but only if the intent still has this digest (a hash of its
+    /// content), which `qgate intent show` prints,
+    /// e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22
     #[arg(long, value_name = "DIGEST")]
     digest: Option<String>,
     /// Approve without a prompt, even if the intent has changed since you reviewed it
     #[arg(long, conflicts_with = "digest")]
     yes: bool,
-    /// Approve even if an equal intent was approved in the meantime, so that the action runs again
+    /// Approve even if another intent for the same write is already approved, so that the write
+    /// happens twice
     #[arg(long)]
     repeat: bool,
     /// Approve on behalf of this reviewer (name or id), who has delegated to you, e.g. rita
@@ -138,7 +140,7 @@ pub(crate) struct ApproveArgs {
 pub(crate) struct RejectArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Reject only if the intent still has this digest,
+    /// Reject only if the intent still has this digest from `qgate intent show`,
     /// e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22. Required if the
     /// intent changed after it was held
     #[arg(long, value_name = "DIGEST")]
@@ -163,7 +165,8 @@ pub(crate) struct CancelArgs {
     reason: Option<String>,
 }
 
-/// Execute an allowed intent. The gate calls the target itself or issues an order for a worker.
+/// Execute an allowed intent. The gate calls the target itself or issues an execution order for a
+/// worker.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate intent execute int_2c2846cac3071a90")]
 pub(crate) struct ExecuteArgs {

@@ -26,8 +26,9 @@ const STILL_IN: &[Column<api::RemainingCopy>] = &[
     ("intents", |row| cell(&row.intents)),
 ];
 
-/// Permanently erase the payload and all texts of a finished intent. Its entries stay in the audit
-/// log. In a terminal, this asks for confirmation.
+/// Permanently erase a finished intent's payload and related data, such as its metadata, reviewers'
+/// reasons and the target's responses. The intent's entries stay in the audit log. In a terminal,
+/// this asks for confirmation.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Example: qgate intent redact int_2c2846cac3071a90 --reason 'erasure request 17'"

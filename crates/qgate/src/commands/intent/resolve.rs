@@ -39,8 +39,8 @@ const RESOLVED: &[Column<api::Resolved>] = &[
     ("reason", |row| cell(&row.reason)),
 ];
 
-/// Record the real outcome of intents that are in doubt, after you have checked the target. Give
-/// one intent or a filter.
+/// Record the real outcome of writes whose result is unknown (in doubt), after you have checked the
+/// target. Give an intent's id, or a filter such as `--resource`.
 #[derive(Debug, Args)]
 #[command(
     group = ArgGroup::new("filter").multiple(true).conflicts_with("intent"),
@@ -60,7 +60,7 @@ pub(crate) struct ResolveArgs {
     #[arg(long, value_parser = ["succeeded", "failed"], required_unless_present = "dry_run")]
     outcome: Option<String>,
     /// How much a failed execution changed at the target, e.g. none. The default is `unknown`. Only
-    /// `none` lets an equal intent be submitted again immediately
+    /// `none` lets the same write be submitted again immediately without counting as a duplicate
     #[arg(long, value_parser = ["none", "partial", "unknown"])]
     effect: Option<String>,
     /// How you determined the outcome, for the audit log, e.g. 'the provider lists no such call'
@@ -69,16 +69,16 @@ pub(crate) struct ResolveArgs {
     /// Resolve all intents in the namespace that are in doubt
     #[arg(long, group = "filter")]
     all: bool,
-    /// Resolve the intents of this agent, by name or id, e.g. crm-bot
+    /// Resolve the in-doubt intents of this agent, by name or id, e.g. crm-bot
     #[arg(long, group = "filter")]
     agent: Option<String>,
-    /// Resolve the intents for this resource, by name or pattern, e.g. 'crm.*'
+    /// Resolve the in-doubt intents for this resource, by name or pattern, e.g. 'crm.*'
     #[arg(long, group = "filter")]
     resource: Option<String>,
-    /// Resolve the intents submitted at or after this time, e.g. 2026-11-22T12:00:00Z
+    /// Resolve the in-doubt intents submitted at or after this time, e.g. 2026-11-22T12:00:00Z
     #[arg(long, group = "filter", value_name = "TIME", value_parser = time)]
     since: Option<Timestamp>,
-    /// Resolve the intents submitted before this time, e.g. 2026-11-23
+    /// Resolve the in-doubt intents submitted before this time, e.g. 2026-11-23
     #[arg(long, group = "filter", value_name = "TIME", value_parser = time)]
     until: Option<Timestamp>,
     /// Count the matching intents without resolving them

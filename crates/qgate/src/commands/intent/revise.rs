@@ -26,8 +26,8 @@ const REVISED: &[Column<api::Revised>] = &[
     ("digest", |row| cell(&row.approval_digest)),
 ];
 
-/// Replace the payload of a held intent. The intent is evaluated again, loses its approvals and
-/// stays held. In a terminal, this shows the changes and asks for confirmation.
+/// Replace the payload of a held intent. The intent is checked against policy again, loses its
+/// approvals and stays held. In a terminal, this shows the changes and asks for confirmation.
 #[derive(Debug, Args)]
 #[command(after_help = "Example:\n  \
     qgate intent show int_2c2846cac3071a90 --output json | jq .payload > payload.json\n  \
@@ -45,14 +45,14 @@ pub(crate) struct ReviseArgs {
     /// New number of records, which replaces the number that the agent declared, e.g. 40
     #[arg(long, value_name = "N")]
     record_count: Option<u64>,
-    /// Revise without a prompt, but only if the intent still has this digest,
-    /// e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22
+    /// Revise without a prompt, but only if the intent still has this digest from
+    /// `qgate intent show`, e.g. 5041bf1f713df204784353e82f6a4a535931cb64f1f4b4a5aeaffcb720918b22
     #[arg(long, value_name = "DIGEST")]
     digest: Option<String>,
     /// Replace the current payload without confirmation
     #[arg(long, conflicts_with = "digest")]
     yes: bool,
-    /// Show the difference, and change nothing
+    /// Show how the new payload differs from the current payload, and change nothing
     #[arg(long)]
     dry_run: bool,
     /// Reason to record in the audit log, e.g. 'only the German contacts'

@@ -63,8 +63,10 @@ const DUPLICATE: &[Column<api::DuplicateAnswer>] = &[
     By default, the command exits with 0 even if the intent is held or blocked. To continue\n\
     only if the intent may run, use --exit-decision:\n  \
     qgate intent submit intent.json --exit-decision && do_the_write\n\n\
-    A batch exits with 4 if the cluster could not decide a line, or 1 if a line was refused.\n\
-    Otherwise --exit-decision gives the first of 11, 10, 13 and 12 that applies to any line."
+    A batch exits with 4 if the cluster was unavailable for one of its requests, or 1 if a\n\
+    request was refused with an error. Otherwise, with --exit-decision, it exits with the\n\
+    first code that applies to any request: 11 (blocked), 10 (held), 13 (cannot run yet) or\n\
+    12 (duplicate)."
 )]
 pub(crate) struct SubmitArgs {
     /// JSON file with the request, or `-` for standard input, e.g. intent.json. Options override
@@ -85,7 +87,8 @@ pub(crate) struct SubmitArgs {
     /// Type of operation, such as `write`, `webhook` or `send`, e.g. write
     #[arg(long)]
     trigger: Option<String>,
-    /// Named policy to evaluate in addition to the gates that match the intent, e.g. crm-basic
+    /// Named policy to evaluate in addition to the policies' `gates` entries that match the intent,
+    /// e.g. crm-basic
     #[arg(long, value_name = "ID")]
     policy: Option<String>,
     /// Payload of the intent, e.g. '{"lead_id":"lead-1"}'. A value that is not valid JSON is sent
@@ -102,13 +105,14 @@ pub(crate) struct SubmitArgs {
     /// Number of records that you declare the intent to affect, e.g. 847
     #[arg(long, value_name = "N")]
     record_count: Option<u64>,
-    /// How long the intent may wait before it expires, e.g. 2h
+    /// How long reviewers have to approve or reject the intent before it expires, e.g. 2h
     #[arg(long, value_name = "TIME")]
     expires_in: Option<String>,
     /// User or customer for whom the agent acts, e.g. customer-17
     #[arg(long, value_name = "WHO")]
     on_behalf_of: Option<String>,
-    /// If an equal intent is still open, return it instead of creating a new intent
+    /// If this agent has an unfinished intent for the same request, return that intent instead of
+    /// creating another. That intent must have been held, or submitted with `--join`
     #[arg(long)]
     join: bool,
     /// Exit with 10 if the intent is held, 11 if it is blocked, 12 if it is a duplicate, or 13 if

@@ -29,7 +29,8 @@ const OUTCOME: &[Column<api::Intent>] = &[
     ("reason", |row| cell(&row.summary.block_reason)),
 ];
 
-/// Wait until an intent is decided or has finished. The exit code reports the outcome.
+/// Wait until an intent is no longer held for review or, with `--until done`, has finished. The
+/// exit code reports the outcome.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: \
     qgate intent wait int_2c2846cac3071a90 --until done --timeout 1h\n\n\
@@ -43,7 +44,8 @@ const OUTCOME: &[Column<api::Intent>] = &[
 pub(crate) struct WaitArgs {
     #[command(flatten)]
     intent: IntentRef,
-    /// Whether to wait for the decision or for the end of the execution, e.g. done
+    /// Whether to wait until the intent is no longer held, or until its execution has ended,
+    /// e.g. done
     #[arg(long, visible_alias = "for", value_name = "STATE", default_value = "decided")]
     until: Until,
     /// How long to wait, e.g. 1h. Use `0s` to check only once

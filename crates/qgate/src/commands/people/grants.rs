@@ -51,11 +51,11 @@ pub(crate) enum StandingCommand {
         --for 3d"
     )]
     Create {
-        /// Held intent to use as the model, e.g. int_2c2846cac3071a90. Future intents are covered
+        /// Held intent to use as the example, e.g. int_2c2846cac3071a90. Future intents are covered
         /// if they are of the same kind, as `qgate queue list` groups them
         #[arg(value_name = "INTENT", value_parser = id::<IntentId>)]
         like: String,
-        /// Digest of the model intent, as `qgate intent show` prints it, e.g. 5041bf1f…
+        /// Digest of the example intent, as `qgate intent show` prints it, e.g. 5041bf1f…
         #[arg(long, value_name = "DIGEST")]
         digest: String,
         /// Maximum number of intents to approve, e.g. 20
@@ -79,7 +79,7 @@ pub(crate) enum StandingCommand {
         #[command(flatten)]
         why: ReasonArgs,
     },
-    /// Add your vote to a standing approval that needs several reviewers.
+    /// Agree to a standing approval that needs several reviewers before it takes effect.
     #[command(after_help = "Example: qgate standing approve stap_2c2846cac3071a90")]
     Approve {
         /// Id of the standing approval, e.g. stap_2c2846cac3071a90
@@ -95,7 +95,7 @@ pub(crate) enum StandingCommand {
         #[command(flatten)]
         why: ReasonArgs,
     },
-    /// List the standing approvals and how much each has allowed.
+    /// List the standing approvals and how many intents each has approved.
     #[command(after_help = "Example: qgate standing list")]
     List,
 }

@@ -75,7 +75,7 @@ struct Selection {
 #[derive(Debug, Subcommand)]
 pub(crate) enum QueueCommand {
     /// List held intents, grouped by kind. Intents are of one kind if they have the same agent,
-    /// resource, rules, fields and operations.
+    /// resource, action, trigger, field names and operations, and were held by the same rules.
     #[command(after_help = "Example: qgate queue list --mine --resource 'crm.*'")]
     List(FilterArgs),
     /// List the held intents of one kind, and show how they differ.
@@ -129,14 +129,15 @@ pub(crate) struct SelectArgs {
 pub(crate) struct DecideArgs {
     #[command(flatten)]
     select: SelectArgs,
-    /// Decide without a prompt, but only if the list is unchanged since `qgate queue show` printed
-    /// this selection code, e.g. 9f2c41d07be35a68
+    /// Skip the confirmation, but only if the list of intents is unchanged since `qgate queue show`
+    /// printed this selection code, e.g. 9f2c41d07be35a68
     #[arg(long, value_name = "DIGEST")]
     selection: Option<String>,
-    /// Decide the intents that match now, without asking for confirmation
+    /// Approve or reject the intents that match now, without asking for confirmation
     #[arg(long, conflicts_with = "selection")]
     yes: bool,
-    /// Also approve intents that are equal to another one, so that the action runs again
+    /// When approving, include intents that repeat another intent, so that the same write happens
+    /// again
     #[arg(long)]
     repeat: bool,
     /// Approve on behalf of this reviewer (name or id), who has delegated to you, e.g. rita

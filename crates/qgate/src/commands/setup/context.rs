@@ -41,10 +41,10 @@ pub(crate) enum ContextCommand {
     /// Print the name of the context in use. The command fails if no context is in use.
     #[command(after_help = "Example: qgate context current")]
     Current,
-    /// List the saved contexts, without their keys.
+    /// List the saved contexts, without their API keys.
     #[command(after_help = "Example: qgate context list")]
     List,
-    /// Delete a context from this machine. Its key stays valid at the gate.
+    /// Delete a context from this machine. Its API key stays valid at the gate.
     #[command(after_help = "Example: qgate context delete staging")]
     Delete(ContextRef),
 }

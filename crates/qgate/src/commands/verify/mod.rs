@@ -38,8 +38,8 @@ pub(crate) struct VerifyArgs {
     /// URL of the Prometheus server whose alert rules to check, e.g. http://monitoring:9090
     #[arg(long, value_name = "URL")]
     prometheus: Option<Endpoint>,
-    /// Trust the keys in this file from `qgate audit keys --out`, instead of those that the nodes
-    /// report, e.g. keys.txt
+    /// Verify the audit log with the public keys in this file from `qgate audit keys --out`,
+    /// instead of those that the nodes report, e.g. keys.txt
     #[arg(long, value_name = "FILE")]
     audit_keys: Option<PathBuf>,
     /// Also exit with 1 if a check cannot be run
