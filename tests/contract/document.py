@@ -1,6 +1,8 @@
 """Checks requests and answers against the gate's OpenAPI document."""
 
 import re
+from collections.abc import Container
+from email.message import Message
 from typing import Any
 from urllib.parse import parse_qsl
 
@@ -42,12 +44,23 @@ class Document:
             self._check(operation["requestBody"]["content"][media_type]["schema"], part)
 
     def check_answer(self, route: str, status: int, media_type: str, parts: list[Any]) -> None:
-        responses = self.operations[route]["responses"]
-        is_listed = status < 400 or str(status) in responses
-        content = responses[str(status) if is_listed else "default"].get("content", {})
+        content = self._response(route, status).get("content", {})
         assert bool(parts) == bool(content), route
         for part in parts:
             self._check((content.get("*/*") or content[media_type])["schema"], part)
+
+    def check_headers(self, route: str, status: int, sent: Container[str], got: Message) -> None:
+        for name in ("Gate-Index", "Idempotency-Replayed"):
+            if name in got:
+                assert name in self._response(route, status).get("headers", {}), (route, name)
+        for one in self.operations[route]["parameters"]:
+            if status < 400 and one["in"] == "header" and one["required"]:
+                assert one["name"] in sent, (route, one["name"])
+
+    def _response(self, route: str, status: int) -> Any:
+        responses = self.operations[route]["responses"]
+        is_listed = status < 400 or str(status) in responses
+        return responses[str(status) if is_listed else "default"]
 
     def _check(self, schema: dict[str, Any], value: Any) -> None:
         Draft202012Validator({**schema, "components": {"schemas": self._closed}}).validate(value)

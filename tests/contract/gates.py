@@ -91,6 +91,7 @@ class Gate:
             self.recording.add(route or target, status, shown, volatile.split())
         if route and self._validates:
             self.document.check_answer(route, status, media_type, parts)
+            self.document.check_headers(route, status, headers, self.headers)
             if status < 400 and not isinstance(body, bytes):
                 sent = body if isinstance(body, list) else [] if body is None else [body]
                 self.document.check_request(route, query, headers["Content-Type"], sent)

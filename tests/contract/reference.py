@@ -19,6 +19,9 @@ Send your API key in the header `Authorization: Bearer KEY`. Bodies are JSON unl
 another media type. Any route can fail with a [Problem](#problem), which has one of the
 [error codes](../errors/README.md).
 
+A response can have the headers [`Gate-Index`](../http.md#consistency) and
+[`Idempotency-Replayed`](../http.md#retries).
+
 An optional field can be absent, which is different from null. Times are in RFC 3339 format, for
 example `2026-11-22T09:30:00.000Z`. Later releases can add fields, so ignore any that you do not
 recognise.

@@ -45,6 +45,19 @@ def test_older_spellings_are_deprecated(shared_gate: Gate) -> None:
         assert members[old]["deprecated"] and "deprecated" not in members[new]
 
 
+def test_no_type_has_two_current_spellings_of_the_intent_id(shared_gate: Gate) -> None:
+    for name, schema in shared_gate.document.schemas.items():
+        members = schema.get("properties", {})
+        current = {member for member, value in members.items() if not value.get("deprecated")}
+        assert len(current & {"intentId", "intent_id"}) <= 1, name
+
+
+def test_routes_that_need_the_session_header_declare_it(shared_gate: Gate) -> None:
+    for route, operation in shared_gate.document.operations.items():
+        required = {one["name"] for one in operation["parameters"] if one["required"]}
+        assert ("Gate-Session" in required) == ("Gate-Session" in operation["description"]), route
+
+
 def test_request_types_have_the_members_that_the_parser_reads(shared_gate: Gate) -> None:
     """The parser refuses an unknown member with a list of those that it takes."""
     gate, document = shared_gate, shared_gate.document

@@ -12,7 +12,8 @@ use crate::legacy::members::LegacyOrder;
 /// A request for the execution order of an allowed intent.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct ExecuteRequest {
-    /// A label for the way in which the order is run.
+    /// A free-form label for how the execution order is run, such as `runner_exec` (the default).
+    /// The gate records the label in the audit trail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mode: Option<String>,
     /// How long the order lasts without a heartbeat, from `5s` to `15m`.
@@ -41,7 +42,7 @@ pub struct Order {
     pub execution_id: String,
     /// The id of the intent.
     pub intent_id: String,
-    /// A label for the way in which the order is run.
+    /// A free-form label for how the execution order is run, such as `runner_exec`.
     pub mode: String,
     /// Who runs the order: `gate` or `caller`.
     #[serde(default)]

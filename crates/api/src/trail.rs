@@ -97,7 +97,7 @@ pub struct EventDetails {
     #[serde(rename = "executionId", skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub execution_id: Option<String>,
-    /// A label for the way in which the order is run.
+    /// A free-form label for how the execution order is run, such as `runner_exec`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub mode: Option<String>,

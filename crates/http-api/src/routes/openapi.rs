@@ -9,13 +9,13 @@ use utoipa::openapi::request_body::RequestBody;
 use utoipa::openapi::schema::AnyOf;
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
 use utoipa::openapi::{
-    self, Components, Deprecated, HttpMethod, Info, OpenApi, Paths, Required, Response, Schema,
-    SecurityRequirement, Tag,
+    self, Components, Deprecated, HttpMethod, Info, OpenApi, Paths, Required, Response,
+    ResponseBuilder, Schema, SecurityRequirement, Tag,
 };
 
 use crate::response::answer::json_bytes;
 use crate::routes::content::Content;
-use crate::routes::parameters::parameters;
+use crate::routes::parameters::{parameters, with_headers};
 use crate::routes::route::{Access, Route};
 
 const DESCRIPTION: &str = "An approval gate for the writes of AI agents. Later releases can add \
@@ -77,7 +77,7 @@ fn operation(route: &Route, schemas: &mut Schemas) -> Operation {
         .securities(Some(security))
         .parameters(Some(parameters(route)))
         .request_body(body)
-        .response("default", response("An error", &[problem], schemas));
+        .response("default", with_headers(route, response("An error", &[problem], schemas)));
     let mut answers = BTreeMap::<u16, Vec<Content>>::new();
     for &(status, content) in &route.answers {
         answers.entry(status).or_default().extend(content);
@@ -87,15 +87,15 @@ fn operation(route: &Route, schemas: &mut Schemas) -> Operation {
         bodies.extend((status >= 400).then_some(problem));
         let name = StatusCode::from_u16(status).ok().and_then(|status| status.canonical_reason());
         let response = response(name.unwrap_or_default(), &bodies, schemas);
-        operation = operation.response(status.to_string(), response);
+        operation = operation.response(status.to_string(), with_headers(route, response));
     }
     operation.build()
 }
 
 /// A response that has one of these bodies, which share a media type.
-fn response(description: &str, bodies: &[Content], schemas: &mut Schemas) -> Response {
+fn response(description: &str, bodies: &[Content], schemas: &mut Schemas) -> ResponseBuilder {
     let schema = match bodies {
-        [] => return Response::new(description),
+        [] => return Response::builder().description(description),
         [only] => (only.schema)(schemas),
         _ => {
             let choice =
@@ -106,5 +106,4 @@ fn response(description: &str, bodies: &[Content], schemas: &mut Schemas) -> Res
     Response::builder()
         .description(bodies[0].note.unwrap_or(description))
         .content(bodies[0].media_type, openapi::Content::new(Some(schema)))
-        .build()
 }

@@ -1,14 +1,19 @@
-//! The documentation of the parameters in paths, queries and headers.
+//! The documentation of the parameters in paths, queries and headers, and of response headers.
 
 use axum::http::Method;
 use utoipa::PartialSchema;
 use utoipa::openapi::path::{Parameter, ParameterIn};
-use utoipa::openapi::{Object, RefOr, Required, Schema, Type};
+use utoipa::openapi::{
+    HeaderBuilder, Object, RefOr, Required, Response, ResponseBuilder, Schema, Type,
+};
 
 use crate::routes::route::Route;
 
 /// The paths of the sets of documents, whose changes take `If-Match`.
 const VERSIONED: [&str; 4] = ["/v1/policies", "/v1/destinations", "/v1/channels", "/v1/sinks"];
+
+/// The header without which the gate ignores cookies.
+const SESSION: &str = "Gate-Session";
 
 /// The schema and the description of a parameter.
 type Meaning = (RefOr<Schema>, &'static str);
@@ -17,7 +22,7 @@ type Meaning = (RefOr<Schema>, &'static str);
 pub(super) fn parameters(route: &Route) -> Vec<Parameter> {
     let parameter = |name: &str, place, (schema, description): Meaning| {
         let is_required = place == ParameterIn::Path
-            || matches!((name, route.id), ("leaf", _) | ("from", "getConsistencyProof"));
+            || matches!((name, route.id), ("leaf" | SESSION, _) | ("from", "getConsistencyProof"));
         Parameter::builder()
             .name(name)
             .parameter_in(place)
@@ -36,7 +41,28 @@ pub(super) fn parameters(route: &Route) -> Vec<Parameter> {
         .map(|name| parameter(name, ParameterIn::Query, in_query(name, route.id)));
     let headers = headers(route)
         .map(|(name, text)| parameter(name, ParameterIn::Header, (String::schema(), text)));
-    path.chain(query).chain(headers).collect()
+    let session = matches!(route.id, "beginSignIn" | "createSession" | "signOut").then(|| {
+        let text = "The gate uses cookies only if the request has this header, which protects \
+                    against cross-site request forgery.";
+        parameter(SESSION, ParameterIn::Header, (one_of(&["cookie"]), text))
+    });
+    path.chain(query).chain(headers).chain(session).collect()
+}
+
+/// Adds the optional headers that the responses of a route can have.
+pub(super) fn with_headers(route: &Route, mut response: ResponseBuilder) -> Response {
+    let header = |schema: RefOr<Schema>, text: &str| {
+        HeaderBuilder::new().schema(Some(schema)).description(Some(text)).build()
+    };
+    if route.path.starts_with("/v1/") {
+        let text = "The position in the Raft log that the response reflects, if any.";
+        response = response.header("Gate-Index", header(u64::schema(), text));
+    }
+    if route.remembers_requests() {
+        let text = "Present if this is the stored response to an earlier attempt of the request.";
+        response = response.header("Idempotency-Replayed", header(one_of(&["true"]), text));
+    }
+    response.build()
 }
 
 fn in_path(name: &str) -> Meaning {
