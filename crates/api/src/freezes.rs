@@ -9,8 +9,8 @@ pub struct FreezeRequest {
     /// One of `all`, `namespace`, `agent`, `resource`, `destination` or `environment`.
     pub scope: String,
     /// The agent, resource, destination or environment to freeze.
-    #[serde(rename = "match", skip_serializing_if = "Option::is_none")]
-    pub matches: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub r#match: Option<String>,
     /// The reason, which is recorded in the audit log.
     pub reason: String,
     /// When the freeze ends.

@@ -1,8 +1,8 @@
 //! The bodies of the HTTP API: one type for each request and each answer.
 //!
 //! The server writes its answers with these types, and `/openapi.json` is generated from them, so
-//! their comments are the API's reference. The server reads requests with a stricter parser, which
-//! the contract tests compare with the request types.
+//! their comments are the API's reference. The server reads requests with its own parser, which
+//! names the fields of the request types with [`field!`], so a mistyped name does not compile.
 //!
 //! A client can read the answers of a newer gate: unknown members are ignored, and phases, roles
 //! and similar names are strings. It can read those of an older gate too: a member that a released
@@ -22,6 +22,7 @@ mod common;
 mod decisions;
 mod destinations;
 mod executions;
+mod field;
 mod freezes;
 mod intents;
 pub mod legacy;
@@ -45,6 +46,7 @@ pub use common::*;
 pub use decisions::*;
 pub use destinations::*;
 pub use executions::*;
+pub use field::Field;
 pub use freezes::*;
 pub use intents::*;
 pub use links::*;

@@ -158,8 +158,8 @@ pub struct StandingApprovalRequest {
     #[schema(format = DateTime)]
     pub until: String,
     /// An expression that must be true for an intent to be covered, such as `record.amount <= 600`.
-    #[serde(rename = "where", skip_serializing_if = "Option::is_none")]
-    pub condition: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub r#where: Option<String>,
     /// A limit on the total amount across all intents that the standing approval allows.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<TotalLimit>,

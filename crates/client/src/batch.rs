@@ -5,8 +5,10 @@
 
 use std::time::Duration;
 
+use api::legacy::BatchLineHead;
+use api::legacy::aliases::REQUEST_KEY_ALIAS;
+use api::{IntentFields, field};
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use crate::answer::{ApiResponse, decode};
@@ -18,8 +20,8 @@ use crate::send::Client;
 /// A batch takes longer than other requests.
 const PATIENCE: Duration = Duration::from_secs(30);
 /// The field that holds a line's idempotency key.
-const KEY: &str = "request_key";
-const KEY_SPELLINGS: [&str; 2] = [KEY, "requestKey"];
+const KEY: &str = field!(IntentFields, request_key).name();
+const KEY_SPELLINGS: [&str; 2] = [KEY, REQUEST_KEY_ALIAS.name()];
 
 /// The result of one line.
 #[derive(Debug, Clone)]
@@ -28,16 +30,6 @@ pub struct BatchLine {
     pub verdict: Option<Verdict>,
     /// The line of the response, with its `status`.
     pub answer: Value,
-}
-
-/// The members of an [`api::BatchLine`] that give its verdict.
-#[derive(Deserialize)]
-struct Head<'a> {
-    status: u16,
-    answer_status: Option<&'a str>,
-    #[serde(rename = "intentId")]
-    intent_id: Option<&'a str>,
-    error: Option<IgnoredAny>,
 }
 
 impl BatchLine {
@@ -57,11 +49,12 @@ impl BatchLine {
     /// The HTTP status that the line would have alone.
     #[must_use]
     pub fn status(&self) -> u16 {
-        Head::deserialize(&self.answer).map_or(0, |head| head.status)
+        BatchLineHead::deserialize(&self.answer).map_or(0, |head| head.status)
     }
 
     fn of(answer: Value) -> Option<Self> {
-        let Head { status, answer_status, intent_id, error } = Head::deserialize(&answer).ok()?;
+        let BatchLineHead { status, answer_status, intent_id, error } =
+            BatchLineHead::deserialize(&answer).ok()?;
         let verdict = answer_status.and_then(Verdict::of_status);
         let is_decided = matches!(status, 200 | 409) && error.is_none();
         let named = intent_id.is_some();

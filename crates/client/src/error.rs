@@ -4,6 +4,7 @@
 
 use std::fmt;
 
+use api::legacy::RefusalTexts;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -103,25 +104,12 @@ pub struct Refusal {
     pub open_key: Option<String>,
 }
 
-/// The texts of an [`api::Problem`] or an [`api::Duplicate`]. All are optional, because a refusal
-/// can also come from a proxy in front of the gate.
-#[derive(Default, Deserialize)]
-struct Texts {
-    error: Option<String>,
-    code: Option<String>,
-    message: Option<String>,
-    #[serde(rename = "blockReason")]
-    block_reason: Option<String>,
-    reason: Option<String>,
-    request_id: Option<String>,
-}
-
 impl Refusal {
     /// Reads the problem shape `{"error", "code", "message", "reason", "request_id", …}`.
     #[must_use]
     pub fn of(answer: &ApiResponse) -> Self {
-        let Texts { error, code, message, block_reason, reason, request_id } =
-            Texts::deserialize(&answer.body).unwrap_or_default();
+        let RefusalTexts { error, code, message, block_reason, reason, request_id } =
+            RefusalTexts::deserialize(&answer.body).unwrap_or_default();
         let code = code.or_else(|| error.clone().filter(|text| is_code(text)));
         let message = message
             .or_else(|| error.filter(|text| !is_code(text)))

@@ -1,5 +1,6 @@
 //! Submitting and deciding. A block and a duplicate are decisions, not errors.
 
+use api::legacy::SubmitHead;
 use serde::{Deserialize, Serialize};
 
 use crate::answer::{ApiResponse, TypedBody};
@@ -38,24 +39,6 @@ pub enum Submission {
     Intent(Box<api::SubmitAnswer>),
     /// The submit was refused as a duplicate.
     Duplicate(Box<api::DuplicateAnswer>),
-}
-
-/// The members of a [`Submission`] that give its verdict. Reading them allocates nothing, which
-/// matters to load generators.
-#[derive(Default, Deserialize)]
-struct Head<'a> {
-    status: Option<&'a str>,
-    #[serde(rename = "intentId")]
-    intent_id: Option<&'a str>,
-    #[serde(default)]
-    joined: bool,
-}
-
-impl<'a> Head<'a> {
-    fn new(answer: &'a ApiResponse) -> Self {
-        let object = answer.body.as_object();
-        object.and_then(|object| Self::deserialize(object).ok()).unwrap_or_default()
-    }
 }
 
 impl Submitted {
@@ -160,7 +143,8 @@ impl Client {
     /// As [`Client::submit`].
     pub async fn submit_request(&self, request: Request) -> Result<Submitted, Error> {
         let answer = self.send_raw(request).await?;
-        let head = Head::new(&answer);
+        let object = answer.body.as_object();
+        let head = object.and_then(|all| SubmitHead::deserialize(all).ok()).unwrap_or_default();
         // An intent that was joined may be running already.
         let read = if head.joined { Verdict::of_intent } else { Verdict::of_status };
         let verdict = head.status.and_then(read);

@@ -3,6 +3,8 @@
 //! The gate binds an idempotency key to the body as it was sent, with its nulls and its spellings.
 //! A request that is repeated after an upgrade of the client must therefore keep both.
 
+use api::legacy::aliases::{EXPIRES_IN, RECORD_COUNT, REVISED_RECORD_COUNT, RISK_TIER};
+use api::{IntentFields, field};
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -31,60 +33,70 @@ pub trait ReleasedForm: Serialize {
 }
 
 impl ReleasedForm for api::SubmitRequest {
-    const ALIASES: &[(&str, &str)] =
-        &[("record_count", "recordCount"), ("expires_in", "expiresIn")];
+    const ALIASES: &[(&str, &str)] = &[
+        (field!(IntentFields, record_count).name(), RECORD_COUNT.name()),
+        (field!(IntentFields, expires_in).name(), EXPIRES_IN.name()),
+    ];
 }
 
 impl ReleasedForm for api::RegisterRequest {
-    const ALIASES: &[(&str, &str)] = &[("risk_tier", "riskTier")];
+    const ALIASES: &[(&str, &str)] = &[(field!(Self, risk_tier).name(), RISK_TIER.name())];
 }
 
 impl ReleasedForm for api::ReviseRequest {
-    const NULLS: &[&str] = &["reason", "record_count"];
-    const ALIASES: &[(&str, &str)] = &[("record_count", "recordCount")];
+    const NULLS: &[&str] = &[field!(Self, reason).name(), field!(Self, record_count).name()];
+    const ALIASES: &[(&str, &str)] =
+        &[(field!(Self, record_count).name(), REVISED_RECORD_COUNT.name())];
 }
 
 impl ReleasedForm for api::OptionalReason {
-    const NULLS: &[&str] = &["reason"];
+    const NULLS: &[&str] = &[field!(Self, reason).name()];
 }
 
 impl ReleasedForm for api::ClaimRequest {
-    const NULLS: &[&str] = &["lease"];
+    const NULLS: &[&str] = &[field!(Self, lease).name()];
 }
 
 impl ReleasedForm for api::ReportRequest {
-    const NULLS: &[&str] = &["effect", "result"];
+    const NULLS: &[&str] = &[field!(Self, effect).name(), field!(Self, result).name()];
 }
 
 impl ReleasedForm for api::DecideManyRequest {
-    const NULLS: &[&str] = &["reason", "on_behalf_of_principal"];
+    const NULLS: &[&str] =
+        &[field!(Self, reason).name(), field!(Self, on_behalf_of_principal).name()];
 }
 
 impl ReleasedForm for api::StandingApprovalRequest {
-    const NULLS: &[&str] = &["max_records", "reason"];
+    const NULLS: &[&str] = &[field!(Self, max_records).name(), field!(Self, reason).name()];
 }
 
 impl ReleasedForm for api::DelegationRequest {
-    const NULLS: &[&str] = &["reason"];
+    const NULLS: &[&str] = &[field!(Self, reason).name()];
 }
 
 impl ReleasedForm for api::FreezeRequest {
-    const NULLS: &[&str] = &["match", "until"];
+    const NULLS: &[&str] = &[field!(Self, r#match).name(), field!(Self, until).name()];
 }
 
 impl ReleasedForm for api::LegalHoldRequest {
-    const NULLS: &[&str] = &["intent", "agent", "resource", "since", "until"];
+    const NULLS: &[&str] = &[
+        field!(Self, intent).name(),
+        field!(Self, agent).name(),
+        field!(Self, resource).name(),
+        field!(Self, since).name(),
+        field!(Self, until).name(),
+    ];
 }
 
 impl ReleasedForm for api::QuotaRequest {
     const NULLS: &[&str] = &[
-        "agent",
-        "owner",
-        "namespace",
-        "requests_per_second",
-        "bytes_per_second",
-        "intents_per_day",
-        "stored_bytes_per_day",
+        field!(Self, agent).name(),
+        field!(Self, owner).name(),
+        field!(Self, namespace).name(),
+        field!(Self, requests_per_second).name(),
+        field!(Self, bytes_per_second).name(),
+        field!(Self, intents_per_day).name(),
+        field!(Self, stored_bytes_per_day).name(),
     ];
 }
 
@@ -114,14 +126,14 @@ impl NewerMember {
     #[must_use]
     pub fn is_in(self, object: &Value) -> bool {
         let name = match self {
-            Self::HeldBack => "held_back",
-            Self::RejectedBefore => "rejected_before",
-            Self::Operations => "operations",
-            Self::Outliers => "outliers",
-            Self::MembersByClaim => "members_by_claim",
-            Self::Groups => "groups",
-            Self::Certificates => "certificates",
-            Self::CarriedOut => "carried_out",
+            Self::HeldBack => field!(api::Submitted, held_back).name(),
+            Self::RejectedBefore => field!(api::QueueIntent, rejected_before).name(),
+            Self::Operations => field!(api::QueueGroup, operations).name(),
+            Self::Outliers => field!(api::QueueGroup, outliers).name(),
+            Self::MembersByClaim => field!(api::Group, members_by_claim).name(),
+            Self::Groups => field!(api::CompiledChannel, groups).name(),
+            Self::Certificates => field!(api::Cluster, certificates).name(),
+            Self::CarriedOut => field!(api::Simulation, carried_out).name(),
         };
         object.get(name).is_some()
     }

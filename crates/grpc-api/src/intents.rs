@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use api::field;
 use proto::gate::intents_server::Intents;
 use proto::gate::{
     ChangesReply, ChangesRequest, EqualIntent, ExecuteRequest, GetRequest, Intent, Order,
@@ -139,7 +140,7 @@ fn order_reply(
 ) -> Result<Response<Order>, Status> {
     // The payload has its own field. Repeating it in the document would double the message.
     let mut document: BTreeMap<String, &RawValue> = answer.read()?;
-    document.remove("payload");
+    document.remove(field!(api::ClaimedOrder, payload).name());
     Ok(answer.reply(Order {
         execution_id: order.execution_id,
         intent_id: order.intent_id,

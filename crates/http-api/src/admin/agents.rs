@@ -4,7 +4,8 @@
 
 use std::time::Duration;
 
-use api::legacy::aliases::{OF_PRINCIPALS, OF_ROTATIONS};
+use api::legacy::aliases::{OF_PRINCIPALS, OF_ROTATIONS, RISK_TIER};
+use api::{RegisterRequest, RoleRequest, RotateKeyRequest, field};
 use axum::extract::{FromRequest, Request, State};
 use axum::http::StatusCode;
 use gate::NewPrincipal;
@@ -16,7 +17,7 @@ use types::{AgentId, AgentStatus, Role};
 use crate::compat::spellings::respell_by;
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call};
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -70,30 +71,31 @@ pub(crate) async fn register(
 
 fn read(mut fields: Fields, by_admin: bool) -> Result<NewPrincipal, Problem> {
     respell_by(&mut fields, &OF_PRINCIPALS)?;
-    let named = fields.name("name")?;
+    let named = fields.name(field!(RegisterRequest, name))?;
     let name = named.ok_or_else(|| {
-        Problem::field(path("name"), "give the agent a name").says("name is required")
+        Problem::invalid(field!(RegisterRequest, name), "give the agent a name")
+            .says("name is required")
     })?;
-    let role = match fields.words("role")? {
+    let role = match fields.words(field!(RegisterRequest, role))? {
         // As existing clients expect: open registration creates agents, whatever role it requests.
         Some(_) if !by_admin => Role::Agent,
         Some(word) => parse_role(&word)?,
         None => Role::Agent,
     };
-    let metadata = fields.object("metadata")?.map(Value::Object);
+    let metadata = fields.object(field!(RegisterRequest, metadata))?.map(Value::Object);
     let metadata = metadata.as_ref().map(policy::json::canonical);
     if metadata.as_ref().is_some_and(|text| text.len() > METADATA_BYTES_MAX) {
         let message = format!("longer than {METADATA_BYTES_MAX} bytes");
-        return Err(Problem::field(path("metadata"), message));
+        return Err(Problem::invalid(field!(RegisterRequest, metadata), message));
     }
     let principal = NewPrincipal {
         name,
-        owner: fields.words("owner")?,
-        framework: fields.words("framework")?,
-        risk_tier: fields.words("riskTier")?.unwrap_or_else(|| "standard".into()),
+        owner: fields.words(field!(RegisterRequest, owner))?,
+        framework: fields.words(field!(RegisterRequest, framework))?,
+        risk_tier: fields.words(RISK_TIER)?.unwrap_or_else(|| "standard".into()),
         role,
-        allowed_policies: fields.names("allowed_policies")?,
-        allowed_destinations: fields.names("allowed_destinations")?,
+        allowed_policies: fields.names(field!(RegisterRequest, allowed_policies))?,
+        allowed_destinations: fields.names(field!(RegisterRequest, allowed_destinations))?,
         metadata,
         request_key: None,
     };
@@ -105,7 +107,7 @@ fn read(mut fields: Fields, by_admin: bool) -> Result<NewPrincipal, Problem> {
 fn parse_role(word: &str) -> Result<Role, Problem> {
     word.parse().map_err(|()| {
         let names: Vec<&str> = Role::ALL.iter().map(|role| role.name()).collect();
-        Problem::field(path("role"), format!("expected one of {}", names.join(", ")))
+        Problem::invalid(field!(RoleRequest, role), format!("expected one of {}", names.join(", ")))
     })
 }
 
@@ -223,9 +225,10 @@ pub(crate) async fn role(
     let id = named(&call)?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
-    let word = fields.words("role")?;
+    let word = fields.words(field!(RoleRequest, role))?;
     fields.nothing_else(&[])?;
-    let word = word.ok_or_else(|| Problem::field(path("role"), "required: the new role"))?;
+    let word =
+        word.ok_or_else(|| Problem::invalid(field!(RoleRequest, role), "required: the new role"))?;
     let answer = app.gate.set_role(&call.caller, id, parse_role(&word)?, request_key).await?;
     changed(&answer)
 }
@@ -257,7 +260,8 @@ pub(crate) async fn rotate_key(
     let seconds_max = KEY_OVERLAP_MS_MAX / 1_000;
     let mut fields = Fields::of(body.value);
     respell_by(&mut fields, &OF_ROTATIONS)?;
-    let overlap = fields.whole("overlap_seconds", seconds_max)?.unwrap_or(0);
+    let overlap =
+        fields.whole(field!(RotateKeyRequest, overlap_seconds), seconds_max)?.unwrap_or(0);
     // If a misspelled overlap were ignored, the old key would expire while still in use.
     fields.nothing_else(&[])?;
     let span = Duration::from_secs(overlap);

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use api::{Field, JoinTokenRequest, NodeRequest, RaiseLevelRequest, TransferLeaderRequest, field};
 use axum::extract::State;
 use gate::ErrorCode;
 use gate::log::{Change, ReadPoint};
@@ -15,7 +16,7 @@ use types::{NamespaceId, NodeId, Role};
 use crate::admin::cluster::level_of_all;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::{Fields, Whole};
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -61,7 +62,7 @@ async fn of_a_node(
     change: impl Fn(NodeId) -> Change,
 ) -> Result<Success, Problem> {
     let (call, key, mut fields) = opened(call, body).await?;
-    let node = node(&mut fields)?;
+    let node = node(&mut fields, field!(NodeRequest, node))?;
     fields.nothing_else(&[])?;
     let node = node.ok_or_else(no_node)?;
     made(app, &call, word, Some(node), change(node), key).await
@@ -74,7 +75,7 @@ pub(crate) async fn transfer_leader(
     body: JsonBody,
 ) -> Result<Success, Problem> {
     let (call, key, mut fields) = opened(call, body).await?;
-    let node = node(&mut fields)?;
+    let node = node(&mut fields, field!(TransferLeaderRequest, node))?;
     fields.nothing_else(&[])?;
     made(&app, &call, "transfer_leader", node, Change::TransferLeader(node), key).await
 }
@@ -86,7 +87,7 @@ pub(crate) async fn raise_level(
     body: JsonBody,
 ) -> Result<Success, Problem> {
     let (call, key, mut fields) = opened(call, body).await?;
-    let wanted = fields.whole("level", u64::from(u32::MAX))?;
+    let wanted = fields.whole(field!(RaiseLevelRequest, level), u64::from(u32::MAX))?;
     fields.nothing_else(&[])?;
     let not_yet = |message| Problem::new(ErrorCode::InvalidFeatureLevel, message);
     let known = level_of_all(&app.gate.log().status()).map_err(|NodeId(node)| {
@@ -128,11 +129,13 @@ pub(crate) async fn join_token(
     body: JsonBody,
 ) -> Result<Success, Problem> {
     let (call, key, mut fields) = opened(call, body).await?;
-    let seconds = fields.whole("valid_seconds", JOIN_TOKEN_MS_MAX / 1_000)?;
+    let seconds =
+        fields.whole(field!(JoinTokenRequest, valid_seconds), JOIN_TOKEN_MS_MAX / 1_000)?;
     fields.nothing_else(&[])?;
     let seconds = seconds.unwrap_or(JOIN_TOKEN_MS_DEFAULT / 1_000);
     if seconds == 0 {
-        return Err(Problem::field(path("valid_seconds"), "expected 1 or more"));
+        let message = "expected 1 or more";
+        return Err(Problem::invalid(field!(JoinTokenRequest, valid_seconds), message));
     }
     let made = app.gate.join_token(&call.caller, Duration::from_secs(seconds), key).await?;
     let (reply, replayed) = made.answer.unwrapped();
@@ -192,15 +195,15 @@ async fn opened(
     Ok((call, key, Fields::of(body.value)))
 }
 
-fn node(fields: &mut Fields) -> Result<Option<NodeId>, Problem> {
-    match fields.whole("node", u64::MAX)? {
+fn node(fields: &mut Fields, field: Field<impl Whole>) -> Result<Option<NodeId>, Problem> {
+    match fields.whole(field, u64::MAX)? {
         Some(0) => Err(no_node()),
         node => Ok(node.map(NodeId)),
     }
 }
 
 fn no_node() -> Problem {
-    Problem::field(path("node"), "expected the id of a node, a whole number from 1")
+    Problem::invalid(field!(NodeRequest, node), "expected the id of a node, a whole number from 1")
 }
 
 async fn made(

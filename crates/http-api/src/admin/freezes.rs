@@ -3,6 +3,7 @@
 //! Promise: `PUT` answers only once nothing that the freeze covers can start any more, and lists
 //! what is still running.
 
+use api::{OptionalReason, field};
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::log::Consistency;
@@ -16,7 +17,7 @@ use types::{AgentId, FREEZE_SCOPES, FreezeId, FreezeScope, LogTime, NamespaceId,
 
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, nearest, path};
+use crate::request::fields::{Fields, nearest};
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -51,7 +52,8 @@ pub(crate) async fn put(
             Ok(Success::new(status, &body).committed(&made.answer))
         }
         (None, Reply::Refused(refusal @ Refusal::FreezeOver)) => {
-            Err(Problem::field(path("until"), refusal.to_string()).committed(&made.answer))
+            Err(Problem::invalid(field!(api::FreezeRequest, until), refusal.to_string())
+                .committed(&made.answer))
         }
         (None, Reply::Refused(refusal)) => Err(refused(refusal).committed(&made.answer)),
         (None, other) => Err(unexpected(other)),
@@ -59,14 +61,15 @@ pub(crate) async fn put(
 }
 
 fn read_freeze(mut fields: Fields, now: LogTime) -> Result<FreezeRequest, Problem> {
-    let scope = fields.words("scope")?;
-    let matches = fields.name("match")?;
-    let reason = fields.words("reason")?;
-    let until = fields.value("until");
+    let scope = fields.words(field!(api::FreezeRequest, scope))?;
+    let matches = fields.name(field!(api::FreezeRequest, r#match))?;
+    let reason = fields.words(field!(api::FreezeRequest, reason))?;
+    let until = fields.value(field!(api::FreezeRequest, until));
     fields.nothing_else(&[])?;
     let scope = read_scope(scope.as_deref(), matches)?;
-    let reason =
-        reason.ok_or_else(|| Problem::field(path("reason"), "required; those it stops see it"))?;
+    let reason = reason.ok_or_else(|| {
+        Problem::invalid(field!(api::FreezeRequest, reason), "required; those it stops see it")
+    })?;
     let until = match until {
         None | Some(Value::Null) => None,
         Some(value) => Some(read_until(&value, now)?),
@@ -78,8 +81,8 @@ fn read_scope(scope: Option<&str>, matches: Option<String>) -> Result<FreezeScop
     let expected = || {
         let message = format!("expected one of {}", FREEZE_SCOPES.join(", "));
         let near = scope.and_then(|word| nearest(word, FREEZE_SCOPES.into_iter()));
-        Problem::field(
-            path("scope"),
+        Problem::invalid(
+            field!(api::FreezeRequest, scope),
             match near {
                 Some(near) => format!("{message}; did you mean {near}?"),
                 None => message,
@@ -91,7 +94,7 @@ fn read_scope(scope: Option<&str>, matches: Option<String>) -> Result<FreezeScop
         return match matches {
             Some(_) => {
                 let message = format!("not supported for scope {scope}; leave it out");
-                Err(Problem::field(path("match"), message))
+                Err(Problem::invalid(field!(api::FreezeRequest, r#match), message))
             }
             None if scope == "all" => Ok(FreezeScope::All),
             None => Ok(FreezeScope::Namespace),
@@ -100,7 +103,7 @@ fn read_scope(scope: Option<&str>, matches: Option<String>) -> Result<FreezeScop
     if !FREEZE_SCOPES.contains(&scope) {
         return Err(expected());
     }
-    let say = |message: String| Problem::field(path("match"), message);
+    let say = |message: String| Problem::invalid(field!(api::FreezeRequest, r#match), message);
     let matches = matches.ok_or_else(|| say(format!("required for scope {scope}")))?;
     let short = |max: usize| {
         let fits = matches.chars().count() <= max;
@@ -125,11 +128,11 @@ fn read_until(value: &Value, now: LogTime) -> Result<LogTime, Problem> {
         Some(_) => {
             let days = FREEZE_MS_MAX / (24 * 60 * 60 * 1_000);
             let message = format!("at most {days} days from now; null for no end");
-            Err(Problem::field(path("until"), message))
+            Err(Problem::invalid(field!(api::FreezeRequest, until), message))
         }
         None => {
             let message = "expected a time with its zone, such as 2026-11-27T18:00:00Z, or null";
-            Err(Problem::field(path("until"), message))
+            Err(Problem::invalid(field!(api::FreezeRequest, until), message))
         }
     }
 }
@@ -177,7 +180,7 @@ pub(crate) async fn unfreeze(
     let id = freeze_id(&call)?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
-    let reason = fields.words("reason")?;
+    let reason = fields.words(field!(OptionalReason, reason))?;
     fields.nothing_else(&[])?;
     let answer = app.gate.unfreeze(&call.caller, id, reason, request_key).await?;
     let (reply, replayed) = answer.unwrapped();

@@ -1,6 +1,7 @@
 //! Namespaces isolate teams. Admins of `default` run the cluster and create them, and remove
 //! temporary ones.
 
+use api::{NamespaceRequest, field};
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::Freshness;
@@ -11,7 +12,7 @@ use types::{AgentId, LogIndex, NamespaceId, Role};
 
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
 use crate::request::spans::lifetime_ms;
 use crate::response::answer::Success;
@@ -52,14 +53,15 @@ pub(crate) async fn create(
     call.need(Role::may_administer, FORBIDDEN).await?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
-    let name = fields.words("name")?;
-    let lifetime_ms = fields.span("expires_in", lifetime_ms, "expected 1s to 24h, such as 10m")?;
+    let name = fields.words(field!(NamespaceRequest, name))?;
+    let expected = "expected 1s to 24h, such as 10m";
+    let lifetime_ms = fields.span(field!(NamespaceRequest, expires_in), lifetime_ms, expected)?;
     fields.nothing_else(&[])?;
     let name = name.filter(|name| is_name(name)).ok_or_else(|| {
         let message = format!(
             "expected 1 to {NAMESPACE_NAME_CHARS_MAX} of a-z, 0-9 and -, beginning with a letter"
         );
-        Problem::field(path("name"), message)
+        Problem::invalid(field!(NamespaceRequest, name), message)
     })?;
     let made =
         app.gate.create_namespace(&call.caller, name.clone(), lifetime_ms, request_key).await?;

@@ -2,6 +2,7 @@
 //!
 //! Invariant: documents that do not compile change nothing and are refused with all problems found.
 
+use api::{Field, PoliciesRequest, field};
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::ETAG;
@@ -13,7 +14,7 @@ use types::Role;
 use crate::admin::policies::{etag, unknown};
 use crate::request::body::{JsonBody, RawBody};
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path, wrong_type};
+use crate::request::fields::{Fields, Object, wrong_type};
 use crate::response::answer::Success;
 use crate::response::problem::{Problem, places};
 use crate::response::refusals::{refused, unexpected};
@@ -30,9 +31,11 @@ pub(crate) async fn put_all(
     call.need(Role::may_administer, FORBIDDEN).await?;
     let if_version = if_match(&call)?;
     let mut fields = Fields::of(body.value);
-    let files = documents(&mut fields)?;
-    let files = files.ok_or_else(|| Problem::field(path("policies"), "required: all documents"))?;
-    let origin = fields.words("origin")?;
+    let files = documents(&mut fields, field!(PoliciesRequest, policies))?;
+    let files = files.ok_or_else(|| {
+        Problem::invalid(field!(PoliciesRequest, policies), "required: all documents")
+    })?;
+    let origin = fields.words(field!(PoliciesRequest, origin))?;
     fields.nothing_else(&[])?;
     let files: Vec<SourceFile> =
         files.into_iter().map(|file| SourceFile { name: file.name, bytes: file.bytes }).collect();
@@ -46,13 +49,16 @@ pub(crate) async fn put_all(
 ///
 /// # Errors
 /// 400 for another type.
-pub(crate) fn documents(fields: &mut Fields) -> Result<Option<Vec<policy::SourceFile>>, Problem> {
-    let Some(members) = fields.object("policies")? else { return Ok(None) };
+pub(crate) fn documents(
+    fields: &mut Fields,
+    field: Field<impl Object>,
+) -> Result<Option<Vec<policy::SourceFile>>, Problem> {
+    let Some(members) = fields.object(field)? else { return Ok(None) };
     let file = |(id, yaml): (String, Value)| match yaml {
         Value::String(yaml) => {
             Ok(policy::SourceFile { name: format!("{id}.yaml"), bytes: yaml.into_bytes() })
         }
-        other => Err(wrong_type(&format!("policies.{id}"), "a string of YAML", &other)),
+        other => Err(wrong_type(&format!("{field}.{id}"), "a string of YAML", &other)),
     };
     members.into_iter().map(file).collect::<Result<_, _>>().map(Some)
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use api::{QuotaRequest, field};
 use axum::extract::State;
 use gate::{Caller, Sent, ids::unix_ms};
 use ledger::{QuotaRow, Read, Reply, query};
@@ -10,7 +11,7 @@ use types::{AgentId, LogTime, NamespaceId, Quota, QuotaSubject, Role};
 
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
@@ -27,19 +28,28 @@ pub(crate) async fn put(
 ) -> Result<Success, Problem> {
     call.need(Role::may_administer, "setting quotas needs a key of role admin").await?;
     let mut fields = Fields::of(body.value);
-    let named = (fields.words("agent")?, fields.words("owner")?, fields.words("namespace")?);
-    let mut limits = [None; 4];
-    for (limit, name) in limits.iter_mut().zip(Quota::NAMES) {
-        *limit = fields.whole(name, QUOTA_MAX)?;
-        if *limit == Some(0) {
-            return Err(Problem::field(path(name), "at least 1; leave it out for no limit"));
-        }
-    }
+    let named = (
+        fields.words(field!(QuotaRequest, agent))?,
+        fields.words(field!(QuotaRequest, owner))?,
+        fields.words(field!(QuotaRequest, namespace))?,
+    );
+    let mut limit = |field| match fields.whole(field, QUOTA_MAX)? {
+        Some(0) => Err(Problem::invalid(field, "at least 1; leave it out for no limit")),
+        limit => Ok(limit),
+    };
+    let quota = Quota {
+        requests_per_second: limit(field!(QuotaRequest, requests_per_second))?,
+        bytes_per_second: limit(field!(QuotaRequest, bytes_per_second))?,
+        intents_per_day: limit(field!(QuotaRequest, intents_per_day))?,
+        stored_bytes_per_day: limit(field!(QuotaRequest, stored_bytes_per_day))?,
+    };
     fields.nothing_else(&[])?;
     let (namespace, subject) = match named {
         (Some(id), None, None) => {
             let id = id.parse::<AgentId>();
-            let id = id.map_err(|error| Problem::field(path("agent"), error.to_string()))?;
+            let id = id.map_err(|error| {
+                Problem::invalid(field!(QuotaRequest, agent), error.to_string())
+            })?;
             (call.namespace(), QuotaSubject::Agent(id))
         }
         (None, Some(owner), None) => (call.namespace(), QuotaSubject::Owner(owner)),
@@ -49,7 +59,6 @@ pub(crate) async fn put(
         }
         _ => return Err(Problem::field("$", "name one of `agent`, `owner` and `namespace`")),
     };
-    let quota = Quota::of(limits);
     let shown = quota_view(&subject, quota);
     let answer = app.gate.set_quota(&call.caller, namespace, QuotaRow { subject, quota }).await?;
     match &answer.reply {

@@ -3,6 +3,7 @@
 //!
 //! Invariant: invalid documents change nothing and are refused with all problems found.
 
+use api::{ChannelsRequest, DestinationsRequest, Field, field};
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::ETAG;
@@ -18,7 +19,7 @@ use crate::admin::setting_view::promise;
 use crate::admin::settings::{unknown_channel, unknown_destination};
 use crate::request::body::{JsonBody, RawBody};
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path, wrong_type};
+use crate::request::fields::{Fields, Object, wrong_type};
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
@@ -41,7 +42,8 @@ pub(crate) async fn put_destinations(
     body: JsonBody,
 ) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
-    let (if_version, set) = (if_match(&call)?, documents(body, "destinations")?);
+    let if_version = if_match(&call)?;
+    let set = documents(body, field!(DestinationsRequest, destinations))?;
     let applied = app.gate.apply_destinations(&call.caller, set, if_version).await?;
     whole(applied, |destinations, set| api::DestinationsApplied { destinations, set })
 }
@@ -53,7 +55,8 @@ pub(crate) async fn put_channels(
     body: JsonBody,
 ) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
-    let (if_version, set) = (if_match(&call)?, documents(body, "channels")?);
+    let if_version = if_match(&call)?;
+    let set = documents(body, field!(ChannelsRequest, channels))?;
     let applied = app.gate.apply_channels(&call.caller, set, if_version).await?;
     whole(applied, |channels, set| api::ChannelsApplied { channels, set })
 }
@@ -119,15 +122,15 @@ pub(crate) async fn delete_channel(
 /// The named member of a body: documents by name.
 pub(crate) fn documents(
     body: JsonBody,
-    what: &'static str,
+    field: Field<impl Object>,
 ) -> Result<Vec<(String, Vec<u8>)>, Problem> {
     let mut fields = Fields::of(body.value);
-    let members = fields.object(what)?;
+    let members = fields.object(field)?;
     fields.nothing_else(&[])?;
-    let members = members.ok_or_else(|| Problem::field(path(what), "required: all documents"))?;
+    let members = members.ok_or_else(|| Problem::invalid(field, "required: all documents"))?;
     let document = |(name, yaml): (String, Value)| match yaml {
         Value::String(yaml) => Ok((name, yaml.into_bytes())),
-        other => Err(wrong_type(&format!("{what}.{name}"), "a string of YAML", &other)),
+        other => Err(wrong_type(&format!("{field}.{name}"), "a string of YAML", &other)),
     };
     members.into_iter().map(document).collect()
 }

@@ -1,5 +1,6 @@
 //! Sinks of the audit log: their documents and cursors.
 
+use api::{SinksRequest, field};
 use axum::extract::State;
 use axum::http::header::ETAG;
 use gate::GateError;
@@ -63,7 +64,8 @@ pub(crate) async fn put_all(
     body: JsonBody,
 ) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
-    let (if_version, set) = (if_match(&call)?, setting_changes::documents(body, "sinks")?);
+    let if_version = if_match(&call)?;
+    let set = setting_changes::documents(body, field!(SinksRequest, sinks))?;
     let applied = app.gate.apply_sinks(&call.caller, set, if_version).await?;
     whole(applied, |sinks, set| api::SinksApplied { sinks, set })
 }

@@ -2,6 +2,8 @@
 //!
 //! Invariant: GET decides nothing; only what the ledger accepted is returned as a decision.
 
+use api::legacy::aliases::{IGNORED_IN_DECISIONS, INTENT_ID, PROPOSAL_ID};
+use api::{Field, field};
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::log::Consistency;
@@ -25,9 +27,6 @@ use crate::response::times::iso;
 use crate::server::state::App;
 
 const FORBIDDEN: &str = "Reviewer API key required for approvals";
-
-/// Fields that existing clients may send with a decision and that are ignored.
-const UNUSED: &[&str] = &["intentId", "on_behalf_of_principal", "principal_id", "proposalId"];
 
 /// A decision about a held intent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -122,7 +121,7 @@ async fn decide(
 
 /// Whether an approval confirms that an equal intent is executed again.
 pub(crate) fn repeats(fields: &mut Fields, verb: Verb) -> Result<bool, Problem> {
-    let repeats = fields.flag("repeat");
+    let repeats = fields.flag(field!(api::DecideRequest, repeat));
     if verb == Verb::Approve { repeats } else { Ok(false) }
 }
 
@@ -154,11 +153,12 @@ pub(crate) async fn answered(
 
 /// The legacy routes name the intent in the body.
 fn named_in_body(fields: &mut Fields, verb: Verb) -> Result<IntentId, Problem> {
-    let named = match fields.words("proposalId")? {
-        None => fields.words("intentId")?,
+    let named = match fields.words(PROPOSAL_ID)? {
+        None => fields.words(INTENT_ID)?,
         named => named,
     };
-    let missing = || Problem::field("$.proposalId", "name the intent").says("proposalId required");
+    let missing =
+        || Problem::invalid(PROPOSAL_ID, "name the intent").says(format!("{PROPOSAL_ID} required"));
     let unknown = |_| Problem::not_found(verb.unknown(), "no such intent");
     let id = named.ok_or_else(missing)?.parse().map_err(unknown)?;
     gate::note_intent(id);
@@ -166,16 +166,18 @@ fn named_in_body(fields: &mut Fields, verb: Verb) -> Result<IntentId, Problem> {
 }
 
 pub(crate) fn read(gate: &Gate, fields: &mut Fields, verb: Verb) -> Result<DecideRequest, Problem> {
-    let digest = fields.words("digest")?.map(|text| parse_digest(&text));
-    let reason = fields.words("reason")?;
+    let digest = fields.words(field!(api::DecideRequest, digest))?.map(|text| parse_digest(&text));
+    let reason = fields.words(field!(api::DecideRequest, reason))?;
     let guard = replay_guard(gate, fields)?;
     let on_behalf_of = match verb {
-        Verb::Approve => fields.words("on_behalf_of_principal")?,
+        Verb::Approve => fields.words(field!(api::DecideRequest, on_behalf_of_principal))?,
         Verb::Reject | Verb::Cancel | Verb::Withdraw => None,
     };
-    let requests_changes = verb == Verb::Reject && requests_changes(fields, reason.as_deref())?;
+    let flag = field!(api::DecideRequest, request_changes);
+    let requests_changes =
+        verb == Verb::Reject && requests_changes(fields, flag, reason.as_deref())?;
     // A decision with a misspelled `digest` would not be bound to what the person saw.
-    fields.nothing_else(UNUSED)?;
+    fields.nothing_else(&IGNORED_IN_DECISIONS)?;
     Ok(DecideRequest {
         digest,
         reason,
@@ -187,11 +189,15 @@ pub(crate) fn read(gate: &Gate, fields: &mut Fields, verb: Verb) -> Result<Decid
 }
 
 /// Whether a rejection asks the agent for changes, which its reason must describe.
-pub(crate) fn requests_changes(fields: &mut Fields, reason: Option<&str>) -> Result<bool, Problem> {
-    let is_requested = fields.flag("request_changes")?;
+pub(crate) fn requests_changes(
+    fields: &mut Fields,
+    field: Field<Option<bool>>,
+    reason: Option<&str>,
+) -> Result<bool, Problem> {
+    let is_requested = fields.flag(field)?;
     if is_requested && reason.is_none_or(|reason| reason.trim().is_empty()) {
         let message = "required with `request_changes`: tell the agent what to change";
-        return Err(Problem::field("$.reason", message));
+        return Err(Problem::invalid(field!(api::DecideRequest, reason), message));
     }
     Ok(is_requested)
 }

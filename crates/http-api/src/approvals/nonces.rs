@@ -2,12 +2,13 @@
 //!
 //! Invariant: nothing is checked here. The ledger refuses replays.
 
+use api::{DecideRequest, field};
 use gate::Gate;
 use ledger::{ClaimedTime, NonceClaim, ReplayGuard};
 use serde_json::Value;
 
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, wrong_type};
+use crate::request::fields::Fields;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::times::{iso, read_ms};
@@ -30,13 +31,15 @@ pub(crate) fn replay_guard(
     gate: &Gate,
     fields: &mut Fields,
 ) -> Result<Option<ReplayGuard>, Problem> {
-    let nonce = match fields.sent("nonce") {
+    let field = field!(DecideRequest, nonce);
+    let nonce = match fields.sent(field) {
         None => None,
         Some(Value::Null) => Some(NonceClaim::Missing),
         Some(Value::String(text)) => Some(gate.nonce_claim(&text)),
-        Some(other) => return Err(wrong_type("nonce", "a string", &other)),
+        Some(other) => return Err(fields.wrong_type(field, "a string", &other)),
     };
-    let decided_at = fields.value("decided_at").map(|value| claimed_time(&value));
+    let decided_at =
+        fields.value(field!(DecideRequest, decided_at)).map(|value| claimed_time(&value));
     let guard = ReplayGuard { nonce, decided_at };
     Ok((guard != ReplayGuard::default()).then_some(guard))
 }

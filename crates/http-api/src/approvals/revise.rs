@@ -2,7 +2,8 @@
 //!
 //! Invariant: `dry_run` changes nothing, and a revision decides nothing.
 
-use api::legacy::aliases::OF_REVISIONS;
+use api::field;
+use api::legacy::aliases::{OF_REVISIONS, REVISED_RECORD_COUNT};
 use axum::extract::State;
 use gate::ReviseRequest;
 use ledger::{Content, Reply, query};
@@ -20,7 +21,7 @@ use crate::intents::submit::take_payload;
 use crate::intents::view::reason_views;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -41,13 +42,16 @@ pub(crate) async fn revise(
     let (request_key, body_bytes) = (request_key(&call, &body)?, body.bytes);
     let mut fields = Fields::of(body.value);
     respell_by(&mut fields, &OF_REVISIONS)?;
-    let payload = take_payload(&mut fields, body.dense_payload);
-    let digest = fields.words("digest")?.map(|text| parse_digest(&text));
-    let reason = fields.words("reason")?;
-    let record_count = fields.whole("recordCount", RECORD_COUNT_CLAIM_MAX)?;
-    let is_dry_run = fields.flag("dry_run")?;
+    let payload =
+        take_payload(&mut fields, field!(api::ReviseRequest, payload), body.dense_payload);
+    let digest = fields.words(field!(api::ReviseRequest, digest))?.map(|text| parse_digest(&text));
+    let reason = fields.words(field!(api::ReviseRequest, reason))?;
+    let record_count = fields.whole(REVISED_RECORD_COUNT, RECORD_COUNT_CLAIM_MAX)?;
+    let is_dry_run = fields.flag(field!(api::ReviseRequest, dry_run))?;
     fields.nothing_else(&[])?;
-    let missing = || Problem::field(path("payload"), "required: the complete new payload");
+    let missing = || {
+        Problem::invalid(field!(api::ReviseRequest, payload), "required: the complete new payload")
+    };
     let payload = payload.ok_or_else(missing)?;
     if is_dry_run {
         return dry_run(&call, intent, payload, body_bytes).await;

@@ -1,5 +1,6 @@
 //! Legal holds protect possible evidence from redaction.
 
+use api::{Field, LegalHoldRequest, RequiredReason, field};
 use axum::extract::State;
 use axum::http::StatusCode;
 use ledger::{LegalHold, LegalScope, Refusal, Reply, query};
@@ -8,7 +9,7 @@ use types::{LegalHoldId, LogTime, Role};
 
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::{Fields, Text};
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -28,11 +29,11 @@ pub(crate) async fn put(
     call.need(Role::may_administer, ADMINS).await?;
     let mut fields = Fields::of(body.value);
     let scope = read_scope(&mut fields)?;
-    let reason = read_reason(fields)?;
+    let reason = read_reason(fields, field!(LegalHoldRequest, reason))?;
     if scope == LegalScope::default() {
         let message = "name an `intent`, an `agent`, a `resource`, `since` or `until`; \
                        resource `*` covers everything";
-        return Err(Problem::field(path("resource"), message));
+        return Err(Problem::invalid(field!(LegalHoldRequest, resource), message));
     }
     let answer = app.gate.place_legal_hold(&call.caller, scope, reason).await?;
     match &answer.reply {
@@ -50,39 +51,40 @@ pub(crate) async fn put(
 }
 
 fn read_scope(fields: &mut Fields) -> Result<LegalScope, Problem> {
-    let intent = read_id(fields, "intent")?;
-    let agent = read_id(fields, "agent")?;
-    let resource = fields.words("resource")?;
+    let intent = read_id(fields, field!(LegalHoldRequest, intent))?;
+    let agent = read_id(fields, field!(LegalHoldRequest, agent))?;
+    let resource = fields.words(field!(LegalHoldRequest, resource))?;
     if resource.as_ref().is_some_and(|name| name.chars().count() > DESTINATION_NAME_CHARS_MAX) {
         let message = format!("at most {DESTINATION_NAME_CHARS_MAX} characters");
-        return Err(Problem::field(path("resource"), message));
+        return Err(Problem::invalid(field!(LegalHoldRequest, resource), message));
     }
-    let (since, until) = (read_time(fields, "since")?, read_time(fields, "until")?);
+    let since = read_time(fields, field!(LegalHoldRequest, since))?;
+    let until = read_time(fields, field!(LegalHoldRequest, until))?;
     if since.zip(until).is_some_and(|(since, until)| until <= since) {
-        return Err(Problem::field(path("until"), "must be after `since`"));
+        return Err(Problem::invalid(field!(LegalHoldRequest, until), "must be after `since`"));
     }
     Ok(LegalScope { intent, agent, resource, since, until })
 }
 
-fn read_id<I>(fields: &mut Fields, name: &'static str) -> Result<Option<I>, Problem>
+fn read_id<I>(fields: &mut Fields, field: Field<impl Text>) -> Result<Option<I>, Problem>
 where
     I: std::str::FromStr<Err = types::ParseIdError>,
 {
-    let Some(text) = fields.words(name)? else { return Ok(None) };
-    text.parse::<I>().map(Some).map_err(|error| Problem::field(path(name), error.to_string()))
+    let Some(text) = fields.words(field)? else { return Ok(None) };
+    text.parse::<I>().map(Some).map_err(|error| Problem::invalid(field, error.to_string()))
 }
 
-fn read_time(fields: &mut Fields, name: &'static str) -> Result<Option<LogTime>, Problem> {
-    let Some(value) = fields.value(name) else { return Ok(None) };
+fn read_time(fields: &mut Fields, field: Field<impl Text>) -> Result<Option<LogTime>, Problem> {
+    let Some(value) = fields.value(field) else { return Ok(None) };
     let ms = read_ms(&value).and_then(|ms| u64::try_from(ms).ok());
     let message = "expected a date, or a time with its zone, such as 2026-11-27T18:00:00Z";
-    ms.map(|ms| Some(LogTime(ms))).ok_or_else(|| Problem::field(path(name), message))
+    ms.map(|ms| Some(LogTime(ms))).ok_or_else(|| Problem::invalid(field, message))
 }
 
-fn read_reason(mut fields: Fields) -> Result<String, Problem> {
-    let reason = fields.words("reason")?;
+fn read_reason(mut fields: Fields, field: Field<String>) -> Result<String, Problem> {
+    let reason = fields.words(field)?;
     fields.nothing_else(&[])?;
-    reason.ok_or_else(|| Problem::field(path("reason"), SAY_WHY))
+    reason.ok_or_else(|| Problem::invalid(field, SAY_WHY))
 }
 
 /// `GET /v1/legal-holds`.
@@ -112,7 +114,7 @@ pub(crate) async fn lift(
         Problem::not_found("Legal hold not found", message)
     })?;
     let request_key = request_key(&call, &body)?;
-    let reason = read_reason(Fields::of(body.value))?;
+    let reason = read_reason(Fields::of(body.value), field!(RequiredReason, reason))?;
     let answer = app.gate.lift_legal_hold(&call.caller, id, reason, request_key).await?;
     let (reply, replayed) = answer.unwrapped();
     match reply {

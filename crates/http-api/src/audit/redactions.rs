@@ -2,6 +2,7 @@
 //!
 //! Promise: every view of an intent says whether it is redacted, when and by whom.
 
+use api::{RequiredReason, field};
 use axum::extract::State;
 use ledger::{Redacted, Reply};
 use types::Role;
@@ -10,7 +11,7 @@ use types::limits::{LOG_KEPT_ENTRIES, SNAPSHOT_ENTRIES};
 use crate::intents::read::intent_id;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -28,9 +29,10 @@ pub(crate) async fn redact(
     let id = intent_id(&call, "Intent not found")?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
-    let reason = fields.words("reason")?;
+    let reason = fields.words(field!(RequiredReason, reason))?;
     fields.nothing_else(&[])?;
-    let missing = || Problem::field(path("reason"), "required; it stays in the audit log");
+    let missing =
+        || Problem::invalid(field!(RequiredReason, reason), "required; it stays in the audit log");
     let reason = reason.ok_or_else(missing)?;
     let answer = app.gate.redact(&call.caller, id, reason, request_key).await?;
     let (reply, replayed) = answer.unwrapped();

@@ -4,6 +4,9 @@
 //! supported, so such a request is refused rather than silently approved by weaker means.
 //! Invariant: this depends on the request alone, and is checked whatever policy decides.
 
+use api::field;
+use api::legacy::LegacyIntentFields;
+use api::legacy::aliases::{CHANNEL_ADDRESS, CHANNEL_TYPE};
 use gate::ErrorCode;
 use serde_json::Value;
 
@@ -22,22 +25,24 @@ const PHONE_DIGITS_MIN: usize = 7;
 /// 400 in the codes of existing clients: `invalid_provider`, `invalid_principal`,
 /// `invalid_channel`, `unsupported_factor`.
 pub(crate) fn refuse_unmet(fields: &mut Fields) -> Result<(), Problem> {
-    let provider = fields.words("approval_provider")?;
-    let principal = fields.string("principal_id")?;
-    let channel = fields.object("approval_channel")?;
-    let assurance = fields.object("assurance")?;
+    let provider = fields.words(field!(LegacyIntentFields, approval_provider))?;
+    let principal = fields.string(field!(LegacyIntentFields, principal_id))?;
+    let channel = fields.object(field!(LegacyIntentFields, approval_channel))?;
+    let assurance = fields.object(field!(LegacyIntentFields, assurance))?;
     if let Some(provider) = provider.filter(|provider| provider != PROVIDER) {
         let message = format!("unsupported provider {provider:?}; leave it out or use {PROVIDER}");
-        return Err(unmet(ErrorCode::InvalidProvider, &fields.path("approval_provider"), message));
+        let path = fields.path(field!(LegacyIntentFields, approval_provider));
+        return Err(unmet(ErrorCode::InvalidProvider, &path, message));
     }
     if principal.is_some_and(|principal| is_address(&principal)) {
         let message = "an e-mail address or phone number is not a principal; send an opaque id";
-        return Err(invalid_principal(&fields.path("principal_id"), message));
+        let path = fields.path(field!(LegacyIntentFields, principal_id));
+        return Err(invalid_principal(&path, message));
     }
     if let Some(channel) = channel {
-        let path = fields.path("approval_channel");
+        let path = fields.path(field!(LegacyIntentFields, approval_channel));
         let says = |name| channel.get(name).is_some_and(|value| !says_nothing(value));
-        if says("address") && !says("type") {
+        if says(CHANNEL_ADDRESS) && !says(CHANNEL_TYPE) {
             return Err(invalid_principal(&path, "an address needs its type"));
         }
         let message = "notifying an address per intent is not supported; leave it out, and have an \
@@ -48,7 +53,8 @@ pub(crate) fn refuse_unmet(fields: &mut Fields) -> Result<(), Problem> {
     if let Some((name, _)) = asked {
         let message = "required levels and factors are not supported: an approval counts the same \
                        with a key and by a link; leave it out";
-        return Err(unmet(ErrorCode::UnsupportedFactor, &format!("$.assurance.{name}"), message)
+        let path = fields.path(field!(LegacyIntentFields, assurance));
+        return Err(unmet(ErrorCode::UnsupportedFactor, &format!("{path}.{name}"), message)
             .with(|body| &mut body.legacy.provider, PROVIDER)
             .with(|body| &mut body.legacy.capabilities, [factor(None).to_owned()])
             // Refused before policy is evaluated.

@@ -1,24 +1,26 @@
-//! Aliases of a proposal's fields, and suggestions for misspelled ones.
+//! Applies the aliases in [`api::legacy::aliases`], and suggests names for misspelled fields.
 //!
 //! Existing clients use `camelCase` and `snake_case`: both are accepted. Unknown fields are
 //! ignored, but one that resembles a known field is refused, or a misspelled count would be lost.
 
-use api::legacy::aliases::{OF_INTENTS, OF_SUBMITS};
+use api::legacy::LegacyIntentFields;
+use api::legacy::aliases::{DESTINATION, OF_INTENTS, OF_SUBMITS};
+use api::{IntentFields, SubmitRequest, field};
 
 use crate::request::fields::{Fields, misspelled, nearest};
 use crate::response::problem::Problem;
 
 /// Fields without an alias.
 const PLAIN: [&str; 9] = [
-    "destination",
-    "resource",
-    "action",
-    "trigger",
-    "policy",
-    "payload",
-    "metadata",
-    "profile",
-    "assurance",
+    DESTINATION.name(),
+    field!(IntentFields, resource).name(),
+    field!(IntentFields, action).name(),
+    field!(IntentFields, trigger).name(),
+    field!(IntentFields, policy).name(),
+    field!(SubmitRequest, payload).name(),
+    field!(IntentFields, metadata).name(),
+    field!(IntentFields, profile).name(),
+    field!(LegacyIntentFields, assurance).name(),
 ];
 
 /// Replaces aliases by the names of their fields.

@@ -3,7 +3,8 @@
 //! Invariant: URL and secret are used literally; they cannot refer to a secret of the gate. An IP
 //! address in the URL is checked here, a host name after it is resolved for sending.
 
-use api::legacy::aliases::OF_WEBHOOKS;
+use api::field;
+use api::legacy::aliases::{OF_WEBHOOKS, WEBHOOK_INTENT_ID};
 use axum::extract::State;
 use axum::http::Uri;
 use gate::{ErrorCode, WebhookRequest};
@@ -13,7 +14,7 @@ use types::{IntentId, Notice};
 use crate::compat::spellings::respell_by;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -31,8 +32,9 @@ pub(crate) async fn register(
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
     respell_by(&mut fields, &OF_WEBHOOKS)?;
-    let named = fields.words("intentId")?;
-    let (url, secret) = (fields.words("url")?, fields.words("secret")?);
+    let named = fields.words(WEBHOOK_INTENT_ID)?;
+    let url = fields.words(field!(api::legacy::WebhookRequest, url))?;
+    let secret = fields.words(field!(api::legacy::WebhookRequest, secret))?;
     let events = events(&mut fields)?;
     // If a misspelled secret were ignored, notifications would be unsigned.
     fields.nothing_else(&[])?;
@@ -44,10 +46,11 @@ pub(crate) async fn register(
     };
     if !can_be_sent_to(&url) {
         let message = "expected an http or https URL with a host and without a user";
-        return Err(Problem::field(path("url"), message));
+        return Err(Problem::invalid(field!(api::legacy::WebhookRequest, url), message));
     }
     if let Some(check) = &app.gate.settings().documents.check_webhook {
-        check(&url).map_err(|why| Problem::field(path("url"), why))?;
+        check(&url)
+            .map_err(|why| Problem::invalid(field!(api::legacy::WebhookRequest, url), why))?;
     }
     let intent: IntentId = named.parse().map_err(|_| unknown())?;
     let request = WebhookRequest { intent, url: url.clone(), secret, events, request_key };
@@ -70,11 +73,12 @@ pub(crate) async fn register(
 
 /// The events that are asked for besides decisions, which may be named too.
 fn events(fields: &mut Fields) -> Result<Vec<Notice>, Problem> {
-    let names = fields.strings("events")?;
+    let field = field!(api::legacy::WebhookRequest, events);
+    let names = fields.strings(field)?;
     let known = || WebhookRow::DECISIONS.into_iter().chain(WebhookRow::OUTCOMES).map(Notice::name);
     if let Some(at) = names.iter().position(|name| !known().any(|known| known == name)) {
         let message = format!("expected one of {}", known().collect::<Vec<_>>().join(", "));
-        return Err(Problem::field(format!("{}[{at}]", path("events")), message));
+        return Err(Problem::field(format!("{}[{at}]", field.path()), message));
     }
     let is_named = |notice: &Notice| names.iter().any(|name| name == notice.name());
     Ok(WebhookRow::OUTCOMES.into_iter().filter(is_named).collect())

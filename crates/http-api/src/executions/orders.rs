@@ -4,7 +4,8 @@
 //! Invariant: a token is shown only to callers that may report without it: an admin, and the
 //! intent's agent or, for an order that a worker has claimed, that worker.
 
-use api::legacy::aliases::OF_REPORTS;
+use api::legacy::aliases::{IGNORED_IN_EXECUTIONS, OF_REPORTS};
+use api::{ExecuteRequest, Field, ResolveRequest, field};
 use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use gate::{ErrorCode, ReportRequest, TOKEN_PREFIX};
@@ -18,7 +19,7 @@ use crate::executions::work::{Work, order_view, read_lease};
 use crate::intents::read::intent_id;
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call, bounded};
-use crate::request::fields::{Fields, path};
+use crate::request::fields::{Fields, Text};
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -28,8 +29,6 @@ use crate::server::state::App;
 
 const UNKNOWN_INTENT: &str = "Intent not found";
 const UNKNOWN: &str = "Execution not found";
-/// Fields of existing clients that repeat the intent of the path, and are ignored.
-const NAMED: &[&str] = &["intentId", "intent_id", "proposalId"];
 /// Characters of a reported error that the reason of a doubt repeats.
 const DOUBT_ERROR_CHARS_MAX: usize = 300;
 
@@ -42,10 +41,10 @@ pub(crate) async fn execute(
     let intent = intent_id(&call, UNKNOWN_INTENT)?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
-    let mode = fields.words("mode")?.unwrap_or_else(|| USUAL_MODE.into());
-    let lease_ms = read_lease(&mut fields)?;
+    let mode = fields.words(field!(ExecuteRequest, mode))?.unwrap_or_else(|| USUAL_MODE.into());
+    let lease_ms = read_lease(&mut fields, field!(ExecuteRequest, lease))?;
     // A caller that sends a digest, for example, must not assume that the order is bound to it.
-    fields.nothing_else(NAMED)?;
+    fields.nothing_else(&IGNORED_IN_EXECUTIONS)?;
     let issued = app.gate.issue_order(&call.caller, intent, mode, lease_ms, request_key).await?;
     let (reply, replayed) = issued.answer.unwrapped();
     let order = match reply {
@@ -177,22 +176,27 @@ pub(crate) async fn resolve(
     let intent = intent_id(&call, UNKNOWN_INTENT)?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
-    let succeeded = match fields.words("outcome")?.as_deref() {
+    let succeeded = match fields.words(field!(ResolveRequest, outcome))?.as_deref() {
         Some("succeeded") => true,
         Some("failed") => false,
-        _ => return Err(Problem::field(path("outcome"), "expected succeeded or failed")),
+        _ => {
+            let message = "expected succeeded or failed";
+            return Err(Problem::invalid(field!(ResolveRequest, outcome), message));
+        }
     };
-    let effect = match (succeeded, effect(&mut fields)?) {
+    let effect = match (succeeded, effect(&mut fields, field!(ResolveRequest, effect))?) {
         (true, None) => None,
         (true, Some(_)) => {
             let message = "only a failure has one; a partial success is a failure";
-            return Err(Problem::field(path("effect"), message));
+            return Err(Problem::invalid(field!(ResolveRequest, effect), message));
         }
         (false, said) => Some(said.unwrap_or(Effect::Unknown)),
     };
-    let missing = || Problem::field(path("reason"), "required: how the outcome was determined");
-    let reason = fields.words("reason")?.ok_or_else(missing)?;
-    fields.nothing_else(NAMED)?;
+    let missing = || {
+        Problem::invalid(field!(ResolveRequest, reason), "required: how the outcome was determined")
+    };
+    let reason = fields.words(field!(ResolveRequest, reason))?.ok_or_else(missing)?;
+    fields.nothing_else(&IGNORED_IN_EXECUTIONS)?;
     let command = Resolve { intent, succeeded, effect, reason };
     let answer = app.gate.resolve(&call.caller, command, request_key).await?;
     let (reply, replayed) = answer.unwrapped();
@@ -222,33 +226,38 @@ fn head_of(state: &dyn Read, namespace: NamespaceId, order: &OrderRow) -> Result
     query::head(state, namespace, order.intent)?.ok_or_else(unknown)
 }
 
-fn effect(fields: &mut Fields) -> Result<Option<Effect>, Problem> {
-    let Some(word) = fields.words("effect")? else { return Ok(None) };
+fn effect(fields: &mut Fields, field: Field<impl Text>) -> Result<Option<Effect>, Problem> {
+    let Some(word) = fields.words(field)? else { return Ok(None) };
     let known = [Effect::None, Effect::Partial, Effect::Unknown];
     let found = known.into_iter().find(|effect| effect.name() == word);
-    let wrong = || Problem::field(path("effect"), "expected none, partial or unknown");
+    let wrong = || Problem::invalid(field, "expected none, partial or unknown");
     found.map(Some).ok_or_else(wrong)
 }
 
 fn read_report(execution: ExecutionId, body: Value) -> Result<ReportRequest, Problem> {
     let mut fields = Fields::of(body);
     respell_by(&mut fields, &OF_REPORTS)?;
-    let (succeeded, is_in_doubt) = match fields.words("status")?.as_deref() {
+    let status = fields.words(field!(api::ReportRequest, status))?;
+    let (succeeded, is_in_doubt) = match status.as_deref() {
         Some("succeeded") => (true, false),
         Some("failed") => (false, false),
         Some("in_doubt") => (false, true),
         _ => {
-            let problem = Problem::field(path("status"), "expected succeeded, failed or in_doubt");
+            let message = "expected succeeded, failed or in_doubt";
+            let problem = Problem::invalid(field!(api::ReportRequest, status), message);
             return Err(problem.says("status must be succeeded or failed"));
         }
     };
-    let effect = effect(&mut fields)?;
-    let result = fields.object("result")?.map(Value::Object);
-    let executed_at = match fields.value("executed_at") {
+    let effect = effect(&mut fields, field!(api::ReportRequest, effect))?;
+    let result = fields.object(field!(api::ReportRequest, result))?.map(Value::Object);
+    let executed_at = match fields.value(field!(api::ReportRequest, executed_at)) {
         None => None,
         Some(value) => {
             let at = read_ms(&value).and_then(|ms| u64::try_from(ms).ok());
-            let wrong = || Problem::field(path("executed_at"), "expected a time in ISO 8601");
+            let wrong = || {
+                let message = "expected a time in ISO 8601";
+                Problem::invalid(field!(api::ReportRequest, executed_at), message)
+            };
             Some(at.ok_or_else(wrong)?)
         }
     };

@@ -2,13 +2,14 @@
 //!
 //! Invariant: the payload is that of the approved revision, which may not be what the agent sent.
 
+use api::Field;
 use axum::http::StatusCode;
 use ledger::{Content, OrderRow, OrderStatus};
 use serde_json::Value;
 use types::LogTime;
 
 use crate::intents::detail::{payload_value, raw};
-use crate::request::fields::Fields;
+use crate::request::fields::{Fields, Text};
 use crate::request::spans::lease_ms;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -54,8 +55,11 @@ impl Work {
 }
 
 /// The lease that a request asks for, in milliseconds.
-pub(crate) fn read_lease(fields: &mut Fields) -> Result<Option<u64>, Problem> {
-    fields.span("lease", lease_ms, LEASE_EXPECTED)
+pub(crate) fn read_lease(
+    fields: &mut Fields,
+    field: Field<impl Text>,
+) -> Result<Option<u64>, Problem> {
+    fields.span(field, lease_ms, LEASE_EXPECTED)
 }
 
 /// An order without the data to carry it out.

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use api::field;
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::ClaimRequest;
@@ -127,21 +128,23 @@ fn signs_of_life(order: &OrderRow) -> api::Heartbeat {
 
 fn read_claim(body: Value) -> Result<(ClaimRequest, Duration), Problem> {
     let mut fields = Fields::of(body);
-    let mut destinations = fields.strings("destinations")?;
+    let field = field!(api::ClaimRequest, destinations);
+    let mut destinations = fields.strings(field)?;
     if destinations.len() > CLAIM_DESTINATIONS_MAX {
         let message = format!("more than {CLAIM_DESTINATIONS_MAX} items; patterns take fewer");
-        return Err(Problem::field(fields.path("destinations"), message));
+        return Err(Problem::field(fields.path(field), message));
     }
     let is_name =
         |name: &String| !name.is_empty() && name.chars().count() <= DESTINATION_NAME_CHARS_MAX;
     if let Some(at) = destinations.iter().position(|name| !is_name(name)) {
         let message = format!("expected 1 to {DESTINATION_NAME_CHARS_MAX} characters");
-        return Err(Problem::field(format!("{}[{at}]", fields.path("destinations")), message));
+        return Err(Problem::field(format!("{}[{at}]", fields.path(field)), message));
     }
     destinations.sort_unstable();
     destinations.dedup();
-    let wait = fields.span("wait", wait_ms, "expected a span up to 60s, such as 30s")?;
-    let lease = read_lease(&mut fields)?;
+    let expected = "expected a span up to 60s, such as 30s";
+    let wait = fields.span(field!(api::ClaimRequest, wait), wait_ms, expected)?;
+    let lease = read_lease(&mut fields, field!(api::ClaimRequest, lease))?;
     fields.nothing_else(&[])?;
     let lease_ms = lease.unwrap_or(LEASE_MS_DEFAULT);
     Ok((ClaimRequest { destinations, lease_ms }, Duration::from_millis(wait.unwrap_or(0))))

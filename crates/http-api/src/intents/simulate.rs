@@ -8,6 +8,7 @@
 use std::convert::Infallible;
 use std::sync::Arc;
 
+use api::{SimulateRequest, field};
 use axum::extract::State;
 use gate::ids::unix_ms;
 use gate::{SubmitRequest, agent_view};
@@ -121,14 +122,17 @@ pub(crate) async fn simulate(
 
 /// The intent, without the documents to evaluate.
 fn split(mut body: JsonBody) -> Result<(JsonBody, Option<Vec<policy::SourceFile>>), Problem> {
-    let documents = match body.take("policies") {
-        Some(policies) => documents(&mut Fields::of(Value::from_iter([("policies", policies)])))?,
+    let field = field!(SimulateRequest, policies);
+    let documents = match body.take(field) {
+        Some(policies) => {
+            documents(&mut Fields::of(Value::from_iter([(field.name(), policies)])), field)?
+        }
         None => None,
     };
     // If misspelled documents were ignored, the active ones would be silently used instead.
     let names = body.value.as_object().into_iter().flat_map(|members| members.keys());
     for name in names {
-        if let Some(meant) = nearest(name, ["policies"].into_iter()) {
+        if let Some(meant) = nearest(name, [field.name()].into_iter()) {
             return Err(misspelled(name, meant));
         }
     }

@@ -2,6 +2,8 @@
 //!
 //! Invariant: an ambiguous or invalid field is a 400 that names it, never a guess.
 
+use api::legacy::aliases::{DESTINATION, EXPIRES_IN, RECORD_COUNT, RUN_ID};
+use api::{Field, IntentFields, field};
 use axum::extract::State;
 use gate::{Gate, SubmitRequest};
 use ledger::Reply;
@@ -100,7 +102,7 @@ async fn submit(
         check(header.as_bytes(), "Idempotency-Key")?;
     }
     let header = header.map(|header| header.as_bytes().to_vec());
-    let keeps_context = body.value.get(CONTEXT).is_some() && keeps_context(&app.gate)?;
+    let keeps_context = CONTEXT.value_in(&body.value).is_some() && keeps_context(&app.gate)?;
     let warning = warning(&body.value);
     let reading = move || read_named((scope, header.as_deref()), body, spelling, keeps_context);
     let request = app.gate.pool().run(bytes, reading).await??;
@@ -163,10 +165,10 @@ pub(crate) fn told(
 
 /// What is wrong with a request that is accepted nevertheless.
 pub(crate) fn warning(body: &Value) -> Option<api::FieldWarning> {
-    let sent = |name| Some((name, body.get(name)?.as_str()?));
-    let (name, text) = sent("expiresIn").or_else(|| sent("expires_in"))?;
+    let sent = |field: Field<_>| Some((field, field.value_in(body)?.as_str()?));
+    let (field, text) = sent(EXPIRES_IN).or_else(|| sent(field!(IntentFields, expires_in)))?;
     let message = expires_in_ms(text)?.1?;
-    Some(api::FieldWarning { field: format!("$.{name}"), message: message.into() })
+    Some(api::FieldWarning { field: field.path(), message: message.into() })
 }
 
 /// Adds `held_back` as it is now, also to a replay. The intent is stored, so a failed read is no
@@ -220,23 +222,24 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
     let aliases = spelling == Spelling::Intents;
     respell(&mut fields, aliases)?;
     let target = read_target(&mut fields, aliases)?;
-    let policy = fields.name("policy")?;
-    let claim = fields.whole("recordCount", RECORD_COUNT_CLAIM_MAX)?;
-    let metadata = fields.object("metadata")?.map(Value::Object);
+    let policy = fields.name(field!(IntentFields, policy))?;
+    let claim = fields.whole(RECORD_COUNT, RECORD_COUNT_CLAIM_MAX)?;
+    let metadata = fields.object(field!(IntentFields, metadata))?.map(Value::Object);
     // The canonical form is never longer than what was sent, so small bodies need no check.
     if body_bytes > METADATA_BYTES_MAX
         && let Some(value) = &metadata
         && policy::json::canonical(value).len() > METADATA_BYTES_MAX
     {
         let message = format!("longer than {METADATA_BYTES_MAX} bytes");
-        return Err(Problem::field("$.metadata", message));
+        return Err(Problem::invalid(field!(IntentFields, metadata), message));
     }
-    for name in ["runId", "request_key"] {
-        fields.string(name)?;
-    }
+    fields.string(RUN_ID)?;
+    fields.string(field!(IntentFields, request_key))?;
     refuse_unmet(&mut fields)?;
-    let payload = take_payload(&mut fields, body.dense_payload).unwrap_or(Payload::Absent);
-    let joins = fields.flag("join")?;
+    let payload =
+        take_payload(&mut fields, field!(api::SubmitRequest, payload), body.dense_payload)
+            .unwrap_or(Payload::Absent);
+    let joins = fields.flag(field!(IntentFields, join))?;
     let proposal = Proposal {
         destination: target.destination,
         action: target.action,
@@ -247,12 +250,12 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         payload_type: None,
         record_count_claim: claim.filter(|count| *count > 0),
         value_usd_micros: read_value(&mut fields)?,
-        sensitivity_tags: fields.strings("sensitivity_tags")?,
-        idempotency_key: fields.words("idempotency_key")?,
-        on_behalf_of: fields.string("on_behalf_of")?,
+        sensitivity_tags: fields.strings(field!(IntentFields, sensitivity_tags))?,
+        idempotency_key: fields.words(field!(IntentFields, idempotency_key))?,
+        on_behalf_of: fields.string(field!(IntentFields, on_behalf_of))?,
         expires_in_ms: read_expires_in(&mut fields)?,
         metadata: None,
-        profile: fields.words("profile")?,
+        profile: fields.words(field!(IntentFields, profile))?,
         peer_spelling: target.peer_spelling,
         undoes: None,
     };
@@ -274,8 +277,12 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
 }
 
 /// The payload as it was sent. `dense` is [`JsonBody::dense_payload`].
-pub(crate) fn take_payload(fields: &mut Fields, dense: Option<String>) -> Option<Payload> {
-    match fields.value(policy::json::PAYLOAD) {
+pub(crate) fn take_payload<T>(
+    fields: &mut Fields,
+    field: Field<T>,
+    dense: Option<String>,
+) -> Option<Payload> {
+    match fields.value(field) {
         Some(Value::String(text)) => Some(Payload::of_text(text)),
         Some(value) => Some(Payload::Json(value)),
         None => dense.map(Payload::Dense),
@@ -291,24 +298,24 @@ struct Target {
 }
 
 fn read_target(fields: &mut Fields, aliases: bool) -> Result<Target, Problem> {
-    let named = fields.name("destination")?;
-    let resource = fields.name("resource")?;
-    let action = fields.words("action")?;
-    let trigger = fields.name("trigger")?;
+    let named = fields.name(DESTINATION)?;
+    let resource = fields.name(field!(IntentFields, resource))?;
+    let action = fields.words(field!(IntentFields, action))?;
+    let trigger = fields.name(field!(IntentFields, trigger))?;
     if trigger.as_deref() == Some(policy::coverage::ROLLBACK_TRIGGER) {
         let message = "reserved for rollbacks, which match every gate; use another";
-        return Err(Problem::field("$.trigger", message));
+        return Err(Problem::invalid(field!(IntentFields, trigger), message));
     }
     if let (Some(destination), Some(resource)) = (&named, &resource)
         && destination != resource
     {
-        let message = "conflicts with $.destination; send one of them";
-        return Err(Problem::field("$.resource", message));
+        let message = format!("conflicts with {}; send one of them", DESTINATION.path());
+        return Err(Problem::invalid(field!(IntentFields, resource), message));
     }
     let peer_spelling = resource.is_none() && trigger.is_none();
     let mut destination = named.or(resource);
     if let (None, Some(action), true) = (&destination, &action, aliases) {
-        check_name(action, fields.path("action"))?;
+        check_name(action, fields.path(field!(IntentFields, action)))?;
         destination = Some(action.clone());
     }
     let destination = destination.ok_or_else(|| {
@@ -331,24 +338,24 @@ fn read_context(fields: &mut Fields) -> Result<Option<Value>, Problem> {
 }
 
 fn read_value(fields: &mut Fields) -> Result<Option<u64>, Problem> {
-    const NAME: &str = "estimated_value_usd";
-    match fields.value(NAME) {
+    let field = field!(IntentFields, estimated_value_usd);
+    match fields.value(field) {
         None => Ok(None),
         Some(Value::Number(number)) => {
-            let place = fields.path(NAME);
+            let place = fields.path(field);
             let problem = || Problem::field(place, "expected an amount in dollars, 0 or more");
             micros(&number.to_string()).map(Some).ok_or_else(problem)
         }
-        Some(other) => Err(fields.wrong_type(NAME, "a number", &other)),
+        Some(other) => Err(fields.wrong_type(field, "a number", &other)),
     }
 }
 
 fn read_expires_in(fields: &mut Fields) -> Result<u64, Problem> {
-    const NAME: &str = "expiresIn";
-    match fields.string(NAME)? {
+    match fields.string(EXPIRES_IN)? {
         None => Ok(EXPIRES_IN_MS_DEFAULT),
         Some(text) => {
-            let problem = || Problem::field(fields.path(NAME), "an intent waits at most 30 days");
+            let problem =
+                || Problem::field(fields.path(EXPIRES_IN), "an intent waits at most 30 days");
             expires_in_ms(&text).map(|(ms, _)| ms).ok_or_else(problem)
         }
     }

@@ -6,6 +6,7 @@
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
+use api::{DecideManyRequest, Field, SelectedIntent, field};
 use axum::extract::State;
 use gate::{DecideRequest, ErrorCode, GateError, Sameness, approved_since, has_effect};
 use ledger::{Counted, Head, Read, Refusal, Reply, query};
@@ -17,7 +18,7 @@ use crate::approvals::decide::{Verb, parse_digest, refusal_of, requests_changes}
 use crate::intents::rejections::rejected_equal;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -48,15 +49,22 @@ pub(super) async fn decide(
     call.need(Role::may_decide, "deciding needs role reviewer or admin").await?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
-    let verb = match fields.words("decision")?.as_deref() {
+    let verb = match fields.words(field!(DecideManyRequest, decision))?.as_deref() {
         Some("approve") => Verb::Approve,
         Some("reject") => Verb::Reject,
-        _ => return Err(Problem::field(path("decision"), "expected approve or reject")),
+        _ => {
+            let message = "expected approve or reject";
+            return Err(Problem::invalid(field!(DecideManyRequest, decision), message));
+        }
     };
-    let (listed, reason) = (read_list(fields.value("intents"))?, fields.words("reason")?);
-    let on_behalf_of = fields.words("on_behalf_of_principal")?.filter(|_| verb == Verb::Approve);
+    let listed = read_list(&mut fields)?;
+    let reason = fields.words(field!(DecideManyRequest, reason))?;
+    let on_behalf_of = fields
+        .words(field!(DecideManyRequest, on_behalf_of_principal))?
+        .filter(|_| verb == Verb::Approve);
+    let flag = field!(DecideManyRequest, request_changes);
     let requests_changes =
-        verb == Verb::Reject && requests_changes(&mut fields, reason.as_deref())?;
+        verb == Verb::Reject && requests_changes(&mut fields, flag, reason.as_deref())?;
     fields.nothing_else(&[])?;
     let seen: Vec<_> = listed.iter().map(|one| (one.id, one.digest)).collect();
     if verb == Verb::Approve {
@@ -89,38 +97,46 @@ pub(super) async fn decide(
     }
 }
 
-fn read_list(value: Option<Value>) -> Result<Vec<Listed>, Problem> {
-    let items = match value {
+fn read_list(fields: &mut Fields) -> Result<Vec<Listed>, Problem> {
+    let field = field!(DecideManyRequest, intents);
+    let items = match fields.value(field) {
         Some(Value::Array(items)) if (1..=SELECTION_MAX).contains(&items.len()) => items,
         _ => {
             let message = format!("expected a list of 1 to {SELECTION_MAX} intents");
-            return Err(Problem::field(path("intents"), message));
+            return Err(Problem::invalid(field, message));
         }
     };
-    let read = |(at, item): (usize, Value)| {
-        let expected = || {
+    let read = |(at, item): (usize, &Value)| {
+        read_item(item).ok_or_else(|| {
             let message = "expected `id` and `digest` (the intent's `approval_digest`) as text, \
                            and at most `repeat` and `despite_rejection` as true or false";
-            Problem::field(format!("{}[{at}]", path("intents")), message)
-        };
-        let is_known = |name: &String| {
-            ["id", "digest", "repeat", "despite_rejection"].contains(&name.as_str())
-        };
-        item.as_object().filter(|members| members.keys().all(is_known)).ok_or_else(expected)?;
-        let id = item["id"].as_str().and_then(|id| id.parse().ok()).ok_or_else(expected)?;
-        let digest = item["digest"].as_str().map(parse_digest).ok_or_else(expected)?;
-        let flag = |name: &str| match &item[name] {
-            Value::Null => Ok(None),
-            value => value.as_bool().map(Some).ok_or_else(expected),
-        };
-        Ok(Listed {
-            id,
-            digest,
-            repeats: flag("repeat")?.unwrap_or_default(),
-            despite_rejection: flag("despite_rejection")?,
+            Problem::field(format!("{}[{at}]", field.path()), message)
         })
     };
-    items.into_iter().enumerate().map(read).collect()
+    items.iter().enumerate().map(read).collect()
+}
+
+/// Returns `None` if a member is missing, unknown or invalid.
+fn read_item(item: &Value) -> Option<Listed> {
+    let id = field!(SelectedIntent, id);
+    let digest = field!(SelectedIntent, digest);
+    let repeat = field!(SelectedIntent, repeat);
+    let despite_rejection = field!(SelectedIntent, despite_rejection);
+    let known = [id.name(), digest.name(), repeat.name(), despite_rejection.name()];
+    if !item.as_object()?.keys().all(|name| known.contains(&name.as_str())) {
+        return None;
+    }
+    let text = |field: Field<String>| field.value_in(item)?.as_str();
+    let flag = |field: Field<Option<bool>>| match field.value_in(item) {
+        None | Some(Value::Null) => Some(None),
+        Some(value) => value.as_bool().map(Some),
+    };
+    Some(Listed {
+        id: text(id)?.parse().ok()?,
+        digest: parse_digest(text(digest)?),
+        repeats: flag(repeat)?.unwrap_or_default(),
+        despite_rejection: flag(despite_rejection)?,
+    })
 }
 
 fn counted_view(one: &Counted) -> api::DecidedIntent {

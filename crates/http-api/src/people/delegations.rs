@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use api::{DelegationRequest, OptionalReason, field};
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::CommandReply;
@@ -41,9 +42,14 @@ pub(super) async fn create(
     mut call: Authed,
     body: JsonBody,
 ) -> Result<Success, Problem> {
-    let (request, mut fields) = read_request(&mut call, body).await?;
-    let to = read_id(&mut fields, "to", "the id of a reviewer (`agt_…`)")?;
-    let scope = (to, fields.names("resources")?, read_until(&mut fields)?);
+    let (request, mut fields) =
+        read_request(&mut call, body, field!(DelegationRequest, reason)).await?;
+    let to = read_id(&mut fields, field!(DelegationRequest, to), "the id of a reviewer (`agt_…`)")?;
+    let scope = (
+        to,
+        fields.names(field!(DelegationRequest, resources))?,
+        read_until(&mut fields, field!(DelegationRequest, until))?,
+    );
     fields.nothing_else(&[])?;
     let answer = app.gate.delegate(&call.caller, scope, request).await?;
     answered(&call, &answer, StatusCode::CREATED).await
@@ -55,7 +61,7 @@ pub(super) async fn revoke(
     mut call: Authed,
     body: JsonBody,
 ) -> Result<Success, Problem> {
-    let (request, fields) = read_request(&mut call, body).await?;
+    let (request, fields) = read_request(&mut call, body, field!(OptionalReason, reason)).await?;
     fields.nothing_else(&[])?;
     let answer = app.gate.revoke_delegation(&call.caller, id_in_path(&call)?, request).await?;
     answered(&call, &answer, StatusCode::OK).await

@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 
+use api::Field;
 use gate::log::Consistency;
 use gate::{CommandReply, Freshness, GrantRequest};
 use ledger::{Read, Roster};
@@ -10,7 +11,7 @@ use types::{AgentId, LogTime, Role};
 
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
 use crate::response::problem::Problem;
 use crate::response::times::read_ms;
@@ -21,22 +22,23 @@ pub(super) const NOT_A_READER: &str = "this list needs role reviewer, auditor or
 pub(super) async fn read_request(
     call: &mut Authed,
     body: JsonBody,
+    reason: Field<Option<String>>,
 ) -> Result<(GrantRequest, Fields), Problem> {
     call.need(Role::may_decide, "this needs role reviewer or admin").await?;
     let request_key = request_key(call, &body)?;
     let mut fields = Fields::of(body.value);
-    let reason = fields.words("reason")?;
+    let reason = fields.words(reason)?;
     Ok((GrantRequest { reason, request_key, channel: call.channel }, fields))
 }
 
 /// A field that must be there, and is an id.
 pub(super) fn read_id<T: FromStr>(
     fields: &mut Fields,
-    name: &'static str,
+    field: Field<String>,
     expected: &str,
 ) -> Result<T, Problem> {
-    let id = fields.words(name)?.and_then(|text| text.parse().ok());
-    id.ok_or_else(|| Problem::field(path(name), format!("expected {expected}")))
+    let id = fields.words(field)?.and_then(|text| text.parse().ok());
+    id.ok_or_else(|| Problem::invalid(field, format!("expected {expected}")))
 }
 
 /// The id in the path; an invalid one is not found.
@@ -45,12 +47,12 @@ pub(super) fn id_in_path<T: FromStr>(call: &Authed) -> Result<T, Problem> {
 }
 
 /// `until`; there is nothing without an end. A date alone may mean its start or its end.
-pub(super) fn read_until(fields: &mut Fields) -> Result<LogTime, Problem> {
+pub(super) fn read_until(fields: &mut Fields, field: Field<String>) -> Result<LogTime, Problem> {
     let is_date = |value: &Value| value.as_str().is_some_and(|text| !text.contains(':'));
-    let until = fields.value("until").filter(|value| !is_date(value));
+    let until = fields.value(field).filter(|value| !is_date(value));
     let ms = until.and_then(|value| u64::try_from(read_ms(&value)?).ok());
     let message = "expected a time with its zone, such as 2026-11-27T18:00:00Z";
-    ms.map(LogTime).ok_or_else(|| Problem::field(path("until"), message))
+    ms.map(LogTime).ok_or_else(|| Problem::invalid(field, message))
 }
 
 /// A read that includes a command's own changes.

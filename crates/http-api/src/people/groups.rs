@@ -1,5 +1,6 @@
 //! Groups of people that approval rules name.
 
+use api::{GroupRequest, field};
 use axum::extract::State;
 use ledger::{AgentRow, ChangeGroup, GroupRow, Reply, Roster, query};
 use serde::Serialize;
@@ -11,7 +12,7 @@ use types::{AgentId, AgentStatus, Role};
 use crate::people::grants::{NOT_A_READER, person_view};
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::response::answer::Success;
 use crate::response::problem::{Problem, places};
 use crate::response::refusals::{refused, unexpected};
@@ -64,9 +65,10 @@ pub(super) async fn put(
 ) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let (name, mut fields) = (name_of(&call)?, Fields::of(body.value));
-    let (mut members, mut claims) =
-        (read_members(fields.value("members"))?, fields.strings("claims")?);
-    let claims_max_age_seconds = fields.whole("claims_max_age_seconds", CLAIMS_AGE_SECONDS_MAX)?;
+    let mut members = read_members(fields.value(field!(GroupRequest, members)))?;
+    let mut claims = fields.strings(field!(GroupRequest, claims))?;
+    let claims_max_age_seconds =
+        fields.whole(field!(GroupRequest, claims_max_age_seconds), CLAIMS_AGE_SECONDS_MAX)?;
     fields.nothing_else(&[])?;
     members.sort_unstable();
     members.dedup();
@@ -100,7 +102,7 @@ fn read_members(value: Option<Value>) -> Result<Vec<AgentId>, Problem> {
     let ids = items.and_then(|items| items.iter().map(|id| id.as_str()?.parse().ok()).collect());
     let message =
         format!("expected a list of at most {GROUP_MEMBERS_MAX} ids of principals (`agt_…`)");
-    ids.ok_or_else(|| Problem::field(path("members"), message))
+    ids.ok_or_else(|| Problem::invalid(field!(GroupRequest, members), message))
 }
 
 /// Removing somebody is never refused; the answer warns of the rules that nobody can meet now.

@@ -2,11 +2,13 @@
 
 use std::cmp::Reverse;
 
+use api::{Field, OptionalReason, StandingApprovalRequest, TotalLimit, field};
 use axum::extract::State;
 use axum::http::StatusCode;
 use gate::{Approver, CommandReply};
 use ledger::{Ballot, Reply, StandingBounds, StandingLimits, StandingRow, StandingTotal, query};
 use policy::budgets::Quantity;
+use serde_json::Value;
 use types::{AgentId, LogTime};
 
 use crate::approvals::decide::parse_digest;
@@ -16,7 +18,7 @@ use crate::people::grants::{
 };
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
@@ -50,15 +52,20 @@ pub(super) async fn create(
     mut call: Authed,
     body: JsonBody,
 ) -> Result<Success, Problem> {
-    let (request, mut fields) = read_request(&mut call, body).await?;
-    let like = read_id(&mut fields, "like", "the id of a held intent of the kind that it covers")?;
-    let digest: String = read_id(&mut fields, "digest", "the `approval_digest` of that intent")?;
-    let (intents, records) =
-        (fields.whole("max_intents", LIMIT_MAX)?, fields.whole("max_records", LIMIT_MAX)?);
-    let until = read_until(&mut fields)?;
+    let (request, mut fields) =
+        read_request(&mut call, body, field!(StandingApprovalRequest, reason)).await?;
+    let expected = "the id of a held intent of the kind that it covers";
+    let like = read_id(&mut fields, field!(StandingApprovalRequest, like), expected)?;
+    let expected = "the `approval_digest` of that intent";
+    let digest: String = read_id(&mut fields, field!(StandingApprovalRequest, digest), expected)?;
+    let intents = fields.whole(field!(StandingApprovalRequest, max_intents), LIMIT_MAX)?;
+    let records = fields.whole(field!(StandingApprovalRequest, max_records), LIMIT_MAX)?;
+    let until = read_until(&mut fields, field!(StandingApprovalRequest, until))?;
     let bounds = read_bounds(&call, &mut fields)?;
     fields.nothing_else(&[])?;
-    let intents = intents.ok_or_else(|| Problem::field(path("max_intents"), "required"))?;
+    let intents = intents.ok_or_else(|| {
+        Problem::invalid(field!(StandingApprovalRequest, max_intents), "required")
+    })?;
     let (like, limits) =
         ((like, parse_digest(&digest)), StandingLimits { intents, records, until });
     let answer = app.gate.create_standing(&call.caller, like, (limits, bounds), request).await?;
@@ -67,30 +74,35 @@ pub(super) async fn create(
 
 /// `where` and `total`. An empty `where` is an error, since leaving it out would cover more.
 fn read_bounds(call: &Authed, fields: &mut Fields) -> Result<Option<StandingBounds>, Problem> {
-    let checked =
-        |name: &str, source: String| match call.app.gate.expression_fault(&call.caller, &source)? {
-            Some(fault) => {
-                Err(Problem::field(path(name), format!("invalid expression at {fault}")))
-            }
-            None => Ok(source.trim().to_owned()),
-        };
-    let condition = fields.string("where")?.map(|source| checked("where", source)).transpose()?;
-    let total = match fields.value("total") {
+    let where_field = field!(StandingApprovalRequest, r#where);
+    let condition = fields.string(where_field)?;
+    let condition = condition.map(|source| expression(call, where_field, &source)).transpose()?;
+    let total_field = field!(StandingApprovalRequest, total);
+    let total = match fields.value(total_field) {
         None => None,
         Some(total) => {
             let has_both = total.as_object().is_some_and(|members| members.len() == 2);
-            let (true, Some(sum), Some(max)) = (has_both, total["sum"].as_str(), total.get("max"))
-            else {
+            let sum = field!(TotalLimit, sum).value_in(&total).and_then(Value::as_str);
+            let max = field!(TotalLimit, max).value_in(&total);
+            let (true, Some(sum), Some(max)) = (has_both, sum, max) else {
                 let message =
                     r#"expected `sum` and `max`, as in {"sum": "record.amount", "max": 5000}"#;
-                return Err(Problem::field(path("total"), message));
+                return Err(Problem::invalid(total_field, message));
             };
             let max = Quantity::from_json(max)
-                .map_err(|why| Problem::field(path("total"), format!("`max` {why}")))?;
-            Some(StandingTotal { sum: checked("total", sum.to_owned())?, max })
+                .map_err(|why| Problem::invalid(total_field, format!("`max` {why}")))?;
+            Some(StandingTotal { sum: expression(call, total_field, sum)?, max })
         }
     };
     Ok((condition.is_some() || total.is_some()).then_some(StandingBounds { condition, total }))
+}
+
+/// Checks the expression in a field, and returns it without surrounding whitespace.
+fn expression<T>(call: &Authed, field: Field<T>, source: &str) -> Result<String, Problem> {
+    match call.app.gate.expression_fault(&call.caller, source)? {
+        Some(fault) => Err(Problem::invalid(field, format!("invalid expression at {fault}"))),
+        None => Ok(source.trim().to_owned()),
+    }
 }
 
 /// `POST /v1/standing-approvals/{id}/approve`.
@@ -99,10 +111,11 @@ pub(super) async fn approve(
     mut call: Authed,
     body: JsonBody,
 ) -> Result<Success, Problem> {
-    let (request, fields) = read_request(&mut call, body).await?;
+    let (request, fields) = read_request(&mut call, body, field!(OptionalReason, reason)).await?;
     fields.nothing_else(&[])?;
     if request.reason.is_some() {
-        return Err(Problem::field(path("reason"), "only its creation and revocation have one"));
+        let message = "only its creation and revocation have one";
+        return Err(Problem::invalid(field!(OptionalReason, reason), message));
     }
     let answer = app.gate.approve_standing(&call.caller, id_in_path(&call)?, request).await?;
     answered(&call, &answer, StatusCode::OK).await
@@ -114,7 +127,7 @@ pub(super) async fn revoke(
     mut call: Authed,
     body: JsonBody,
 ) -> Result<Success, Problem> {
-    let (request, fields) = read_request(&mut call, body).await?;
+    let (request, fields) = read_request(&mut call, body, field!(OptionalReason, reason)).await?;
     fields.nothing_else(&[])?;
     let answer = app.gate.revoke_standing(&call.caller, id_in_path(&call)?, request).await?;
     answered(&call, &answer, StatusCode::OK).await

@@ -5,6 +5,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use api::Field;
 use axum::body::Body;
 use axum::extract::{FromRequest, Request};
 use axum::http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
@@ -58,8 +59,8 @@ impl JsonBody {
     }
 
     /// Removes a member, which changes the digest.
-    pub(crate) fn take(&mut self, name: &str) -> Option<Value> {
-        let found = self.value.as_object_mut()?.swap_remove(name)?;
+    pub(crate) fn take<T>(&mut self, field: Field<T>) -> Option<Value> {
+        let found = self.value.as_object_mut()?.swap_remove(field.name())?;
         self.digest = None;
         Some(found)
     }

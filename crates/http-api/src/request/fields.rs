@@ -1,7 +1,12 @@
 //! Reads the fields of a JSON body one by one; null counts as absent.
 //!
+//! Serde cannot replace this reader, because clients rely on its error messages and on its
+//! leniency, such as accepting `"5"` for 5. Instead, each method takes an [`api::field!`], so a
+//! read compiles only if the request type declares that field with a matching type.
+//!
 //! Invariant: a field of the wrong type, or beyond its limit, is a 400 that names it by its path.
 
+use api::Field;
 use serde_json::{Map, Value};
 use types::limits::{LIST_ITEMS_MAX, STRING_BYTES_MAX};
 use types::name_fault;
@@ -18,6 +23,28 @@ pub(crate) struct Fields {
     /// Aliases that the route accepts for them.
     others: Vec<&'static str>,
 }
+
+/// The declared types of the fields that are read as a string.
+pub(crate) trait Text {}
+impl Text for String {}
+impl Text for Option<String> {}
+
+/// The declared types of the fields that are read as a list of strings.
+pub(crate) trait TextList {}
+impl TextList for Vec<String> {}
+impl TextList for Option<Vec<String>> {}
+
+/// The declared types of the fields that are read as a whole number.
+pub(crate) trait Whole {}
+impl Whole for u64 {}
+impl Whole for Option<u64> {}
+impl Whole for Option<u32> {}
+
+/// The declared types of the fields that are read as an object.
+pub(crate) trait Object {}
+impl Object for Map<String, Value> {}
+impl Object for Option<Map<String, Value>> {}
+impl Object for Option<Value> {}
 
 /// About as many names as a route asks for.
 const NAMES: usize = 32;
@@ -66,7 +93,7 @@ impl Fields {
             }
             Some(first) if same(first, &value) => Ok(()),
             Some(_) => {
-                let known = self.path(known);
+                let known = self.path_as_sent(known);
                 let message = format!("conflicts with {known}; send one of them");
                 Err(Problem::field(path(other), message))
             }
@@ -74,7 +101,11 @@ impl Fields {
     }
 
     /// The path of a field as it was sent.
-    pub(crate) fn path(&self, name: &str) -> String {
+    pub(crate) fn path<T>(&self, field: Field<T>) -> String {
+        self.path_as_sent(field.name())
+    }
+
+    fn path_as_sent(&self, name: &str) -> String {
         let sent = self.respelled.iter().find(|(known, _)| *known == name);
         path(sent.map_or(name, |(_, sent)| sent))
     }
@@ -84,74 +115,74 @@ impl Fields {
         self.members.iter().filter(|(_, value)| !value.is_null()).map(|(name, _)| name.as_str())
     }
 
-    /// Any value but null.
-    pub(crate) fn value(&mut self, name: &'static str) -> Option<Value> {
-        self.asked.push(name);
-        self.take(name).filter(|value| !value.is_null())
+    /// Any value but null. The caller checks its type.
+    pub(crate) fn value<T>(&mut self, field: Field<T>) -> Option<Value> {
+        self.asked.push(field.name());
+        self.take(field.name()).filter(|value| !value.is_null())
     }
 
     /// Any value, null too; `None` only if the member is absent.
-    pub(crate) fn sent(&mut self, name: &'static str) -> Option<Value> {
-        self.asked.push(name);
-        self.take(name)
+    pub(crate) fn sent<T>(&mut self, field: Field<T>) -> Option<Value> {
+        self.asked.push(field.name());
+        self.take(field.name())
     }
 
     /// A string within the general length limit.
-    pub(crate) fn string(&mut self, name: &'static str) -> Result<Option<String>, Problem> {
-        match self.value(name) {
+    pub(crate) fn string(&mut self, field: Field<impl Text>) -> Result<Option<String>, Problem> {
+        match self.value(field) {
             None => Ok(None),
             Some(Value::String(text)) if text.len() <= STRING_BYTES_MAX => Ok(Some(text)),
             Some(Value::String(_)) => {
                 let message = format!("longer than {STRING_BYTES_MAX} bytes");
-                Err(Problem::field(self.path(name), message))
+                Err(Problem::field(self.path(field), message))
             }
-            Some(other) => Err(self.wrong_type(name, "a string", &other)),
+            Some(other) => Err(self.wrong_type(field, "a string", &other)),
         }
     }
 
     /// A string that is not blank.
-    pub(crate) fn words(&mut self, name: &'static str) -> Result<Option<String>, Problem> {
-        Ok(self.string(name)?.filter(|text| !text.is_empty()))
+    pub(crate) fn words(&mut self, field: Field<impl Text>) -> Result<Option<String>, Problem> {
+        Ok(self.string(field)?.filter(|text| !text.is_empty()))
     }
 
     /// A name that rules refer to: invisible characters, for example from copying, would make it a
     /// different one, so they are refused.
-    pub(crate) fn name(&mut self, name: &'static str) -> Result<Option<String>, Problem> {
-        let found = self.words(name)?;
+    pub(crate) fn name(&mut self, field: Field<impl Text>) -> Result<Option<String>, Problem> {
+        let found = self.words(field)?;
         if let Some(found) = &found {
-            check_name(found, self.path(name))?;
+            check_name(found, self.path(field))?;
         }
         Ok(found)
     }
 
     /// A list of names; absent is empty.
-    pub(crate) fn names(&mut self, name: &'static str) -> Result<Vec<String>, Problem> {
-        let names = self.strings(name)?;
+    pub(crate) fn names(&mut self, field: Field<impl TextList>) -> Result<Vec<String>, Problem> {
+        let names = self.strings(field)?;
         for (index, found) in names.iter().enumerate() {
-            check_name(found, format!("{}[{index}]", self.path(name)))?;
+            check_name(found, format!("{}[{index}]", self.path(field)))?;
         }
         Ok(names)
     }
 
     /// A list of strings; absent is empty.
-    pub(crate) fn strings(&mut self, name: &'static str) -> Result<Vec<String>, Problem> {
-        let items = match self.value(name) {
+    pub(crate) fn strings(&mut self, field: Field<impl TextList>) -> Result<Vec<String>, Problem> {
+        let items = match self.value(field) {
             None => return Ok(Vec::new()),
             Some(Value::Array(items)) => items,
-            Some(other) => return Err(self.wrong_type(name, "a list of strings", &other)),
+            Some(other) => return Err(self.wrong_type(field, "a list of strings", &other)),
         };
         if items.len() > LIST_ITEMS_MAX {
             let message = format!("more than {LIST_ITEMS_MAX} items");
-            return Err(Problem::field(self.path(name), message));
+            return Err(Problem::field(self.path(field), message));
         }
         let item = |(index, item)| match item {
             Value::String(text) if text.len() <= STRING_BYTES_MAX => Ok(text),
             Value::String(_) => {
                 let message = format!("longer than {STRING_BYTES_MAX} bytes");
-                Err(Problem::field(format!("{}[{index}]", self.path(name)), message))
+                Err(Problem::field(format!("{}[{index}]", self.path(field)), message))
             }
             other => {
-                Err(wrong_type_at(format!("{}[{index}]", self.path(name)), "a string", &other))
+                Err(wrong_type_at(format!("{}[{index}]", self.path(field)), "a string", &other))
             }
         };
         items.into_iter().enumerate().map(item).collect()
@@ -160,12 +191,12 @@ impl Fields {
     /// An object.
     pub(crate) fn object(
         &mut self,
-        name: &'static str,
+        field: Field<impl Object>,
     ) -> Result<Option<Map<String, Value>>, Problem> {
-        match self.value(name) {
+        match self.value(field) {
             None => Ok(None),
             Some(Value::Object(members)) => Ok(Some(members)),
-            Some(other) => Err(self.wrong_type(name, "an object", &other)),
+            Some(other) => Err(self.wrong_type(field, "an object", &other)),
         }
     }
 
@@ -211,43 +242,47 @@ impl Fields {
     }
 
     /// 400 for a value of the wrong type.
-    pub(crate) fn wrong_type(&self, name: &str, expected: &str, found: &Value) -> Problem {
-        wrong_type_at(self.path(name), expected, found)
+    pub(crate) fn wrong_type<T>(&self, field: Field<T>, expected: &str, found: &Value) -> Problem {
+        wrong_type_at(self.path(field), expected, found)
     }
 
     /// A span of time in milliseconds, as `read` parses it.
     pub(crate) fn span(
         &mut self,
-        name: &'static str,
+        field: Field<impl Text>,
         read: impl Fn(&str) -> Option<u64>,
         expected: &str,
     ) -> Result<Option<u64>, Problem> {
-        let Some(text) = self.string(name)? else { return Ok(None) };
-        read(&text).map(Some).ok_or_else(|| Problem::field(self.path(name), expected))
+        let Some(text) = self.string(field)? else { return Ok(None) };
+        read(&text).map(Some).ok_or_else(|| Problem::field(self.path(field), expected))
     }
 
     /// True or false; false if absent.
-    pub(crate) fn flag(&mut self, name: &'static str) -> Result<bool, Problem> {
-        match self.value(name) {
+    pub(crate) fn flag(&mut self, field: Field<Option<bool>>) -> Result<bool, Problem> {
+        match self.value(field) {
             None => Ok(false),
             Some(Value::Bool(flag)) => Ok(flag),
-            Some(other) => Err(self.wrong_type(name, "true or false", &other)),
+            Some(other) => Err(self.wrong_type(field, "true or false", &other)),
         }
     }
 
     /// A whole number from 0 on, as a number or as text; 5.0 is 5.
-    pub(crate) fn whole(&mut self, name: &'static str, max: u64) -> Result<Option<u64>, Problem> {
-        let text = match self.value(name) {
+    pub(crate) fn whole(
+        &mut self,
+        field: Field<impl Whole>,
+        max: u64,
+    ) -> Result<Option<u64>, Problem> {
+        let text = match self.value(field) {
             None => return Ok(None),
             Some(Value::Number(number)) => {
                 policy::json::plain_number(number.as_str()).unwrap_or_default()
             }
             Some(Value::String(text)) => text,
-            Some(other) => return Err(self.wrong_type(name, "a whole number", &other)),
+            Some(other) => return Err(self.wrong_type(field, "a whole number", &other)),
         };
         let number = whole(&text).filter(|number| *number <= max);
         let message = || format!("expected a whole number from 0 to {max}");
-        number.map(Some).ok_or_else(|| Problem::field(self.path(name), message()))
+        number.map(Some).ok_or_else(|| Problem::field(self.path(field), message()))
     }
 }
 
@@ -270,7 +305,7 @@ fn whole(text: &str) -> Option<u64> {
     (all_digits && is_whole).then(|| digits.parse().ok()).flatten()
 }
 
-/// The path of a member of the body.
+/// The path of a member whose name is only known at run time.
 pub(crate) fn path(name: &str) -> String {
     format!("$.{name}")
 }

@@ -4,6 +4,8 @@
 //! Promise: an item of a batch, the same object sent alone, and the object without the field but
 //! with the header are one request.
 
+use api::legacy::aliases::REQUEST_KEY_ALIAS;
+use api::{Field, IntentFields, field};
 use ledger::RequestKey;
 use serde_json::Value;
 use types::limits::IDEMPOTENCY_KEY_CHARS_MAX;
@@ -11,14 +13,13 @@ use types::{AgentId, Digest, KeyId};
 
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
-use crate::request::fields::{path, wrong_type};
+use crate::request::fields::wrong_type;
 use crate::response::problem::Problem;
 
 /// The field of a submit that replaces the header.
-const FIELD: &str = "request_key";
-const OTHER_SPELLING: &str = "requestKey";
+const FIELD: Field<Option<String>> = field!(IntentFields, request_key);
 /// The field of a submit that is no part of its identity.
-pub(crate) const CONTEXT: &str = "context";
+pub(crate) const CONTEXT: Field<Option<Value>> = field!(IntentFields, context);
 
 /// Within what a key is unique.
 #[derive(Debug, Clone, Copy)]
@@ -66,31 +67,31 @@ pub(crate) fn submit_key(
     body: &mut JsonBody,
 ) -> Result<(Option<RequestKey>, Option<Digest>), Problem> {
     let field = match body.take(FIELD) {
-        field @ Some(_) => body.take(OTHER_SPELLING).is_none().then_some(field),
-        None => Some(body.take(OTHER_SPELLING)),
+        field @ Some(_) => body.take(REQUEST_KEY_ALIAS).is_none().then_some(field),
+        None => Some(body.take(REQUEST_KEY_ALIAS)),
     };
-    let twice = || Problem::field(path(FIELD), format!("comes as `{OTHER_SPELLING}` too"));
+    let twice = || Problem::invalid(FIELD, format!("comes as `{REQUEST_KEY_ALIAS}` too"));
     let field = match field.ok_or_else(twice)? {
         None | Some(Value::Null) => None,
         Some(Value::String(text)) => Some(text),
-        Some(other) => return Err(wrong_type(FIELD, "a string", &other)),
+        Some(other) => return Err(wrong_type(FIELD.name(), "a string", &other)),
     };
     if let Some(field) = &field {
-        check(field.as_bytes(), &path(FIELD))?;
+        check(field.as_bytes(), &FIELD.path())?;
         if header.is_some_and(|header| header != field.as_bytes()) {
             let message = "conflicts with the header `Idempotency-Key`; send one of them";
-            return Err(Problem::field(path(FIELD), message));
+            return Err(Problem::invalid(FIELD, message));
         }
     }
     let Some(sent) = header.or(field.as_ref().map(String::as_bytes)) else {
         return Ok((None, None));
     };
     let digest = digest(scope, route, sent);
-    let with_context = body.value.get(CONTEXT).map(|_| plain_digest(body).0);
+    let with_context = CONTEXT.value_in(&body.value).map(|_| plain_digest(body).0);
     let context = body.take(CONTEXT);
     let (plain, as_sent) = plain_digest(body);
     if let Some(context) = context {
-        body.value[CONTEXT] = context;
+        body.value[CONTEXT.name()] = context;
     }
     Ok((Some(RequestKey { digest, body: plain }), with_context.or(as_sent)))
 }

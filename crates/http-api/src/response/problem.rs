@@ -7,6 +7,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use api::{Field, SubmitRequest, field};
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -94,6 +95,11 @@ impl Problem {
         let field = field.into();
         let message = format!("{field}: {}", message.into());
         Self::new(ErrorCode::InvalidRequest, message).with(|body| &mut body.field, field)
+    }
+
+    /// 400 for a top-level field of the body.
+    pub(crate) fn invalid<T>(field: Field<T>, message: impl Into<String>) -> Self {
+        Self::field(field.path(), message)
     }
 
     /// The message, for use without HTTP.
@@ -343,7 +349,9 @@ impl From<GateError> for Problem {
             GateError::UnknownKey => Self::unknown_key(),
             GateError::Inactive(status) => Self::inactive(status),
             GateError::Forbidden(message) => Self::forbidden(message),
-            GateError::TooManyRecords => Self::field("$.payload", error.to_string()),
+            GateError::TooManyRecords => {
+                Self::invalid(field!(SubmitRequest, payload), error.to_string())
+            }
             GateError::InvalidPolicy(problems) => invalid(ErrorCode::InvalidPolicy, &problems),
             GateError::InvalidDestination(problems) => {
                 invalid(ErrorCode::InvalidDestination, &problems)

@@ -2,6 +2,7 @@
 //!
 //! One table for all routes; routes whose clients expect exact sentences override it.
 
+use api::{FreezeRequest, LegalHoldRequest, field};
 use gate::ErrorCode;
 use ledger::{PeopleRefusal, Refusal, Reply, RetentionRefusal};
 use policy::ProfileFault;
@@ -56,7 +57,7 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
             .with(|body| &mut body.until, until.map(iso)),
         Refusal::UnknownFreeze { .. } => Problem::not_found("Freeze not found", message),
         // The route names the field.
-        Refusal::FreezeOver => Problem::field("$.until", message),
+        Refusal::FreezeOver => Problem::invalid(field!(FreezeRequest, until), message),
         // Not reached: each route checks its fields itself.
         Refusal::NameTooLong => Problem::field("$", message),
         Refusal::FreezesFull => problem(ErrorCode::FreezesFull),
@@ -148,7 +149,9 @@ fn kept(refusal: &RetentionRefusal, message: &str) -> Problem {
             .with(|body| &mut body.legal_hold_id, hold.to_string()),
         RetentionRefusal::HoldsFull => problem(ErrorCode::LegalHoldsFull),
         RetentionRefusal::UnknownHold { .. } => Problem::not_found("Legal hold not found", message),
-        RetentionRefusal::CoversNothing { .. } => Problem::field(path("intent"), message),
+        RetentionRefusal::CoversNothing { .. } => {
+            Problem::invalid(field!(LegalHoldRequest, intent), message)
+        }
     }
 }
 

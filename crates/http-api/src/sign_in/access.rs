@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use api::{LogoutForm, RedactSignInsRequest, field};
 use axum::body::to_bytes;
 use axum::extract::{Query, Request, State};
 use axum::http::Uri;
@@ -17,7 +18,7 @@ use types::limits::{JWT_BYTES_MAX, READ_WAIT_MS_MAX, REDACTED_SIGN_INS_MAX};
 
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, Call, enter_without_key};
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -85,7 +86,8 @@ async fn logout_token(request: Request) -> Option<String> {
     // A form is encoded as a query is.
     let query = Uri::try_from([b"/?".as_slice(), body.ok()?.ok()?.trim_ascii()].concat()).ok()?;
     let Query(fields) = Query::<Vec<(String, String)>>::try_from_uri(&query).ok()?;
-    let mut tokens = fields.into_iter().filter(|(name, _)| name == "logout_token");
+    let field = field!(LogoutForm, logout_token);
+    let mut tokens = fields.into_iter().filter(|(name, _)| name == field.name());
     let (_, token) = tokens.next()?;
     tokens.next().is_none().then_some(token)
 }
@@ -99,18 +101,22 @@ pub(super) async fn redact(
     call.need(Role::may_administer, "redacting refused sign-ins needs role admin").await?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
-    let (sequences, reason) = (fields.value("sequences"), fields.words("reason")?);
+    let sequences = fields.value(field!(RedactSignInsRequest, sequences));
+    let reason = fields.words(field!(RedactSignInsRequest, reason))?;
     fields.nothing_else(&[])?;
     let listed = sequences.as_ref().and_then(Value::as_array);
     let listed = listed.filter(|listed| listed.len() <= REDACTED_SIGN_INS_MAX);
     let entries = listed.and_then(|all| all.iter().map(Value::as_u64).collect::<Option<Vec<_>>>());
     let mut entries = entries.ok_or_else(|| {
         let expected = format!("expected a list of 1 to {REDACTED_SIGN_INS_MAX} sequence numbers");
-        Problem::field(path("sequences"), expected)
+        Problem::invalid(field!(RedactSignInsRequest, sequences), expected)
     })?;
     entries.sort_unstable();
     entries.dedup();
-    let missing = || Problem::field(path("reason"), "required; it stays in the audit log");
+    let missing = || {
+        let message = "required; it stays in the audit log";
+        Problem::invalid(field!(RedactSignInsRequest, reason), message)
+    };
     let (reason, body) =
         (reason.ok_or_else(missing)?, api::RedactedSignIns { redacted: entries.clone() });
     let answer = app.gate.redact_refusals(&call.caller, entries, reason, request_key).await?;

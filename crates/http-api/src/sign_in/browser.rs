@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use api::{SessionRequest, field};
 use axum::body::{Body, to_bytes};
 use axum::extract::{FromRequest, Request};
 use axum::http::header::{ORIGIN, SET_COOKIE};
@@ -22,7 +23,7 @@ use types::limits::{JWT_BYTES_MAX, READ_WAIT_MS_MAX, SIGN_IN_MS_MAX};
 
 use crate::request::body::JsonBody;
 use crate::request::call::{Call, enter_without_key};
-use crate::request::fields::{Fields, path};
+use crate::request::fields::Fields;
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
@@ -54,7 +55,7 @@ pub(crate) fn routes() -> Vec<Route> {
             .who(Access::Token("the header `Gate-Session: cookie`")),
         post("/v1/sessions", finish, "Finish a sign-in, and set the session's cookie")
             .id("createSession")
-            .body::<api::SessionRequest>()
+            .body::<SessionRequest>()
             .answer::<api::Session>(201)
             .who(Access::Token(
                 "the header `Gate-Session: cookie` and the cookie set by `POST /v1/sign-in`",
@@ -202,13 +203,14 @@ async fn callback(app: &App, request: Request) -> Result<Callback, Problem> {
     };
     let body = JsonBody::from_request(Request::from_parts(head, Body::from(bytes)), app).await?;
     let mut fields = Fields::of(body.value);
-    let (code, state, issuer) =
-        (fields.words("code")?, fields.words("state")?, fields.words("iss")?);
+    let code = fields.words(field!(SessionRequest, code))?;
+    let state = fields.words(field!(SessionRequest, state))?;
+    let issuer = fields.words(field!(SessionRequest, iss))?;
     fields.nothing_else(&[])?;
-    let missing = |name| Problem::field(path(name), "send what the provider returned");
+    let missing = |field| Problem::invalid(field, "send what the provider returned");
     Ok(Callback {
-        code: code.ok_or_else(|| missing("code"))?,
-        state: state.ok_or_else(|| missing("state"))?,
+        code: code.ok_or_else(|| missing(field!(SessionRequest, code)))?,
+        state: state.ok_or_else(|| missing(field!(SessionRequest, state)))?,
         issuer,
     })
 }

@@ -7,6 +7,8 @@ use std::cell::RefCell;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use api::field;
+use api::legacy::aliases::REQUEST_KEY_ALIAS;
 use clap::Args;
 use client::{Client, Endpoint, fresh_key};
 use procfs::process::Process;
@@ -174,7 +176,7 @@ fn check(intent: &Value, file: &str) -> Result<(), Failure> {
         return Err(Failure::usage(format!("{file}: not a JSON object"))
             .next("write it as `qgate intent submit` takes it"));
     };
-    let keys = ["request_key", "requestKey"];
+    let keys = [field!(api::IntentFields, request_key).name(), REQUEST_KEY_ALIAS.name()];
     match keys.into_iter().find(|key| fields.contains_key(*key)) {
         None => Ok(()),
         Some(key) => {

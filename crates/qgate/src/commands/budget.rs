@@ -1,5 +1,6 @@
 //! `qgate budget list`: how much of each budget is used, and when there is room again.
 
+use api::field;
 use clap::{Args, Subcommand};
 use client::Request;
 use serde_json::json;
@@ -56,7 +57,10 @@ pub(crate) async fn run(global: &Global, BudgetCommand::List(args): BudgetComman
             break;
         }
     }
-    let body = json!({ "budgets": budgets, "next": null });
+    let body = json!({
+        field!(api::BudgetList, budgets).name(): budgets,
+        field!(api::BudgetList, next).name(): null,
+    });
     let rows: Vec<_> = budgets.into_iter().map(|row| row.data).collect();
     // Only an intent asks for an amount.
     let columns: Vec<_> = BUDGETS.iter().copied().filter(|(title, _)| *title != "asked").collect();

@@ -92,7 +92,7 @@ pub(crate) async fn freeze(global: &Global, mut args: FreezeArgs) -> Outcome {
         .map(|seconds| iso(LogTime(ids::unix_ms().saturating_add(seconds.saturating_mul(1_000)))));
     let body = api::FreezeRequest {
         scope: args.scope.clone().unwrap_or_default(),
-        matches: args.matches.clone(),
+        r#match: args.matches.clone(),
         reason: args.reason.unwrap_or_default(),
         until,
     };

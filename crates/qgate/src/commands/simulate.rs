@@ -52,6 +52,38 @@ struct Decision {
     note: String,
 }
 
+/// The JSON output of an offline simulation. Its members are a subset of [`api::Simulation`].
+#[derive(serde::Serialize)]
+struct OfflineSimulation<'a> {
+    outcome: &'a str,
+    status: &'a str,
+    required_approvals: u32,
+    record_count: Option<u64>,
+    counted: Option<&'a str>,
+    covered: bool,
+    reasons: Vec<OfflineReason<'a>>,
+    not_consulted: Vec<&'a str>,
+    note: String,
+}
+
+/// An [`api::Reason`] that omits an unknown `file` and `line`, where the gate sends null.
+#[derive(serde::Serialize)]
+struct OfflineReason<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    gate: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    policy: Option<&'a str>,
+    rule: &'a str,
+    outcome: &'a str,
+    message: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    line: Option<u32>,
+    hits: Vec<api::Hit>,
+    hits_total: u64,
+}
+
 const DECISION: &[Column<Decision>] = &[
     ("decision", |row| cell(&row.outcome)),
     ("status", |row| cell(&row.status)),
@@ -163,16 +195,16 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
         PolicyOutcome::Duplicate => "duplicate_blocked",
         PolicyOutcome::Block => "blocked",
     };
-    Ok(json!({
-        "outcome": judgement.outcome.name(),
-        "status": status,
-        "required_approvals": if is_held { judgement.approvals.count.max(1) } else { 0 },
-        "record_count": facts.count(),
-        "counted": facts.counted,
-        "covered": facts.covered,
-        "reasons": judgement.reasons.iter().map(reason).collect::<Vec<_>>(),
-        "not_consulted": not_consulted,
-        "note": note,
+    Ok(json!(OfflineSimulation {
+        outcome: judgement.outcome.name(),
+        status,
+        required_approvals: if is_held { judgement.approvals.count.max(1) } else { 0 },
+        record_count: facts.count(),
+        counted: facts.counted.as_deref(),
+        covered: facts.covered,
+        reasons: judgement.reasons.iter().map(reason).collect(),
+        not_consulted,
+        note,
     }))
 }
 
@@ -191,26 +223,27 @@ impl LedgerView for EmptyWorld {
     }
 }
 
-/// A reason in the shape of the API.
-fn reason(reason: &Reason) -> Value {
-    let mut body = Map::new();
-    match &reason.source {
-        RuleSource::Gate(name) => body.insert("gate".into(), name.as_str().into()),
-        RuleSource::Policy(id) => body.insert("policy".into(), id.as_str().into()),
-        RuleSource::Default => body.insert("policy".into(), "default_policy".into()),
-        RuleSource::System => None,
+fn reason(reason: &Reason) -> OfflineReason<'_> {
+    let (gate, policy) = match &reason.source {
+        RuleSource::Gate(name) => (Some(name.as_str()), None),
+        RuleSource::Policy(id) => (None, Some(id.as_str())),
+        RuleSource::Default => (None, Some("default_policy")),
+        RuleSource::System => (None, None),
     };
-    body.insert("rule".into(), reason.rule.as_str().into());
-    body.insert("outcome".into(), reason.outcome.name().into());
-    body.insert("message".into(), reason.message.as_str().into());
-    if reason.place.line > 0 {
-        body.insert("file".into(), reason.place.file.as_str().into());
-        body.insert("line".into(), reason.place.line.into());
+    let place = (reason.place.line > 0).then_some(&reason.place);
+    let hits = reason.hits.iter();
+    let hits = hits.map(|hit| api::Hit { path: hit.path.clone(), excerpt: hit.excerpt.clone() });
+    OfflineReason {
+        gate,
+        policy,
+        rule: &reason.rule,
+        outcome: reason.outcome.name(),
+        message: &reason.message,
+        file: place.map(|place| place.file.as_str()),
+        line: place.map(|place| place.line),
+        hits: hits.collect(),
+        hits_total: reason.hits_total,
     }
-    let hits = reason.hits.iter().map(|hit| json!({"path": hit.path, "excerpt": hit.excerpt}));
-    body.insert("hits".into(), hits.collect());
-    body.insert("hits_total".into(), reason.hits_total.into());
-    Value::Object(body)
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use std::io::{self, Write as _};
 use std::path::Path;
 use std::sync::Arc;
 
+use api::legacy::aliases::RECORD_COUNT;
 use client::{Client, Request};
 use policy::test_file::{self, Action, LookupTable, Test};
 use policy::{Engine, PolicySet, SourceFile};
@@ -163,7 +164,7 @@ impl Recorded {
         // The view has the larger of the agent's claim and the gate's count.
         let claim = summary.estimated_records;
         if claim > summary.record_count {
-            body.insert("recordCount".into(), claim.into());
+            body.insert(RECORD_COUNT.name().into(), claim.into());
         }
         let tags = Some(&summary.sensitivity_tags).filter(|tags| *tags != "[]");
         if let Some(tags) = tags.and_then(|tags| serde_json::from_str(tags).ok()) {

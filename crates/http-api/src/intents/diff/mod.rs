@@ -10,6 +10,7 @@ mod records;
 mod selection;
 mod totals;
 
+use api::{OptionalReason, field};
 use axum::extract::State;
 use axum::http::StatusCode;
 use ledger::{PreviewRow, Reply};
@@ -83,7 +84,7 @@ pub(crate) async fn roll_back(
     let id = intent_id(&call, UNKNOWN)?;
     let request_key = request_key(&call, &body)?;
     let mut fields = Fields::of(body.value);
-    let reason = fields.words("reason")?;
+    let reason = fields.words(field!(OptionalReason, reason))?;
     fields.nothing_else(&[])?;
     let answer = app.gate.roll_back(&call.caller, id, reason, request_key).await?;
     Ok(told(&app.gate, call.namespace(), &answer)?.response(&answer))

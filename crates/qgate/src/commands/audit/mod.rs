@@ -5,6 +5,7 @@
 pub(crate) mod files;
 pub(crate) mod query;
 
+use api::field;
 use clap::Subcommand;
 use client::{Client, Error, Request, TypedBody, decode};
 use serde_json::Value;
@@ -109,7 +110,7 @@ fn with_events(
     events: Vec<TypedBody<api::AuditEvent>>,
 ) -> TypedBody<api::AuditTrail> {
     last.data.count = events.len();
-    last.body["count"] = events.len().into();
+    last.body[field!(api::AuditTrail, count).name()] = events.len().into();
     last.set_rows(events);
     last
 }

@@ -1,5 +1,6 @@
 //! `qgate intent list`: the intents that match all filters, newest first.
 
+use api::field;
 use clap::Args;
 use client::{Request, TypedBody};
 use serde_json::json;
@@ -105,7 +106,11 @@ pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
         }
         before = next;
     };
-    let body = json!({ "intents": rows, "count": rows.len(), "next": next });
+    let body = json!({
+        field!(api::IntentList, intents).name(): rows,
+        field!(api::IntentList, count).name(): rows.len(),
+        field!(api::IntentList, next).name(): next,
+    });
     output.rows(&body, &rows, &[LIST, if output.is_wide() { WIDE } else { &[] }].concat());
     if let Some(next) = next {
         let filters: String =

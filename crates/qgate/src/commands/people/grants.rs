@@ -186,7 +186,7 @@ pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outco
                 max_intents,
                 max_records,
                 until: end.until(),
-                condition,
+                r#where: condition,
                 total,
                 reason: why.reason,
             };

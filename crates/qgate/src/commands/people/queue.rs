@@ -63,12 +63,15 @@ struct Member {
 }
 
 /// The intents of one kind that a decision would cover.
+#[derive(serde::Serialize)]
 struct Selection {
+    #[serde(flatten)]
     page: TypedBody<api::QueueIntents>,
-    group: TypedBody<api::QueueGroup>,
     /// How many are left for the next decision.
     more: usize,
+    #[serde(rename = "selection")]
     digest: String,
+    group: TypedBody<api::QueueGroup>,
 }
 
 /// See `qgate queue --help`.
@@ -309,10 +312,7 @@ fn left_out(one: &api::QueueIntent, (repeats, delegator): Flags<'_>) -> Option<S
 fn show(output: Output, selection: &Selection, flags: Flags<'_>) {
     let Selection { page, group, more, digest } = selection;
     if output.is_json() {
-        let mut body = page.body.clone();
-        (body["more"], body["selection"], body["group"]) =
-            (json!(more), json!(digest), json!(group));
-        return print_json(&body);
+        return print_json(&json!(selection));
     }
     let (list, group) = (&page.data, &group.data);
     let (agent, resource) = (group.agent_name.as_deref().unwrap_or_default(), &group.resource);

@@ -1,24 +1,27 @@
 //! `qgate whoami`: whose key is in use, and at which gate.
 
-use client::Request;
+use client::{Request, TypedBody};
+use serde_json::json;
 
 use crate::terminal::failure::{Exit, Outcome};
 use crate::terminal::global::Global;
 use crate::terminal::output::{Column, cell};
 
+#[derive(serde::Serialize)]
 struct Caller {
-    agent: api::Agent,
+    #[serde(flatten)]
+    agent: TypedBody<api::Agent>,
     endpoint: String,
     context: Option<String>,
 }
 
 const CALLER: &[Column<Caller>] = &[
-    ("name", |row| cell(&row.agent.profile.name)),
-    ("id", |row| cell(&row.agent.id)),
-    ("role", |row| cell(&row.agent.profile.role)),
-    ("status", |row| cell(&row.agent.profile.status)),
-    ("owner", |row| cell(&row.agent.profile.owner)),
-    ("namespace", |row| cell(&row.agent.namespace)),
+    ("name", |row| cell(&row.agent.data.profile.name)),
+    ("id", |row| cell(&row.agent.data.id)),
+    ("role", |row| cell(&row.agent.data.profile.role)),
+    ("status", |row| cell(&row.agent.data.profile.status)),
+    ("owner", |row| cell(&row.agent.data.profile.owner)),
+    ("namespace", |row| cell(&row.agent.data.namespace)),
     ("endpoint", |row| cell(&row.endpoint)),
     ("context", |row| cell(&row.context)),
 ];
@@ -26,11 +29,9 @@ const CALLER: &[Column<Caller>] = &[
 /// Runs `qgate whoami`.
 pub(crate) async fn run(global: &Global) -> Outcome {
     let request = Request::get(&["v1", "agents", "self"]);
-    let mut answer = global.client()?.send(request).await?;
+    let answer = global.client()?.send(request).await?;
     let context = global.connection()?.name.clone();
-    let caller = Caller { agent: answer.read()?, endpoint: answer.endpoint, context };
-    answer.body["endpoint"] = caller.endpoint.clone().into();
-    answer.body["context"] = caller.context.clone().into();
-    global.output().fields(&answer.body, &caller, CALLER);
+    let caller = Caller { endpoint: answer.endpoint.clone(), agent: answer.typed()?, context };
+    global.output().fields(&json!(caller), &caller, CALLER);
     Ok(Exit::Done)
 }

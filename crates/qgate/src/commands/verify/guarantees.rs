@@ -146,7 +146,7 @@ pub(super) async fn freeze(trial: &Trial) -> Finding {
     let before = trial.via(0).submit(FROZEN, Verdict::Allowed).await?.id;
     let scope = api::FreezeRequest {
         scope: "resource".into(),
-        matches: Some(FROZEN.into()),
+        r#match: Some(FROZEN.into()),
         reason: "qgate verify".into(),
         until: None,
     };
