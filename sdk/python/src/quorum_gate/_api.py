@@ -62,6 +62,7 @@ class Api:
         self.watcher = Watcher(self.transport, self.intent)
         self.twins = Twins(self.intents, self.intent)
         self.claims = Claims()
+        self.held_places: Recent[str, dict[str, Any]] = Recent()
         self.was_returned: Recent[str, bool] = Recent()
         """For recent intents: whether a call has returned their result."""
         self._own_id: str | None = None

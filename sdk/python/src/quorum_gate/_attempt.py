@@ -17,6 +17,7 @@ from typing import Any
 
 from . import _io
 from ._api import Api
+from ._calls import places
 from ._calls.claims import Claim
 from ._calls.settling import settled
 from ._calls.submit import submit
@@ -49,8 +50,13 @@ class Attempt:
     """Its coroutines run on the I/O thread."""
 
     def __init__(
-        self, api: Callable[[], Api], call: Call, cancellation: Cancellation | None
+        self,
+        api: Callable[[], Api],
+        call: Call,
+        cancellation: Cancellation | None,
+        variables: places.Variables | None,
     ) -> None:
+        self._variables = variables
         self._cancellation = cancellation
         self._connect = api
         self._call = call
@@ -127,6 +133,8 @@ class Attempt:
             raise
         self.submitted = form.payload
         if claim.order is None:
+            if self._variables is not None and self.intent.phase in ("held", "allowed"):
+                places.remember(api, self.intent.id, self._variables)
             return None
         lease = self._lease(api, claim.order, came_with_submit=True)
         try:

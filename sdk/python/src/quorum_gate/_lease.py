@@ -74,7 +74,7 @@ class Lease:
         self, api: Api, order: Order, seconds: float, came_with_submit: bool = False
     ) -> None:
         self.order = order
-        self._came_with_submit = came_with_submit
+        self.came_with_submit = came_with_submit
         self._api = api
         self._seconds = seconds
         self.patience = api.transport.settings.timeout
@@ -92,7 +92,7 @@ class Lease:
         submit had claimed it.
         """
         report = Report.of_error(NotDone(why))
-        if self._came_with_submit:
+        if self.came_with_submit:
             return replace(report, result={**report.result, RETRYABLE: True})
         return report
 

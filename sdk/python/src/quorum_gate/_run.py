@@ -12,7 +12,7 @@ from typing import Any
 from . import _io
 from ._api import Api
 from ._attempt import Attempt, Recorded
-from ._calls import altered
+from ._calls import altered, places
 from ._context import with_surrounding
 from ._failures import NONE_DECLARED, Failures, describe_error
 from ._json import encode, same
@@ -40,6 +40,10 @@ class Write:
     """What the adapter and the gate declare, in addition to the call."""
     read_again: Callable[[Call], Call | None] | None = None
     """Gives the call with its arguments as `perform` left them, if it can have changed them."""
+    variables: places.Variables | None = None
+    """What may decide where it writes, if the call has no scope that says so."""
+    read_scope: Callable[[], str] | None = None
+    """Gives the call's scope as it is now."""
 
 
 def snapshot(call: Call) -> Call:
@@ -125,7 +129,7 @@ class _Run:
         self._call = snapshot(call)
         self._api = api
         self._write = write
-        self.attempt = Attempt(api, self._call, current_scope().cancellation)
+        self.attempt = Attempt(api, self._call, current_scope().cancellation, write.variables)
         self._is_started = False
         self._has_returned = False
         self._permit: Permit | None = None
@@ -164,8 +168,22 @@ class _Run:
         payload = lease.order.payload
         if not isinstance(payload, dict):
             raise NotDone("the approved payload is no object")
+        if not lease.came_with_submit:
+            self._refuse_if_moved(lease.order.intent_id)
         # The gate sorts members; an unchanged payload keeps the caller's order.
         return dict(self._call.arguments) if same(payload, self._call.arguments) else payload
+
+    def _refuse_if_moved(self, intent_id: str) -> None:
+        read_scope, variables = self._write.read_scope, self._write.variables
+        try:
+            if read_scope is not None and read_scope() != self._call.scope:
+                raise places.moved("the scope")
+            if variables is not None:
+                places.refuse_if_moved(self._api(), intent_id, variables)
+        except NotDone:
+            raise
+        except Exception as error:
+            raise NotDone(f"where the call writes can no longer be read: {error}") from error
 
     def writing(self, approved: dict[str, Any]) -> AbstractContextManager[None]:
         gate = self._write.permit_for

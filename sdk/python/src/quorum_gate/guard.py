@@ -15,6 +15,7 @@ from ._context import Context, ContextSource, read_context
 from ._failures import Failures
 from ._json import encode, same
 from ._origin import changed, name_of
+from ._values.functions import variables_of
 from ._values.hidden import Hidden
 from ._values.objects import masked_in
 from ._values.parameters import Parameters, Snapshot
@@ -155,10 +156,23 @@ class Guard:
             origin = changed(sent.origin, secrets=masked_in(values))
             return changed(sent, arguments=encode(values), origin=origin)
 
+        def variables() -> list[tuple[str, object]]:
+            own = by_name if snapshot is None else snapshot.context
+            hidden = [item for item in own.items() if not self._parameters.is_injected(*item)]
+            return [*variables_of(self._function), *hidden]
+
         options = current_scope()
         failures = options.failures.within(self.gate._failures)
         convert = self._parameters.result
-        write = _run.Write(perform, convert, failures=failures, read_again=read_again)
+        has_scope = self._scope is not None
+        write = _run.Write(
+            perform,
+            convert,
+            failures=failures,
+            read_again=read_again,
+            variables=None if has_scope else variables,
+            read_scope=(lambda: self._scope_now(snapshot, args, kwargs)) if has_scope else None,
+        )
         if options.permit is not None and self._is_claimed(options.permit, call, snapshot):
             options.permit.failures = call.failures
             return None, write
@@ -195,6 +209,15 @@ class Guard:
             if has_key:
                 origin = changed(origin, target=self._hidden.target)
         return changed(call, origin=changed(origin, presumed=origin.presumed + found, place=place))
+
+    def _scope_now(
+        self, snapshot: Snapshot | None, args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> Any:
+        """The scope for the arguments as they were submitted, and the objects as they are now."""
+        assert self._scope is not None, "only guards with scope= read it again"
+        if snapshot is not None and snapshot.changed_names():
+            args, kwargs = self._parameters.arguments(snapshot, snapshot.payload, None, ())
+        return _filled("scope", self._scope, self._parameters.bind(args, kwargs)[0], args, kwargs)
 
     def _own_context(
         self, named: Mapping[str, Any], args: tuple[Any, ...], kwargs: dict[str, Any]

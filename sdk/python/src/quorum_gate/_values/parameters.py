@@ -9,13 +9,14 @@ import types
 import typing
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from inspect import Parameter
 from typing import Any
 
 from .._json import SCALARS, encode, same
 from ..errors import Misconfigured, Unencodable
 from .fields import Path, keep_unset
+from .objects import masked_in
 from .restore import MISSING, Mismatch, restore, with_first_values
 
 # What frameworks hand to tools besides the model's arguments, by top-level package and class.
@@ -50,18 +51,23 @@ class Snapshot:
     payload: dict[str, Any]
     is_flat: bool = False
     """Whether all values are scalars, which neither change nor contain anything."""
+    secrets: dict[str, tuple[Any, ...]] = field(default_factory=dict, repr=False)
+    """What each argument contained that its JSON masks or leaves out, if anything."""
 
     def original(self, name: str) -> Any:
-        """The caller's own object if it still encodes to what was submitted, else its copy."""
+        """The caller's own object if it is still what was submitted, else its copy."""
         if name not in self.values:
             return MISSING
         with suppress(Unencodable):
-            if same(encode(self.values[name]), self.payload[name]):
+            if same(encode(self.values[name]), self.payload[name]) and self.keeps_secrets(name):
                 return self.values[name]
         return self.copies[name]
 
+    def keeps_secrets(self, name: str) -> bool:
+        return masked_in({name: self.values[name]}) == self.secrets.get(name, ())
+
     def changed_names(self) -> list[str]:
-        """The arguments that no longer encode to what was submitted."""
+        """The arguments that are no longer what was submitted."""
         return [name for name, value in self.values.items() if self.original(name) is not value]
 
     def is_unchanged(self, approved: Any) -> bool:
@@ -114,7 +120,9 @@ class Parameters:
                 values[name] = value
         if SCALARS.issuperset(map(type, values.values())):
             return Snapshot(context, values, values, payload, is_flat=True)
-        return Snapshot(context, values, {n: _copy(v) for n, v in values.items()}, payload)
+        copies = {name: _copy(value) for name, value in values.items()}
+        secrets = {n: found for n, value in values.items() if (found := masked_in({n: value}))}
+        return Snapshot(context, values, copies, payload, secrets=secrets)
 
     def arguments(
         self,
@@ -129,10 +137,14 @@ class Parameters:
         """
         if not isinstance(approved, dict):
             raise Mismatch("the payload is no object")
-        own = with_first_values(snapshot.values, approved, generated)
+        values = {
+            name: value if snapshot.keeps_secrets(name) else snapshot.copies[name]
+            for name, value in snapshot.values.items()
+        }
+        own = with_first_values(values, approved, generated)
         named = snapshot.context | own
         # With its first value, a generated default does not look like the reviewer's change.
-        others = {name: value for name, value in snapshot.values.items() if name not in own}
+        others = {name: value for name, value in values.items() if name not in own}
         first = with_first_values(others, submitted or {}, generated)
         for name, value in approved.items():
             if name in own:
@@ -144,6 +156,8 @@ class Parameters:
             if self._parameters[declared].kind is Parameter.VAR_POSITIONAL:
                 hint = types.GenericAlias(tuple, (hint, ...))
             original = first[name] if name in first else snapshot.original(name)
+            if original is MISSING and name in snapshot.secrets:
+                raise Mismatch(f"{name} was changed, and the payload does not have its secrets")
             named[name] = restore(value, hint, original, name)
             keep_unset(named[name], original, submitted is not None)
         bound = self._signature.bind_partial()
