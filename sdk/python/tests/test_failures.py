@@ -3,13 +3,15 @@
 import asyncio
 import builtins
 import json
+import re
 import threading
 import uuid
 
 import pytest
-from support import DEADLINE, Server, background, http_answer
+from support import DEADLINE, ROOT, Server, background, http_answer
 
 import quorum_gate as qg
+from quorum_gate._calls.settling import RETRY_SECONDS
 
 
 class CardDeclined(Exception):
@@ -188,6 +190,14 @@ def test_a_doubt_is_reported_only_if_the_gate_does_not_settle_it(real, idempoten
     else:
         assert result["http_status"] == 200
         assert "not run again" in real.agent.run(call, pytest.fail)
+
+
+def test_each_wait_outlasts_the_gates_pause_before_that_attempt():
+    source = (ROOT / "crates/executor/src/scheduler/run.rs").read_text()
+    table = re.search(r"const AGAIN_AFTER.*?= \[(.*?)\];", source, re.DOTALL)[1]
+    pauses = [int(seconds) for seconds in re.findall(r"from_secs\((\d+)\)", table)]
+    assert list(RETRY_SECONDS) == [1, 2, 3, 4]
+    assert all(wait > pauses[attempts] for attempts, wait in RETRY_SECONDS.items())
 
 
 def group(*errors):

@@ -8,11 +8,9 @@ import time
 from .._api import Api
 from ..models import Intent
 
-# How often the gate claims an intent for a destination that is safe to repeat.
-_GATE_ATTEMPTS_MAX = 5
-# The gate pauses for one second before its second attempt, and for five before its third.
-_FIRST_RETRY_SECONDS = 3.0
-_LATER_RETRY_SECONDS = 10.0
+# For a destination that is safe to repeat, the gate pauses for 1, 5, 30 and 120 seconds before its
+# further attempts. These are the waits for them, by the number of attempts so far.
+RETRY_SECONDS = {1: 3.0, 2: 10.0, 3: 35.0, 4: 125.0}
 
 
 async def settled(api: Api, intent: Intent, timeout: float | None) -> Intent:
@@ -35,9 +33,9 @@ async def settled(api: Api, intent: Intent, timeout: float | None) -> Intent:
 async def _retry_seconds(api: Api, intent: Intent) -> float:
     """How long the gate may take to try an intent in doubt again, or 0 if it will not."""
     attempts, order_id = intent.raw.get("attempts"), intent.raw.get("execution_id")
-    if intent.phase != "in_doubt" or not order_id or attempts not in range(1, _GATE_ATTEMPTS_MAX):
+    if intent.phase != "in_doubt" or not order_id or attempts not in RETRY_SECONDS:
         return 0
     if (await api.execution(order_id)).get("run_by") != "gate":
         return 0
     # An agent cannot read whether a destination is safe to repeat. A second attempt shows it.
-    return _FIRST_RETRY_SECONDS if attempts == 1 else _LATER_RETRY_SECONDS
+    return RETRY_SECONDS[attempts]
