@@ -416,7 +416,7 @@ In another terminal, for `qgate` and the examples of the docs:
 Submit an intent; it is held for a person:
   ID=$(curl -s{trust} {http}/v1/intents -H 'Authorization: Bearer {agent_key}' \\
     -H 'Content-Type: application/json' -d '{intent}' \\
-    | tee /dev/stderr | sed 's/.*\"intentId\":\"\\([^\"]*\\)\".*/\\1/')
+    | tee -a /dev/stderr | sed 's/.*\"intentId\":\"\\([^\"]*\\)\".*/\\1/')
 
 Approve it:
   curl -s{trust} -X POST {http}/v1/intents/$ID/approve -H 'Authorization: Bearer {one}'"
