@@ -67,7 +67,8 @@ test("the whole page", async (t) => {
                 links.add(more);
             }
         }
-        for (const view of ["held?kind=", "intent/", "standing?like=", "people", "budgets", "freezes?", "cluster"]) {
+        const views = ["held?kind=", "intent/", "standing?like=", "people", "budgets", "freezes?"];
+        for (const view of [...views, "audit", "cluster"]) {
             assert.ok([...links].some((href) => href.includes(`#/${view}`)), view);
         }
         for (const [url, headers] of requests) {

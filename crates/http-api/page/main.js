@@ -29,11 +29,12 @@ const VIEWS = {
     people: { show: people, name: "People", isFor: (me) => me.reads },
     budgets: { show: budgets, name: "Budgets", isFor: (me) => me.reads },
     freezes: { show: freezes, name: "Freezes", isFor: () => true },
+    audit: { show: onDemand("audit", "audit"), name: "Audit", isFor: (me) => me.reads },
     cluster: { show: cluster, name: "Cluster", isFor: (me) => me.seesCluster },
     held: { show: held, isFor: () => false, under: "queue" },
-    intent: { show: onDemand("intent"), isFor: () => false },
+    intent: { show: onDemand("intent", "intent"), isFor: () => false },
     // Its token is used in place of a key.
-    link: { show: onDemand("link"), isFor: () => false, isOpen: true },
+    link: { show: onDemand("intent", "link"), isFor: () => false, isOpen: true },
 };
 const LOOK_EVERY_MS = 10_000;
 /** A node that takes longer to count is as good as gone. */
@@ -49,10 +50,10 @@ let leaving = new AbortController();
 /** What the links of the bar count. */
 const waiting = { queue: 0, freezes: 0 };
 
-/** A view of the folder `intent`, which is loaded on first use: it weighs almost as much as the rest of the page. */
-function onDemand(name) {
+/** A view that is loaded on first use, so that the queue does not wait for it. */
+function onDemand(folder, name) {
     return async (parts) => {
-        const loaded = await import(`./intent/${name}.js`).catch(() => {
+        const loaded = await import(`./${folder}/${name}.js`).catch(() => {
             // A browser does not fetch a module again once that has failed.
             throw new Problem({ message: "This view could not be loaded.", next: "Reload the page." });
         });

@@ -11,8 +11,8 @@ import { refusals, tally } from "./outcomes.js";
 /** The newest rollbacks that are told. */
 const ROLLBACKS_MAX = 5;
 /** The name under which the gate lists decisions through a link. */
-const LINK_NAME = "approval_link";
-const CHANNELS = {
+export const LINK_NAME = "approval_link";
+export const CHANNELS = {
     page: " on the review page", cli: " on the command line", api: " through the API", link: " through a link",
     slack: " in Slack",
 };

@@ -67,19 +67,19 @@ export function trail(id, all) {
 }
 
 /** Has the browser save a text as a file. */
-function keep(name, text) {
-    const href = URL.createObjectURL(new Blob([text], { type: "text/plain" }));
+export function keep(name, text, type = "text/plain") {
+    const href = URL.createObjectURL(new Blob([text], { type }));
     el("a", { href, download: name }).click();
     URL.revokeObjectURL(href);
 }
 
 /** `policy version` for `policy_version`, `voted by` for `votedBy`. */
-function inWords(name) {
+export function inWords(name) {
     return name.replaceAll("_", " ").replace(/(?<=[a-z])[A-Z](?=[a-z])/g, (letter) => ` ${letter.toLowerCase()}`);
 }
 
 /** What a leaf names, and its nested values. */
-function more(metadata) {
+export function more(metadata) {
     const known = Object.entries(metadata).filter(([, value]) => value !== null);
     if (known.length === 0) return null;
     return known.map(([name, value]) => {

@@ -1,0 +1,245 @@
+// Every kind of audit entry as a sentence.
+//
+// Promise: nobody is named for something that another did, and an entry that this file does not
+// know is still shown with all of its details.
+
+import { intentAddress } from "../address.js";
+import { el } from "../dom.js";
+import { CHANNELS, LINK_NAME } from "../intent/story.js";
+import { inWords, more } from "../intent/trail.js";
+import { EFFECTS, count, counted, decimal, localTime } from "../words.js";
+
+/** Names that a sentence lists before it counts the rest. */
+const LISTED_MAX = 20;
+/** The names under which the gate lists its own actions. */
+const GATE_NAMES = ["system", "executor"];
+const DECISIONS = { held: "held it for approval", allowed: "allowed it", blocked: "blocked it" };
+const REFUSALS = {
+    no_role: "no rule gives them a role", unusable_claims: "their claims could not be used",
+    inactive: "they are suspended or revoked",
+};
+const CLUSTER_CHANGES = {
+    promote: "a promotion", demote: "a demotion", transfer_leader: "a change of leader",
+    back_up: "a backup",
+};
+
+/** A template whose values may be elements. They stay nodes and texts, and never become HTML. */
+const t = (texts, ...values) => texts.map((text, at) => [text.replace(/\s+/g, " "), values[at]]);
+const strong = (text) => el("strong", null, text);
+const code = (text) => el("code", null, text);
+const via = ({ channel }) => CHANNELS[channel];
+const until = (time) => time && ` until ${localTime(time)}`;
+const link = (id, title) => el("a", { href: intentAddress(id), title: id }, title);
+const standing = (m) => t`the standing approval ${code(m.standing_approval_id)}`;
+const freeze = (m) => t`the freeze ${code(m.freeze_id)}`;
+const failure = (m) => EFFECTS[m.effect] ?? EFFECTS.unknown;
+
+function list(items, show = strong) {
+    if (items.length === 0) return "none";
+    const shown = items.slice(0, LISTED_MAX).map((item, at) => [at > 0 && ", ", show(item)]);
+    return [shown, items.length > LISTED_MAX && ` and ${count(items.length - LISTED_MAX)} more`];
+}
+
+const applied = (what) => (m, { who, before }) =>
+    t`${who} applied version ${m.version} of the ${what}${before
+        && `, replacing version ${before.version}`}.`;
+const status = (verb) => (m, { who, name, before }) =>
+    t`${who} ${verb} ${name(m.agent_id)}${before && `, who was ${before.status}`}.`;
+const notification = (verb) => (m, { it }) =>
+    t`The gate ${verb} the notification “${inWords(m.event)}” about ${it} to
+        ${m.channel ? strong(m.channel) : "its webhook"} (attempt ${m.attempts}).`;
+const membership = (m, name) => [
+    list(m.members, name), m.claims.length > 0 && t`, and anyone with the claims ${list(m.claims)}`,
+    m.claims_max_age_seconds && ` for ${counted(m.claims_max_age_seconds, "second")}`,
+];
+const access = (m) => t`${m.role}${m.groups.length > 0 && t` in ${list(m.groups)}`}`;
+const limits = (m) => more({ ...m, scope: null, owner: null, agent: null }) ?? "no limits";
+
+/**
+ * By topic and kind: a function from an entry's metadata to its sentence. The second argument has
+ * `who` acted, `it` for the intent, `name(id)` of a principal, the value `before`, and the `entry`.
+ */
+export const TOPICS = {
+    "Intents": {
+        intent_submitted: (m, { who }) => t`${who} requested a write to ${strong(m.destination)}.
+            The gate ${DECISIONS[m.phase] ?? `set it to ${m.phase}`} under policy version
+            ${m.policy_version}.`,
+        submission_continued: (_, { it }) => t`The gate recorded more rule results for ${it}.`,
+        evidence_recorded: (m, { it }) => t`The gate recorded ${[
+            m.lookups > 0 && counted(m.lookups, "look-up"),
+            m.context_commitment && "the agent’s context",
+        ].filter(Boolean).join(" and ") || "evidence"} for ${it}.`,
+        duplicate_refused: (_, { who, it }) => t`${who} sent a duplicate of ${it}, which the gate
+            refused.`,
+        intent_joined: (_, { who, it }) => t`${who} requested ${it} again while it was still open.`,
+        intent_revised: (m, { who, it }) => t`${who} revised ${it}. Revision ${m.revision} replaces
+            revision ${m.replaces}.`,
+        policy_changed: (m, { it }) => t`The gate judged ${it} again under policy version
+            ${m.policy_version}. Earlier approvals are void.`,
+        preview_requested: (_, { who, it }) => t`${who} requested a preview of ${it}.`,
+        preview_read: ({ counts: c }, { it }) => t`The gate previewed ${it}.${c && t` It would
+            change ${counted(c.changed_fields, "field")} in ${counted(c.changed_records, "record")},
+            and clear ${count(c.cleared_fields)}.`}`,
+        preview_failed: (_, { it }) => t`The gate could not preview ${it}.`,
+        cancelled: (_, { who, it }) => t`${who} cancelled ${it}.`,
+        expiring: (_, { it }) => t`The gate reminded reviewers that ${it} expires soon.`,
+        expired: (_, { it }) => t`Time ran out for ${it}, so it expired.`,
+        rollback_requested: (m, { who, it }) => t`${who} requested a ${link(m.rollback, "rollback")}
+            of ${it}.`,
+    },
+    "Approvals": {
+        approval_vote_recorded: (m, { who, it }) => t`${who} approved ${it}${via(m)}${m.required > 1
+            && ` (${m.votes} of ${m.required})`}.`,
+        approved: (_, { it }) => t`The gate allowed ${it} to run.`,
+        rejected: (m, { who, it }) => t`${who}
+            ${m.changes_requested ? "requested changes to" : "rejected"} ${it}${via(m)}.`,
+        approval_voided: (m, { it, name }) => t`The approval of ${it} by ${name(m.voter)} stopped
+            counting.`,
+        approval_escalated: (m, { it }) => t`The gate escalated ${it} to ${list(m.groups)}.`,
+        approval_link_issued: (m, { who, it }) => t`${who} got an approval link for ${it},
+            valid${until(m.expires_at)}.`,
+        approval_link_used: (_, { who, it }) => t`The approval link of ${who} was used for ${it}.`,
+        slack_button_used: (_, { who, it }) => t`${who} decided on ${it} in Slack.`,
+        standing_approval_created: (m, { who }) => t`${who} created ${standing(m)} for up to
+            ${counted(m.max_intents, "request")} like ${link(m.like, "this one")}${m.max_records
+            && ` and ${counted(m.max_records, "record")}`}${until(m.until)}.`,
+        standing_approval_bounded: (m, { who }) => t`${who} set bounds for
+            ${standing(m)}${m.max_total && `, with a total of at most ${decimal(m.max_total)}`}.`,
+        standing_approval_approved: (m, { who }) => t`${who} approved ${standing(m)}${via(m)}. It
+            has ${counted(m.votes, "approval")}.`,
+        standing_approval_applied: (m, { it, name, entry: { approver_ids: ids } }) => t`The standing
+            approval ${code(m.standing_approval_id)} allowed ${it}${ids
+            && t` in the name of ${list(ids, name)}`} (use ${count(m.use)}).`,
+        standing_approval_revoked: (m, { who }) => t`${who} revoked ${standing(m)}.`,
+        delegation_created: (m, { who, name }) => t`${who} delegated
+            approvals${m.resources.length > 0 && t` for ${list(m.resources)}`} to
+            ${name(m.to)}${until(m.until)}.`,
+        delegation_used: (m, { who, it, name }) => t`${who} decided on ${it} on behalf of
+            ${name(m.on_behalf_of)}.`,
+        delegation_revoked: (m, { who }) => t`${who} revoked the delegation
+            ${code(m.delegation_id)}.`,
+    },
+    "Execution": {
+        execution_requested: (m, { who, it }) => t`${who} started ${it}${m.attempt > 1
+            && ` (attempt ${m.attempt})`}.`,
+        execution_claimed: (_, { it }) => t`The gate began to carry out ${it}.`,
+        execution_succeeded: (_, { who, it }) => t`${who} reported that ${it} succeeded.`,
+        execution_failed: (m, { who, it }) => t`${who} reported that ${it} failed: ${failure(m)}.`,
+        execution_in_doubt: (_, { it }) => t`The outcome of ${it} became unknown.`,
+        execution_resolved: (m, { who, it }) => t`${who} recorded the outcome of ${it}:
+            ${m.outcome === "succeeded" ? "it was done" : `it failed, and ${failure(m)}`}.`,
+        execution_reported_late: (m, { it }) => t`A late report on an earlier attempt at ${it} said
+            “${inWords(m.said)}”.`,
+        execution_given_back: (_, { it }) => t`An attempt at ${it} ended before it wrote anything.`,
+        execution_drifted: (_, { it }) => t`The gate held ${it} again, because the target no longer
+            matched what was approved.`,
+        left_to_people: (_, { it }) => t`The gate stopped retrying ${it}, and left it to a person.`,
+        destination_paused: (m) => t`The circuit breaker of ${strong(m.destination)}
+            opened${until(m.next_try_at)}.`,
+        destination_resumed: (m) => t`The circuit breaker of ${strong(m.destination)} closed.`,
+        webhook_registered: (_, { who, it }) => t`${who} registered a webhook for ${it}.`,
+        webhook_delivered: notification("delivered"),
+        webhook_attempt_failed: notification("will retry"),
+        webhook_failed: notification("gave up sending"),
+    },
+    "People and keys": {
+        agent_registered: (m, { who, name }) => t`${who} registered ${name(m.agent_id)} with the
+            role ${m.role}.`,
+        role_changed: (m, { who, name, before }) => t`${who} changed the role of
+            ${name(m.agent_id)}${before && ` from ${before.role}`} to ${m.role}.`,
+        agent_suspended: status("suspended"),
+        agent_resumed: status("resumed"),
+        agent_revoked: status("revoked"),
+        key_rotated: (m, { who, name }) => t`${who} replaced the API key of ${name(m.agent_id)}.
+            Older keys work${until(m.older_end)}.`,
+        group_set: (m, { who, name, before }) => t`${who} set the members of the group
+            ${strong(m.group)} to ${membership(m, name)}.${before
+            && t` Before: ${membership(before, name)}.`}`,
+        group_removed: (m, { who, name, before }) => t`${who} removed the group
+            ${strong(m.group)}.${before && t` Its members were ${membership(before, name)}.`}`,
+        signed_in: (m, { who, before }) => t`${who} signed in as ${access(m)}.${before?.groups
+            && String([before.role, before.groups]) !== String([m.role, m.groups])
+            && t` Before: ${access(before)}.`}`,
+        signed_out: (_, { who }) => t`${who} signed out.`,
+        signed_out_by_provider: (m, { who }) => t`The identity provider ended
+            ${counted(m.key_ids.length, "session")} of ${who}.`,
+        sign_in_refused: (m, { entry: { actor } }) => t`The gate refused a sign-in${actor
+            && t` by ${strong(actor)}`}: ${REFUSALS[m.cause] ?? inWords(m.cause)}.${m.limited_until
+            && ` Further refusals are not recorded${until(m.limited_until)}.`}`,
+        sign_in_refusals_redacted: (m, { who }) => t`${who} erased the name in
+            ${counted(m.sequences.length, "refused sign-in")}.`,
+    },
+    "Administration": {
+        policies_applied: applied("policies"),
+        destinations_applied: applied("destinations"),
+        channels_applied: applied("channels"),
+        sinks_applied: applied("sinks"),
+        quota_set: (m, { who, name, before }) => t`${who} set the quota of
+            ${m.agent ? name(m.agent) : m.owner ? strong(m.owner) : "the namespace"}:
+            ${limits(m)}${before && t` Before: ${limits(before)}`}`,
+        frozen: (m, { who, name }) => t`${who} froze ${m.match === null
+            ? `all writes in the ${m.scope === "all" ? "cluster" : m.scope}`
+            : t`the ${m.scope} ${(m.scope === "agent" ? name : strong)(m.match)}`}${until(m.until)}
+            (${code(m.freeze_id)}).`,
+        freeze_settled: (m) => t`The gate settled ${freeze(m)}, with
+            ${counted(m.running.length, "call")} in flight.`,
+        unfreeze_vote_recorded: (m, { who }) => t`${who} voted to end ${freeze(m)} (${m.votes} of
+            ${m.required}).`,
+        unfrozen: (m, { who }) => t`${who} ended ${freeze(m)}${m.votes === 0 && " on schedule"}.`,
+        intent_redacted: (_, { who, it }) => t`${who} erased the payload and the texts of ${it}.`,
+        legal_hold_placed: ({ legal_hold_id: id, agent, ...scope }, { who, name }) => t`${who}
+            placed the legal hold ${code(id)}${agent && t` on the intents of ${name(agent)}`}.
+            ${more(scope)}`,
+        legal_hold_lifted: (m, { who }) => t`${who} lifted the legal hold
+            ${code(m.legal_hold_id)}.`,
+        namespace_created: (m, { who, name }) => t`${who} created the namespace ${strong(m.name)},
+            with ${name(m.agent_id)} as its admin.`,
+        temporary_namespace_created: (m, { who }) => t`${who} created the namespace
+            ${strong(m.name)}, which lasts${until(m.expires_at)}.`,
+        namespace_removed: (m, { who }) => t`${who} removed the namespace ${strong(m.name)}.`,
+    },
+    "Cluster": {
+        cluster_initialised: (m, { name }) => t`The cluster was created, with ${name(m.agent_id)} as
+            its first admin.`,
+        cluster_change_requested: (m, { who }) => t`${who} requested
+            ${CLUSTER_CHANGES[m.change] ?? inWords(m.change)}${m.node_id
+            && ` (node ${m.node_id})`}.`,
+        join_token_issued: (m, { who }) => t`${who} got a join token, valid${until(m.expires_at)}.`,
+        node_admitted: (m) => t`Node ${m.node_id} was admitted to the cluster.`,
+        node_removed: (m, { who }) => t`${who} removed node ${m.node_id} from the cluster.`,
+        executor_took_over: (m) => t`Node ${m.node_id} took over carrying out intents.`,
+        feature_level_raised: (m, { who, before }) => t`${who} raised the feature level${before
+            && ` from ${before.level}`} to ${m.level}.`,
+        audit_key_endorsed: (m) => t`The cluster accepted the signing key of node ${m.node_id}.`,
+        checkpoint_refused: (m) => t`The cluster refused a checkpoint of node ${m.node_id} that did
+            not match the audit log.`,
+        lineage: (m) => t`Node ${m.node_id} restored the cluster from a ${m.from} with
+            ${counted(m.size, "audit entry", "audit entries")}.`,
+    },
+};
+
+const SENTENCES = new Map(Object.values(TOPICS).flatMap(Object.entries));
+
+/** What happened in an entry, as children for an element. */
+export function sentence(entry) {
+    const name = (id) => strong(entry.names?.[id] ?? id);
+    const standIns = entry.actor_id ? [LINK_NAME] : GATE_NAMES;
+    // An agent may have been registered under one of those names.
+    const isPrincipal = Object.values(entry.names ?? {}).includes(entry.actor);
+    const actor = standIns.includes(entry.actor) && !isPrincipal ? null : entry.actor;
+    const who = actor ? strong(actor) : entry.actor_id ? name(entry.actor_id) : "The gate";
+    const it = entry.resource ? t`the write to ${strong(entry.resource)}` : "an intent";
+    const context = { who, it, name, before: entry.previous, entry };
+    const tell = SENTENCES.get(entry.event_type) ?? other;
+    try {
+        return el("span", null, tell(entry.metadata, context));
+    } catch {
+        // The details of a changed entry can have any shape, and it must still get its row.
+        return el("span", null, other(entry.metadata, context));
+    }
+}
+
+function other(metadata, { who, before, entry }) {
+    return t`${who} caused the event “${inWords(String(entry.event_type))}”.
+        ${more(metadata ?? {})}${before && t` Before: ${more(before)}`}`;
+}
