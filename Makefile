@@ -47,6 +47,7 @@ test-agents: ## check and test the Python SDK, its adapters, the examples and `q
 	@node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' || \
 		{ echo 'these tests need Node.js 20 or later, with npm: install it, then run this again' >&2; exit 1; }
 	@$(STAGE) contract scripts/test-contract
+	@$(STAGE) audit scripts/test-audit
 	@$(STAGE) python-sdk scripts/test-sdk
 	@$(STAGE) adapters scripts/test-adapters
 	@$(STAGE) examples scripts/test-examples
@@ -111,6 +112,10 @@ bench-memory: dist ## measure how far one request raises a node's peak memory; B
 .PHONY: bench-guard
 bench-guard: dist ## compare an allowed call of a guarded function with one submit; BENCH='--calls 200' changes a run
 	@$(STAGE) bench-guard python3 benches/guard.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+
+.PHONY: bench-questions
+bench-questions: dist ## time an auditor's questions on 100,000 intents; BENCH='--intents 30000' changes a run
+	@$(STAGE) bench-questions python3 benches/questions.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
 
 .PHONY: bench-fleet
 bench-fleet: dist ## compare 1,000 quiet agents alone and next to loud ones; BENCH='--rounds 1' changes a run

@@ -85,6 +85,9 @@ nav:
       - people/workloads.md
   - Audit:
       - audit.md
+      - audit/page.md
+      - audit/questions.md
+      - audit/outsiders.md
       - sinks.md
       - retention.md
   - Reference:

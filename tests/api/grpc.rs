@@ -100,14 +100,15 @@ fn hash(bytes: &[u8]) -> tlog::Hash {
 
 /// An entry with the field names of the HTTP interface.
 fn as_row(entry: &AuditEntry) -> Value {
-    let at = entry.at.as_ref().expect("a time");
-    let ms =
-        u64::try_from(at.seconds).unwrap() * 1_000 + u64::try_from(at.nanos).unwrap() / 1_000_000;
+    let iso = |at: &Timestamp| {
+        let (seconds, nanos) = (u64::try_from(at.seconds), u64::try_from(at.nanos));
+        audit_json::times::iso(LogTime(seconds.unwrap() * 1_000 + nanos.unwrap() / 1_000_000))
+    };
     let known = |text: &str| (!text.is_empty()).then(|| text.to_owned());
-    json!({
+    let mut row = json!({
         "sequence": entry.sequence,
         "event_type": entry.kind,
-        "created_at": audit_json::times::iso(LogTime(ms)),
+        "created_at": entry.at.as_ref().map(iso),
         "index": entry.index,
         "namespace": entry.namespace,
         "actor": known(&entry.actor),
@@ -115,8 +116,22 @@ fn as_row(entry: &AuditEntry) -> Value {
         "intent_id": known(&entry.intent_id),
         "reason": known(&entry.reason),
         "metadata": serde_json::from_str::<Value>(&entry.metadata).expect("JSON"),
+        "names": entry.names,
         "leaf": BASE64_STANDARD.encode(&entry.leaf),
-    })
+    });
+    let optional = [
+        ("resource", json!(known(&entry.resource))),
+        ("agent_id", json!(known(&entry.agent_id))),
+        ("agent", json!(known(&entry.agent))),
+        ("submitted_at", json!(entry.submitted_at.as_ref().map(iso))),
+        ("revision", json!(Some(entry.revision).filter(|revision| *revision > 0))),
+        ("record_count", json!(entry.record_count)),
+        ("previous", serde_json::from_str(&entry.previous).unwrap_or_default()),
+    ];
+    for (name, value) in optional.into_iter().filter(|(_, value)| !value.is_null()) {
+        row[name] = value;
+    }
+    row
 }
 
 /// Every leaf that matches a filter, page by page.
@@ -244,6 +259,11 @@ async fn leaves_and_proofs_are_those_of_the_http_api() {
     let of_one = LeafFilter { intent: last.clone(), ..LeafFilter::default() };
     let of_one = pages(&mut audit, of_one).await;
     assert!(!of_one.is_empty() && of_one.iter().all(|entry| entry.intent_id == last));
+    for (least, expected) in [(1, 5), (2, 0)] {
+        let (agent, kind) = (of_one[0].agent.clone(), "frozen,proposed".into());
+        let filter = LeafFilter { agent, kind, min_records: Some(least), ..LeafFilter::default() };
+        assert_eq!(pages(&mut audit, filter).await.len(), expected, "{least} records");
+    }
 
     let count = found.len() as u64;
     let signed = eventually("all of it is signed", || {

@@ -1,5 +1,7 @@
 //! The audit log, its proofs, redaction and legal holds.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
@@ -38,7 +40,8 @@ pub struct AuditEntry {
     pub index: u64,
     /// The numeric id of the namespace.
     pub namespace: u32,
-    /// The name of whoever caused the event.
+    /// The name of whoever caused the event. If a standing approval was applied, the names of the
+    /// people who gave it.
     #[schema(required)]
     pub actor: Option<String>,
     /// The id of the principal who caused the event.
@@ -53,6 +56,42 @@ pub struct AuditEntry {
     /// The details, whose fields depend on `event_type`.
     #[schema(value_type = Object)]
     pub metadata: Box<RawValue>,
+    /// The resource of the intent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub resource: Option<String>,
+    /// The id of the agent that submitted the intent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub agent_id: Option<String>,
+    /// The name of the agent that submitted the intent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub agent: Option<String>,
+    /// When the intent was submitted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, format = DateTime)]
+    pub submitted_at: Option<String>,
+    /// The revision that has the intent's payload as it was at this event.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub revision: Option<u32>,
+    /// The number of records in that payload: the larger of the gate's count and the agent's. It is
+    /// absent if neither is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub record_count: Option<u64>,
+    /// The value that a change of a role, a group or configuration replaced, in the form of
+    /// `metadata`. It is absent if there was none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>, nullable = false)]
+    pub previous: Option<Box<RawValue>>,
+    /// If a standing approval was applied, the ids of the people who gave it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub approver_ids: Vec<String>,
+    /// The current names of the principals that the entry mentions, by id.
+    #[serde(default)]
+    pub names: BTreeMap<String, String>,
     /// The exact bytes of the entry that are hashed into the Merkle tree, in base64.
     pub leaf: String,
     /// Present if the intent's payload and texts were erased.

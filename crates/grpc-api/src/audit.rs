@@ -129,5 +129,14 @@ pub(crate) fn entry_message(entry: api::AuditEntry) -> Result<AuditEntry, Status
         reason: entry.reason.unwrap_or_default(),
         metadata: entry.metadata.get().to_owned(),
         leaf: from_base64(&entry.leaf)?,
+        resource: entry.resource.unwrap_or_default(),
+        agent_id: entry.agent_id.unwrap_or_default(),
+        agent: entry.agent.unwrap_or_default(),
+        submitted_at: entry.submitted_at.as_deref().map(time).transpose()?,
+        revision: entry.revision.unwrap_or_default(),
+        record_count: entry.record_count,
+        previous: entry.previous.map(|previous| previous.get().to_owned()).unwrap_or_default(),
+        approver_ids: entry.approver_ids,
+        names: entry.names.into_iter().collect(),
     })
 }

@@ -83,7 +83,7 @@ impl Question {
 
     /// Adds a filter of audit leaves.
     pub(crate) fn about(self, filter: Option<LeafFilter>) -> Self {
-        let LeafFilter { agent, resource, gate, phase, kind, actor, intent } =
+        let LeafFilter { agent, resource, gate, phase, kind, actor, intent, min_records } =
             filter.unwrap_or_default();
         self.with("agent", &agent)
             .with("resource", &resource)
@@ -92,6 +92,7 @@ impl Question {
             .with("kind", &kind)
             .with("actor", &actor)
             .with("intent", &intent)
+            .with_number("min_records", min_records)
     }
 
     /// The request, with the caller's headers.

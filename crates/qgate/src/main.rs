@@ -70,6 +70,10 @@ fn run(cli: Cli) -> Outcome {
         let what = "--idempotency-key names one change, and this command makes many";
         return Err(Failure::usage(what).next("run it without the option"));
     }
+    if global.output().is_csv() && !matches!(&command, Command::Audit(audit) if audit.has_csv()) {
+        let what = "only `qgate audit query` and `qgate audit report` print CSV";
+        return Err(Failure::usage(what).next("use --output json"));
+    }
     let threads = match &command {
         Command::Serve(args) => args.threads(),
         _ => 1,

@@ -4,14 +4,17 @@
 //! Promise: what passes was signed by the nodes whose keys were given. Only files are read.
 #![forbid(unsafe_code)]
 
+mod disclosed;
 mod export;
 mod fault;
 mod keys;
 mod lifecycle;
 mod meaning;
+mod period;
 mod quorum;
 mod receipt;
 mod standing;
+mod story;
 mod stream;
 mod stream_line;
 mod trusted;
@@ -19,11 +22,17 @@ mod trusted;
 use std::path::PathBuf;
 
 use clap::Args;
+use types::LogTime;
 
 pub use fault::Fault;
 
 use crate::keys::Keys;
+use crate::period::{Coverage, parse_time};
 use crate::trusted::Trusted;
+
+/// Starts the last line of an export that ends before its signed tree does. The hashes of the
+/// consistency proof between the two follow, in base64 and separated by spaces.
+pub const CONSISTENCY_PREFIX: &str = "consistency ";
 
 /// The files to verify, and the trusted keys.
 #[derive(Debug, Clone, Args)]
@@ -50,21 +59,60 @@ pub struct Files {
 pub struct VerifyOptions {
     #[command(flatten)]
     files: Files,
+    #[command(flatten)]
+    questions: Questions,
     /// Read the file as the output of an audit log sink, instead of as a receipt or an export
-    #[arg(long, conflicts_with = "witnesses")]
+    #[arg(long, conflicts_with_all = ["witnesses", "explain", "document", "since", "until"])]
     stream: bool,
     /// Additional files from the same sink, in any order, for use with --stream, e.g. node-2.ndjson
     #[arg(value_name = "FILE", requires = "stream")]
     more: Vec<PathBuf>,
 }
 
+/// What is asked of a file besides its validity.
+#[derive(Debug, Clone, Default, Args)]
+struct Questions {
+    /// Tell the story of a receipt's intent in sentences
+    #[arg(long)]
+    explain: bool,
+    /// Check that this file is the payload that a receipt discloses, e.g. refund.json
+    #[arg(long, value_name = "FILE")]
+    document: Option<PathBuf>,
+    /// Check that an export has every entry from this time or date on, e.g. 2026-11-01
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    since: Option<LogTime>,
+    /// Check that an export has every entry before this time or date, e.g. 2026-12-01
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    until: Option<LogTime>,
+}
+
+/// What a valid file proves, in words for people.
+#[derive(Debug)]
+pub struct Findings {
+    /// One line about the file as a whole.
+    pub summary: String,
+    /// The answers to further questions, line by line.
+    pub details: Vec<String>,
+    /// What was not checked, although the user may expect it.
+    pub warnings: Vec<String>,
+}
+
+impl Findings {
+    fn new(summary: String) -> Self {
+        Self { summary, details: Vec::new(), warnings: Vec::new() }
+    }
+}
+
 impl VerifyOptions {
-    /// Verifies the files; returns a summary for people.
+    /// Verifies the files.
     ///
     /// # Errors
     /// The first fault.
-    pub fn check(&self) -> Result<String, Fault> {
-        if self.stream { check_stream(&self.files, &self.more) } else { check(&self.files) }
+    pub fn check(&self) -> Result<Findings, Fault> {
+        match self.stream {
+            true => examine_stream(&self.files, &self.more),
+            false => examine(&self.files, &self.questions),
+        }
     }
 }
 
@@ -74,28 +122,7 @@ impl VerifyOptions {
 /// # Errors
 /// The first fault.
 pub fn check(files: &Files) -> Result<String, Fault> {
-    let Files { file, keys, witnesses, trusted } = files;
-    let keys = Keys::read(keys, witnesses.as_deref())?;
-    let trusted = trusted.as_deref().map(|path| Trusted::read(path, &keys)).transpose()?;
-    let mut lines = fault::open(file)?;
-    let first = fault::line(&mut lines)?.ok_or_else(|| Fault::unreadable("the file is empty"))?;
-    if first.starts_with('{') {
-        return Err(Fault::unreadable("this is the stream of a sink: check it with --stream"));
-    }
-    if !first.starts_with("quorum-gate-export/") {
-        // Otherwise the signed head of any receipt would be trusted from then on.
-        return match trusted {
-            None => receipt::check(&first, &mut lines, &keys),
-            Some(_) => Err(Fault::unreadable(
-                "a receipt does not prove that the log is consistent: check it without --trusted",
-            )),
-        };
-    }
-    let (found, note) = export::check(&first, &mut lines, &keys, trusted.as_ref())?;
-    if let Some(trusted) = &trusted {
-        trusted.replace(&note)?;
-    }
-    Ok(found)
+    examine(files, &Questions::default()).map(|findings| findings.summary)
 }
 
 /// Verifies the stream of a sink as [`check`] does: the file, and more files of the same log, in
@@ -104,13 +131,60 @@ pub fn check(files: &Files) -> Result<String, Fault> {
 /// # Errors
 /// The first fault.
 pub fn check_stream(files: &Files, more: &[PathBuf]) -> Result<String, Fault> {
+    examine_stream(files, more).map(|findings| findings.summary)
+}
+
+fn examine(files: &Files, questions: &Questions) -> Result<Findings, Fault> {
+    let Files { file, keys, witnesses, trusted } = files;
+    let keys = Keys::read(keys, witnesses.as_deref())?;
+    let trusted = trusted.as_deref().map(|path| Trusted::read(path, &keys)).transpose()?;
+    let coverage = Coverage::new(questions.since, questions.until)?;
+    let mut lines = fault::open(file)?;
+    let first = fault::line(&mut lines)?.ok_or_else(|| Fault::unreadable("the file is empty"))?;
+    if first.starts_with('{') {
+        return Err(Fault::unreadable("this is the stream of a sink: check it with --stream"));
+    }
+    if first.starts_with("quorum-gate-export/") {
+        if questions.explain || questions.document.is_some() {
+            return Err(Fault::unreadable(
+                "--explain and --document need a receipt, which `qgate intent receipt` writes",
+            ));
+        }
+        let (mut findings, note) =
+            export::check(&first, &mut lines, (&keys, trusted.as_ref()), coverage)?;
+        findings.warnings.extend(trusted.map(|old| old.replace(&note)).transpose()?.flatten());
+        return Ok(findings);
+    }
+    // Otherwise the signed head of any receipt would be trusted from then on.
+    if trusted.is_some() {
+        return Err(Fault::unreadable(
+            "a receipt does not prove that the log is consistent: check it without --trusted",
+        ));
+    }
+    if coverage.is_requested() {
+        return Err(Fault::unreadable(
+            "--since and --until need an export, which `qgate audit export` writes",
+        ));
+    }
+    let receipt::ProvenReceipt { summary, leaves, disclosed } =
+        receipt::check(&first, &mut lines, &keys)?;
+    let mut findings = Findings::new(summary);
+    if questions.explain {
+        findings.details = story::tell(&leaves, disclosed.as_ref());
+    }
+    if let Some(document) = &questions.document {
+        findings.details.push(disclosed.unwrap_or_default().compare(document, &leaves)?);
+    }
+    Ok(findings)
+}
+
+fn examine_stream(files: &Files, more: &[PathBuf]) -> Result<Findings, Fault> {
     let Files { file, keys, witnesses, trusted } = files;
     let keys = Keys::read(keys, witnesses.as_deref())?;
     let trusted = trusted.as_deref().map(|path| Trusted::read(path, &keys)).transpose()?;
     let all = [file].into_iter().chain(more);
-    let (found, note) = stream::check(all, &keys, trusted.as_ref())?;
-    if let Some(trusted) = &trusted {
-        trusted.replace(&note)?;
-    }
-    Ok(found)
+    let (summary, note) = stream::check(all, &keys, trusted.as_ref())?;
+    let mut findings = Findings::new(summary);
+    findings.warnings.extend(trusted.map(|old| old.replace(&note)).transpose()?.flatten());
+    Ok(findings)
 }

@@ -21,12 +21,14 @@ const UNREADABLE: u8 = 5;
     qgate audit keys --out keys.txt\n  \
     qgate audit export --out audit.txt\n  \
     qgate-verify audit.txt --keys keys.txt --trusted checkpoint.txt\n  \
+    qgate-verify audit.txt --keys keys.txt --since 2026-11-01 --until 2026-12-01\n  \
+    qgate-verify receipt.txt --keys keys.txt --explain --document refund.json\n  \
     qgate-verify --stream audit.ndjson --keys keys.txt\n\n\
     Exit codes:\n  \
     0  The file is valid.\n  \
     1  No trusted key signed the file, or witness signatures are missing.\n  \
     2  The audit log forked or was rolled back.\n  \
-    3  An entry was changed or is missing.\n  \
+    3  An entry or a disclosed value was changed, or an entry is missing.\n  \
     4  The recorded events violate the gate's rules.\n  \
     5  The file or the command line is invalid."
 )]
@@ -45,8 +47,13 @@ fn main() -> ExitCode {
         }
     };
     match asked.check() {
-        Ok(found) => {
-            _ = writeln!(std::io::stdout(), "ok: {found}");
+        Ok(verify::Findings { summary, details, warnings }) => {
+            for line in [format!("ok: {summary}")].into_iter().chain(details) {
+                _ = writeln!(std::io::stdout(), "{line}");
+            }
+            for warning in warnings {
+                _ = writeln!(std::io::stderr(), "warning: {warning}");
+            }
             ExitCode::SUCCESS
         }
         Err(fault) => {

@@ -4,7 +4,7 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ledger::query::LeafEntry;
+use ledger::query::{JoinedFields, LeafEntry};
 use ledger::{Leaf, LeafDetail};
 use serde_json::{Map, Value};
 use tlog::{Edge, Hash, Note, leaf_hash};
@@ -95,15 +95,18 @@ impl LeafLine {
         Ok(Some(entry.leaf))
     }
 
-    /// Whether the fields of the line match the leaf, except those that can be erased.
+    /// Whether the line has the fields of the leaf, and no others that the leaf would have to prove.
     fn shows(&self, entry: &LeafEntry) -> bool {
-        let Value::Object(whole) = audit_json::show(entry) else { return false };
+        let Value::Object(mut whole) = audit_json::show(entry, &JoinedFields::default()) else {
+            return false;
+        };
+        let is_proven = |name: &str| !audit_json::UNPROVEN.contains(&name);
+        whole.retain(|name, _| is_proven(name));
         // The line also has the hash of the leaf.
-        whole.len() + 1 == self.row.len()
-            && whole.iter().all(|(name, whole)| match self.row.get(name) {
-                Some(said) => audit_json::ERASABLE.contains(&name.as_str()) || is_part(said, whole),
-                None => false,
-            })
+        whole.len() + 1 == self.row.keys().filter(|name| is_proven(name)).count()
+            && whole
+                .iter()
+                .all(|(name, whole)| self.row.get(name).is_some_and(|said| is_part(said, whole)))
     }
 }
 

@@ -51,8 +51,9 @@ impl Trusted {
         Ok(())
     }
 
-    /// Trusts a newer head from now on; the old one stays if this cannot be written.
-    pub(crate) fn replace(&self, note: &Note) -> Result<(), Fault> {
+    /// Trusts a newer head from now on; the old one stays if this cannot be written. Returns a
+    /// warning if there was no old one, because a mistyped file name looks like a first run.
+    pub(crate) fn replace(&self, note: &Note) -> Result<Option<String>, Fault> {
         let next = self.path.with_extension("next");
         let write = |mut file: File| {
             file.write_all(note.to_string().as_bytes())?;
@@ -61,6 +62,13 @@ impl Trusted {
         };
         let written =
             File::create(&next).and_then(write).and_then(|()| fs::rename(&next, &self.path));
-        written.map_err(|error| Fault::unreadable(format!("{}: {error}", self.path.display())))
+        let path = self.path.display();
+        written.map_err(|error| Fault::unreadable(format!("{path}: {error}")))?;
+        Ok(self.head.is_none().then(|| {
+            format!(
+                "{path} did not exist, so the log was not compared with an earlier head. The file \
+                 now has this head; if you have an earlier one, check the file name"
+            )
+        }))
     }
 }

@@ -15,12 +15,17 @@ use crate::response::times::iso;
 
 /// `GET /v1/policies`.
 pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
-    let namespace = call.namespace();
+    let (namespace, version) = (call.namespace(), call.query_number("version")?);
     let (body, point) = call
-        .read(|state, _, _| {
-            let Some(head) = query::policy_head(state, namespace)? else {
-                return Ok(api::PolicyList::default());
+        .read(|state, reader, _| {
+            let head = match version {
+                None => query::policy_head(state, namespace)?,
+                Some(_) => {
+                    may_read_rules(reader)?;
+                    sources(state, namespace, version)?.map(|row| row.head)
+                }
             };
+            let Some(head) = head else { return Ok(api::PolicyList::default()) };
             let set = state.compiled(namespace, head.version)?;
             let ids = set.documents.iter().map(|file| file.id.clone()).collect();
             let gates = set.gates.iter().map(|gate| gate.name.clone()).collect();
@@ -40,11 +45,11 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
 
 /// `GET /v1/policies/{id}`.
 pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
-    let namespace = call.namespace();
+    let (namespace, version) = (call.namespace(), call.query_number("version")?);
     let ((body, version), point) = call
         .read(|state, reader, _| {
             may_read_rules(reader)?;
-            let row = in_force(state, namespace)?.ok_or_else(unknown)?;
+            let row = sources(state, namespace, version)?.ok_or_else(unknown)?;
             let file = document(&row.files, call.path("id")).ok_or_else(unknown)?;
             let body = api::Policy {
                 id: call.path("id").into(),
@@ -121,12 +126,22 @@ fn history(
     Ok(api::PolicyVersions { id: id.into(), count: changes.len(), versions: changes, next })
 }
 
-/// The active documents.
-fn in_force(state: &dyn Read, namespace: NamespaceId) -> Result<Option<PolicySourceRow>, Problem> {
-    match query::policy_head(state, namespace)? {
-        Some(head) => Ok(query::policy_source(state, namespace, head.version)?),
-        None => Ok(None),
+/// The documents of a version, or the active ones.
+fn sources(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    version: Option<u64>,
+) -> Result<Option<PolicySourceRow>, Problem> {
+    let newest = query::policy_head(state, namespace)?.map_or(0, |head| head.version);
+    let row = query::policy_source(state, namespace, version.unwrap_or(newest))?;
+    if row.is_none() && version.is_some() {
+        let message = match newest {
+            0 => "no policies have been applied yet".to_owned(),
+            _ => format!("the policies have versions 1 to {newest}"),
+        };
+        return Err(Problem::not_found("Policy not found", message));
     }
+    Ok(row)
 }
 
 /// A document by its id.

@@ -56,7 +56,7 @@ pub(crate) fn policy_routes() -> Vec<Route> {
         get("/v1/policies", policies::list, "List the ids of the active policies")
             .id("listPolicies")
             .answer::<api::PolicyList>(200)
-            .query(READ),
+            .query(&["version", "consistency", "min_index"]),
         put("/v1/policies", policy_changes::put_all, "Replace all policies")
             .id("replacePolicies")
             .body::<api::PoliciesRequest>()
@@ -66,7 +66,7 @@ pub(crate) fn policy_routes() -> Vec<Route> {
             .id("getPolicy")
             .answer::<api::Policy>(200)
             .who(readers)
-            .query(READ),
+            .query(&["version", "consistency", "min_index"]),
         put("/v1/policies/{id}", policy_changes::put_one, "Create or replace a policy")
             .id("putPolicy")
             .document::<api::PoliciesApplied>()

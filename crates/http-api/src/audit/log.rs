@@ -60,12 +60,12 @@ pub(crate) async fn entries(mut call: Authed) -> Result<impl IntoResponse, Probl
     call.need(Role::may_read_all, FORBIDDEN).await?;
     let limit = call.limit(PAGE_ROWS_DEFAULT)?;
     let question = Question::of(&call)?;
-    let shown = shown_to(call.namespace());
+    let namespace = call.namespace();
     let page = call.answer_aside(move |state, reader, progress| {
         if !reader.role.may_read_all() {
             return Err(Problem::forbidden(FORBIDDEN));
         }
-        let Page { found, size, cursor } = question.page(state, &shown, limit)?;
+        let Page { found, size, cursor } = question.page(state, namespace, limit)?;
         Ok(api::AuditEntries {
             entries: entry_rows(&found.entries),
             count: found.entries.len(),

@@ -1,7 +1,10 @@
 //! The audit log: entries, trails, proofs, exports, redactions and legal holds.
 
+mod disclosure;
 pub(crate) mod entries;
 pub(crate) mod exports;
+pub(crate) mod filter;
+mod kinds;
 pub(crate) mod legal_holds;
 pub(crate) mod log;
 pub(crate) mod proofs;

@@ -19,6 +19,7 @@ use types::limits::{
 };
 use types::{Digest, IntentId, NamespaceId};
 
+use crate::audit::disclosure::disclosure;
 use crate::intents::read::{intent_id, visible};
 use crate::request::call::Authed;
 use crate::response::answer::Success;
@@ -122,9 +123,13 @@ pub(crate) async fn consistency(call: Authed) -> Result<Success, Problem> {
 pub(crate) async fn receipt(call: Authed) -> Result<Success, Problem> {
     let id = intent_id(&call, "Proposal not found")?;
     let (namespace, witnesses) = (call.namespace(), witnesses(&call)?);
+    let discloses = call.query_flag("disclose")?;
     once_cosigned(&call, witnesses, move |state, reader| {
         visible(state, namespace, reader, id)?;
-        let receipt = receipt_of(state, namespace, id, witnesses)?.map(|found| found.to_string());
+        if discloses && !reader.role.may_read_all() {
+            return Err(Problem::forbidden("a disclosure needs role reviewer, auditor or admin"));
+        }
+        let receipt = receipt_of(state, (namespace, id), witnesses, discloses)?;
         Ok(receipt.map(|receipt| api::Receipt { intent_id: id.to_string(), receipt }))
     })
     .await
@@ -201,10 +206,10 @@ where
 /// The receipt of an intent, once all of its leaves are below a signed head.
 fn receipt_of(
     state: &dyn Read,
-    namespace: NamespaceId,
-    id: IntentId,
+    (namespace, id): (NamespaceId, IntentId),
     witnesses: usize,
-) -> Result<Option<Receipt>, Problem> {
+    discloses: bool,
+) -> Result<Option<String>, Problem> {
     let page = query::trail(state, namespace, id, None, RECEIPT_LEAVES_MAX)?;
     if page.next.is_some() {
         let message = format!(
@@ -218,7 +223,9 @@ fn receipt_of(
     let size = signed.head.size;
     let leaves = page.entries.iter().map(|(leaf, _)| proven(state, leaf.sequence, size));
     let leaves = leaves.collect::<Result<_, _>>()?;
-    Ok(Some(Receipt { leaves, note: signed.note(&cluster(state)?) }))
+    let receipt = Receipt { leaves, note: signed.note(&cluster(state)?) };
+    let opened = if discloses { disclosure(state, id, &page.entries)? } else { String::new() };
+    Ok(Some(format!("{opened}{receipt}")))
 }
 
 /// A leaf with its proof.

@@ -6,11 +6,11 @@ use crate::routes::route::{ADMIN, Access, READ, Route, get, post, put};
 
 /// Query parameters for audit leaves.
 #[rustfmt::skip]
-const ENTRIES: [&str; 16] = [
+const ENTRIES: [&str; 17] = [
     "limit", "after", "cursor", "order", "since", "until", "agent", "resource", "destination",
-    "gate", "phase", "kind", "actor", "intent", "consistency", "min_index",
+    "gate", "phase", "kind", "actor", "intent", "min_records", "consistency", "min_index",
 ];
-const STREAM: [&str; 10] = [
+const STREAM: [&str; 11] = [
     "from",
     "after",
     "agent",
@@ -21,6 +21,7 @@ const STREAM: [&str; 10] = [
     "kind",
     "actor",
     "intent",
+    "min_records",
 ];
 const TREE: Access = Access::Key("any agent or person, unless the node sets `audit.public`");
 

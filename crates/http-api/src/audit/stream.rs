@@ -20,8 +20,8 @@ use types::limits::{PAGE_ROWS_DEFAULT, STREAM_SIGN_MS};
 use types::{LogIndex, NamespaceId, Role};
 
 use crate::audit::entries::entry_rows;
+use crate::audit::filter::{Filter, RequestedFilter};
 use crate::audit::log::{FORBIDDEN, shown_to};
-use crate::audit::query::Filter;
 use crate::request::call::Authed;
 use crate::response::events::{event_stream, write_event};
 use crate::response::problem::Problem;
@@ -36,10 +36,13 @@ pub(crate) async fn stream(
     mut call: Authed,
 ) -> Result<Response, Problem> {
     call.need(Role::may_read_all, FORBIDDEN).await?;
-    let filter = Arc::new(Filter::of(&call)?);
+    let (filter, namespace) = (RequestedFilter::from_call(&call)?, call.namespace());
     let after = resumed_after(&headers, &call)?;
     let progress = app.gate.log().progress();
-    let (size, point) = call.read(|state, _, _| Ok(query::tree_size(state)?)).await?;
+    let start = call.read_aside(call.freshness()?, move |state, _, _| {
+        Ok((Arc::new(filter.resolve(state, namespace)?), query::tree_size(state)?))
+    });
+    let ((filter, size), point) = start.await?;
     let (field, from) = match after {
         Some(after) => ("after", after.saturating_add(1)),
         None => ("from", call.query_number("from")?.unwrap_or(size)),
@@ -48,7 +51,7 @@ pub(crate) async fn stream(
         // A node that lags behind would otherwise send these leaves again.
         return Err(Problem::field(field, format!("there are {size} leaves so far")).at(point));
     }
-    let (namespaces, share) = (shown_to(call.namespace()), call.long_reads());
+    let (namespaces, share) = (shown_to(namespace), call.long_reads());
     let (ask_at, confirmed) = (Instant::now(), None);
     let tail = Tail { app, call, filter, namespaces, from, progress, ask_at, confirmed };
     let pages = stream::unfold(tail, |mut tail| async {
@@ -127,8 +130,8 @@ impl Tail {
                 let (span, page) = ((from, size), (Direction::Ascending, limit));
                 let found = filter.search(state, &namespaces, span, page)?;
                 let mut events = Vec::new();
-                for (row, entry) in entry_rows(&found.entries).iter().zip(&found.entries) {
-                    write_event(&mut events, None, Some(entry.leaf.sequence), row);
+                for row in entry_rows(&found.entries) {
+                    write_event(&mut events, None, Some(row.sequence), &row);
                 }
                 Ok((events, found.next, size))
             });

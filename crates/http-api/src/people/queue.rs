@@ -180,11 +180,7 @@ fn searched<'q>(
 impl Filter {
     fn of(call: &Authed) -> Result<Self, Problem> {
         let text = |name| Ok::<_, Problem>(call.query(name)?.filter(|text| !text.is_empty()));
-        let is_mine = match text("mine")? {
-            None | Some("false") => false,
-            Some("true") => true,
-            Some(_) => return Err(Problem::field("mine", "expected true or false")),
-        };
+        let is_mine = call.query_flag("mine")?;
         Ok(Self {
             kind: text("kind")?.map(parse_digest),
             agent: call.query_id("agent")?,

@@ -110,6 +110,15 @@ impl Call {
         number.map(Some).ok_or_else(|| Problem::field(name, "expected a whole number"))
     }
 
+    /// A query parameter that is `true` or `false`. An absent or empty one is false.
+    pub(crate) fn query_flag(&self, name: &'static str) -> Result<bool, Problem> {
+        match self.query(name)? {
+            None | Some("" | "false") => Ok(false),
+            Some("true") => Ok(true),
+            Some(_) => Err(Problem::field(name, "expected true or false")),
+        }
+    }
+
     /// A query parameter that is an id; an empty one is absent.
     pub(crate) fn query_id<T: FromStr<Err = ParseIdError>>(
         &self,

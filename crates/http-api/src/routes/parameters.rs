@@ -149,6 +149,14 @@ fn in_query(name: &str, operation: &str) -> Meaning {
             one_of(&["requests", "bytes", "refused"]),
             "What to sort by. The default is `requests`.",
         ),
+        ("disclose", _) => (
+            bool::schema(),
+            "Whether to add the payloads, reasons and results that the entries commit to. This \
+             needs the role reviewer, auditor or admin.",
+        ),
+        ("version", _) => {
+            (u64::schema(), "The version of the policies. The default is the active version.")
+        }
         ("verbose", _) => (bool::schema(), "Whether to list every check."),
         _ => filter(name, operation),
     }
@@ -162,8 +170,17 @@ fn filter(name: &str, operation: &str) -> Meaning {
             (String::schema(), "Only intents with this status, such as `pending_approval`.")
         }
         ("phase", _) => (String::schema(), "Only items with this phase, such as `held`."),
+        ("agent", "listAuditEntries" | "streamAuditEntries") => {
+            (String::schema(), "Only events about intents of the agent with this name or id.")
+        }
         ("agent", _) => (String::schema(), "Only items about the agent with this id."),
-        ("actor", _) => (String::schema(), "Only events that the principal with this id caused."),
+        ("actor", _) => {
+            (String::schema(), "Only events that the principal with this name or id caused.")
+        }
+        ("min_records", _) => (
+            u64::schema(),
+            "Only events about intents that had at least this many records, or an unknown number.",
+        ),
         ("intent", _) => (String::schema(), "Only events of the intent with this id."),
         ("approver", _) => {
             (String::schema(), "Only intents that the reviewer with this name or id approved.")
@@ -183,7 +200,9 @@ fn filter(name: &str, operation: &str) -> Meaning {
         ("kind", "getQueue" | "listQueueIntents") => {
             (String::schema(), "Only the intents of the group with this `kind`.")
         }
-        ("kind", _) => (String::schema(), "Only events with this `event_type`."),
+        ("kind", _) => {
+            (String::schema(), "Only events with this `event_type`. Separate several with commas.")
+        }
         ("mine", _) => (bool::schema(), "Only intents that the caller may approve."),
         ("search", _) => (String::schema(), "Only items that contain this text, ignoring case."),
         ("only", _) => {

@@ -123,7 +123,7 @@ fn intent_routes() -> Vec<Route> {
         .id("getReceipt")
         .answer::<api::Receipt>(200)
         .who(OWN)
-        .query(&["witnesses", "consistency", "min_index"]),
+        .query(&["witnesses", "disclose", "consistency", "min_index"]),
         post("/v1/intents/{id}/rollback", diff::roll_back, "Submit a rollback of an intent")
             .id("rollBackIntent")
             .body::<api::OptionalReason>()

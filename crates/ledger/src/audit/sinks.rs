@@ -19,6 +19,7 @@ use crate::event::Event;
 use crate::event::audit::SinkEvent;
 use crate::query::audit;
 use crate::query::audit::{LeafEntry, with_detail};
+use crate::query::joins::{JoinedFields, join};
 use crate::query::state;
 use crate::query::state::go_on;
 use crate::query::tree;
@@ -40,6 +41,8 @@ pub struct StreamedLeaf {
     pub hash: Hash,
     /// Its content, if the sink's namespace may read it.
     pub entry: Option<LeafEntry>,
+    /// The fields that are joined to that content.
+    pub joined: JoinedFields,
 }
 
 /// The leader reports the progress of a sink.
@@ -143,13 +146,19 @@ pub fn stretch(
     let (before, found) = tree::tree_leaves(ledger, from, end)?;
     let leaf = |(sequence, bytes): (u64, Vec<u8>)| -> Result<StreamedLeaf, Fault> {
         let (hash, leaf) = (tlog::leaf_hash(&bytes), decode::<Leaf>(&bytes, "audit leaf")?);
+        let joined = JoinedFields::default();
         if !namespaces.contains(&leaf.namespace) {
-            return Ok(StreamedLeaf { sequence, hash, entry: None });
+            return Ok(StreamedLeaf { sequence, hash, entry: None, joined });
         }
         let (leaf, detail) = with_detail(ledger, leaf)?;
-        Ok(StreamedLeaf { sequence, hash, entry: Some(LeafEntry { leaf, detail, bytes }) })
+        Ok(StreamedLeaf { sequence, hash, entry: Some(LeafEntry { leaf, detail, bytes }), joined })
     };
-    let leaves = (from..).zip(found).map(leaf).collect::<Result<_, _>>()?;
+    let mut leaves: Vec<StreamedLeaf> = (from..).zip(found).map(leaf).collect::<Result<_, _>>()?;
+    let entries: Vec<&LeafEntry> = leaves.iter().filter_map(|leaf| leaf.entry.as_ref()).collect();
+    let joined = join(ledger, &entries)?;
+    for (leaf, joined) in leaves.iter_mut().filter(|leaf| leaf.entry.is_some()).zip(joined) {
+        leaf.joined = joined;
+    }
     Ok((before, leaves))
 }
 

@@ -6,6 +6,7 @@
 //! a bounded number of look-ups; where it stopped is its end, so that every leaf can be reached.
 
 use alloc::collections::{BTreeSet, VecDeque};
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
@@ -57,19 +58,31 @@ pub struct FoundLeaves {
 /// # Errors
 /// [`Fault`] if state cannot be read; so for every function here.
 pub fn search(ledger: &(impl Read + ?Sized), search: LeafSearch<'_>) -> Result<FoundLeaves, Fault> {
+    search_any(ledger, search, &[])
+}
+
+/// Leaves of a search that also have at least one of the terms in `any_of`, unless that is empty.
+///
+/// # Errors
+/// See [`search`].
+pub fn search_any(
+    ledger: &(impl Read + ?Sized),
+    search: LeafSearch<'_>,
+    any_of: &[Term],
+) -> Result<FoundLeaves, Fault> {
     let LeafSearch { order, limit, .. } = search;
     let to = search.to.min(tree_size(ledger)?);
     if search.from >= to || limit == 0 {
         return Ok(FoundLeaves::default());
     }
     let search = LeafSearch { to, ..search };
-    let is_plain = search.terms.is_empty() && search.intent.is_none();
+    let is_plain = search.terms.is_empty() && search.intent.is_none() && any_of.is_empty();
     let (mut found, mut stopped_at) = if is_plain {
         in_order(ledger, search)?
     } else {
         let (mut found, mut stopped_at) = (Vec::new(), None);
         for namespace in search.namespaces {
-            let (more, stopped) = in_lists(ledger, *namespace, search)?;
+            let (more, stopped) = in_lists(ledger, *namespace, search, any_of)?;
             found.extend(more);
             // What one list did not reach must not be skipped by the other.
             stopped_at = nearer(order, stopped_at, stopped);
@@ -87,8 +100,10 @@ pub fn search(ledger: &(impl Read + ?Sized), search: LeafSearch<'_>) -> Result<F
     let (mut page, mut bytes) = (FoundLeaves { entries: Vec::new(), next: stopped_at }, 0_usize);
     for sequence in found {
         let entry = entry(ledger, sequence)?;
-        bytes = bytes.saturating_add(entry.bytes.len());
-        if bytes > PAGE_BYTES_MAX {
+        // The text next to a leaf can be a tool's whole output.
+        let text_bytes = entry.detail.reason.as_ref().map_or(0, String::len);
+        bytes = bytes.saturating_add(entry.bytes.len()).saturating_add(text_bytes);
+        if bytes > PAGE_BYTES_MAX && !page.entries.is_empty() {
             page.next = page.entries.last().map(|last| last.leaf.sequence);
             break;
         }
@@ -200,25 +215,34 @@ fn in_order(ledger: &(impl Read + ?Sized), search: LeafSearch<'_>) -> Result<Lea
     }
 }
 
-/// Leaves that are in the lists of all terms.
+/// Leaves that are in the lists of all terms, and in one of the lists of `any_of`.
 fn in_lists(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     search: LeafSearch<'_>,
+    any_of: &[Term],
 ) -> Result<LeafMatches, Fault> {
     let LeafSearch { from, to, order, limit, .. } = search;
     let terms = search.terms.iter().map(|term| Source::Term(namespace, *term));
     let intent = search.intent.map(|intent| Source::Trail(namespace, intent));
-    let mut lists: Vec<List> = terms.chain(intent).map(List::new).collect();
+    let mut unions: Vec<Vec<List>> =
+        terms.chain(intent).map(|source| alloc::vec![List::new(source)]).collect();
+    if !any_of.is_empty() {
+        unions.push(any_of.iter().map(|term| List::new(Source::Term(namespace, *term))).collect());
+    }
     let mut at = match order {
         Direction::Ascending => from,
         Direction::Descending => to.saturating_sub(1),
     };
     let (mut found, mut looks) = (Vec::new(), 0_usize);
     'next: loop {
-        for list in &mut lists {
+        for union in &mut unions {
             looks += 1;
-            match list.next(ledger, order, at, (from, to))? {
+            let mut nearest = None;
+            for list in union {
+                nearest = nearer(order, nearest, list.next(ledger, order, at, (from, to))?);
+            }
+            match nearest {
                 None => return Ok((found, None)),
                 Some(leaf) if leaf == at => {}
                 Some(leaf) => {

@@ -10,6 +10,7 @@ use minicbor::{Decode, Encode};
 use types::codec::decode;
 use types::{Digest, IntentId, LogTime, LookupAnswer, NamespaceId};
 
+use crate::query::state;
 use crate::read::{Direction, Fault, Read};
 use crate::table::{self, Table};
 
@@ -33,6 +34,24 @@ pub struct LookupsRow {
 /// The start of the keys of an intent's readings.
 pub(crate) fn prefix(namespace: NamespaceId, intent: IntentId) -> Vec<u8> {
     table::with_u64(namespace, Table::Lookups, intent.0)
+}
+
+/// The key of the reading that a leaf commits to.
+pub(crate) fn key(namespace: NamespaceId, intent: IntentId, leaf: u64) -> Vec<u8> {
+    [prefix(namespace, intent), leaf.to_be_bytes().into()].concat()
+}
+
+/// The reading of look-ups that a leaf commits to, unless it was erased.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn lookups_of_leaf(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+    leaf: u64,
+) -> Result<Option<LookupsRow>, Fault> {
+    state::row(ledger, &key(namespace, intent, leaf), |bytes| decode(bytes, "look-ups"))
 }
 
 /// The newest reading of an intent's look-ups: of all, or of those with this digest. A decision

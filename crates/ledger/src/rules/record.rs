@@ -148,7 +148,7 @@ impl<R: Read> Recorder<R> {
         let Content { salt, context, .. } = self.content(namespace, &head)?;
         let (digest, leaf) = (answers_digest(answers), self.next_leaf());
         if let Some(digest) = digest {
-            let key = [evidence::prefix(namespace, intent), leaf.to_be_bytes().into()].concat();
+            let key = evidence::key(namespace, intent, leaf);
             let row = LookupsRow { at: stamp.time, digest, leaf, answers: answers.to_vec() };
             self.ledger.put_encoded(key, &row);
         }

@@ -53,7 +53,7 @@ fn of_leaf(leaf: &StreamedLeaf) -> Line {
         let text = json!({ "sequence": leaf.sequence, "leaf_hash": hash }).to_string();
         return Line { at: None, kind: "hash", text };
     };
-    let mut row = audit_json::show(entry);
+    let mut row = audit_json::show(entry, &leaf.joined);
     row["leaf_hash"] = hash.into();
     Line { at: Some(entry.leaf.time), kind: entry.leaf.body.kind(), text: row.to_string() }
 }

@@ -53,6 +53,8 @@ pub(crate) mod people;
 
 pub(crate) mod policy;
 
+mod policy_history;
+
 mod policy_lint;
 
 pub(crate) mod quota;

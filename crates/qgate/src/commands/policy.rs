@@ -9,7 +9,7 @@ use policy::Problem;
 
 use crate::commands::policy_lint::LintArgs;
 use crate::commands::simulate::SimulateArgs;
-use crate::commands::{policy_lint, simulate};
+use crate::commands::{policy_history, policy_lint, simulate};
 use crate::policy_files::{Sources, shown};
 use crate::policy_init::{self, InitArgs};
 use crate::policy_tests::{self, TestArgs};
@@ -47,6 +47,7 @@ pub(crate) enum PolicyCommand {
     #[command(after_help = "Example: qgate policy list")]
     List,
     Show(ShowArgs),
+    Diff(policy_history::DiffArgs),
     Simulate(SimulateArgs),
 }
 
@@ -63,10 +64,13 @@ pub(crate) struct ApplyArgs {
 
 /// Show one policy document as it was applied.
 #[derive(Debug, Args)]
-#[command(after_help = "Example: qgate policy show gates")]
+#[command(disable_version_flag = true, after_help = "Example: qgate policy show gates --version 3")]
 pub(crate) struct ShowArgs {
     /// Id of the policy, which is its file name without the extension, e.g. gates
     id: String,
+    /// Show the document as it was in this version of the policies, e.g. 3
+    #[arg(long, value_name = "VERSION")]
+    version: Option<u64>,
 }
 
 /// Runs `qgate policy …`.
@@ -78,6 +82,7 @@ pub(crate) async fn run(global: &Global, command: PolicyCommand) -> Outcome {
         PolicyCommand::Apply(args) => apply(global, &args).await,
         PolicyCommand::List => list(global).await,
         PolicyCommand::Show(args) => show(global, &args).await,
+        PolicyCommand::Diff(args) => policy_history::run(global, &args).await,
         PolicyCommand::Simulate(args) => simulate::run(global, args).await,
     }
 }
@@ -149,7 +154,8 @@ async fn list(global: &Global) -> Outcome {
 }
 
 async fn show(global: &Global, args: &ShowArgs) -> Outcome {
-    let request = Request::get(&["v1", "policies", &args.id]);
+    let request = Request::get(&["v1", "policies", &args.id])
+        .query_if("version", args.version.map(|version| version.to_string()));
     let answer = global.client()?.fetch::<api::Policy>(request).await;
     let answer = answer.map_err(|error| {
         Failure::from(error).next_if_unknown("see which there are with `qgate policy list`")

@@ -6,3 +6,4 @@ pub(crate) mod failure;
 pub(crate) mod global;
 pub(crate) mod names;
 pub(crate) mod output;
+pub(crate) mod sheet;

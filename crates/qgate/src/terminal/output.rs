@@ -26,6 +26,8 @@ pub(crate) enum Format {
     Wide,
     /// Machine-readable JSON.
     Json,
+    /// CSV for spreadsheets, from `audit query` and `audit report`.
+    Csv,
 }
 
 /// A column of a table: its title, and the function that gives the text of a row's cell, if any.
@@ -44,6 +46,10 @@ impl Output {
 
     pub(crate) fn is_json(self) -> bool {
         self.format == Format::Json
+    }
+
+    pub(crate) fn is_csv(self) -> bool {
+        self.format == Format::Csv
     }
 
     pub(crate) fn is_wide(self) -> bool {
@@ -139,6 +145,14 @@ pub(crate) fn table_of<T>(rows: &[T], columns: &[Column<T>]) -> String {
     trimmed(&filled_table(rows, columns))
 }
 
+/// A table of cells that are already text.
+pub(crate) fn table_of_texts(
+    titles: impl Iterator<Item = String>,
+    rows: impl Iterator<Item = Vec<Option<String>>>,
+) -> String {
+    trimmed(&text_table(titles, rows))
+}
+
 /// A table whose longest cells are wrapped so that it fits a terminal.
 pub(crate) fn narrow_table_of<T>(rows: &[T], columns: &[Column<T>]) -> String {
     fitted(&mut filled_table(rows, columns))
@@ -207,11 +221,18 @@ pub(crate) fn harmless(text: &str) -> String {
 }
 
 fn filled_table<T>(rows: &[T], columns: &[Column<T>]) -> Table {
+    let cells = |row: &T| columns.iter().map(|(_, cell)| cell(row)).collect();
+    text_table(columns.iter().map(|(title, _)| (*title).to_owned()), rows.iter().map(cells))
+}
+
+fn text_table(
+    titles: impl Iterator<Item = String>,
+    rows: impl Iterator<Item = Vec<Option<String>>>,
+) -> Table {
     let mut table = plain_table();
-    table.set_header(columns.iter().map(|(title, _)| title.to_uppercase()));
+    table.set_header(titles.map(|title| title.to_uppercase()));
     for row in rows {
-        let cells = columns.iter().map(|(_, cell)| harmless(cell(row).as_deref().unwrap_or("-")));
-        table.add_row(cells);
+        table.add_row(row.iter().map(|cell| harmless(cell.as_deref().unwrap_or("-"))));
     }
     table
 }

@@ -73,6 +73,7 @@ fn has(node: &Node, leaf: &ledger::Leaf, asked: &SearchTerms) -> bool {
         && asked.resource.is_none_or(|name| of_intent(&|_, c| c.proposal.destination == name))
         && asked.gate.is_none_or(|gate| of_intent(&|_, content| gates(content, gate)))
         && asked.kind.is_none_or(|kind| leaf.body.kind() == kind)
+        && (asked.any_kind.is_empty() || asked.any_kind.contains(&leaf.body.kind()))
         && asked.phase.is_none_or(|phase| leaf.body.phase() == Some(phase))
         && asked.intent.is_none_or(|intent| leaf.intent == Some(intent))
 }
@@ -84,6 +85,7 @@ struct SearchTerms {
     resource: Option<&'static str>,
     gate: Option<&'static str>,
     kind: Option<&'static str>,
+    any_kind: &'static [&'static str],
     phase: Option<Phase>,
     intent: Option<IntentId>,
 }
@@ -116,7 +118,8 @@ fn found(
         let namespaces = &[NS, NamespaceId::CLUSTER];
         let search =
             LeafSearch { namespaces, terms: &terms, intent: asked.intent, from, to, order, limit };
-        let page = query::search(&node.state, search).unwrap();
+        let any_of: Vec<Term> = asked.any_kind.iter().map(|kind| Term::kind(kind)).collect();
+        let page = query::search_any(&node.state, search, &any_of).unwrap();
         assert!(page.entries.len() <= limit);
         all.extend(page.entries.iter().map(|entry| entry.leaf.sequence));
         pages += 1;
@@ -155,6 +158,11 @@ proptest! {
                 gate: ["large", "calls", "all", "none"].get(gate).copied(),
                 kind: ["intent_submitted", "duplicate_refused", "execution_requested"]
                     .get(kind).copied(),
+                any_kind: if one % 2 == 0 {
+                    &[]
+                } else {
+                    &["duplicate_refused", "execution_requested", "frozen", "rejected"]
+                },
                 phase: [Phase::Allowed, Phase::Held, Phase::InDoubt].get(phase).copied(),
                 actor: (more == 1).then(|| agents[0]),
                 intent: (more == 2).then(|| intents.get(usize::from(one) % intents.len().max(1)))
@@ -162,7 +170,8 @@ proptest! {
             };
             // Most queries have few terms.
             let asked = if more > 4 {
-                SearchTerms { agent: asked.agent, kind: asked.kind, ..SearchTerms::default() }
+                let SearchTerms { agent, kind, any_kind, .. } = asked;
+                SearchTerms { agent, kind, any_kind, ..SearchTerms::default() }
             } else {
                 asked
             };

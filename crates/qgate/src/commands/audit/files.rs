@@ -11,6 +11,8 @@ use client::{Client, Request};
 use tlog::{LogKey, LogKeys};
 use types::limits::{COSIGNED_WAIT_MS_MAX, PAGE_ROWS_MAX};
 
+use crate::commands::audit::entries::{self, Pages};
+use crate::commands::audit::period::{Period, PeriodArgs};
 use crate::files::{NewFile, Readable};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
@@ -37,6 +39,7 @@ pub(crate) struct KeysArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate audit export --out audit.txt\n  \
+    qgate audit export --out november.txt --since 2026-11-01 --until 2026-12-01\n  \
     qgate audit export --out more.txt --from 1200")]
 pub(crate) struct ExportArgs {
     /// Output file, e.g. audit.txt
@@ -44,8 +47,10 @@ pub(crate) struct ExportArgs {
     out: PathBuf,
     /// Number of the first audit entry (leaf) to export, e.g. 1200. Use it to continue an earlier
     /// export that you have verified
-    #[arg(long, value_name = "LEAF", default_value_t = 0)]
+    #[arg(long, value_name = "LEAF", default_value_t = 0, conflicts_with = "since")]
     from: u64,
+    #[command(flatten)]
+    period: PeriodArgs,
     #[command(flatten)]
     cosigned: Cosigned,
 }
@@ -87,6 +92,10 @@ pub(crate) struct ReceiptArgs {
     /// Output file, e.g. receipt.txt
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
+    /// Add the payloads, reasons and results, so that the receipt proves them too. Anyone who gets
+    /// the file can read them
+    #[arg(long)]
+    disclose: bool,
     #[command(flatten)]
     cosigned: Cosigned,
 }
@@ -117,13 +126,14 @@ fn log_key(row: &api::AuditKey) -> Option<LogKey> {
 
 pub(crate) async fn export(client: &Client, args: &ExportArgs) -> Result<(), Failure> {
     let unwritten = |error: std::io::Error| Failure::refused(error.to_string());
+    let (first, end) = export_range(client, args).await?;
     let mut file = begin(&args.out)?;
     let mut line = |text: &str| file.write(format!("{text}\n").as_bytes()).map_err(unwritten);
-    let (mut from, mut to, mut signed) = (args.from, None, None);
+    let (mut from, mut to, mut signed) = (first, None, None);
     loop {
         let request = Request::get(&["v1", "audit", "export"])
             .query("from", from.to_string())
-            .query("limit", PAGE_ROWS_MAX.to_string())
+            .query("limit", PAGE_ROWS_MAX.min(end - from).to_string())
             .query_if("to", to.map(|to: u64| to.to_string()));
         let page = client.fetch::<api::AuditExport>(args.cosigned.ask(request)).await?.data;
         if signed.is_none() {
@@ -134,27 +144,65 @@ pub(crate) async fn export(client: &Client, args: &ExportArgs) -> Result<(), Fai
             line(leaf)?;
         }
         match page.next {
-            Some(next) if next > from => from = next,
+            Some(next) if next > from && next < end => from = next,
             _ => break,
         }
     }
     let signed = signed.ok_or_else(|| Failure::refused("the gate sent no signed head"))?;
+    let to = to.unwrap_or_default();
+    if end < to {
+        let request = Request::get(&["v1", "audit", "proof", "consistency"])
+            .query("from", end.to_string())
+            .query("to", to.to_string());
+        let hashes = client.fetch::<api::ConsistencyProof>(request).await?.data.proof;
+        line(&format!("{}{}", verify::CONSISTENCY_PREFIX, hashes.join(" ")))?;
+    }
     line(tlog::CHECKPOINT_LINE)?;
     file.write(signed.as_bytes()).and_then(|()| file.finish()).map_err(unwritten)?;
-    let leaves = to.unwrap_or_default().saturating_sub(args.from);
+    let leaves = to.min(end).saturating_sub(first);
     note(&format!("{leaves} leaves written to {}", args.out.display()));
     Ok(())
+}
+
+/// The first leaf to export, and the one after the last. The export of a period includes the
+/// nearest leaf on each side of it, which proves that nothing of the period is missing.
+async fn export_range(client: &Client, args: &ExportArgs) -> Result<(u64, u64), Failure> {
+    let (mut first, mut end) = (args.from, u64::MAX);
+    let Period { since, until } = args.period.resolve()?;
+    if since.is_some() {
+        let earlier = entries::search(&Period { since: None, until: since });
+        let nearest = Pages::new(client, earlier.query("order", "newest")).first().await?;
+        first = nearest.map_or(0, |entry| entry.sequence);
+    }
+    if until.is_some() {
+        let later = entries::search(&Period { since: until, until: None });
+        match Pages::new(client, later).first().await? {
+            Some(entry) => end = entry.sequence + 1,
+            None => note(
+                "warning: nothing was recorded after --until yet, so the export cannot prove that \
+                 it has the end of the period",
+            ),
+        }
+    }
+    if first >= end {
+        return Err(Failure::usage("the export would end before it starts")
+            .next("make --until later than --since or --from"));
+    }
+    Ok((first, end))
 }
 
 pub(crate) fn verify(output: Output, args: &VerifyArgs) -> Result<(), Failure> {
     let found = args.asked.check();
     let found = found.map_err(|fault| Failure::refused(fault.to_string()))?;
-    output.say(&format!("ok: {found}"));
+    output.say(&format!("ok: {}", found.summary));
+    found.details.iter().for_each(|line| output.say(line));
+    found.warnings.iter().for_each(|warning| note(&format!("warning: {warning}")));
     Ok(())
 }
 
 pub(crate) async fn receipt(global: &Global, args: ReceiptArgs) -> Outcome {
-    let request = Request::get(&["v1", "intents", &args.intent.id, "receipt"]);
+    let request = Request::get(&["v1", "intents", &args.intent.id, "receipt"])
+        .query_if("disclose", args.disclose.then_some("true"));
     let answer = global.client()?.fetch::<api::Receipt>(args.cosigned.ask(request)).await?;
     write(&args.out, &answer.data.receipt)?;
     note(&format!("receipt of {} written to {}", args.intent.id, args.out.display()));

@@ -2,8 +2,11 @@
 //!
 //! Promise: a trail is shown completely, however many pages the gate splits it into.
 
+mod entries;
 pub(crate) mod files;
+mod period;
 pub(crate) mod query;
+pub(crate) mod reports;
 
 use api::field;
 use clap::Subcommand;
@@ -47,6 +50,7 @@ pub(crate) enum AuditCommand {
     Show(IntentRef),
     #[command(alias = "entries")]
     Query(query::QueryArgs),
+    Report(reports::ReportArgs),
     Tail(query::TailArgs),
     /// Show the size and root hash of the audit log, and how much of it is signed by nodes and
     /// cosigned by witnesses.
@@ -55,6 +59,13 @@ pub(crate) enum AuditCommand {
     Keys(files::KeysArgs),
     Export(files::ExportArgs),
     Verify(files::VerifyArgs),
+}
+
+impl AuditCommand {
+    /// Whether the command supports `--output csv`.
+    pub(crate) fn has_csv(&self) -> bool {
+        matches!(self, Self::Query(_) | Self::Report(_))
+    }
 }
 
 /// Runs `qgate audit …`.
@@ -67,6 +78,7 @@ pub(crate) async fn run(global: &Global, command: AuditCommand) -> Outcome {
             output.rows(&body, &trail.take_rows(), EVENTS);
         }
         AuditCommand::Query(args) => query::query(&client, output, args).await?,
+        AuditCommand::Report(args) => reports::run(&client, output, args).await?,
         AuditCommand::Tail(args) => query::tail(&client, output, args).await?,
         AuditCommand::Checkpoint => {
             let request = Request::get(&["v1", "audit", "checkpoint"]);

@@ -1,43 +1,50 @@
 //! `qgate audit query` and `qgate audit tail`: the audit log by what its leaves are about, as it is
 //! and as it grows.
 
+use api::field;
 use clap::Args;
-use client::{Client, Request};
+use client::{Client, Request, TypedBody};
 use serde_json::Value;
+use types::limits::{PAGE_ROWS_DEFAULT, PAGE_ROWS_MAX};
 
+use crate::commands::audit::entries::{self, Pages};
+use crate::commands::audit::period::{PeriodArgs, ZoneArg};
 use crate::commands::setup::completion::Suggested;
 use crate::terminal::failure::Failure;
 use crate::terminal::names::{self, Names};
-use crate::terminal::output::{Column, Output, cell, json_line, line, table_of};
+use crate::terminal::output::{Output, json, json_line, line};
 
-const ENTRIES: &[Column<api::AuditEntry>] = &[
-    ("leaf", |row| cell(&row.sequence)),
-    ("time", |row| cell(&row.created_at)),
-    ("event", |row| cell(&row.event_type)),
-    ("actor", |row| cell(&row.actor).or_else(|| cell(&row.actor_id))),
-    ("intent", |row| cell(&row.intent_id)),
-    ("details", |row| cell(&row.metadata)),
-];
+/// The intents that a search or a report is about.
+#[derive(Debug, Args)]
+pub(crate) struct IntentFilters {
+    /// Include only intents of this agent, by name or id, e.g. crm-bot
+    #[arg(long, value_name = "AGENT")]
+    agent: Option<String>,
+    /// Include only intents for this resource, e.g. crm.contacts
+    #[arg(long, value_name = "NAME", alias = "destination")]
+    resource: Option<String>,
+    /// Include only intents that were checked against this `gates` entry or named policy,
+    /// e.g. crm-enrichment-guard
+    #[arg(long, value_name = "NAME")]
+    gate: Option<String>,
+    /// Include only intents with at least this many records, or with records that the gate could
+    /// not count, e.g. 500
+    #[arg(long, value_name = "N")]
+    min_records: Option<u64>,
+}
 
 /// Which leaves: those that have all of this.
 #[derive(Debug, Args)]
 pub(crate) struct Filters {
-    /// Show only entries about intents of this agent, by name or id, e.g. crm-bot
-    #[arg(long, value_name = "AGENT")]
-    agent: Option<String>,
-    /// Show only entries about intents for this resource, e.g. crm.contacts
-    #[arg(long, value_name = "NAME", alias = "destination")]
-    resource: Option<String>,
-    /// Show only entries about intents that were checked against this `gates` entry or named
-    /// policy, e.g. crm-enrichment-guard
-    #[arg(long, value_name = "NAME")]
-    gate: Option<String>,
+    #[command(flatten)]
+    intents: IntentFilters,
     /// Show only entries after which the intent was in this phase, e.g. in_doubt
     #[arg(long, value_name = "PHASE", value_parser = Suggested::phases())]
     phase: Option<String>,
-    /// Show only entries for this kind of event, e.g. duplicate_refused
+    /// Show only these kinds of event. Separate them with commas, or repeat the option,
+    /// e.g. frozen,unfrozen
     #[arg(long, value_name = "KIND")]
-    kind: Option<String>,
+    kind: Vec<String>,
     /// Show only entries caused by this agent or person, by name or id, e.g. rita
     #[arg(long, value_name = "AGENT")]
     actor: Option<String>,
@@ -46,15 +53,25 @@ pub(crate) struct Filters {
     intent: Option<String>,
 }
 
+impl IntentFilters {
+    pub(super) async fn add(&self, client: &Client, request: Request) -> Result<Request, Failure> {
+        let mut agent = self.agent.clone();
+        names::resolve(client, &mut agent).await?;
+        Ok(request
+            .query_if("agent", agent)
+            .query_if("resource", self.resource.as_deref())
+            .query_if("gate", self.gate.as_deref())
+            .query_if("min_records", self.min_records.map(|least| least.to_string())))
+    }
+}
+
 impl Filters {
     async fn add(mut self, client: &Client, request: Request) -> Result<Request, Failure> {
-        names::resolve(client, self.agent.iter_mut().chain(&mut self.actor)).await?;
+        names::resolve(client, &mut self.actor).await?;
+        let request = self.intents.add(client, request).await?;
         Ok(request
-            .query_if("agent", self.agent)
-            .query_if("resource", self.resource)
-            .query_if("gate", self.gate)
             .query_if("phase", self.phase)
-            .query_if("kind", self.kind)
+            .query_if("kind", (!self.kind.is_empty()).then(|| self.kind.join(",")))
             .query_if("actor", self.actor)
             .query_if("intent", self.intent))
     }
@@ -65,23 +82,22 @@ impl Filters {
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate audit query --newest --limit 20\n  \
-    qgate audit query --agent agt_45c0f6b0910eccd2 --since 2026-11-20\n  \
-    qgate audit query --kind duplicate_refused --gate outbound-call-dedup")]
+    qgate audit query --kind duplicate_refused --gate outbound-call-dedup\n  \
+    qgate audit query --agent crm-bot --since 1h --tz Europe/Berlin --all --output csv")]
 pub(crate) struct QueryArgs {
     #[command(flatten)]
     filters: Filters,
-    /// Show only entries recorded at or after this time, e.g. 2026-11-20T17:00:00Z
-    #[arg(long, value_name = "TIME")]
-    since: Option<String>,
-    /// Show only entries recorded before this time, e.g. 2026-11-21
-    #[arg(long, value_name = "TIME")]
-    until: Option<String>,
+    #[command(flatten)]
+    period: PeriodArgs,
     /// Show the newest entries first
     #[arg(long)]
     newest: bool,
-    /// Maximum number of rows to show, e.g. 100
+    /// Maximum number of rows to show, e.g. 100. The default is 50
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
+    /// Show all matching entries
+    #[arg(long, conflicts_with = "limit")]
+    all: bool,
     /// Start after the entry with this number, as shown in the `LEAF` column, e.g. 1200
     #[arg(long, value_name = "LEAF", conflicts_with_all = ["newest", "cursor"])]
     after: Option<u64>,
@@ -101,52 +117,88 @@ pub(crate) struct QueryArgs {
 pub(crate) struct TailArgs {
     #[command(flatten)]
     filters: Filters,
+    #[command(flatten)]
+    zone: ZoneArg,
     /// Start after the entry with this number, e.g. 1200. By default only new entries are shown
     #[arg(long, value_name = "LEAF")]
     after: Option<u64>,
 }
 
 pub(crate) async fn query(client: &Client, output: Output, args: QueryArgs) -> Result<(), Failure> {
-    let request = Request::get(&["v1", "audit", "entries"])
-        .query_if("since", args.since)
-        .query_if("until", args.until)
-        .query_if("order", args.newest.then(|| "newest".to_owned()))
-        .query_if("limit", args.limit.map(|limit| limit.to_string()))
-        .query_if("after", args.after.map(|after| after.to_string()))
-        .query_if("cursor", args.cursor);
-    let request = args.filters.add(client, request).await?;
-    let mut answer = client.fetch::<api::AuditEntries>(request).await?;
-    Names::new(client, output)
-        .replace(answer.data.entries.iter_mut().flat_map(|entry| &mut entry.actor_id))
-        .await;
-    output.rows(&answer.body, &answer.data.entries, ENTRIES);
-    if let Some(cursor) = answer.data.cursor {
-        output.say(&format!("\nmore: the same with --cursor {cursor}"));
+    let search =
+        entries::search(&args.period.resolve()?).query_if("order", args.newest.then_some("newest"));
+    let search = args.filters.add(client, search).await?;
+    let mut pages = Pages::new(client, search).starting_at(args.cursor, args.after);
+    let (mut sheet, mut names) =
+        (entries::sheet(output, &args.period.zone()), Names::new(client, output));
+    let (mut left, mut all, mut last) = (args.limit.unwrap_or(PAGE_ROWS_DEFAULT), Vec::new(), None);
+    while let Some(mut page) = pages.next(if args.all { PAGE_ROWS_MAX } else { left }).await? {
+        left = left.saturating_sub(page.data.entries.len() as u64);
+        if output.is_json() {
+            if let Value::Array(entries) = page.body[ENTRIES].take() {
+                all.extend(entries);
+            }
+        } else {
+            for mut entry in std::mem::take(&mut page.data.entries) {
+                name_actor(&mut names, &mut entry).await;
+                sheet.push(entries::row(entry)?)?;
+            }
+        }
+        last = Some(page);
+        if left == 0 && !args.all {
+            break;
+        }
+    }
+    let Some(TypedBody { data, mut body }) = last else { return Ok(()) };
+    if output.is_json() {
+        body[field!(api::AuditEntries, count).name()] = all.len().into();
+        body[ENTRIES] = all.into();
+        json(&body);
+        return Ok(());
+    }
+    sheet.finish()?;
+    match data.cursor {
+        None => {}
+        Some(_) if output.is_csv() => {
+            output.remark("warning: there may be more entries; add --all to get them");
+        }
+        // A cursor is bound to its period, and an age means another period each time.
+        Some(_) if args.period.is_relative() => output.say("\nmore: the same with --all"),
+        Some(cursor) => output.say(&format!("\nmore: the same with --cursor {cursor}")),
     }
     Ok(())
 }
+
+const ENTRIES: &str = field!(api::AuditEntries, entries).name();
 
 pub(crate) async fn tail(client: &Client, output: Output, args: TailArgs) -> Result<(), Failure> {
     let request = Request::get(&["v1", "audit", "stream"])
         .query_if("after", args.after.map(|after| after.to_string()));
     let mut events = client.events(args.filters.add(client, request).await?);
-    let mut names = Names::new(client, output);
+    let (mut names, zone) = (Names::new(client, output), args.zone.get());
     loop {
         let event = events.next().await?;
         // Other events only say that nothing is missing up to now.
-        if event.name == "message" {
-            let mut entry: api::AuditEntry = client::decode(&event.data)?;
-            names.replace(&mut entry.actor_id).await;
-            print(output, &event.data, entry);
+        if event.name != "message" {
+            continue;
         }
+        let mut entry: api::AuditEntry = client::decode(&event.data)?;
+        if output.is_json() {
+            json_line(&event.data);
+            continue;
+        }
+        name_actor(&mut names, &mut entry).await;
+        let mut sheet = entries::sheet(output, &zone);
+        sheet.push(entries::row(entry)?)?;
+        // The first line of the table names the columns.
+        sheet.table().lines().skip(1).for_each(line);
     }
 }
 
-fn print(output: Output, body: &Value, entry: api::AuditEntry) {
-    if output.is_json() {
-        return json_line(body);
+/// Older gates send only the id of some actors.
+async fn name_actor(names: &mut Names<'_>, entry: &mut api::AuditEntry) {
+    if entry.actor.is_none() && entry.redacted.is_none() {
+        entry.actor.clone_from(&entry.actor_id);
+        names.replace(&mut entry.actor).await;
     }
-    // A table of one row: its second line, since the first names the columns.
-    let table = table_of(&[entry], ENTRIES);
-    table.lines().skip(1).for_each(line);
 }

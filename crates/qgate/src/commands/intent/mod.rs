@@ -100,6 +100,10 @@ pub(crate) struct ShowArgs {
     /// run yet, as during a freeze
     #[arg(long)]
     exit_decision: bool,
+    /// Show only the payload of this revision, and what policy said about it. The agent's own
+    /// payload is revision 1, e.g. 2
+    #[arg(long, value_name = "N", conflicts_with_all = ["wait", "exit_decision"])]
+    revision: Option<u32>,
 }
 
 /// Approve a held intent. In a terminal, this shows the intent and asks for confirmation. In a
@@ -219,6 +223,9 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
 }
 
 async fn show(global: &Global, args: ShowArgs) -> Outcome {
+    if let Some(revision) = args.revision {
+        return revise::show_revision(global, &args.intent.id, revision).await;
+    }
     let mut request = Request::get(&["v1", "intents", &args.intent.id]);
     if let Some(wait) = args.wait {
         request = request.query("wait", format!("{}s", wait.as_secs())).patience(wait);

@@ -1,4 +1,4 @@
-//! `qgate intent revise`: replace the payload of a held intent.
+//! `qgate intent revise`: replace the payload of a held intent, and read earlier payloads.
 //!
 //! Invariant: a revision names the digest of what it replaces, and its difference is shown first;
 //! only `--yes` or `--digest` skip the confirmation.
@@ -13,7 +13,7 @@ use serde_json::value::to_raw_value;
 
 use crate::commands::intent::view::print_changes;
 use crate::commands::intent::{agreed, decided_by_another};
-use crate::commands::read_json;
+use crate::commands::{read_json, reasons};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
 use crate::terminal::output::{Column, cell};
@@ -24,6 +24,14 @@ const REVISED: &[Column<api::Revised>] = &[
     ("revision", |row| cell(&row.revision)),
     ("needed", |row| cell(&row.required_approvals)),
     ("digest", |row| cell(&row.approval_digest)),
+];
+
+const REVISION: &[Column<api::Revision>] = &[
+    ("intent", |row| cell(&row.intent_id)),
+    ("revision", |row| cell(&row.revision)),
+    ("records", |row| cell(&row.record_count)),
+    ("payload hash", |row| cell(&row.payload_hash)),
+    ("redacted", |row| cell(&row.redacted.as_ref()?.at)),
 ];
 
 /// Replace the payload of a held intent. The intent is checked against policy again, loses its
@@ -118,4 +126,16 @@ fn payload_of(args: &ReviseArgs) -> Result<Value, Failure> {
             })
         }
     }
+}
+
+/// Runs `qgate intent show --revision`.
+pub(crate) async fn show_revision(global: &Global, id: &str, revision: u32) -> Outcome {
+    let request = Request::get(&["v1", "intents", id, "revisions", &revision.to_string()]);
+    let answer = global.client()?.fetch::<api::Revision>(request).await?;
+    let output = global.output();
+    output.answer(&answer, REVISION);
+    let all = format!("qgate intent show {id} --revision {revision} --output json");
+    output.value("payload", &answer.data.payload, &all);
+    reasons(output, &answer.data.reasons);
+    Ok(Exit::Done)
 }

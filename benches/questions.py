@@ -1,0 +1,76 @@
+"""How long an auditor's questions take on a log of 100,000 varied intents.
+
+    python3 benches/questions.py --gate target/dist/qgate
+
+One node runs on loopback. Each figure is the median time of a whole command.
+"""
+
+from __future__ import annotations
+
+import argparse
+import shlex
+import statistics
+import sys
+import time
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from subprocess import CompletedProcess
+
+ROOT = Path(__file__).resolve().parents[1]
+sys.path[:0] = [str(ROOT / "sdk/python/src"), str(ROOT / "tests/audit")]
+
+import history  # noqa: E402
+
+from quorum_gate.testing import DevGate  # noqa: E402
+
+GOAL_SECONDS = 2
+RUNS = 3
+WEEK = "--since 2030-02-04 --until 2030-02-11"
+QUESTIONS = [
+    f"report approvals --resource crm.contacts --min-records 501 {WEEK}",
+    "report conflicts",
+    "query --agent crm-bot --since '2030-02-10 10:00' --until '2030-02-10 11:00' --all",
+    "report standing",
+    "report approvers finance --on 2030-02-10",
+    "report access --since 2030-02-01 --until 2030-03-01",
+    "report decision-times",
+]
+
+
+def measure(name: str, command: Callable[[], CompletedProcess[bytes]]) -> None:
+    times = []
+    for _ in range(RUNS):
+        began = time.perf_counter()
+        lines = command().stdout.count(b"\n")
+        times.append(time.perf_counter() - began)
+    seconds = statistics.median(times)
+    verdict = "within" if seconds < GOAL_SECONDS else "NOT within"
+    print(f"{seconds:5.2f} s, {verdict} {GOAL_SECONDS} s, {lines:6} lines: {name}", flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--gate", required=True, help="the qgate program")
+    parser.add_argument("--intents", type=int, default=100_000, help="the size of the log")
+    options = parser.parse_args()
+    gate = DevGate(history.POLICY, binary=options.gate)
+    try:
+        made = history.make(gate, options.intents, partial(print, end="\r", file=sys.stderr))
+        decided = sum(1 for one in made.intents if one.decided_by)
+        print(f"\n{len(made.intents)} intents, of which people decided {decided}")
+        for question in QUESTIONS:
+            arguments = ["audit", *shlex.split(question), "--tz", "Europe/Berlin", "-o", "csv"]
+            measure(question, partial(history.qgate, gate, *arguments))
+        keys, export = gate.directory / "keys.txt", gate.directory / "export.txt"
+        history.qgate(gate, "audit", "keys", "--out", keys)
+        history.qgate(gate, "audit", "export", "--out", export, *WEEK.split())
+        gate.stop()
+        check = partial(history.verify, gate, export, "--keys", keys, *WEEK.split())
+        measure(f"qgate-verify {WEEK}", check)
+    finally:
+        gate.close()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,96 @@
+//! The names that the filter `kind` accepts: the kinds of leaves, and the other names under which
+//! trails and notifications show the same events.
+//!
+//! Invariant: a kind of leaf selects exactly the leaves of that kind, whatever else uses its name.
+
+use ledger::LeafBody;
+use types::Phase;
+
+/// A name for some events.
+#[derive(Clone, Copy)]
+pub(super) struct EventName {
+    pub(super) name: &'static str,
+    /// The kinds of their leaves.
+    pub(super) kinds: &'static [&'static str],
+    /// The test for leaves of those kinds, if the name does not apply to all of them.
+    pub(super) only: Option<fn(&LeafBody) -> bool>,
+}
+
+const SUBMITTED: &str = "intent_submitted";
+const VOTE: &str = "approval_vote_recorded";
+const RESOLVED: &str = "execution_resolved";
+
+static KINDS: [&str; LeafBody::KINDS.len()] = LeafBody::KINDS;
+
+const ALIASES: [EventName; 11] = [
+    EventName { name: "proposed", kinds: &[SUBMITTED], only: None },
+    EventName { name: "policy_checked", kinds: &[SUBMITTED], only: None },
+    EventName { name: "approval_cancelled", kinds: &["cancelled"], only: None },
+    EventName { name: "escalated", kinds: &["approval_escalated"], only: None },
+    EventName { name: "in_doubt", kinds: &["execution_in_doubt"], only: None },
+    EventName {
+        name: "blocked",
+        kinds: &[SUBMITTED],
+        only: Some(|body| body.phase() == Some(Phase::Blocked)),
+    },
+    EventName {
+        name: "held",
+        kinds: &[SUBMITTED, "policy_changed", "execution_drifted", LeafBody::REVISED],
+        only: Some(|body| body.phase() == Some(Phase::Held)),
+    },
+    EventName {
+        name: "executed",
+        kinds: &["execution_succeeded", RESOLVED],
+        only: Some(|body| body.phase() == Some(Phase::Succeeded)),
+    },
+    EventName {
+        name: "failed",
+        kinds: &["execution_failed", RESOLVED],
+        only: Some(|body| body.phase() == Some(Phase::Failed)),
+    },
+    EventName {
+        name: "approval_quorum_reached",
+        kinds: &[VOTE],
+        only: Some(|body| {
+            matches!(body, LeafBody::Approved { votes, required, .. }
+                if votes >= required && *required > 1)
+        }),
+    },
+    EventName {
+        name: "approval_state_changed",
+        kinds: &[SUBMITTED, VOTE, "rejected", "cancelled"],
+        only: Some(|body| match body {
+            LeafBody::Submitted { phase, .. } => *phase == Phase::Held,
+            LeafBody::Approved { votes, required, .. } => votes >= required,
+            _ => true,
+        }),
+    },
+];
+
+impl EventName {
+    pub(super) fn all() -> impl Iterator<Item = Self> {
+        let own = |kind: &'static &'static str| Self {
+            name: kind,
+            kinds: std::slice::from_ref(kind),
+            only: None,
+        };
+        KINDS.iter().map(own).chain(ALIASES)
+    }
+
+    pub(super) fn matches(&self, body: &LeafBody) -> bool {
+        self.kinds.contains(&body.kind()) && self.only.is_none_or(|test| test(body))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn aliases_are_new_names_for_known_kinds() {
+        for alias in ALIASES {
+            assert!(!KINDS.contains(&alias.name), "{}", alias.name);
+            assert!(alias.kinds.iter().all(|kind| KINDS.contains(kind)), "{}", alias.name);
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! `qgate policy diff`: what changed between two versions of the policies.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use clap::Args;
+use client::{Client, Request};
+use serde::Serialize;
+use similar::TextDiff;
+
+use crate::terminal::failure::{Exit, Failure, Outcome};
+use crate::terminal::global::Global;
+use crate::terminal::output::{harmless, json, line};
+
+/// Show what changed between two versions of the policies.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+    qgate policy diff\n  \
+    qgate policy diff --from 3 --to 5")]
+pub(crate) struct DiffArgs {
+    /// The earlier version, e.g. 3. The default is the version before --to
+    #[arg(long, value_name = "VERSION")]
+    from: Option<u64>,
+    /// The later version, e.g. 5. The default is the active version
+    #[arg(long, value_name = "VERSION")]
+    to: Option<u64>,
+}
+
+#[derive(Serialize)]
+struct Difference {
+    from: u64,
+    to: u64,
+    /// In the unified format; empty if nothing changed.
+    diff: String,
+}
+
+/// Runs `qgate policy diff`.
+pub(crate) async fn run(global: &Global, args: &DiffArgs) -> Outcome {
+    let client = global.client()?;
+    let to = match args.to {
+        Some(version) => version,
+        None => {
+            client.fetch::<api::PolicyList>(Request::get(&["v1", "policies"])).await?.data.version
+        }
+    };
+    let from = args.from.unwrap_or(to.saturating_sub(1));
+    let (new, old) = (files(&client, to).await?, files(&client, from).await?);
+    let mut diff = String::new();
+    for name in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
+        let (before, after) = (old.get(name), new.get(name));
+        let title = |text: Option<&String>, version: u64| match text {
+            Some(_) => format!("{version}/{name}"),
+            None => "/dev/null".to_owned(),
+        };
+        let lines = TextDiff::from_lines(
+            before.map_or("", String::as_str),
+            after.map_or("", String::as_str),
+        );
+        let (old_title, new_title) = (title(before, from), title(after, to));
+        diff.push_str(&lines.unified_diff().header(&old_title, &new_title).to_string());
+    }
+    if global.output().is_json() {
+        json(&serde_json::json!(Difference { from, to, diff }));
+    } else if diff.is_empty() {
+        line(&format!("no difference between versions {from} and {to}"));
+    } else {
+        diff.lines().for_each(|text| line(&harmless(text)));
+    }
+    Ok(Exit::Done)
+}
+
+/// The text of each file of a version. Version 0 is the state before any policy was applied.
+async fn files(client: &Client, version: u64) -> Result<BTreeMap<String, String>, Failure> {
+    let mut files = BTreeMap::new();
+    if version == 0 {
+        return Ok(files);
+    }
+    let request = |path: &[&str]| Request::get(path).query("version", version.to_string());
+    for id in client.fetch::<api::PolicyList>(request(&["v1", "policies"])).await?.data.policies {
+        let policy = client.fetch::<api::Policy>(request(&["v1", "policies", &id])).await?.data;
+        files.insert(policy.file, policy.yaml);
+    }
+    Ok(files)
+}

@@ -1,0 +1,122 @@
+//! Checks the values that a receipt discloses, and compares a document with the payload.
+//!
+//! Invariant: a value is shown or compared only after it has opened a commitment in a proven leaf.
+
+use std::collections::BTreeMap;
+use std::io::Read as _;
+use std::path::Path;
+
+use audit_json::disclosure::{Field, Opening, VALUE_BYTES_MAX, commitments};
+use ledger::{Leaf, LeafBody};
+use serde_json::Value;
+
+use crate::fault::Fault;
+
+/// The disclosed values, by leaf and field.
+#[derive(Default)]
+pub(crate) struct Disclosed(BTreeMap<(u64, Field), Vec<u8>>);
+
+impl Disclosed {
+    /// Checks each opening against the leaves of its receipt, which are in order.
+    pub(crate) fn check(openings: Vec<Opening>, leaves: &[Leaf]) -> Result<Self, Fault> {
+        let mut values = BTreeMap::new();
+        for opening in openings {
+            let (sequence, name) = (opening.sequence, opening.field.name());
+            let wrong = |what: String| Fault::Leaf(Some(sequence), what);
+            let at = leaves.binary_search_by_key(&sequence, |leaf| leaf.sequence);
+            let at =
+                at.map_err(|_| wrong(format!("its {name} is disclosed, but it is missing")))?;
+            if !commitments(&leaves[at].body).contains(&(opening.field, opening.commitment())) {
+                return Err(wrong(format!("the disclosed {name} is not the recorded one")));
+            }
+            if values.insert((sequence, opening.field), opening.value).is_some() {
+                return Err(wrong(format!("its {name} is disclosed twice")));
+            }
+        }
+        Ok(Self(values))
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(crate) fn value(&self, leaf: &Leaf, field: Field) -> Option<&[u8]> {
+        self.0.get(&(leaf.sequence, field)).map(Vec::as_slice)
+    }
+
+    /// Checks that a file is the intent's final payload, and returns a sentence that says so.
+    pub(crate) fn compare(&self, path: &Path, leaves: &[Leaf]) -> Result<String, Fault> {
+        let (document, name) = (read_document(path)?, path.display());
+        let mut payloads = leaves
+            .iter()
+            .rev()
+            .filter(|leaf| matches!(leaf.body, LeafBody::Submitted { .. } | LeafBody::Revised(_)));
+        let last = payloads.next().and_then(|leaf| Some((leaf, self.value(leaf, Field::Payload)?)));
+        let Some((leaf, payload)) = last else {
+            return Err(Fault::unreadable(
+                "this receipt discloses no payload: get one with `qgate intent receipt \
+                 --disclose`, unless the intent was redacted or has no payload",
+            ));
+        };
+        if is_same(&document, payload) {
+            return Ok(format!("{name} is the payload that leaf {} records", leaf.sequence));
+        }
+        let replaced = payloads.find(|earlier| {
+            self.value(earlier, Field::Payload).is_some_and(|value| is_same(&document, value))
+        });
+        let why = match replaced {
+            Some(Leaf { sequence, .. }) => {
+                format!("is the payload of leaf {sequence}, which a reviewer then revised")
+            }
+            None if as_typed(&document).is_some_and(|text| Some(text) == as_typed(payload)) => {
+                "differs from the recorded payload, but only in its encoding or line endings".into()
+            }
+            None => "is not the recorded payload".into(),
+        };
+        Err(Fault::Leaf(Some(leaf.sequence), format!("{name} {why}")))
+    }
+}
+
+fn read_document(path: &Path) -> Result<Vec<u8>, Fault> {
+    let unreadable = |what: String| Fault::unreadable(format!("{}: {what}", path.display()));
+    let mut bytes = Vec::new();
+    std::fs::File::open(path)
+        .and_then(|file| file.take(VALUE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes))
+        .map_err(|error| unreadable(error.to_string()))?;
+    if bytes.len() > VALUE_BYTES_MAX {
+        return Err(unreadable(format!("no payload has more than {VALUE_BYTES_MAX} bytes")));
+    }
+    Ok(bytes)
+}
+
+/// The gate stores JSON in a canonical form, so spacing and the order of members do not count.
+fn is_same(document: &[u8], payload: &[u8]) -> bool {
+    document == payload || as_json(document).is_some_and(|value| Some(value) == as_json(payload))
+}
+
+/// Reads JSON, unless an object repeats a name: readers disagree on which of the values counts.
+fn as_json(bytes: &[u8]) -> Option<Value> {
+    let text = types::text::decode(bytes).ok()?;
+    let value: Value = serde_json::from_str(&text).ok()?;
+    (count_members(&text) == count_members(&value.to_string())).then_some(value)
+}
+
+/// Counts the colons outside the strings of valid JSON.
+fn count_members(json: &str) -> usize {
+    let (mut count, mut is_in_string, mut bytes) = (0, false, json.bytes());
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'\\' => _ = bytes.next(),
+            b'"' => is_in_string = !is_in_string,
+            b':' if !is_in_string => count += 1,
+            _ => {}
+        }
+    }
+    count
+}
+
+/// A text without what editors change when they save it.
+fn as_typed(bytes: &[u8]) -> Option<String> {
+    let text = types::text::decode(bytes).ok()?;
+    Some(text.replace("\r\n", "\n").trim_end_matches('\n').to_owned())
+}

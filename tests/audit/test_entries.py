@@ -1,0 +1,164 @@
+"""The fields that are joined to entries, in searches and in sinks, also for people who sign in."""
+
+import json
+import time
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from subprocess import Popen
+from threading import Thread
+
+import jwt
+import pytest
+from cryptography.hazmat.primitives.asymmetric import rsa
+from history import qgate, verify
+from jwt.algorithms import RSAAlgorithm
+
+from quorum_gate import Gate, Refused
+from quorum_gate.testing import DevGate
+
+POLICY = "gates: [{name: all, resource: '*', policies: [require_approval_over: 5]}]"
+KEY = rsa.generate_private_key(65537, 2048)
+
+
+class Provider(BaseHTTPRequestHandler):
+    def do_GET(self):
+        url = f"http://127.0.0.1:{self.server.server_port}"
+        endpoints = ("authorization_endpoint", "token_endpoint", "jwks_uri")
+        keys = [RSAAlgorithm.to_jwk(KEY.public_key(), as_dict=True)]
+        body = json.dumps({"issuer": url, "keys": keys} | dict.fromkeys(endpoints, url)).encode()
+        self.send_response_only(200)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+
+@pytest.fixture(scope="module")
+def issuer():
+    with ThreadingHTTPServer(("127.0.0.1", 0), Provider) as server:
+        Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}"
+        server.shutdown()
+
+
+@pytest.fixture(scope="module")
+def gate(issuer):
+    """A gate with an identity provider and a file sink, for which `qgate dev` has no flags."""
+    with DevGate(POLICY) as dev:
+        dev.stop()
+        roles = [{"when": {"groups": "leads"}, "role": "admin"}]
+        roles += [{"when": {"groups": "staff"}, "role": "reviewer"}]
+        oidc = {"issuer": issuer, "client_id": "gate", "audiences": ["api"], "roles": roles}
+        oidc["redirect_urls"] = [f"{dev.endpoints[0]}/"]
+        sinks = {"files": {"archive": str(dev.directory / "audit.ndjson")}}
+        config = dev.directory / "data/node-1/node.yaml"
+        config.write_text(
+            f"{config.read_text()}oidc: {json.dumps(oidc)}\nsinks: {json.dumps(sinks)}\n"
+        )
+        with Popen([dev.binary, "serve", "--config", config]) as node:
+            try:
+                dev.client("admin", timeout=120).request(
+                    "PUT", "/v1/sinks/archive", yaml="kind: file"
+                )
+                yield dev
+            finally:
+                node.terminate()
+
+
+def sign_in(gate, issuer, name, groups):
+    now = int(time.time())
+    claims = {"iss": issuer, "aud": "api", "sub": name, "name": name, "groups": groups}
+    claims |= {"email": f"{name}@example.com", "email_verified": True}
+    token = jwt.encode(
+        claims | {"iat": now, "exp": now + 600, "jti": str(time.time())}, KEY, "RS256"
+    )
+    return Gate(gate.endpoints, token).request("GET", "/v1/agents/self")["id"]
+
+
+def entries(gate, **query):
+    return gate.admin.request("GET", "/v1/audit/entries", query=query | {"limit": 1000})["entries"]
+
+
+def report(gate, *arguments):
+    return json.loads(qgate(gate, "audit", "report", *arguments, "--json").stdout)
+
+
+def test_the_providers_changes_are_reported_with_the_earlier_value(gate, issuer):
+    group = {"claims": ["staff"], "claims_max_age_seconds": 3600}
+    gate.admin.request("PUT", "/v1/groups/staff", group)
+    for groups in (["staff"], ["staff"], ["leads"]):
+        sign_in(gate, issuer, "ada", groups)
+    first, second, third = entries(gate, kind="signed_in", actor="ada")
+    assert "previous" not in first
+    assert (third["previous"]["role"], third["metadata"]["role"]) == ("reviewer", "admin")
+    listed = {row["leaf"] for row in report(gate, "access")}
+    assert [one["sequence"] in listed for one in (first, second, third)] == [True, False, True]
+    (row,) = report(gate, "approvers", "staff", "--on", first["created_at"][:10])
+    assert (row["person"], row["from"]) == ("ada", first["created_at"])
+    assert row["until"] <= third["created_at"]
+
+
+def test_the_erased_name_of_a_refused_sign_in_is_not_joined_again(gate, issuer):
+    sign_in(gate, issuer, "leaver", ["staff"])
+    with pytest.raises(Refused):
+        sign_in(gate, issuer, "leaver", [])
+    (refused,) = entries(gate, kind="sign_in_refused")
+    assert refused["actor"] == "leaver"
+    assert refused["sequence"] in {row["leaf"] for row in report(gate, "access")}
+    body = {"sequences": [refused["sequence"]], "reason": "asked"}
+    gate.admin.request("POST", "/v1/refused-sign-ins/redact", body)
+    assert "leaver" not in json.dumps(entries(gate, kind="sign_in_refused"))
+    assert b"leaver" not in qgate(gate, "audit", "query", "--kind", "sign_in_refused").stdout
+
+
+def test_names_are_looked_up_and_never_guessed(gate):
+    gate.register("twin")
+    gate.client("twin").submit("a", {})
+    assert [entry["agent"] for entry in entries(gate, agent="twin")] == ["twin"]
+    gate.register("twin")
+    for name, words in (("twin", "several agents"), ("nobody", "no agent or person")):
+        with pytest.raises(Refused, match=words):
+            entries(gate, agent=name)
+
+
+def test_an_unknown_count_may_be_above_any_minimum(gate):
+    intent = gate.agent.submit("uncounted", "export.csv")
+    (entry,) = entries(gate, resource="uncounted", min_records=1_000_000)
+    assert (entry["intent_id"], entry.get("record_count")) == (intent.id, None)
+
+
+def test_a_sink_gets_the_same_entries_and_they_verify(gate, tmp_path):
+    gate.register("writer")
+    writer = gate.client("writer")
+    intent = writer.submit("crm.contacts", {"records": [{"id": 1}, {"id": 2}]})
+    writer.report(writer.execute(intent.id), "succeeded")
+    gate.admin.request("PUT", "/v1/policies/more", yaml="destinations: [more]")
+    expected = entries(gate)
+    own = [entry for entry in expected if entry["intent_id"] == intent.id]
+    fields = [(e["actor"], e["agent"], e["resource"], e["record_count"]) for e in own]
+    assert fields == 3 * [("writer", "writer", "crm.contacts", 2)]
+    assert all(
+        entry["actor"] for entry in expected if entry["actor_id"] and "redacted" not in entry
+    )
+
+    while gate.admin.request("GET", "/v1/sinks/archive")["lag_leaves"]:
+        qgate(gate, "audit", "export", "--out", tmp_path / "signed.txt")
+    file = gate.directory / "audit.ndjson"
+    lines = {line.get("sequence"): line for line in map(json.loads, file.read_text().splitlines())}
+    for entry in [*own, expected[-1]]:
+        line = lines[entry["sequence"]]
+        assert line == entry | {"leaf_hash": line["leaf_hash"]}
+    qgate(gate, "audit", "keys", "--out", tmp_path / "keys.txt")
+    verify(gate, "--stream", file, "--keys", tmp_path / "keys.txt")
+
+
+def test_large_results_neither_overflow_a_page_nor_a_table():
+    with DevGate(POLICY) as own:
+        for number in range(10):
+            intent = own.agent.submit("a", {"number": number})
+            own.agent.report(
+                own.agent.execute(intent.id), "succeeded", result={"a": "x " * 500_000}
+            )
+        assert 0 < len(entries(own, kind="executed")) < 10
+        table = qgate(own, "audit", "query", "--kind", "executed", "--all").stdout
+        assert table.count(b"more characters)") == 10
+        assert len(table) < 10_000
