@@ -10,6 +10,7 @@ import pytest
 
 from quorum_gate._calls.target_digest import agree, digest
 from quorum_gate._values.hidden import target_of
+from quorum_gate._values.targets import current_targets, people_of
 
 
 class Client:
@@ -22,7 +23,7 @@ class Client:
 
 
 def may_resume(paused, resumed):
-    return agree(digest("key", target_of(paused)), digest("key", target_of(resumed)))
+    return agree(*(digest("key", target_of(one) + people_of(one)) for one in (paused, resumed)))
 
 
 def tool_with(settings):
@@ -98,3 +99,23 @@ def test_a_client_may_connect_later_but_a_setting_may_not_appear(one, other, is_
 
 def test_a_tool_without_settings_does_not_resume_one_with_settings():
     assert not may_resume(tool_with(Client("staging")), lambda: None)
+
+
+@pytest.mark.parametrize(
+    ("name", "is_compared"),
+    [
+        *((name, True) for name in ("email", "customer_email", "emailAddress", "phone_number")),
+        *((name, True) for name in ("username", "user_uuid", "uid", "owner", "patient_id")),
+        *((name, False) for name in ("email_token", "last_sender", "client_secret")),
+    ],
+)
+def test_a_person_is_compared_in_a_tool_and_in_a_runs_context(name, is_compared):
+    ann, bob = {name: "ann"}, {name: "bob"}
+    assert may_resume(tool_with(ann), tool_with(bob)) is not is_compared
+    assert (current_targets("deps", ann) != current_targets("deps", bob)) is is_compared
+
+
+def test_a_call_whose_digest_has_no_people_is_still_recognised():
+    tool = tool_with({"project": "staging", "email": "ann"})
+    assert target_of(tool) == target_of(tool_with({"project": "staging"}))
+    assert agree(digest("key", target_of(tool)), digest("key", target_of(tool) + people_of(tool)))

@@ -303,8 +303,8 @@ class SuspendScenarios(AdapterScenarios):
         assert crm.writes == [contacts(3)]
         assert len(crm.intents()) == 1
 
-    def project_agent(self, crm, project, gate=None):
-        settings = {"project": project, "token": uuid.uuid4().hex}
+    def project_agent(self, crm, project, gate=None, person="ann"):
+        settings = {"project": project, "customer_email": person, "token": uuid.uuid4().hex}
 
         def update_contacts(records: list[dict]) -> str:
             """Updates contacts."""
@@ -313,11 +313,13 @@ class SuspendScenarios(AdapterScenarios):
         function = as_async(update_contacts) if self.driver.is_async else update_contacts
         return self.driver(gate or crm.dev.agent, function, crm.resource, crm.folder)
 
-    def test_a_resume_may_have_a_new_token_but_not_another_project(self, crm):
+    def test_a_resume_may_have_a_new_token_but_not_another_project_or_person(self, crm):
         paused = self.project_agent(crm, "staging").call(contacts(3))
         crm.dev.reviewer.approve(*paused.intent_ids)
         with pytest.raises(Exception, match=r"built for another place.*differs in: .*project"):
             self.project_agent(crm, "production").resume(paused)
+        with pytest.raises(Exception, match=r"differs in: .*customer_email"):
+            self.project_agent(crm, "staging", person="bob").resume(paused)
         assert self.project_agent(crm, "staging").resume(paused) == "written"
         assert (crm.writes, crm.phases()) == ([{"project": "staging"}], ["succeeded"])
 

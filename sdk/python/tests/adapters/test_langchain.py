@@ -26,12 +26,14 @@ from langchain.tools import InjectedState, ToolRuntime
 from langchain_core.language_models import BaseChatModel
 from langchain_core.messages import AIMessage, ToolMessage
 from langchain_core.outputs import ChatGeneration, ChatResult
+from langchain_core.runnables import RunnableConfig
 from langchain_core.tools import StructuredTool, Tool, ToolException, tool
 from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.checkpoint.sqlite import SqliteSaver
 from langgraph.checkpoint.sqlite.aio import AsyncSqliteSaver
 from langgraph.graph import START, MessagesState, StateGraph, add_messages
 from langgraph.prebuilt import ToolNode, tools_condition
+from langgraph.runtime import get_runtime
 from langgraph.types import Command
 from pydantic import BaseModel, Field
 
@@ -301,6 +303,27 @@ def test_an_approval_is_not_used_under_another_context(crm):
         agent.invoke(None, config, context={"region": "us"})
     agent.invoke(None, config, context={"region": "eu"})
     assert crm.writes == [{"region": "eu"}]
+
+
+@pytest.mark.parametrize("source", ["configurable", "context"])
+def test_an_approval_is_not_used_for_another_user_of_the_run(crm, source):
+    @tool
+    def update_contacts(records: list[dict], config: RunnableConfig) -> str:
+        """Updates contacts."""
+        return crm.write(user=(get_runtime().context or config["configurable"])["user_id"])
+
+    def run(given, user):
+        values = {"user_id": user, "request_id": uuid.uuid4().hex}
+        if source == "context":
+            return agent.invoke(given, config, context=values)
+        return agent.invoke(given, {"configurable": config["configurable"] | values})
+
+    agent, config = simple(crm, update_contacts), thread()
+    crm.dev.reviewer.approve(*intent_ids(run(ask(contacts(3)), "ann")))
+    with pytest.raises(Misconfigured, match=f"differs in: {source}.user_id"):
+        run(None, "bob")
+    run(None, "ann")
+    assert crm.writes == [{"user": "ann"}]
 
 
 def test_without_a_thread_only_a_repeat_in_the_history_joins(crm):

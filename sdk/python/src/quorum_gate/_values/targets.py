@@ -14,7 +14,7 @@ import itertools
 import re
 import types
 import uuid
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from pathlib import PurePath
 from typing import Any
 
@@ -31,6 +31,13 @@ _TARGET = re.compile(
     r"|repo|repository|root|schema|stage|table|target|tenant|uri|url|user|workdir|workspace)"
     r"( ?(id|name|slug))?$"
 )
+# Apart from `_TARGET`, whose settings are also in the digests of calls that never resume. Those
+# digests have to stay equal, whereas the digest of a resumed call may gain settings.
+_PERSON = re.compile(
+    r"(^| )(account|actor|assignee|author|buyer|client|company|contact|customer|e ?mail|employee"
+    r"|login|member|owner|patient|person|phone|principal|profile|recipient|seller|sender|student"
+    r"|subscriber|team|tenant|uid|user)( ?(address|handle|id|name|number|slug|uuid))?$"
+)
 _TRANSIENT = re.compile(r"\b(cache|callback|last|log|req|request|scratch|temp|tmp)\b")
 _WORD = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
 # A key such as `A-1` or `cus_123` is the id of a record, but `s3` and `k8s` are names.
@@ -46,7 +53,7 @@ def targets_in(variables: Collection[tuple[str, object]]) -> tuple[Setting, ...]
     found: list[Setting] = []
     direct: list[str] = []
     for name, value in variables:
-        settings = _selected(name, _first_values(value))
+        settings = _selected(name, _first_values(value), _TARGET.search)
         found += settings
         # Objects may gain settings as they are used, but a tool or a dict that lacks one has
         # another configuration.
@@ -55,24 +62,42 @@ def targets_in(variables: Collection[tuple[str, object]]) -> tuple[Setting, ...]
     return (("the names of its settings", sorted(direct)), *found) if variables else ()
 
 
+def people_of(function: object) -> tuple[Setting, ...]:
+    """The settings of a function that are named as a person, and that `targets_in` leaves out."""
+    return tuple(_first_people(function)) if callable(function) else ()
+
+
 def current_targets(name: str, context: object) -> tuple[Setting, ...]:
     """The settings that a run's context has now. Other tools may still fill in the unset ones."""
     if context is None:
         return ()
-    settings = _selected(name, _values(context, "", 0, False, itertools.count()))
+    values = list(_values(context, "", 0, False, itertools.count()))
+    settings = _selected(name, values, _TARGET.search) + _selected(name, values, _is_person)
     return ((name, None), *(setting for setting in settings if setting[1] is not None))
 
 
-def _selected(name: str, values: Iterable[Setting]) -> list[Setting]:
+def _is_person(words: str) -> bool:
+    return bool(_PERSON.search(words)) and not _TARGET.search(words)
+
+
+def _selected(
+    name: str, values: Iterable[Setting], matches: Callable[[str], object]
+) -> list[Setting]:
     found = []
     for path, value in values:
         words = " ".join(_WORD.findall(name + path)).lower()
-        if _TARGET.search(words) and not _TRANSIENT.search(words):
+        if matches(words) and not _TRANSIENT.search(words):
             found.append((name + path, value))
     return sorted(found, key=lambda setting: setting[0])
 
 
+def _people_in(function: object) -> Iterator[Setting]:
+    for name, value in variables_of(function):
+        yield from _selected(name, _first_values(value), _is_person)
+
+
 _first_values = FirstSeen(lambda value: list(_values(value, "", 0, False, itertools.count())))
+_first_people = FirstSeen(lambda function: list(_people_in(function)))
 
 
 def _values(

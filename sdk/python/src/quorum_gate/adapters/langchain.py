@@ -31,6 +31,7 @@ from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
 from .._origin import Origin, data_of
 from .._values.hidden import objects_around, place_of, target_of
+from .._values.targets import Setting, current_targets, people_of
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured
 from ..guard import guard_of
@@ -81,8 +82,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         hold: `suspend` needs a checkpointer; in a run without a `thread_id` it waits.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
         scope: where a write goes, as a text or a function of the `ToolRuntime`.
-            Default: the data in `context`, for tools that take the runtime, and the settings that
-            the tool was built with. A resume with another scope raises `KeyReused`.
+            Default: the data in `context`, for tools that take the runtime, and the settings of
+            the tool and the run. A resume with another scope raises `KeyReused`.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
@@ -286,7 +287,7 @@ class _Run:
                 place_of(_function(request.tool) or _method(request.tool)) if scope is None else ()
             )
             known = (str(self._thread_id), self._nodes, scope)
-            target = tuple(setting for body in bodies for setting in target_of(body))
+            target = tuple(_target(request)) if scope is None else ()
             return Origin(known, presumed, owner=owner, place=place, target=target)
         # Without a thread, only the history shows that a call is a repeat.
         asked = (m for m in turns if any(_are_equal(c, request.tool_call) for c in m.tool_calls))
@@ -390,6 +391,17 @@ def _method(tool: BaseTool | None) -> object:
 
 def _bodies(tool: BaseTool | None) -> tuple[object, ...]:
     return (getattr(tool, "func", None), getattr(tool, "coroutine", None), _method(tool))
+
+
+def _target(request: ToolCallRequest) -> Iterator[Setting]:
+    """Any tool can read the run's values, with `get_config` and `get_runtime`."""
+    for read in (target_of, people_of):
+        for body in _bodies(request.tool):
+            yield from read(body)
+    configurable = request.runtime.config.get("configurable") or {}
+    own = {k: v for k, v in configurable.items() if not str(k).startswith(("__", "checkpoint_"))}
+    for name, values in (("configurable", own), ("context", request.runtime.context)):
+        yield from (setting for setting in current_targets(name, values) if setting[1] is not None)
 
 
 def _guarded_names(tools: Sequence[object]) -> set[str]:

@@ -53,7 +53,7 @@ from .._origin import Origin, data_of, token_of
 from .._recent import Recent
 from .._values.hidden import objects_around, place_of, target_of
 from .._values.objects import contents_of
-from .._values.targets import current_targets
+from .._values.targets import current_targets, people_of
 from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
@@ -216,6 +216,7 @@ class _Gated:
         self._constants = place_of(function) if scope is None else ()
         self._place = objects_around(function or tool.on_invoke_tool) if scope is None else ()
         self._target = target_of(function or tool.on_invoke_tool) if scope is None else ()
+        self._people = people_of(function or tool.on_invoke_tool) if scope is None else ()
         self._owners: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
         self._targets: Recent[tuple[str, str], tuple[Any, ...]] = Recent(size_max=_OWNERS_MAX)
         self._schema = Schema(tool.params_json_schema)
@@ -397,7 +398,7 @@ class _Gated:
         # Another owner's call with this key is refused before it can pause.
         is_resumed = is_paused or bool(context.is_tool_approved(self.name, call_id))
         is_unique = is_resumed or self._is_random(call_id)
-        target = (*self._target, *self._context_target(context, call_id))
+        target = (*self._target, *self._context_target(context, call_id), *self._people)
         origin = replace(origin, has_unique_key=is_unique, target=target)
         if has_used(context.turn_input, call_id):
             identity.append(prompts_in(context.turn_input))

@@ -33,7 +33,7 @@ from .._values.fields import Path, keep_unset
 from .._values.hidden import objects_around, place_of, target_of
 from .._values.objects import masked_in
 from .._values.restore import with_first_values
-from .._values.targets import current_targets
+from .._values.targets import current_targets, people_of
 from ..call import current_scope
 from ..client import BaseGate
 from ..errors import GateError, Held, NotDone
@@ -244,13 +244,14 @@ def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any
     if options.scope is not None:
         return Origin(known=(ctx.conversation_id, read_scope(options.scope, ctx)))
     deps = None if ctx.deps is None else constant_of(ctx.deps)
-    owner = (*place_of(_function(tool)), *filter(None, [ctx.user_id]))
+    function = _function(tool)
+    owner = (*place_of(function), *filter(None, [ctx.user_id]))
     return Origin(
         (ctx.conversation_id,),
         tuple(deps or ()),
         owner=owner,
-        place=objects_around(_function(tool)),
-        target=(*target_of(_function(tool)), *current_targets("deps", ctx.deps)),
+        place=objects_around(function),
+        target=(*target_of(function), *current_targets("deps", ctx.deps), *people_of(function)),
         # Another owner's call with this key is refused before it can be deferred.
         has_unique_key=ctx.tool_call_approved,
     )
