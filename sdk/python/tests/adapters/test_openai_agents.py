@@ -150,6 +150,45 @@ def test_without_a_run_id_a_reused_call_id_does_not_serve_another_customer(crm, 
     assert len(crm.intents()) == 1
 
 
+def in_session(agent, name, count, driver=Sync):
+    with closing(SQLiteSession(name)) as session:
+        return driver.finish(None, agent, json.dumps([contacts(count)]), session=session)
+
+
+@pytest.mark.parametrize(("driver", "count"), [(Sync, 1), (AsyncStreamed, 1), (Sync, 3)])
+def test_without_a_run_id_a_reused_call_id_does_not_serve_another_session(crm, driver, count):
+    def run(name):
+        agent = gated(crm, function_tool(crm.function(), strict_mode=False))
+        return in_session(agent, name, count, driver)
+
+    first = run("ann")
+    with pytest.raises(Exception, match="run_id"):
+        run("bob")
+    assert first.interruptions or is_replay(run("ann").final_output)
+    assert len(crm.intents()) == 1
+
+
+def test_calls_that_were_paused_in_a_session_are_resumed_without_it(crm):
+    agent = gated(crm, function_tool(crm.function(), strict_mode=False))
+    with closing(SQLiteSession("ann")) as session:
+        result = Runner.run_sync(agent, json.dumps([contacts(3), contacts(4)]), session=session)
+    for intent in crm.intents():
+        crm.dev.reviewer.approve(intent.id)
+        result = Runner.run_sync(agent, asyncio.run(wake(result.to_state())))
+    assert crm.phases() == ["succeeded"] * 2
+
+
+@pytest.mark.parametrize("hold", ["suspend", "wait"])
+def test_a_session_recognises_a_call_of_the_released_sdk(crm, released, hold):
+    def run(gate):
+        tool = function_tool(crm.function(), strict_mode=False)
+        return in_session(agent_of(guard_tool(gate, tool, crm.resource, hold=hold)), "ann", 1)
+
+    with released_adapter(crm, Sync, released) as gate:
+        run(gate)
+    assert is_replay(run(crm.dev.agent).final_output)
+
+
 def test_without_a_run_id_a_call_is_resumed_although_its_context_changed(crm):
     async def run():
         agent = gated(crm, function_tool(crm.function(), strict_mode=False))

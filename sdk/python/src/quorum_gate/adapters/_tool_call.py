@@ -30,7 +30,16 @@ from .._values.fields import Path
 from .._values.objects import masked_in
 from ..call import Call, Cancellation, Options, current_scope, scope
 from ..client import BaseGate
-from ..errors import AlreadyDone, GateError, Held, InDoubt, Misconfigured, Refused, Unavailable
+from ..errors import (
+    AlreadyDone,
+    GateError,
+    Held,
+    InDoubt,
+    KeyReused,
+    Misconfigured,
+    Refused,
+    Unavailable,
+)
 from ..guard import Guard, guard_of
 from ..models import Intent
 from ..outcomes import Outcome, record_outcomes
@@ -163,6 +172,7 @@ class ToolCall:
                 secrets=() if route.guard else masked_in(asked),
             ),
         )
+        self._earlier: Call | None = None
         self._results: list[Any] = []
         self._outcomes: list[Outcome] = []
         self._cancellation = Cancellation()
@@ -179,6 +189,12 @@ class ToolCall:
     def note(self) -> str:
         """What the model has to read after the result or the error, if anything."""
         return self._outcomes[-1].for_model if self._outcomes else ""
+
+    def add_to_place(self, values: tuple[Any, ...]) -> None:
+        """For what earlier SDKs did not compare. `arun` and `check` still find their calls."""
+        if values:
+            self._earlier, origin = self._call, self._call.origin
+            self._call = replace(self._call, origin=replace(origin, place=(*origin.place, values)))
 
     def run(
         self,
@@ -228,13 +244,23 @@ class ToolCall:
             return failure.result
         except AlreadyDone as done:
             return Recorded(done.for_model)
+        except KeyReused:
+            # With an outcome, the tool has run and the error is its own.
+            if self._outcomes or not self._take_earlier_form():
+                raise
+            return await self.arun(invoke, record)
         except asyncio.CancelledError:
             await withdrawal.wait_on(self._cancellation.carry_out())
             raise
 
     async def check(self, *args: Any, **kwargs: Any) -> Intent:
         """Submits without claiming. The arguments are those that a guarded function would get."""
-        return await self._route.gate.acheck(self._as_submitted(args, kwargs))
+        try:
+            return await self._route.gate.acheck(self._as_submitted(args, kwargs))
+        except KeyReused:
+            if not self._take_earlier_form():
+                raise
+            return await self.check(*args, **kwargs)
 
     def withdrawal(
         self, reason: str, args: Sequence[Any], kwargs: Mapping[str, Any]
@@ -242,6 +268,11 @@ class ToolCall:
         """Work for the I/O thread that withdraws the call. The arguments are those of `check`."""
         call = _run.snapshot(self._as_submitted(args, kwargs))
         return withdrawal.withdraw_call(self._route.gate._api, call, reason)
+
+    def _take_earlier_form(self) -> bool:
+        earlier, self._earlier = self._earlier, None
+        self._call = earlier or self._call
+        return earlier is not None
 
     def _as_submitted(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
         if self._route.guard is None:

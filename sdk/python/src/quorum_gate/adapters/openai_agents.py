@@ -58,7 +58,7 @@ from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
 from ..outcomes import with_note
-from ._openai_history import Turn, has_used, is_followed, note_write, prompts_in
+from ._openai_history import Turn, current_sessions, has_used, is_followed, note_write, prompts_in
 from ._schema import Schema, invalid
 from ._tool_call import (
     Recorded,
@@ -106,7 +106,7 @@ def guard_tool(
         run_id: names the conversation, or reads its name from the context, also after a resume.
             The SDK has no such id. Without it a model's repeat of a held call is another intent,
             so `tell` needs it. So does a provider that reuses call ids, as `call_0`: else an equal
-            call of a run with another context or prompt stops that run.
+            call of a run with another session, context or prompt stops that run.
         scope: where the tool writes, given like `run_id`. Default: the settings in its closure.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
@@ -408,14 +408,17 @@ class _Gated:
             origin = replace(
                 origin, may_have_older_key=was_paused, target=(*target, ("turn", None))
             )
+        sessions: tuple[str, ...] = ()
         if self._may_be_reused(call_id):
             origin = replace(origin, **self._owner(context, call_id))
+            sessions = current_sessions()
         elif run is not None:
             origin = replace(origin, owner=self._constants, place=self._place)
         if self._scope is not None:
             scope = read_scope(self._scope, context)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
         call = ToolCall(self._route, self._schema, payload, identity, self._hold, self.name, origin)
+        call.add_to_place(sessions)
         return call, payload
 
     def _bind(
