@@ -267,6 +267,15 @@ def test_the_tools_own_error_function_decides_what_the_model_reads(crm, atomic):
     assert ("In doubt" in told) is not atomic
 
 
+def test_a_guard_on_the_function_also_covers_the_original_tool(crm):
+    function = crm.dev.agent.guard(crm.resource, hold="tell")(crm.function())
+    original = function_tool(function, strict_mode=False)
+    guarded = guard_tool(crm.dev.agent, original)
+    assert asyncio.run(start(agent_of(guarded), contacts(3))).interruptions
+    assert "Held" in asyncio.run(start(agent_of(original), contacts(3))).final_output
+    assert crm.writes == []
+
+
 def test_a_tool_without_a_function_is_guarded(crm):
     async def invoke(context, sent):
         return crm.write(**json.loads(sent))
