@@ -4,6 +4,7 @@ import asyncio
 import json
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
+from types import SimpleNamespace
 
 import pytest
 from adapter_support import cancel_when_held, contacts
@@ -168,23 +169,52 @@ def test_a_later_node_cannot_run_the_tool_without_the_gate(crm, is_async):
     assert told(second.invoke(ask((NAME, contacts(1))))) == ["written"]
 
 
-@pytest.mark.parametrize("build", [agent_of, graph_of])
-@pytest.mark.parametrize("is_async", [False, True])
-def test_a_subagents_held_call_does_not_run_a_sibling_again(crm, build, is_async):
-    def with_subagent(tools, gated, saver):
+def plain_graph_of(tools, _, saver):
+    return graph_of(tools, SimpleNamespace(wrap_tool_call=None, awrap_tool_call=None), saver)
+
+
+def with_subagent(crm, build):
+    def parent(tools, gated, saver):
         def delegate() -> str:
             """Has a subagent do it."""
             return told(agent_of(tools, gated, None).invoke(ask((NAME, contacts(3)))))[0]
 
         return build([*tools, delegate], gated, saver)
 
-    (graph, notes), config = with_notes(crm, with_subagent), thread()
+    return with_notes(crm, parent)
+
+
+@pytest.mark.parametrize("build", [agent_of, graph_of, plain_graph_of])
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_subagents_held_call_does_not_run_a_sibling_again(crm, build, is_async):
+    (graph, notes), config = with_subagent(crm, build), thread()
     result = invoke(graph, ask(NOTE, ("delegate", {})), config, is_async)
-    assert intent_ids(result) or build is graph_of
+    assert intent_ids(result) or build is not agent_of
     for held in intent_ids(result):
         crm.dev.reviewer.approve(held)
         invoke(graph, None, config, is_async)
     assert notes == ["asked"]
+
+
+def test_a_subagent_pauses_a_plain_tool_node_before_a_sibling_starts(crm):
+    (graph, notes), config = with_subagent(crm, plain_graph_of), thread() | {"max_concurrency": 1}
+    crm.dev.reviewer.approve(*intent_ids(graph.invoke(ask(("delegate", {}), NOTE), config)))
+    assert told(graph.invoke(None, config)) == ["written", "noted"]
+    assert notes == ["asked"]
+
+
+def test_a_subagent_with_its_own_thread_pauses_next_to_a_sibling(crm):
+    def parent(tools, gated, saver):
+        def delegate() -> str:
+            """Has a subagent do it."""
+            subagent = agent_of(tools, gated, InMemorySaver())
+            return " ".join(intent_ids(subagent.invoke(ask((NAME, contacts(3))), thread())))
+
+        return plain_graph_of([*tools, delegate], gated, saver)
+
+    graph, _ = with_notes(crm, parent)
+    result = graph.invoke(ask(NOTE, ("delegate", {}), NOTE), thread() | {"max_concurrency": 1})
+    assert told(result) == ["noted", crm.intents()[0].id, "noted"]
 
 
 def test_a_node_with_two_tool_nodes_does_not_run_the_first_again(crm):

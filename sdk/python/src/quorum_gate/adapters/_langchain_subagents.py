@@ -12,7 +12,7 @@ from contextvars import ContextVar
 from typing import Any
 
 from langchain_core.callbacks import BaseCallbackHandler
-from langchain_core.runnables.config import var_child_runnable_config
+from langchain_core.runnables.config import RunnableConfig, var_child_runnable_config
 from langchain_core.tools import BaseTool
 from langchain_core.tracers.context import register_configure_hook
 
@@ -39,6 +39,11 @@ def functions_of(tool: BaseTool | None) -> list[object]:
     """What copies of a tool share with it. A tool that is a class of its own stands for itself."""
     found = [getattr(tool, "func", None), getattr(tool, "coroutine", None)]
     return [function for function in found if function is not None] or [tool]
+
+
+def graph_run(config: RunnableConfig) -> object:
+    """An object that a run of a graph shares with its subgraphs, and with no other run."""
+    return getattr((config.get("configurable") or {}).get("__pregel_runtime"), "control", None)
 
 
 class _ToolStarts(BaseCallbackHandler):
@@ -73,6 +78,4 @@ def _starting_tool() -> BaseTool | None:
 
 
 def _graph_run() -> object:
-    """An object that a run of a graph shares with its subgraphs, and with no other run."""
-    configurable = (var_child_runnable_config.get() or {}).get("configurable") or {}
-    return getattr(configurable.get("__pregel_runtime"), "control", None)
+    return graph_run(var_child_runnable_config.get() or {})

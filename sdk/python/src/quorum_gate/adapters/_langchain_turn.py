@@ -2,7 +2,8 @@
 
 Invariant: a turn that has started a tool without a gate never interrupts, and a turn that has
 interrupted starts no such tool. Those tools therefore wait until the gated calls are decided.
-The same is true of the turns around it, if it belongs to a subagent.
+The same is true of the turns around it, if it belongs to a subagent, also in a `ToolNode` that has
+no middleware.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import copy
+import functools
 import threading
 import weakref
 from collections import deque
@@ -20,7 +22,10 @@ from contextvars import ContextVar
 from typing import Any
 
 from langchain_core.runnables import RunnableConfig
+from langgraph.prebuilt.tool_node import ToolCallRequest, ToolNode
 from langgraph.types import interrupt
+
+from ._langchain_subagents import graph_run
 
 # A gated call may never arrive: the node may have no free thread, or a wrapper may answer it.
 _ARRIVAL_SECONDS = 2.0
@@ -41,6 +46,11 @@ _interrupting = threading.Lock()
 class _Started(set[tuple[object, str | None]]):
     """The calls without a gate that one run of a task has started, in any of its turns."""
 
+    def __init__(self) -> None:
+        super().__init__()
+        self.known: set[tuple[object, str | None]] = set()
+        """The calls, with or without a gate, that a middleware has seen."""
+
 
 def turn_of(
     owner: object, task_id: str, config: RunnableConfig, gated: Callable[[], Collection[str | None]]
@@ -52,19 +62,25 @@ def turn_of(
     # A node may run several ToolNodes. They share a counter, which is new when the task resumes.
     scratchpad = (config.get("configurable") or {}).get("__pregel_scratchpad")
     task = (task_id, getattr(scratchpad, "interrupt_counter", run))
-    # A task that `Send` started has only its own call, as those of `create_agent` do.
-    is_sent = "__pregel_push" in (config.get("metadata") or {}).get("langgraph_path", ())
     with _lock:
         if (turn := _turns.get(key)) is None:
-            turn = _turns[key] = Turn(() if is_sent else gated(), run)
+            turn = _turns[key] = Turn(() if is_sent(config) else gated(), run, graph_run(config))
             turn._started = _tasks.setdefault(task, turn._started)
             _recent.append(turn)
         return turn
 
 
+def is_sent(config: RunnableConfig) -> bool:
+    """A task that `Send` started has only its own call, as those of `create_agent` do."""
+    return "__pregel_push" in (config.get("metadata") or {}).get("langgraph_path", ())
+
+
 class Turn:
-    def __init__(self, gated: Collection[str | None], run: object = None) -> None:
+    def __init__(
+        self, gated: Collection[str | None], run: object = None, graph: object = None
+    ) -> None:
         self._run = run
+        self._graph = graph
         self._started = _Started()
         self._is_denied = False
         self._lock = threading.RLock()
@@ -77,6 +93,7 @@ class Turn:
     def gated_call(self, call_id: str | None) -> Iterator[None]:
         # Another middleware further out may have counted it as a call without a gate.
         self._started.discard((self._run, call_id))
+        self._started.known.add((self._run, call_id))
         self._finish(self._arrived.get(call_id))
         try:
             yield
@@ -85,6 +102,7 @@ class Turn:
 
     @contextmanager
     def ungated_call(self, call_id: str | None) -> Iterator[None]:
+        self._started.known.add((self._run, call_id))
         token = _enclosing.set((*_enclosing.get(), (self, call_id)))
         try:
             yield
@@ -93,7 +111,9 @@ class Turn:
 
     def interrupt(self, call_id: str | None, value: dict[str, Any]) -> bool:
         """Interrupts the graph if it may. Otherwise returns whether a resume denied the call."""
-        calls = [*_enclosing.get(), (self, call_id)]
+        # A subagent with a thread of its own is another run, whose interrupt ends only that run.
+        calls = [call for call in _enclosing.get() if call[0]._graph is self._graph]
+        calls.append((self, call_id))
         with ExitStack() as stack:
             for turn, _ in calls:
                 stack.enter_context(turn.stopping())
@@ -158,3 +178,37 @@ def _is_denial(resume: object) -> bool:
     decisions = resume.get("decisions")
     is_listed = isinstance(decisions, list) and any(map(_is_denial, decisions))
     return is_listed or resume.get("type") == "reject"
+
+
+@contextmanager
+def _counted(node: ToolNode, request: ToolCallRequest) -> Iterator[None]:
+    """Counts a call that no middleware has seen as one without a gate."""
+    info, call_id = getattr(request.runtime, "execution_info", None), request.tool_call["id"]
+    with ExitStack() as stack:
+        if info is not None and info.thread_id is not None:
+            turn = turn_of(node, info.task_id, request.runtime.config, tuple)
+            if (turn._run, call_id) not in turn._started.known:
+                turn._admit(call_id)
+                stack.enter_context(turn.ungated_call(call_id))
+        yield
+
+
+def _watch_tool_nodes() -> None:
+    """LangGraph does not tell a subagent of the other tools in the node around it."""
+    execute, aexecute = ToolNode._execute_tool_sync, ToolNode._execute_tool_async
+
+    @functools.wraps(execute)
+    def counted(node: ToolNode, request: ToolCallRequest, *args: Any, **kwargs: Any) -> Any:
+        with _counted(node, request):
+            return execute(node, request, *args, **kwargs)
+
+    @functools.wraps(aexecute)
+    async def acounted(node: ToolNode, request: ToolCallRequest, *args: Any, **kwargs: Any) -> Any:
+        with _counted(node, request):
+            return await aexecute(node, request, *args, **kwargs)
+
+    ToolNode._execute_tool_sync = counted  # type: ignore[assignment]
+    ToolNode._execute_tool_async = acounted  # type: ignore[assignment]
+
+
+_watch_tool_nodes()
