@@ -253,8 +253,9 @@ def test_a_call_id_that_is_reused_in_a_later_turn_is_another_call(crm):
     assert len(crm.writes) == 2
 
 
-def test_a_replayed_checkpoint_gets_the_recorded_result(crm):
-    agent, config = simple(crm), thread()
+@pytest.mark.parametrize("build", [agent_of, graph_of])
+def test_a_replayed_checkpoint_gets_the_recorded_result(crm, build):
+    agent, config = simple(crm, build=build), thread()
     agent.invoke(ask(contacts(1)), config)
     assert is_replay(*told(agent.invoke(None, before_tools(agent, config))))
     assert len(crm.writes) == 1

@@ -2,15 +2,18 @@
 
 import asyncio
 import json
+import operator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from types import SimpleNamespace
+from typing import Annotated
 
 import pytest
 from adapter_support import cancel_when_held, contacts
 from langchain.agents import create_agent
 from langchain.agents.middleware import wrap_tool_call
-from langchain_core.messages import AIMessage
+from langchain.tools import ToolRuntime
+from langchain_core.messages import AIMessage, ToolMessage
 from langchain_core.tools import StructuredTool, tool
 from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.graph import START, MessagesState, StateGraph
@@ -55,6 +58,43 @@ def test_a_resume_does_not_run_a_sibling_again(crm, build, is_async):
         result = invoke(graph, None, config, is_async)
     assert notes == ["asked"]
     assert sorted(len(write["records"]) for write in crm.writes) == [3, 4]
+
+
+class Spending(MessagesState):
+    spent: Annotated[int, operator.add]
+
+
+@pytest.mark.parametrize("way", ["sync", "async", "guarded", "update_state", "subgraph", "exit"])
+def test_a_resume_keeps_the_graph_update_of_a_sibling_that_has_written(crm, way):
+    def buy(price: int, runtime: ToolRuntime) -> Command:
+        """Buys."""
+        message = ToolMessage(crm.write(price=price), tool_call_id=runtime.tool_call_id, artifact=7)
+        return Command(update={"spent": price, "messages": [message]})
+
+    def build():
+        gated = GateMiddleware(crm.dev.agent, dict.fromkeys([NAME, "buy"], crm.resource))
+        hooks = {"wrap_tool_call": gated.wrap_tool_call, "awrap_tool_call": gated.awrap_tool_call}
+        function = crm.dev.agent.guard(crm.resource)(buy) if way == "guarded" else buy
+        node = ToolNode([function, crm.function()], **hooks)
+        if way == "subgraph":
+            node = StateGraph(Spending).add_node("inner", node).add_edge(START, "inner").compile()
+        graph = StateGraph(Spending).add_node("tools", node)
+        graph.add_node("model", lambda state: {"messages": Model().invoke(state["messages"])})
+        return graph.add_edge(START, "model").add_edge("model", "tools").compile(saver)
+
+    def run(given):
+        if way == "async":
+            return asyncio.run(build().ainvoke(given, config))
+        return build().invoke(given, config, durability="exit" if way == "exit" else None)
+
+    saver, config = InMemorySaver(), thread() | {"max_concurrency": 1}
+    crm.dev.reviewer.approve(*intent_ids(run(ask(("buy", {"price": 50}), (NAME, contacts(3))))))
+    if way == "update_state":
+        build().update_state(config, {"spent": 0})
+    result = run(None)
+    assert (result["spent"], told(result)) == (50, ["written"] * 2)
+    assert result["messages"][-2].artifact == 7
+    assert crm.writes == [{"price": 50}, contacts(3)]
 
 
 def test_a_call_that_is_held_after_a_sibling_has_run_does_not_interrupt(crm):

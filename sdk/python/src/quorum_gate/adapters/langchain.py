@@ -35,6 +35,7 @@ from .._values.targets import Setting, current_targets, people_of
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured
 from ..guard import guard_of
+from ._langchain_kept import Kept
 from ._langchain_once import Once
 from ._langchain_paused import Paused, left_behind, note_paused, note_resumed, withdraw_all
 from ._langchain_results import append_note, are_blocks, content_of, messages_in
@@ -74,7 +75,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
 
     Put it last in `middleware`. Middleware after it can neither run a tool twice nor change its
     arguments. A tool behind it must not call `interrupt` itself: that leaves its write in doubt.
-    A repeated call gets the recorded content, without artifacts or updates of the state.
+    A repeated call gets the recorded content. Artifacts and updates of the state survive only the
+    interrupt of a sibling.
 
     Args:
         tools: tool names with their resources. Other tools run as before. A subagent that calls a
@@ -142,7 +144,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         with turn.gated_call(call_id):
             while True:
                 try:
-                    return run.message(run.call().run(invoke, content_of))
+                    return run.kept(run.call().run(invoke, content_of))
                 except GateError as error:
                     if (answer := run.refused(error)) is not None:
                         return answer
@@ -169,7 +171,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             while True:
                 try:
                     with self._among_siblings(run.task_id):
-                        return run.message(await run.call().arun(invoke, content_of))
+                        return await run.akept(await run.call().arun(invoke, content_of))
                 except GateError as error:
                     # A ToolNode ends at its first exception, and would abandon other calls' writes.
                     if siblings := self._running.get(run.task_id):
@@ -324,7 +326,27 @@ class _Run:
             raise error
         return self._noted(self._answer)
 
-    def message(self, result: _Result | Recorded) -> _Result:
+    def kept(self, result: _Result | Recorded) -> _Result:
+        """The node's answer. After a sibling's interrupt, that is the call's first answer."""
+        answer = self._message(result)
+        if (is_replay := self._is_replay(result)) is not None:
+            answer = Kept(self._request.runtime, self._position).exchange(answer, is_replay)
+        return answer
+
+    async def akept(self, result: _Result | Recorded) -> _Result:
+        answer = self._message(result)
+        if (is_replay := self._is_replay(result)) is not None:
+            answer = await Kept(self._request.runtime, self._position).aexchange(answer, is_replay)
+        return answer
+
+    def _is_replay(self, result: _Result | Recorded) -> bool | None:
+        """None if the call has not succeeded."""
+        outcome = self._call.outcome if self._call else None
+        if outcome is None:
+            return isinstance(result, Recorded) or None
+        return outcome.is_replay if outcome.succeeded else None
+
+    def _message(self, result: _Result | Recorded) -> _Result:
         if not isinstance(result, Recorded):
             return self._noted(result)
         content = result.value
