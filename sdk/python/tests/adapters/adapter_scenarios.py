@@ -366,6 +366,21 @@ class SharedCodeScenarios:
         assert agent.call(contacts(3) | {"description": "Correct it"}) == "written"
         assert crm.writes == [{"description": "Correct it"}]
 
+    @pytest.mark.parametrize("place", [None, "target", "guard"])
+    def test_equal_calls_in_one_turn_write_twice_only_without_join(self, crm, place):
+        gate, function = crm.dev.agent, crm.function(self.driver.is_async)
+        if place == "guard":
+            function = gate.guard(crm.resource, join=False)(function)
+        target = Target(crm.resource, join=False) if place == "target" else crm.resource
+        agent = self.driver(gate, function, target, crm.folder)
+        # Held calls are certain to be open at the same time.
+        told = agent.call(*[contacts(3 if agent.suspends else 1)] * 2)
+        if agent.suspends:
+            for intent_id in set(told.intent_ids):
+                crm.dev.reviewer.approve(intent_id, repeat=True)
+            agent.resume(told)
+        assert len(crm.writes) == len(crm.intents()) == (2 if place else 1)
+
     def test_a_scope_may_be_a_text(self, crm):
         assert crm.agent(self.driver, scope="staging").call(contacts(1)) == "written"
 

@@ -65,11 +65,11 @@ def gated(crm, **options):
 class Native(Driver):
     is_native = True
 
-    def call(self, arguments):
+    def call(self, *calls):
         run_id = self.conversation or (uuid.uuid4().hex if "hold" in self.options else None)
         function = tool(self.function)
         guarded = guard_tool(self.gate, function, self.target, run_id=run_id, **self.options)
-        crew, model = crew_of(guarded, [arguments], self.is_native)
+        crew, model = crew_of(guarded, calls, self.is_native)
         asyncio.run(crew.akickoff()) if self.is_async else crew.kickoff()
         return model.told
 

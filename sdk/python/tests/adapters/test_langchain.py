@@ -106,11 +106,12 @@ class Sync(Driver):
     has_checkpoints = True
     build = staticmethod(agent_of)
 
-    def call(self, arguments):
-        return self.run(ask(arguments, name=self.name), thread(self.conversation))
+    def call(self, *calls):
+        return self.run(ask(*calls, name=self.name), thread(self.conversation))
 
     def resume(self, paused):
-        return self.run(Command(resume={"approved": True}), json.loads(paused.state))
+        wake = Command(resume={"approved": True}) if len(paused.intent_ids) < 2 else None
+        return self.run(wake, json.loads(paused.state))
 
     def graph(self, saver):
         targets = {self.name: self.target} if self.target else {}

@@ -54,9 +54,9 @@ def gated(crm, tool, **options):
 class Sync(Driver):
     suspends = True
 
-    def call(self, arguments):
+    def call(self, *calls):
         context = {"run": self.conversation or uuid.uuid4().hex}
-        return self.run(self.agent(), json.dumps([arguments]), context=context)
+        return self.run(self.agent(), json.dumps(calls), context=context)
 
     def resume(self, paused):
         agent = self.agent()

@@ -62,6 +62,10 @@ def intent_ids(result):
     return [held["intent_id"] for held in result.output.metadata.values()]
 
 
+def last_calls(history):
+    return [message for message in history if isinstance(message, ModelResponse)][-1].tool_calls
+
+
 def wake(agent, result, **approvals):
     results = result.output.build_results(approvals=approvals, approve_all=True)
     return agent.run_sync(message_history=result.all_messages(), deferred_tool_results=results)
@@ -71,12 +75,13 @@ class Sync(Driver):
     suspends = True
     raises_tool_errors = True
 
-    def call(self, arguments):
-        return self.run(ask(arguments), conversation_id=self.conversation)
+    def call(self, *calls):
+        return self.run(ask(*calls), conversation_id=self.conversation)
 
     def resume(self, paused):
         history = ModelMessagesTypeAdapter.validate_json(paused.state)
-        results = DeferredToolResults(approvals={"call_0": ToolApproved()})
+        approvals = {call.tool_call_id: ToolApproved() for call in last_calls(history)}
+        results = DeferredToolResults(approvals=approvals)
         return self.run(message_history=history, deferred_tool_results=results)
 
     def run(self, *args, **kwargs):

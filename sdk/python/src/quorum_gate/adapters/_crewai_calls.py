@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
@@ -28,30 +29,42 @@ class _Entry:
     identity: list[object]
     round: int
     has_succeeded: bool = False
+    is_running: bool = False
+
+    @property
+    def full_identity(self) -> list[object]:
+        return self.identity if self.round == 1 else [*self.identity, self.round]
 
 
 class History:
     """The gated calls of one attempt of an agent at its task.
 
     An equal call is a repeat, unless it has succeeded and another write has followed it, as in
-    on, off, on. A retry of the task starts a new history, and so arrives at the same keys again.
+    on, off, on. Without `join`, it is also new if the first is running or has succeeded.
+    A retry of the task starts a new history, and so arrives at the same keys again.
     """
 
     def __init__(self) -> None:
         self._entries: dict[str, _Entry] = {}
         self._last_written: str | None = None
 
-    def identity(self, call: str, identity: list[object]) -> list[object]:
+    @contextmanager
+    def running(self, call: str, identity: list[object], join: bool) -> Iterator[_Entry]:
         """`call` is the same for equal calls. `identity` names the first of them."""
         with _lock:
             entry = self._entries.setdefault(call, _Entry(identity, 1))
-            if entry.has_succeeded and self._last_written != call:
+            is_overtaken = entry.has_succeeded and self._last_written != call
+            if is_overtaken or (not join and (entry.has_succeeded or entry.is_running)):
                 entry = self._entries[call] = _Entry(entry.identity, entry.round + 1)
-            return entry.identity if entry.round == 1 else [*entry.identity, entry.round]
+            entry.is_running = True
+        try:
+            yield entry
+        finally:
+            entry.is_running = False
 
-    def succeeded(self, call: str) -> None:
+    def succeeded(self, call: str, entry: _Entry) -> None:
         with _lock:
-            self._entries[call].has_succeeded = True
+            entry.has_succeeded = True
             self._last_written = call
 
 

@@ -69,7 +69,8 @@ def guard_tool(
 
     CrewAI gives tools no call ids. So equal calls within one task of one kickoff are one call: the
     first writes, and the others get its outcome with a note. Only if the agent has made another
-    write since the first succeeded, an equal call is a new one.
+    write since the first succeeded, an equal call is a new one. With `join=False` on the target or
+    the guard, no other write is needed.
 
     Args:
         target: the resource; not needed for a guarded function.
@@ -194,13 +195,14 @@ class GuardedTool(BaseTool):
                 without(encode(essential, "arguments"), generated),
             ]
         )
-        identity = history.identity(equal, identity)
-        call = ToolCall(
-            route, schema, payload, identity, self._hold, self.name, origin, lambda _: generated
-        )
-        yield call
-        if call.has_succeeded:
-            history.succeeded(equal)
+        with history.running(equal, identity, route.template.join) as entry:
+            identity = entry.full_identity
+            call = ToolCall(
+                route, schema, payload, identity, self._hold, self.name, origin, lambda _: generated
+            )
+            yield call
+            if call.has_succeeded:
+                history.succeeded(equal, entry)
 
     def _noted(self, result: Any, call: ToolCall | None) -> Any:
         value = result.value if isinstance(result, Recorded) else result
