@@ -303,8 +303,8 @@ class SuspendScenarios(AdapterScenarios):
         assert crm.writes == [contacts(3)]
         assert len(crm.intents()) == 1
 
-    def project_agent(self, crm, project, gate=None):
-        settings = {"project": project, "token": uuid.uuid4().hex}
+    def project_agent(self, crm, project, gate=None, person="ann"):
+        settings = {"project": project, "customer_email": person, "token": uuid.uuid4().hex}
 
         def update_contacts(records: list[dict]) -> str:
             """Updates contacts."""
@@ -313,11 +313,13 @@ class SuspendScenarios(AdapterScenarios):
         function = as_async(update_contacts) if self.driver.is_async else update_contacts
         return self.driver(gate or crm.dev.agent, function, crm.resource, crm.folder)
 
-    def test_a_resume_may_have_a_new_token_but_not_another_project(self, crm):
+    def test_a_resume_may_have_a_new_token_but_not_another_project_or_person(self, crm):
         paused = self.project_agent(crm, "staging").call(contacts(3))
         crm.dev.reviewer.approve(*paused.intent_ids)
         with pytest.raises(Exception, match=r"built for another place.*differs in: .*project"):
             self.project_agent(crm, "production").resume(paused)
+        with pytest.raises(Exception, match=r"differs in: .*customer_email"):
+            self.project_agent(crm, "staging", person="bob").resume(paused)
         assert self.project_agent(crm, "staging").resume(paused) == "written"
         assert (crm.writes, crm.phases()) == ([{"project": "staging"}], ["succeeded"])
 
@@ -363,6 +365,21 @@ class SharedCodeScenarios:
         assert approved.raw["context"] == {"description": "Fix the list"}
         assert agent.call(contacts(3) | {"description": "Correct it"}) == "written"
         assert crm.writes == [{"description": "Correct it"}]
+
+    @pytest.mark.parametrize("place", [None, "target", "guard"])
+    def test_equal_calls_in_one_turn_write_twice_only_without_join(self, crm, place):
+        gate, function = crm.dev.agent, crm.function(self.driver.is_async)
+        if place == "guard":
+            function = gate.guard(crm.resource, join=False)(function)
+        target = Target(crm.resource, join=False) if place == "target" else crm.resource
+        agent = self.driver(gate, function, target, crm.folder)
+        # Held calls are certain to be open at the same time.
+        told = agent.call(*[contacts(3 if agent.suspends else 1)] * 2)
+        if agent.suspends:
+            for intent_id in set(told.intent_ids):
+                crm.dev.reviewer.approve(intent_id, repeat=True)
+            agent.resume(told)
+        assert len(crm.writes) == len(crm.intents()) == (2 if place else 1)
 
     def test_a_scope_may_be_a_text(self, crm):
         assert crm.agent(self.driver, scope="staging").call(contacts(1)) == "written"

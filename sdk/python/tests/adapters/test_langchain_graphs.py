@@ -2,14 +2,18 @@
 
 import asyncio
 import json
+import operator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
+from types import SimpleNamespace
+from typing import Annotated
 
 import pytest
 from adapter_support import cancel_when_held, contacts
 from langchain.agents import create_agent
 from langchain.agents.middleware import wrap_tool_call
-from langchain_core.messages import AIMessage
+from langchain.tools import ToolRuntime
+from langchain_core.messages import AIMessage, ToolMessage
 from langchain_core.tools import StructuredTool, tool
 from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.graph import START, MessagesState, StateGraph
@@ -54,6 +58,43 @@ def test_a_resume_does_not_run_a_sibling_again(crm, build, is_async):
         result = invoke(graph, None, config, is_async)
     assert notes == ["asked"]
     assert sorted(len(write["records"]) for write in crm.writes) == [3, 4]
+
+
+class Spending(MessagesState):
+    spent: Annotated[int, operator.add]
+
+
+@pytest.mark.parametrize("way", ["sync", "async", "guarded", "update_state", "subgraph", "exit"])
+def test_a_resume_keeps_the_graph_update_of_a_sibling_that_has_written(crm, way):
+    def buy(price: int, runtime: ToolRuntime) -> Command:
+        """Buys."""
+        message = ToolMessage(crm.write(price=price), tool_call_id=runtime.tool_call_id, artifact=7)
+        return Command(update={"spent": price, "messages": [message]})
+
+    def build():
+        gated = GateMiddleware(crm.dev.agent, dict.fromkeys([NAME, "buy"], crm.resource))
+        hooks = {"wrap_tool_call": gated.wrap_tool_call, "awrap_tool_call": gated.awrap_tool_call}
+        function = crm.dev.agent.guard(crm.resource)(buy) if way == "guarded" else buy
+        node = ToolNode([function, crm.function()], **hooks)
+        if way == "subgraph":
+            node = StateGraph(Spending).add_node("inner", node).add_edge(START, "inner").compile()
+        graph = StateGraph(Spending).add_node("tools", node)
+        graph.add_node("model", lambda state: {"messages": Model().invoke(state["messages"])})
+        return graph.add_edge(START, "model").add_edge("model", "tools").compile(saver)
+
+    def run(given):
+        if way == "async":
+            return asyncio.run(build().ainvoke(given, config))
+        return build().invoke(given, config, durability="exit" if way == "exit" else None)
+
+    saver, config = InMemorySaver(), thread() | {"max_concurrency": 1}
+    crm.dev.reviewer.approve(*intent_ids(run(ask(("buy", {"price": 50}), (NAME, contacts(3))))))
+    if way == "update_state":
+        build().update_state(config, {"spent": 0})
+    result = run(None)
+    assert (result["spent"], told(result)) == (50, ["written"] * 2)
+    assert result["messages"][-2].artifact == 7
+    assert crm.writes == [{"price": 50}, contacts(3)]
 
 
 def test_a_call_that_is_held_after_a_sibling_has_run_does_not_interrupt(crm):
@@ -122,6 +163,38 @@ def test_a_subagent_in_a_thread_cannot_run_an_inherited_tool(crm, is_shared):
     assert len(crm.writes) == (0 if is_shared else 1)
 
 
+@pytest.mark.parametrize("way", ["directly", "async", "in a thread"])
+def test_a_tool_cannot_invoke_a_listed_tool_without_the_gate(crm, way):
+    listed = tool(crm.function())
+
+    def bulk() -> str:
+        """Invokes another tool."""
+        if way == "directly":
+            return listed.invoke(contacts(3))
+        with ThreadPoolExecutor(1) as pool:
+            return pool.submit(listed.invoke, contacts(3)).result()
+
+    async def abulk() -> str:
+        return await listed.ainvoke(contacts(3))
+
+    tools = [listed, StructuredTool.from_function(bulk, abulk)]
+    agent = agent_of(tools, GateMiddleware(crm.dev.agent, {NAME: crm.resource}), None)
+    with pytest.raises(Misconfigured, match="without the gate"):
+        invoke(agent, ask(("bulk", {})), None, way == "async")
+    assert crm.writes == []
+
+
+def test_a_listed_tool_may_wrap_a_tool_of_the_same_name(crm):
+    inner = tool(crm.function())
+
+    def update_contacts(records: list[dict]) -> str:
+        """Updates contacts."""
+        return inner.invoke({"records": records})
+
+    agent = agent_of([update_contacts], GateMiddleware(crm.dev.agent, {NAME: crm.resource}), None)
+    assert told(agent.invoke(ask((NAME, contacts(1))))) == ["written"]
+
+
 @pytest.mark.parametrize("is_async", [False, True])
 def test_a_later_node_cannot_run_the_tool_without_the_gate(crm, is_async):
     function = crm.function()
@@ -136,23 +209,52 @@ def test_a_later_node_cannot_run_the_tool_without_the_gate(crm, is_async):
     assert told(second.invoke(ask((NAME, contacts(1))))) == ["written"]
 
 
-@pytest.mark.parametrize("build", [agent_of, graph_of])
-@pytest.mark.parametrize("is_async", [False, True])
-def test_a_subagents_held_call_does_not_run_a_sibling_again(crm, build, is_async):
-    def with_subagent(tools, gated, saver):
+def plain_graph_of(tools, _, saver):
+    return graph_of(tools, SimpleNamespace(wrap_tool_call=None, awrap_tool_call=None), saver)
+
+
+def with_subagent(crm, build):
+    def parent(tools, gated, saver):
         def delegate() -> str:
             """Has a subagent do it."""
             return told(agent_of(tools, gated, None).invoke(ask((NAME, contacts(3)))))[0]
 
         return build([*tools, delegate], gated, saver)
 
-    (graph, notes), config = with_notes(crm, with_subagent), thread()
+    return with_notes(crm, parent)
+
+
+@pytest.mark.parametrize("build", [agent_of, graph_of, plain_graph_of])
+@pytest.mark.parametrize("is_async", [False, True])
+def test_a_subagents_held_call_does_not_run_a_sibling_again(crm, build, is_async):
+    (graph, notes), config = with_subagent(crm, build), thread()
     result = invoke(graph, ask(NOTE, ("delegate", {})), config, is_async)
-    assert intent_ids(result) or build is graph_of
+    assert intent_ids(result) or build is not agent_of
     for held in intent_ids(result):
         crm.dev.reviewer.approve(held)
         invoke(graph, None, config, is_async)
     assert notes == ["asked"]
+
+
+def test_a_subagent_pauses_a_plain_tool_node_before_a_sibling_starts(crm):
+    (graph, notes), config = with_subagent(crm, plain_graph_of), thread() | {"max_concurrency": 1}
+    crm.dev.reviewer.approve(*intent_ids(graph.invoke(ask(("delegate", {}), NOTE), config)))
+    assert told(graph.invoke(None, config)) == ["written", "noted"]
+    assert notes == ["asked"]
+
+
+def test_a_subagent_with_its_own_thread_pauses_next_to_a_sibling(crm):
+    def parent(tools, gated, saver):
+        def delegate() -> str:
+            """Has a subagent do it."""
+            subagent = agent_of(tools, gated, InMemorySaver())
+            return " ".join(intent_ids(subagent.invoke(ask((NAME, contacts(3))), thread())))
+
+        return plain_graph_of([*tools, delegate], gated, saver)
+
+    graph, _ = with_notes(crm, parent)
+    result = graph.invoke(ask(NOTE, ("delegate", {}), NOTE), thread() | {"max_concurrency": 1})
+    assert told(result) == ["noted", crm.intents()[0].id, "noted"]
 
 
 def test_a_node_with_two_tool_nodes_does_not_run_the_first_again(crm):

@@ -1,4 +1,4 @@
-"""Tells `_subagents` of every tool that a model starts in LangChain.
+"""Tells `_subagents` of every tool that starts in LangChain.
 
 A subagent makes tools of its own from the same functions, so only a callback sees them all.
 """
@@ -12,7 +12,7 @@ from contextvars import ContextVar
 from typing import Any
 
 from langchain_core.callbacks import BaseCallbackHandler
-from langchain_core.runnables.config import var_child_runnable_config
+from langchain_core.runnables.config import RunnableConfig, var_child_runnable_config
 from langchain_core.tools import BaseTool
 from langchain_core.tracers.context import register_configure_hook
 
@@ -41,16 +41,23 @@ def functions_of(tool: BaseTool | None) -> list[object]:
     return [function for function in found if function is not None] or [tool]
 
 
+def graph_run(config: RunnableConfig) -> object:
+    """An object that a run of a graph shares with its subgraphs, and with no other run."""
+    return getattr((config.get("configurable") or {}).get("__pregel_runtime"), "control", None)
+
+
 class _ToolStarts(BaseCallbackHandler):
     raise_error = True
     run_inline = True
     ignore_llm = ignore_chat_model = ignore_chain = ignore_retriever = ignore_custom_event = True
 
     def on_tool_start(self, serialized: dict[str, Any], input_str: str, **details: Any) -> None:
-        # Without an id, it is not a model's call but a step of the tool around it.
-        if details.get("tool_call_id") is not None:
-            nearby = _graph_runs.get(_graph_run(), {}).values()
-            check_start(serialized["name"], functions_of(_starting_tool()), nearby)
+        name, functions = serialized["name"], functions_of(_starting_tool())
+        if details.get("tool_call_id") is None:
+            # The program's own code invokes it, perhaps from a wrapper that has the same name.
+            check_start(name, functions, by_name=False)
+        else:
+            check_start(name, functions, _graph_runs.get(_graph_run(), {}).values())
 
 
 # As a default, the handler also reaches threads that have no context variables.
@@ -71,6 +78,4 @@ def _starting_tool() -> BaseTool | None:
 
 
 def _graph_run() -> object:
-    """An object that a run of a graph shares with its subgraphs, and with no other run."""
-    configurable = (var_child_runnable_config.get() or {}).get("configurable") or {}
-    return getattr(configurable.get("__pregel_runtime"), "control", None)
+    return graph_run(var_child_runnable_config.get() or {})

@@ -31,9 +31,11 @@ from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
 from .._origin import Origin, data_of
 from .._values.hidden import objects_around, place_of, target_of
+from .._values.targets import Setting, current_targets, people_of
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured
 from ..guard import guard_of
+from ._langchain_kept import Kept
 from ._langchain_once import Once
 from ._langchain_paused import Paused, left_behind, note_paused, note_resumed, withdraw_all
 from ._langchain_results import append_note, are_blocks, content_of, messages_in
@@ -73,7 +75,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
 
     Put it last in `middleware`. Middleware after it can neither run a tool twice nor change its
     arguments. A tool behind it must not call `interrupt` itself: that leaves its write in doubt.
-    A repeated call gets the recorded content, without artifacts or updates of the state.
+    A repeated call gets the recorded content. Artifacts and updates of the state survive only the
+    interrupt of a sibling.
 
     Args:
         tools: tool names with their resources. Other tools run as before. A subagent that calls a
@@ -81,8 +84,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         hold: `suspend` needs a checkpointer; in a run without a `thread_id` it waits.
         allow_missing: accepts names that are not among the tools, instead of stopping the run.
         scope: where a write goes, as a text or a function of the `ToolRuntime`.
-            Default: the data in `context`, for tools that take the runtime, and the settings that
-            the tool was built with. A resume with another scope raises `KeyReused`.
+            Default: the data in `context`, for tools that take the runtime, and the settings of
+            the tool and the run. A resume with another scope raises `KeyReused`.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
@@ -141,7 +144,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         with turn.gated_call(call_id):
             while True:
                 try:
-                    return run.message(run.call().run(invoke, content_of))
+                    return run.kept(run.call().run(invoke, content_of))
                 except GateError as error:
                     if (answer := run.refused(error)) is not None:
                         return answer
@@ -168,7 +171,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             while True:
                 try:
                     with self._among_siblings(run.task_id):
-                        return run.message(await run.call().arun(invoke, content_of))
+                        return await run.akept(await run.call().arun(invoke, content_of))
                 except GateError as error:
                     # A ToolNode ends at its first exception, and would abandon other calls' writes.
                     if siblings := self._running.get(run.task_id):
@@ -286,7 +289,7 @@ class _Run:
                 place_of(_function(request.tool) or _method(request.tool)) if scope is None else ()
             )
             known = (str(self._thread_id), self._nodes, scope)
-            target = tuple(setting for body in bodies for setting in target_of(body))
+            target = tuple(_target(request)) if scope is None else ()
             return Origin(known, presumed, owner=owner, place=place, target=target)
         # Without a thread, only the history shows that a call is a repeat.
         asked = (m for m in turns if any(_are_equal(c, request.tool_call) for c in m.tool_calls))
@@ -323,7 +326,27 @@ class _Run:
             raise error
         return self._noted(self._answer)
 
-    def message(self, result: _Result | Recorded) -> _Result:
+    def kept(self, result: _Result | Recorded) -> _Result:
+        """The node's answer. After a sibling's interrupt, that is the call's first answer."""
+        answer = self._message(result)
+        if (is_replay := self._is_replay(result)) is not None:
+            answer = Kept(self._request.runtime, self._position).exchange(answer, is_replay)
+        return answer
+
+    async def akept(self, result: _Result | Recorded) -> _Result:
+        answer = self._message(result)
+        if (is_replay := self._is_replay(result)) is not None:
+            answer = await Kept(self._request.runtime, self._position).aexchange(answer, is_replay)
+        return answer
+
+    def _is_replay(self, result: _Result | Recorded) -> bool | None:
+        """None if the call has not succeeded."""
+        outcome = self._call.outcome if self._call else None
+        if outcome is None:
+            return isinstance(result, Recorded) or None
+        return outcome.is_replay if outcome.succeeded else None
+
+    def _message(self, result: _Result | Recorded) -> _Result:
         if not isinstance(result, Recorded):
             return self._noted(result)
         content = result.value
@@ -390,6 +413,17 @@ def _method(tool: BaseTool | None) -> object:
 
 def _bodies(tool: BaseTool | None) -> tuple[object, ...]:
     return (getattr(tool, "func", None), getattr(tool, "coroutine", None), _method(tool))
+
+
+def _target(request: ToolCallRequest) -> Iterator[Setting]:
+    """Any tool can read the run's values, with `get_config` and `get_runtime`."""
+    for read in (target_of, people_of):
+        for body in _bodies(request.tool):
+            yield from read(body)
+    configurable = request.runtime.config.get("configurable") or {}
+    own = {k: v for k, v in configurable.items() if not str(k).startswith(("__", "checkpoint_"))}
+    for name, values in (("configurable", own), ("context", request.runtime.context)):
+        yield from (setting for setting in current_targets(name, values) if setting[1] is not None)
 
 
 def _guarded_names(tools: Sequence[object]) -> set[str]:

@@ -53,12 +53,12 @@ from .._origin import Origin, data_of, token_of
 from .._recent import Recent
 from .._values.hidden import objects_around, place_of, target_of
 from .._values.objects import contents_of
-from .._values.targets import current_targets
+from .._values.targets import current_targets, people_of
 from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
 from ..outcomes import with_note
-from ._openai_history import Turn, has_used, is_followed, note_write, prompts_in
+from ._openai_history import Turn, current_sessions, has_used, is_followed, note_write, prompts_in
 from ._schema import Schema, invalid
 from ._tool_call import (
     Recorded,
@@ -106,7 +106,7 @@ def guard_tool(
         run_id: names the conversation, or reads its name from the context, also after a resume.
             The SDK has no such id. Without it a model's repeat of a held call is another intent,
             so `tell` needs it. So does a provider that reuses call ids, as `call_0`: else an equal
-            call of a run with another context or prompt stops that run.
+            call of a run with another session, context or prompt stops that run.
         scope: where the tool writes, given like `run_id`. Default: the settings in its closure.
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
@@ -216,6 +216,7 @@ class _Gated:
         self._constants = place_of(function) if scope is None else ()
         self._place = objects_around(function or tool.on_invoke_tool) if scope is None else ()
         self._target = target_of(function or tool.on_invoke_tool) if scope is None else ()
+        self._people = people_of(function or tool.on_invoke_tool) if scope is None else ()
         self._owners: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
         self._targets: Recent[tuple[str, str], tuple[Any, ...]] = Recent(size_max=_OWNERS_MAX)
         self._schema = Schema(tool.params_json_schema)
@@ -397,7 +398,7 @@ class _Gated:
         # Another owner's call with this key is refused before it can pause.
         is_resumed = is_paused or bool(context.is_tool_approved(self.name, call_id))
         is_unique = is_resumed or self._is_random(call_id)
-        target = (*self._target, *self._context_target(context, call_id))
+        target = (*self._target, *self._context_target(context, call_id), *self._people)
         origin = replace(origin, has_unique_key=is_unique, target=target)
         if has_used(context.turn_input, call_id):
             identity.append(prompts_in(context.turn_input))
@@ -407,14 +408,17 @@ class _Gated:
             origin = replace(
                 origin, may_have_older_key=was_paused, target=(*target, ("turn", None))
             )
+        sessions: tuple[str, ...] = ()
         if self._may_be_reused(call_id):
             origin = replace(origin, **self._owner(context, call_id))
+            sessions = current_sessions()
         elif run is not None:
             origin = replace(origin, owner=self._constants, place=self._place)
         if self._scope is not None:
             scope = read_scope(self._scope, context)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
         call = ToolCall(self._route, self._schema, payload, identity, self._hold, self.name, origin)
+        call.add_to_place(sessions)
         return call, payload
 
     def _bind(
