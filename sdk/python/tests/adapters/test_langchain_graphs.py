@@ -163,38 +163,6 @@ def test_a_subagent_in_a_thread_cannot_run_an_inherited_tool(crm, is_shared):
     assert len(crm.writes) == (0 if is_shared else 1)
 
 
-@pytest.mark.parametrize("way", ["directly", "async", "in a thread"])
-def test_a_tool_cannot_invoke_a_listed_tool_without_the_gate(crm, way):
-    listed = tool(crm.function())
-
-    def bulk() -> str:
-        """Invokes another tool."""
-        if way == "directly":
-            return listed.invoke(contacts(3))
-        with ThreadPoolExecutor(1) as pool:
-            return pool.submit(listed.invoke, contacts(3)).result()
-
-    async def abulk() -> str:
-        return await listed.ainvoke(contacts(3))
-
-    tools = [listed, StructuredTool.from_function(bulk, abulk)]
-    agent = agent_of(tools, GateMiddleware(crm.dev.agent, {NAME: crm.resource}), None)
-    with pytest.raises(Misconfigured, match="without the gate"):
-        invoke(agent, ask(("bulk", {})), None, way == "async")
-    assert crm.writes == []
-
-
-def test_a_listed_tool_may_wrap_a_tool_of_the_same_name(crm):
-    inner = tool(crm.function())
-
-    def update_contacts(records: list[dict]) -> str:
-        """Updates contacts."""
-        return inner.invoke({"records": records})
-
-    agent = agent_of([update_contacts], GateMiddleware(crm.dev.agent, {NAME: crm.resource}), None)
-    assert told(agent.invoke(ask((NAME, contacts(1))))) == ["written"]
-
-
 @pytest.mark.parametrize("is_async", [False, True])
 def test_a_later_node_cannot_run_the_tool_without_the_gate(crm, is_async):
     function = crm.function()

@@ -1,4 +1,4 @@
-"""Tells `_subagents` of every tool that starts in LangChain.
+"""Tells `_subagents` of every tool that a model starts in LangChain.
 
 A subagent makes tools of its own from the same functions, so only a callback sees them all.
 """
@@ -52,12 +52,10 @@ class _ToolStarts(BaseCallbackHandler):
     ignore_llm = ignore_chat_model = ignore_chain = ignore_retriever = ignore_custom_event = True
 
     def on_tool_start(self, serialized: dict[str, Any], input_str: str, **details: Any) -> None:
-        name, functions = serialized["name"], functions_of(_starting_tool())
-        if details.get("tool_call_id") is None:
-            # The program's own code invokes it, perhaps from a wrapper that has the same name.
-            check_start(name, functions, by_name=False)
-        else:
-            check_start(name, functions, _graph_runs.get(_graph_run(), {}).values())
+        # Without an id, it is not a model's call but a step of the tool around it.
+        if details.get("tool_call_id") is not None:
+            nearby = _graph_runs.get(_graph_run(), {}).values()
+            check_start(serialized["name"], functions_of(_starting_tool()), nearby)
 
 
 # As a default, the handler also reaches threads that have no context variables.

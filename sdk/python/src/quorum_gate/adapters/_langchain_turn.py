@@ -195,6 +195,9 @@ def _counted(node: ToolNode, request: ToolCallRequest) -> Iterator[None]:
 
 def _watch_tool_nodes() -> None:
     """LangGraph does not tell a subagent of the other tools in the node around it."""
+    # These names are private. A version without them must not break the import of the adapter.
+    if not hasattr(ToolNode, "_execute_tool_sync") or not hasattr(ToolNode, "_execute_tool_async"):
+        return
     execute, aexecute = ToolNode._execute_tool_sync, ToolNode._execute_tool_async
 
     @functools.wraps(execute)

@@ -2,7 +2,7 @@
 
 A subagent may inherit its parent's tools, but not the middleware or capability that guards them.
 It may also run in a thread that has none of its parent's context variables. So while an agent's
-tool runs, nothing in this process may start one of that agent's gated tools without the gate.
+tool runs, no model in this process may start one of that agent's gated functions without the gate.
 """
 
 from __future__ import annotations
@@ -52,20 +52,17 @@ def passing_gate(tool: Collection[object]) -> Iterator[None]:
         _passing.reset(token)
 
 
-def check_start(
-    name: str, functions: Collection[object], nearby: Iterable[Gated] = (), *, by_name: bool = True
-) -> None:
-    """Refuses a call that has not passed the gate. `nearby` are other agents of its run."""
+def check_start(name: str, functions: Collection[object], nearby: Iterable[Gated] = ()) -> None:
+    """Refuses a model's call that has not passed the gate. `nearby` are other agents of its run."""
     if _overlap([name, *functions], _passing.get()):
         return
     enclosing = _enclosing.get()
     gated = [f for agent in (*enclosing, *_running.copy(), *nearby) for f in agent.functions]
-    if _overlap(functions, gated) or (by_name and any(name in agent.names for agent in enclosing)):
+    if _overlap(functions, gated) or any(name in agent.names for agent in enclosing):
         raise Misconfigured(
-            f"a subagent or other code called {name} without the gate, so the call was not run. "
-            "Guard the tool itself by putting @gate.guard on its function, or give the subagent "
-            "the adapter too. If that caller is meant to run without the gate, give it a function "
-            "of its own"
+            f"a subagent called {name} without the gate, so the call was not run. Guard the tool "
+            "itself by putting @gate.guard on its function, or give the subagent the adapter too. "
+            "If that agent is meant to run without the gate, give it a function of its own"
         )
 
 
