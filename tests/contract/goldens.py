@@ -50,11 +50,14 @@ class Recording:
 
     def _mask(self, value: Any, volatile: list[str]) -> Any:
         if isinstance(value, dict):
+            # Members that are named by a random id have no stable order by name.
+            has_ids = any(NUMBERED.search(name) for name in value)
+            members = sorted(value.items(), key=lambda item: str(item[1]) if has_ids else item[0])
             return {
-                name: _blank(name, member)
+                NUMBERED.sub(self._number, name): _blank(name, member)
                 if name in volatile or VOLATILE.fullmatch(name)
                 else self._mask(member, volatile)
-                for name, member in sorted(value.items())
+                for name, member in members
             }
         if isinstance(value, list):
             return [self._mask(item, volatile) for item in value]

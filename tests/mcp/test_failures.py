@@ -160,6 +160,12 @@ def test_the_servers_process_group_ends_with_the_proxy(shop, tmp_path):
         os.close(pipe)
 
 
+@pytest.mark.routes("stdio", "child", "handshake")
+def test_a_crash_is_noticed_while_a_helper_keeps_the_output_open(shop):
+    shop.server = ["--", "sh", "-c", f'sleep {2 * DEADLINE} & exec "$@"', "sh", *shop.server[1:]]
+    assert "in doubt" in text_of(shop.connect().call("crash"))
+
+
 @pytest.mark.routes("url", "stateless")
 def test_a_proxy_that_is_stopped_finishes_its_calls(shop):
     client = shop.connect()

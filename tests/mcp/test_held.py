@@ -96,6 +96,34 @@ def test_a_held_call_is_withdrawn_on_request_and_by_its_cancellation(shop, gate)
     assert [phase for phase, _ in shop.outcomes()] == ["cancelled", "succeeded", "cancelled"]
 
 
+@pytest.mark.routes("stdio", "child", "handshake")
+@pytest.mark.parametrize("order", [[0, 1], [1, 0]])
+def test_a_repeated_call_is_withdrawn_when_all_its_requests_are_cancelled(shop, gate, order):
+    client = shop.connect()
+    requests = [client.message("tools/call", name="held_write", arguments={}) for _ in order]
+    (intent,) = {intent_in(client.response(client.post(request))) for request in requests}
+    client.notify("notifications/cancelled", requestId=requests[order[0]]["id"])
+    hold(client, "submitted after the cancellation")
+    assert [phase for phase, _ in shop.outcomes()] == ["held", "held"]
+    client.notify("notifications/cancelled", requestId=requests[order[1]]["id"])
+    gate.reaches(intent, "cancelled")
+
+
+@pytest.mark.routes("stdio", "child", "handshake")
+def test_a_new_call_waits_for_those_made_before_a_restart(shop, gate):
+    client = shop.connect()
+    old = hold(client, "old")
+    kill(client.process)
+    client = shop.connect()
+    new = hold(client, "new")
+    gate.approve(new)
+    assert f"waits for the earlier call {old}" in text_of(client.result(new, wait=0))
+    gate.approve(old)
+    client.result(old)
+    gate.reaches(new, "succeeded")
+    assert written(shop) == ["old", "new"]
+
+
 @pytest.mark.routes("stdio", "child")
 def test_with_run_on_repeat_an_approval_only_permits(shop, gate):
     client = shop.connect("--run-on", "repeat", capabilities=TASKS)

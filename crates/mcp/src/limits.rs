@@ -36,6 +36,8 @@ pub(crate) const APPROVED_CALLS_MAX: usize = 8;
 pub(crate) const LATE_ANSWERS_MAX: usize = 256;
 /// Clients that are remembered for one call, which they have all made.
 pub(crate) const CALL_CLIENTS_MAX: usize = 16;
+/// Requests that are remembered for one call; with more, cancelling them does not withdraw it.
+pub(crate) const CALL_REQUESTS_MAX: usize = 16;
 /// Intents that are read at a time when a proxy or hook starts.
 pub(crate) const READS_MAX: usize = 8;
 /// Open calls that are remembered, and allowed intents that are watched.

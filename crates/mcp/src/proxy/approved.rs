@@ -47,7 +47,8 @@ pub(super) async fn watch(state: Arc<State>) {
 
 /// Reads the open calls unless that is done, and returns the cursor of the changes since then.
 pub(super) async fn loaded(state: &State) -> Result<u64, Error> {
-    state.loaded.get_or_try_init(|| load(state)).await.copied()
+    let first = async || load(state).await.inspect(|_| state.backlog.lock().inherit());
+    state.loaded.get_or_try_init(first).await.copied()
 }
 
 async fn follow(state: &State) {

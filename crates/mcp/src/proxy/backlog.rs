@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use super::caller::{ClientId, RequestKey};
 use super::identity::Relation;
 use crate::gate::{Fingerprint, Intent, Phase};
-use crate::limits::{CALL_CLIENTS_MAX, WATCHED_MAX};
+use crate::limits::{CALL_CLIENTS_MAX, CALL_REQUESTS_MAX, WATCHED_MAX};
 
 /// By intent.
 #[derive(Default)]
@@ -23,9 +23,13 @@ struct Call {
     is_queued: bool,
     /// Whether it was submitted here. Otherwise its first client is unknown.
     is_local: bool,
+    /// Whether it was open when this proxy started, so that any client may have made it.
+    is_inherited: bool,
     clients: Vec<ClientId>,
-    /// The request whose cancellation withdraws it.
-    request: Option<RequestKey>,
+    /// The requests that have made it. The call is withdrawn when all are cancelled.
+    requests: Vec<RequestKey>,
+    /// Whether it was also made by a request that can no longer be cancelled.
+    has_other_request: bool,
     is_withdrawn: bool,
     /// Those of its clients that have made another call since they last made this one.
     overtaken_for: Vec<ClientId>,
@@ -46,8 +50,10 @@ impl Backlog {
                 position: intent.position,
                 is_queued: false,
                 is_local: false,
+                is_inherited: false,
                 clients: Vec::new(),
-                request: None,
+                requests: Vec::new(),
+                has_other_request: false,
                 is_withdrawn: false,
                 overtaken_for: Vec::new(),
             });
@@ -97,8 +103,10 @@ impl Backlog {
             call.position = last + 1;
         }
         call.is_local |= intent.is_new;
-        // A call that was made twice is still wanted if one of its requests is cancelled.
-        call.request = request.filter(|_| intent.is_new);
+        match request.filter(|_| call.requests.len() < CALL_REQUESTS_MAX) {
+            Some(request) => call.requests.push(request),
+            None => call.has_other_request = true,
+        }
         if !call.clients.contains(&client) && call.clients.len() < CALL_CLIENTS_MAX {
             call.clients.push(client);
         }
@@ -109,10 +117,28 @@ impl Backlog {
         self.0.get(id).is_some_and(|call| call.overtaken_for.contains(&client))
     }
 
-    /// The call that a request has created. The request's id is free afterwards.
-    pub(super) fn take_request(&mut self, request: &RequestKey) -> Option<String> {
-        let mut calls = self.0.iter_mut();
-        calls.find_map(|(id, call)| call.request.take_if(|own| own == request).map(|_| id.clone()))
+    /// Notes that a request is cancelled, and returns its call if no other request wants it.
+    pub(super) fn cancel_request(&mut self, request: &RequestKey) -> Option<String> {
+        let (id, call) = self.take_request(request)?;
+        (call.is_local && call.requests.is_empty() && !call.has_other_request).then(|| id.clone())
+    }
+
+    /// Notes that a client uses the id of a request again, and so cannot cancel that request.
+    pub(super) fn forget_request(&mut self, request: &RequestKey) {
+        if let Some((_, call)) = self.take_request(request) {
+            call.has_other_request = true;
+        }
+    }
+
+    fn take_request(&mut self, request: &RequestKey) -> Option<(&String, &mut Call)> {
+        let (id, call) = self.0.iter_mut().find(|(_, call)| call.requests.contains(request))?;
+        call.requests.retain(|other| other != request);
+        Some((id, call))
+    }
+
+    /// Notes that the calls known so far were made before this proxy started.
+    pub(super) fn inherit(&mut self) {
+        self.0.values_mut().for_each(|call| call.is_inherited = true);
     }
 
     pub(super) fn withdraw(&mut self, id: &str) {
@@ -151,7 +177,8 @@ impl Backlog {
         self.0.iter().filter(move |(id, call)| {
             let Some((later_id, later)) = later else { return false };
             let shares_client = call.clients.iter().any(|client| later.clients.contains(client));
-            (shares_client || (!later.is_local && call.relation == later.relation))
+            let may_share_client = !later.is_local || call.is_inherited;
+            (shares_client || (may_share_client && call.relation == later.relation))
                 && call.is_queued
                 && call.phase.is_pending()
                 && *id != later_id

@@ -139,8 +139,9 @@ async fn decided(state: &Arc<State>, caller: Caller, mut intent: Intent) {
     }
     let is_stray = caller.params.has(REQUEST_STATE);
     if intent.phase.is_waiting() && (is_stray || caller.is_cancelled()) {
-        // One that it joined is still wanted by its first caller.
-        if intent.is_new {
+        // One that it joined is still wanted, unless its other requests are cancelled too.
+        let unwanted = caller.key.as_ref().and_then(|key| state.backlog.lock().cancel_request(key));
+        if intent.is_new || unwanted.is_some() {
             withdraw::cancelled(state, &intent.id).await;
         }
         let why = if is_stray { UNKNOWN_STATE } else { "the call was cancelled; nothing was sent" };

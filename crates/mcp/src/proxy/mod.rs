@@ -83,7 +83,7 @@ impl Proxy {
         // A client may use an id again, and a cancellation then means the newer request.
         if let Some(key) = request.message.request_id().and_then(|id| RequestKey::new(&request, id))
         {
-            state.backlog.lock().take_request(&key);
+            state.backlog.lock().forget_request(&key);
         }
         match request.message.method.as_str() {
             CALL => {
@@ -145,7 +145,7 @@ impl Proxy {
         let is_in_flight = self.state.cancels.cancel(&key);
         // A client ignores the answer to a request that it has cancelled, so its model may never
         // learn that the call is held.
-        let Some(intent) = self.state.backlog.lock().take_request(&key) else {
+        let Some(intent) = self.state.backlog.lock().cancel_request(&key) else {
             return is_in_flight;
         };
         self.calls.spawn(withdraw::in_turn(

@@ -86,6 +86,7 @@ impl Child {
             tokio::select! {
                 () = driven.read(stdout) => {}
                 () = write(stdin, lines) => {}
+                () = process.crashed() => {}
                 () = driven.stop.notified() => {}
             }
             driven.pending.lock().clear();

@@ -72,6 +72,16 @@ impl ChildCommand {
 }
 
 impl Process {
+    /// Returns once the leader has failed and its last output has had time to be read. The end of
+    /// the output does not show a crash, because a child of the server may keep it open.
+    pub(super) async fn crashed(&mut self) {
+        // A launcher may exit with success and leave the server running.
+        if self.leader.wait().await.is_ok_and(|status| status.success()) {
+            return std::future::pending().await;
+        }
+        sleep(EXIT_WAIT).await;
+    }
+
     /// Ends a server whose input is closed, as the specification says: wait, SIGTERM, SIGKILL.
     /// Returns how its leader ended.
     pub(super) async fn end(mut self) -> String {

@@ -19,24 +19,30 @@ const PEM_END: &str = "-----END";
 
 /// The end of a name that says that its value is secret. Names of environment variables may go on
 /// after that, as `SECRET_KEY_BASE` does.
-const SECRET_NAME: &str = "(?:(?:PASSWORD|PASSWD|SECRET|TOKEN|_PASS|_KEY|APIKEY)(?:_[A-Z0-9]+)*\
-    |(?i:password|passwd|passphrase|secret|token|(?:api|access|private|secret)[_-]?key))";
+const SECRET_NAME: &str = "(?:(?:PASSWORD|PASSWD|SECRET|TOKEN|_PASS|_PWD|_KEY|APIKEY)\
+    (?:_[A-Z0-9]+)*|(?i:password|passwd|passphrase|secret|token|authorization\
+    |(?:api|access|private|secret)[_-]?key))";
 
 /// The password of a URL, or the value after a secret name in a shell, INI, YAML or JSON text. The
 /// one group that takes part in a match is the secret.
 static PASSWORD: LazyLock<Regex> = LazyLock::new(|| {
-    let in_url = r"://[^\s:/@]*:([^\s/]+)@";
-    let separator = r#"(?:\\?["'])?[ \t]*[:=][ \t]*"#;
+    // A password may contain a slash, unless what precedes the slash reads as a port.
+    let in_url = r#"://[^\s:/\[]*:([^\s/]+|[0-9]*[^\s/0-9"'][^\s@"']*)@"#;
+    let separator = r#"(?:\\?["'])?[ \t]*(?:=>|[:=])[ \t]*(?:(?i:bearer|basic|token) +)?"#;
     let value = r#"(?:\\?"([^"\r\n]+)|'([^'\r\n]+)|([^\s"']+))"#;
     constant_pattern(&format!("{in_url}|{SECRET_NAME}{separator}{value}"))
 });
 
 /// A line of a configuration file that sets a secret name to a value without quotes. The groups
-/// are its indentation and the value.
+/// are its indentation and the value, or the end of the line if the value starts below it.
 static SECRET_LINE: LazyLock<Regex> = LazyLock::new(|| {
-    let value = r#"([^\s"'\\](?:[^\r\n]*\S)?)"#;
-    constant_pattern(&format!(r"(?m)^([ \t]*(?:- +)?)[\w.-]*{SECRET_NAME}[ \t]*[:=][ \t]*{value}"))
+    let value = r#"(?:[ \t]*([^\s"'\\](?:[^\r\n]*\S)?)|()[ \t\r]*$)"#;
+    constant_pattern(&format!(r"(?m)^([ \t]*(?:- +)?)[\w.-]*{SECRET_NAME}[ \t]*[:=]{value}"))
 });
+
+/// What a terminal reads as a change of colour, also with its first character escaped for JSON.
+static COLOUR: LazyLock<Regex> =
+    LazyLock::new(|| constant_pattern(r"(?:\x1b|\\u001[bB])\[[0-9;]*[mK]"));
 
 static SECRET_KEY: LazyLock<Regex> = LazyLock::new(|| constant_pattern(&format!("{SECRET_NAME}$")));
 
@@ -64,13 +70,24 @@ pub fn value(value: &mut Value) -> bool {
             }
             let mut has_secret = is_in_keys;
             for (key, member) in members.iter_mut() {
-                let is_text = member.as_str().is_some_and(|text| !text.is_empty());
-                if is_text && SECRET_KEY.is_match(key.as_bytes()) {
-                    (*member, has_secret) = (MASK.into(), true);
-                }
+                has_secret |= SECRET_KEY.is_match(key.as_bytes()) && every_string(member);
             }
             members.values_mut().fold(has_secret, each)
         }
+        _ => false,
+    }
+}
+
+/// Masks every string that is not empty, and returns whether there was one.
+fn every_string(value: &mut Value) -> bool {
+    let each = |found, member| every_string(member) | found;
+    match value {
+        Value::String(string) if !string.is_empty() => {
+            MASK.clone_into(string);
+            true
+        }
+        Value::Array(items) => items.iter_mut().fold(false, each),
+        Value::Object(members) => members.values_mut().fold(false, each),
         _ => false,
     }
 }
@@ -85,13 +102,16 @@ pub fn stored(result: &str) -> Cow<'_, str> {
 /// Masks the secrets in a text.
 #[must_use]
 pub fn text(text: &str) -> Cow<'_, str> {
-    // Tools return JSON inside strings, where an escaped line break would join two words. Each
-    // replacement has the length of its escape, so places are the same in both texts.
+    // An escaped line break in JSON inside a string would join two words, and a colour code would
+    // part a name from its value. Each replacement keeps the length, so places stay the same.
     let mut plain = Cow::Borrowed(text);
     if text.contains('\\') {
         let escapes = [(r"\n", " \n"), (r"\r", " \r"), (r"\t", " \t")];
         plain =
             escapes.iter().fold(text.to_owned(), |all, (from, to)| all.replace(from, to)).into();
+    }
+    for colour in COLOUR.find_iter(text.as_bytes()) {
+        plain.to_mut().replace_range(colour.range(), &" ".repeat(colour.len()));
     }
     let mut secrets = find(text);
     if plain != text {
@@ -137,7 +157,7 @@ fn find(text: &str) -> Vec<(Range<usize>, String)> {
 fn unquoted_values(text: &str) -> Vec<Range<usize>> {
     let (mut values, mut searched) = (Vec::new(), 0);
     while let Some(groups) = SECRET_LINE.captures_at(text.as_bytes(), searched) {
-        let mut value = groups.get(2).expect("the group is not optional").range();
+        let mut value = groups.get(2).or(groups.get(3)).expect("one of them matches").range();
         let mut offset = value.end;
         for line in text[value.end..].split_inclusive('\n') {
             if !line.trim().is_empty() {
@@ -151,6 +171,7 @@ fn unquoted_values(text: &str) -> Vec<Range<usize>> {
         searched = value.end;
         values.push(value);
     }
+    values.retain(|value| !value.is_empty());
     values
 }
 
@@ -188,6 +209,15 @@ mod tests {
             (r#"{"apiKey": "a b", "n": 1}"#.into(),     r#"{"apiKey": "****", "n": 1}"#.into()),
             ("key: color\nmax_tokens: 5".into(),        "key: color\nmax_tokens: 5".into()),
             ("postgres://ann:p@ss@db/shop".into(),      "postgres://ann:****@db/shop".into()),
+            ("smtp://a@b.io:hunter@mail".into(),        "smtp://a@b.io:****@mail".into()),
+            ("amqp://ann:a/b+c@mq/x".into(),            "amqp://ann:****@mq/x".into()),
+            ("http://[::1]:80/a@b".into(),              "http://[::1]:80/a@b".into()),
+            ("db:\n token:\n  a\n n: 1".into(),         "db:\n token:****\n n: 1".into()),
+            ("token:\nn: 1".into(),                     "token:\nn: 1".into()),
+            ("['secret' => 'a b']".into(),              "['secret' => '****']".into()),
+            ("PWD=/srv MYSQL_PWD=a".into(),             "PWD=/srv MYSQL_PWD=****".into()),
+            ("> Authorization: Bearer a".into(),        "> Authorization: Bearer ****".into()),
+            ("\x1b[31mTOKEN\x1b[m\x1b[K=a".into(),      "\x1b[31mTOKEN\x1b[m\x1b[K=****".into()),
             ("MAX_TOKENS=5 http://a:80/b@c".into(),     "MAX_TOKENS=5 http://a:80/b@c".into()),
         ];
         for (given, expected) in cases {
@@ -203,12 +233,14 @@ mod tests {
         assert_eq!(stored(&result.to_string()), expected);
         let named = r#"{"db":{"password":"hunter","user":"ann"},"token":null}"#;
         assert_eq!(stored(named), named.replace("hunter", "****"));
+        let nested = r#"{"secret":{"all":["hunter"],"n":1}}"#;
+        assert_eq!(stored(nested), nested.replace("hunter", "****"));
         assert_eq!(stored(r#"{ "a": 1.50 }"#), r#"{ "a": 1.50 }"#);
     }
 
     proptest! {
         #[test]
-        fn no_text_panics(given in r#"(4111|TOKEN=|://|[:@ "'\\n]|é|\PC){0,30}"#) {
+        fn no_text_panics(given in r#"(4111|TOKEN=|://|\n|\x1b\[m|[:@ "'\\n]|é|\PC){0,30}"#) {
             _ = text(&given);
         }
     }
