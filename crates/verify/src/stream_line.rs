@@ -95,7 +95,7 @@ impl LeafLine {
         Ok(Some(entry.leaf))
     }
 
-    /// Whether the line has the fields of the leaf, and no others that the leaf would have to prove.
+    /// Whether the line has the fields of the leaf, and no others that the leaf must prove.
     fn shows(&self, entry: &LeafEntry) -> bool {
         let Value::Object(mut whole) = audit_json::show(entry, &JoinedFields::default()) else {
             return false;

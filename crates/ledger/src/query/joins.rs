@@ -46,7 +46,7 @@ pub struct JoinedIntent {
     pub submitted_at: LogTime,
     /// The revision that introduced the payload.
     pub revision: u32,
-    /// The larger of the gate's count of that payload's records and the agent's, if either is known.
+    /// The larger of the gate's and the agent's count of its records, if either is known.
     pub records: Option<u64>,
 }
 
