@@ -117,6 +117,12 @@ def test_a_document_is_compared_with_the_final_payload(files):
     cases = [
         (pretty.encode(), 0, "is the payload"),
         (pretty.replace("\n", "\r\n").encode("utf-16"), 0, "is the payload"),
+        (pretty.replace("90", "90.00").encode(), 0, "is the payload"),
+        (pretty.replace("90", "0.9e2").encode(), 0, "is the payload"),
+        (pretty.replace("90", "900").encode(), 3, "is not the recorded payload"),
+        (pretty.replace("90", "-90").encode(), 3, "is not the recorded payload"),
+        (pretty.replace("90", "90.00000000000000001").encode(), 3, "is not the recorded payload"),
+        (json.dumps(REVISED, ensure_ascii=False).encode("cp1252"), 3, "check its encoding"),
         (pretty.replace("90", "91").encode(), 3, "is not the recorded payload"),
         (pretty.replace("{", '{"amount": 9000,').encode(), 3, "is not the recorded payload"),
         (json.dumps(SENT).encode(), 3, "which a reviewer then revised"),

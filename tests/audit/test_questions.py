@@ -13,6 +13,8 @@ import duckdb
 import pytest
 from history import qgate
 
+from quorum_gate.testing import DevGate
+
 BERLIN = ("--tz", "Europe/Berlin")
 
 
@@ -248,3 +250,25 @@ def test_the_duckdb_recipe_runs_as_it_stands(history, tmp_path, monkeypatch):
 
 def test_other_commands_refuse_csv(history):
     assert b"print CSV" in qgate(history.gate, "intent", "list", "-o", "csv", code=2).stderr
+
+
+def test_a_delegated_vote_names_both_people():
+    with DevGate(
+        "gates: [{name: all, resource: '*', policies: [require_approval: always]}]"
+    ) as gate:
+        ids = {}
+        for name in ("ann", "bob"):
+            gate.register(name, "reviewer")
+            ids[name] = gate.client(name).request("GET", "/v1/agents/self")["id"]
+        qgate(gate, "delegation", "create", ids["bob"], "--resource", "*", "--for", "1d", by="ann")
+        for body in ({"on_behalf_of_principal": ids["ann"]}, {}):
+            intent = gate.agent.submit("a", {"n": len(body)})
+            gate.client("bob").request("POST", f"/v1/intents/{intent.id}/approve", body)
+        rows = json.loads(qgate(gate, "audit", "report", "approvals", "--json").stdout)
+    expected = [("bob", "api, on behalf of ann"), ("bob", "api")]
+    assert [(row["approver"], row["via"]) for row in rows] == expected
+
+
+def test_a_reversed_period_gives_a_warning(history):
+    period = ("--since", "2030-02-02", "--until", "2030-02-01T00:00Z")
+    assert b"later than --until" in qgate(history.gate, "audit", "query", *period).stderr

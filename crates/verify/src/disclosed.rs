@@ -54,8 +54,8 @@ impl Disclosed {
         let last = payloads.next().and_then(|leaf| Some((leaf, self.value(leaf, Field::Payload)?)));
         let Some((leaf, payload)) = last else {
             return Err(Fault::unreadable(
-                "this receipt discloses no payload: get one with `qgate intent receipt \
-                 --disclose`, unless the intent was redacted or has no payload",
+                "this receipt does not disclose the final payload: get one with `qgate intent \
+                 receipt --disclose`, unless the intent was redacted or has no payload",
             ));
         };
         if is_same(&document, payload) {
@@ -70,6 +70,9 @@ impl Disclosed {
             }
             None if as_typed(&document).is_some_and(|text| Some(text) == as_typed(payload)) => {
                 "differs from the recorded payload, but only in its encoding or line endings".into()
+            }
+            None if types::text::decode(&document).is_err() => {
+                "is not the recorded payload, and is not text in UTF-8; check its encoding".into()
             }
             None => "is not the recorded payload".into(),
         };
@@ -91,7 +94,41 @@ fn read_document(path: &Path) -> Result<Vec<u8>, Fault> {
 
 /// The gate stores JSON in a canonical form, so spacing and the order of members do not count.
 fn is_same(document: &[u8], payload: &[u8]) -> bool {
-    document == payload || as_json(document).is_some_and(|value| Some(value) == as_json(payload))
+    document == payload
+        || as_json(document).zip(as_json(payload)).is_some_and(|(one, two)| is_equal(&one, &two))
+}
+
+/// Compares numbers by their exact value, because programs save `90.50` as `90.5`.
+fn is_equal(one: &Value, two: &Value) -> bool {
+    match (one, two) {
+        (Value::Number(one), Value::Number(two)) => {
+            one == two || exact(one.as_str()).is_some_and(|it| Some(it) == exact(two.as_str()))
+        }
+        (Value::Array(one), Value::Array(two)) => {
+            one.len() == two.len() && one.iter().zip(two).all(|(one, two)| is_equal(one, two))
+        }
+        (Value::Object(one), Value::Object(two)) => {
+            one.len() == two.len()
+                && one.iter().all(|(name, one)| two.get(name).is_some_and(|two| is_equal(one, two)))
+        }
+        _ => one == two,
+    }
+}
+
+/// A JSON number as its sign, its significant digits, and the power of ten of the last digit.
+fn exact(number: &str) -> Option<(bool, String, i64)> {
+    let (mantissa, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let all = format!("{whole}{fraction}");
+    let all = all.trim_start_matches(['-', '0']);
+    let digits = all.trim_end_matches('0');
+    if digits.is_empty() {
+        return Some((false, String::new(), 0));
+    }
+    let shift =
+        i64::try_from(all.len() - digits.len()).ok()? - i64::try_from(fraction.len()).ok()?;
+    let power = exponent.parse::<i64>().ok()?.checked_add(shift)?;
+    Some((whole.starts_with('-'), digits.to_owned(), power))
 }
 
 /// Reads JSON, unless an object repeats a name: readers disagree on which of the values counts.

@@ -18,8 +18,12 @@ const VALUE_CHARS_MAX: usize = 400;
 /// One line for each leaf, followed by one for each value that the leaf commits to.
 pub(crate) fn tell(leaves: &[Leaf], disclosed: Option<&Disclosed>) -> Vec<String> {
     let mut lines = Vec::new();
+    let has_standing_approval = leaves.iter().any(|leaf| match &leaf.body {
+        LeafBody::People(people) => matches!(**people, LeafPeople::StandingApplied(..)),
+        _ => false,
+    });
     for leaf in leaves {
-        lines.push(format!("{}  {}", iso(leaf.time), sentence(leaf)));
+        lines.push(format!("{}  {}", iso(leaf.time), sentence(leaf, has_standing_approval)));
         let Some(disclosed) = disclosed else { continue };
         for (field, _) in commitments(&leaf.body) {
             let value = disclosed.value(leaf, field);
@@ -31,10 +35,12 @@ pub(crate) fn tell(leaves: &[Leaf], disclosed: Option<&Disclosed>) -> Vec<String
     lines.iter().map(|line| visible(line)).collect()
 }
 
-fn sentence(leaf: &Leaf) -> String {
+fn sentence(leaf: &Leaf, has_standing_approval: bool) -> String {
     let who = leaf.actor.map_or("The gate".into(), |actor| actor.to_string());
     match &leaf.body {
-        LeafBody::Submitted { .. } => format!("{who} {}", submitted(&leaf.body)),
+        LeafBody::Submitted { .. } => {
+            format!("{who} {}", submitted(&leaf.body, has_standing_approval))
+        }
         LeafBody::SubmissionContinued(_) => "The gate recorded the results of more rules.".into(),
         LeafBody::Evidence(evidence) => match (evidence.reads, evidence.context) {
             (0, _) => "The gate recorded the agent's context.".into(),
@@ -127,7 +133,7 @@ fn people_sentence(who: &str, people: &LeafPeople, leaf: &Leaf) -> String {
     }
 }
 
-fn submitted(body: &LeafBody) -> String {
+fn submitted(body: &LeafBody, has_standing_approval: bool) -> String {
     let LeafBody::Submitted {
         phase, destination, policy_version, reasons, approvals_needed, ..
     } = body
@@ -136,6 +142,7 @@ fn submitted(body: &LeafBody) -> String {
     };
     let decision = match phase {
         Phase::Held => format!("held it for {approvals_needed} approval(s)"),
+        Phase::Allowed if has_standing_approval => "required approval".into(),
         other => format!("{} it", other.name()),
     };
     let rules =

@@ -21,7 +21,7 @@ pub(crate) struct DiffArgs {
     #[arg(long, value_name = "VERSION")]
     from: Option<u64>,
     /// The later version, e.g. 5. The default is the active version
-    #[arg(long, value_name = "VERSION")]
+    #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u64).range(1..))]
     to: Option<u64>,
 }
 

@@ -8,6 +8,7 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::terminal::failure::Failure;
+use crate::terminal::output::note;
 
 /// The time zone of arguments and of output.
 #[derive(Debug, Args)]
@@ -63,8 +64,28 @@ impl PeriodArgs {
         let bound = |text: &Option<String>| {
             text.as_deref().map(|text| instant(text, self.zone.tz.as_ref(), now)).transpose()
         };
-        Ok(Period { since: bound(&self.since)?, until: bound(&self.until)? })
+        let period = Period { since: bound(&self.since)?, until: bound(&self.until)? };
+        if period.is_reversed() {
+            note("warning: --since is later than --until, so the period is empty");
+        }
+        Ok(period)
     }
+}
+
+impl Period {
+    fn is_reversed(&self) -> bool {
+        let read = |bound: &Option<String>| {
+            let text = bound.as_deref()?;
+            let date = || start_of_day(text.parse().ok()?, &TimeZone::UTC).ok();
+            text.parse::<Timestamp>().ok().or_else(date)
+        };
+        read(&self.since).zip(read(&self.until)).is_some_and(|(since, until)| since > until)
+    }
+}
+
+/// Reads the value of an option that takes a date.
+pub(crate) fn date(text: &str) -> Result<Date, String> {
+    text.parse().map_err(|_| "use a date that exists, such as 2026-11-20".into())
 }
 
 fn named_zone(name: &str) -> Result<TimeZone, String> {

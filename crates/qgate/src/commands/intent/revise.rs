@@ -29,7 +29,7 @@ const REVISED: &[Column<api::Revised>] = &[
 const REVISION: &[Column<api::Revision>] = &[
     ("intent", |row| cell(&row.intent_id)),
     ("revision", |row| cell(&row.revision)),
-    ("records", |row| cell(&row.record_count)),
+    ("records counted", |row| cell(&row.record_count)),
     ("payload hash", |row| cell(&row.payload_hash)),
     ("redacted", |row| cell(&row.redacted.as_ref()?.at)),
 ];

@@ -15,6 +15,8 @@ use crate::terminal::sheet::{Cell, Sheet};
 const VOTE: &str = "approval_vote_recorded";
 const STANDING_VOTE: &str = "standing_approval_approved";
 const STANDING_APPLIED: &str = "standing_approval_applied";
+/// Directly precedes a decision that was made on behalf of someone else.
+const DELEGATION_USED: &str = "delegation_used";
 
 /// The members of a vote, or of the use of a standing approval.
 #[derive(Deserialize)]
@@ -23,12 +25,17 @@ struct ApprovalDetails {
     standing_approval_id: Option<String>,
 }
 
+#[derive(Deserialize)]
+struct DelegationDetails {
+    on_behalf_of: String,
+}
+
 pub(super) async fn approvals(
     client: &Client,
     output: Output,
     scope: &Scope,
 ) -> Result<(), Failure> {
-    list(client, output, scope, &[VOTE, STANDING_APPLIED]).await?;
+    list(client, output, scope, &[VOTE, STANDING_APPLIED, DELEGATION_USED]).await?;
     output.remark("to see an approved payload: qgate intent show INTENT --revision REVISION");
     Ok(())
 }
@@ -74,7 +81,7 @@ pub(super) async fn conflicts(
             (false, true) => "revised the intent",
             (false, false) => return Ok(()),
         };
-        sheet.push(row(entry, conflict.into())?)
+        sheet.push(row(entry, None, conflict.into())?)
     });
     votes.await?;
     sheet.finish()
@@ -88,9 +95,16 @@ async fn list(
 ) -> Result<(), Failure> {
     let mut sheet = Sheet::new(output, &scope.period.zone(), columns("reason"));
     let pages = scope.pages(client, &scope.period.resolve()?, kinds).await?;
+    let mut delegation = None;
     let rows = pages.for_each(|mut entry| {
+        if entry.event_type == DELEGATION_USED {
+            let DelegationDetails { on_behalf_of } = members(&entry.metadata)?;
+            delegation = Some((entry.sequence + 1, name(&entry, &on_behalf_of).to_owned()));
+            return Ok(());
+        }
+        let delegator = delegation.take().filter(|(vote, _)| *vote == entry.sequence);
         let reason = entry.reason.take();
-        sheet.push(row(entry, reason.into())?)
+        sheet.push(row(entry, delegator.map(|(_, name)| name), reason.into())?)
     });
     rows.await?;
     sheet.finish()
@@ -104,7 +118,11 @@ fn columns(last: &'static str) -> [&'static str; 12] {
     ]
 }
 
-fn row(entry: api::AuditEntry, last: Cell) -> Result<[Cell; 12], Failure> {
+fn row(
+    entry: api::AuditEntry,
+    delegator: Option<String>,
+    last: Cell,
+) -> Result<[Cell; 12], Failure> {
     require_joined(&entry)?;
     let ApprovalDetails { channel, standing_approval_id } = members(&entry.metadata)?;
     let ids: Vec<&str> =
@@ -112,12 +130,16 @@ fn row(entry: api::AuditEntry, last: Cell) -> Result<[Cell; 12], Failure> {
     // For a vote through an approval link, `actor` names the link instead of the person.
     let names: Vec<&str> = ids.iter().map(|id| name(&entry, id)).collect();
     let (names, ids) = (names.join(", "), ids.join(", "));
+    let via = standing_approval_id.or(channel).map(|via| match delegator {
+        Some(delegator) => format!("{via}, on behalf of {delegator}"),
+        None => via,
+    });
     Ok([
         entry.sequence.into(),
         time(&entry.created_at)?.into(),
         names.into(),
         ids.into(),
-        standing_approval_id.or(channel).into(),
+        via.into(),
         entry.intent_id.into(),
         entry.revision.map(u64::from).into(),
         entry.agent.into(),

@@ -32,7 +32,7 @@ pub(super) struct ApproversArgs {
     /// Name of the group, e.g. finance
     group: String,
     /// The day, e.g. 2026-11-20
-    #[arg(long, value_name = "DATE")]
+    #[arg(long, value_name = "DATE", value_parser = crate::commands::audit::period::date)]
     on: Date,
     #[command(flatten)]
     zone: ZoneArg,
