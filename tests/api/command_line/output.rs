@@ -33,7 +33,7 @@ fn tables_have_names_and_units_while_json_keeps_ids_and_numbers() {
         ("quota list", "dev-agent", &agent),
         ("legal-hold list", "dev-agent", &agent),
         ("freeze --list", "dev-agent", &agent),
-        ("audit query --after 1 --limit 1", "admin", &admin),
+        ("audit query --kind group_set", "admin", &admin),
     ] {
         let [table, wide, json] =
             ["table", "wide", "json"].map(|format| stdout(run(&format!("{line} -o {format}"))));

@@ -96,9 +96,9 @@ pub(super) fn sheet(output: Output, zone: &TimeZone) -> Sheet<13> {
 }
 
 /// The row of an entry, with names in place of the ids in its details.
-pub(super) fn row(entry: api::AuditEntry) -> Result<[Cell; 13], Failure> {
-    let details = with_names(&entry.metadata, &entry);
-    let previous = entry.previous.as_deref().map(|previous| with_names(previous, &entry));
+pub(super) fn row(entry: api::AuditEntry, output: Output) -> Result<[Cell; 13], Failure> {
+    let details = with_names(&entry.metadata, &entry, output);
+    let previous = entry.previous.as_deref().map(|previous| with_names(previous, &entry, output));
     Ok([
         entry.sequence.into(),
         time(&entry.created_at)?.into(),
@@ -132,12 +132,13 @@ pub(super) fn members<T: DeserializeOwned>(details: &RawValue) -> Result<T, Fail
         .map_err(|error| Failure::refused(format!("the gate sent an invalid entry: {error}")))
 }
 
-/// Adds the name to each id of a principal, as in `rita (agt_…)`.
-fn with_names(details: &RawValue, entry: &api::AuditEntry) -> String {
+/// Adds the name to each id of a principal, as in `rita (agt_…)`. A plain table has only the name.
+fn with_names(details: &RawValue, entry: &api::AuditEntry, output: Output) -> String {
+    let keeps_ids = output.is_wide() || output.is_csv() || output.is_json();
     let mut text = details.get().to_owned();
     for (id, name) in entry.names.iter().filter(|(id, _)| details.get().contains(*id)) {
-        let named = serde_json::Value::from(format!("{name} ({id})")).to_string();
-        text = text.replace(&format!("\"{id}\""), &named);
+        let named = if keeps_ids { format!("{name} ({id})") } else { name.clone() };
+        text = text.replace(&format!("\"{id}\""), &serde_json::Value::from(named).to_string());
     }
     text
 }

@@ -141,7 +141,7 @@ pub(crate) async fn query(client: &Client, output: Output, args: QueryArgs) -> R
         } else {
             for mut entry in std::mem::take(&mut page.data.entries) {
                 name_actor(&mut names, &mut entry).await;
-                sheet.push(entries::row(entry)?)?;
+                sheet.push(entries::row(entry, output)?)?;
             }
         }
         last = Some(page);
@@ -189,7 +189,7 @@ pub(crate) async fn tail(client: &Client, output: Output, args: TailArgs) -> Res
         }
         name_actor(&mut names, &mut entry).await;
         let mut sheet = entries::sheet(output, &zone);
-        sheet.push(entries::row(entry)?)?;
+        sheet.push(entries::row(entry, output)?)?;
         // The first line of the table names the columns.
         sheet.table().lines().skip(1).for_each(line);
     }

@@ -31,7 +31,7 @@ pub(super) async fn run(client: &Client, output: Output, args: &PeriodArgs) -> R
     let mut sheet = entries::sheet(output, &args.zone());
     let search = entries::search(&args.resolve()?).query("kind", KINDS.join(","));
     let rows = Pages::new(client, search).for_each(|entry| {
-        if is_routine_sign_in(&entry)? { Ok(()) } else { sheet.push(entries::row(entry)?) }
+        if is_routine_sign_in(&entry)? { Ok(()) } else { sheet.push(entries::row(entry, output)?) }
     });
     rows.await?;
     sheet.finish()
