@@ -130,7 +130,7 @@ async fn rows(client: &Client, path: &[&str], name: &str, cursor: &str) -> Vec<V
     let (mut all, mut from) = (Vec::new(), None);
     loop {
         let request = Request::get(path).query("limit", "1000").query("consistency", "stale");
-        let request = request.query_if(cursor, from.clone());
+        let request = request.query_if(cursor, from.clone()).patience(DEADLINE);
         let page = client.send(request).await.expect("a page");
         all.extend(page.body[name].as_array().expect(name).iter().cloned());
         from = match &page.body["next"] {
