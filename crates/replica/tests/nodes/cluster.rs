@@ -139,6 +139,8 @@ async fn a_node_that_lost_its_data_comes_back_under_a_new_id_only() {
     assert!(why.contains("node 5 is registered with other data"), "{why}");
     cluster.add(4).await;
     cluster.until(leader, |status| is_voter(status, 4)).await;
+    // It may vote before it has applied its own admission.
+    cluster.assert_equal().await;
     let mut row = None;
     let read = cluster.running[&4].with_state(&mut |view, _| {
         row = query::node(view, NodeId(4)).expect("read");
