@@ -4,7 +4,7 @@
 //! Invariant: a released number never changes, because old logs must replay to the same state.
 
 /// The newest feature level that this build knows.
-pub const FEATURE_LEVEL: u32 = 12;
+pub const FEATURE_LEVEL: u32 = 13;
 
 /// The level of a cluster whose first command names none, as older builds knew no other.
 pub const FIRST_FEATURE_LEVEL: u32 = 1;
@@ -46,3 +46,7 @@ pub const REVIEW_LEVEL: u32 = 11;
 pub const CLAIM_LEVEL: u32 = 12;
 /// A person who leaves is suspended together with their API keys.
 pub const LEAVER_KEYS_LEVEL: u32 = 12;
+/// A gate can have `mode: shadow`.
+pub const SHADOW_LEVEL: u32 = 13;
+/// Refused actions are recorded, and a newer preview no longer deletes the earlier ones.
+pub const HISTORY_LEVEL: u32 = 13;
