@@ -76,6 +76,11 @@ pub struct AuditEntry {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub revision: Option<u32>,
+    /// For a vote, a rejection or the use of a standing approval: the number of the preview that
+    /// the intent had at that moment. Pass it as `preview` when you read the intent's diff.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub preview_number: Option<u32>,
     /// The number of records in that payload: the larger of the gate's count and the agent's. It is
     /// absent if neither is known.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -127,10 +127,25 @@ pub struct Revision {
     pub record_count: Option<u64>,
     /// The results of the policy rules, most severe first.
     pub reasons: Vec<Reason>,
+    /// The stored previews of this revision, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub previews: Vec<StoredPreview>,
     /// Present if the intent's payload and texts were erased.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub redacted: Option<Redaction>,
+}
+
+/// A preview whose values can still be read.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct StoredPreview {
+    /// The number of the preview, counted from 1. Pass it as `preview` when you read the diff.
+    pub number: u32,
+    /// The result of the preview.
+    #[serde(flatten)]
+    pub preview: Preview,
+    /// Whether a person or a standing approval decided while this was the intent's preview.
+    pub voted_on: bool,
 }
 
 /// The differences between two payloads.
@@ -208,8 +223,12 @@ pub struct Diff {
     pub intent_id: String,
     /// The revision of the payload. The agent's own payload is revision 1.
     pub revision: u32,
+    /// The number of the preview that is shown, counted from 1.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub preview_number: Option<u32>,
     /// A hash of the content that a reviewer sees. Send it as `digest` when you approve or reject
-    /// the intent.
+    /// the intent. It is empty for an earlier revision or preview, which cannot be decided.
     pub approval_digest: String,
     /// For each record on this page, its position among all records of the intent, counted from 1.
     #[serde(default)]

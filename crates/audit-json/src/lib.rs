@@ -27,9 +27,9 @@ use crate::times::iso;
 /// The members of an entry that its leaf does not prove, because they can be erased or are joined
 /// when reading.
 #[rustfmt::skip]
-pub const UNPROVEN: [&str; 11] = [
+pub const UNPROVEN: [&str; 12] = [
     "actor", "reason", "resource", "agent_id", "agent", "submitted_at", "revision", "record_count",
-    "previous", "approver_ids", "names",
+    "preview_number", "previous", "approver_ids", "names",
 ];
 
 #[derive(Serialize)]
@@ -46,6 +46,8 @@ struct Entry<'a> {
     metadata: Metadata<'a>,
     #[serde(flatten)]
     intent: Option<IntentMembers<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    preview_number: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     previous: Option<Metadata<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -90,6 +92,7 @@ pub fn show(LeafEntry { leaf, detail, bytes }: &LeafEntry, joined: &JoinedFields
         reason: detail.reason.as_deref(),
         metadata: Metadata::from(&leaf.body),
         intent,
+        preview_number: detail.preview,
         previous: joined.previous.as_ref().map(Metadata::from),
         approver_ids: joined.approvers.iter().map(ToString::to_string).collect(),
         names: joined.names.iter().map(|(id, name)| (id.to_string(), name.as_str())).collect(),

@@ -134,6 +134,7 @@ pub(crate) fn entry_message(entry: api::AuditEntry) -> Result<AuditEntry, Status
         agent: entry.agent.unwrap_or_default(),
         submitted_at: entry.submitted_at.as_deref().map(time).transpose()?,
         revision: entry.revision.unwrap_or_default(),
+        preview_number: entry.preview_number,
         record_count: entry.record_count,
         previous: entry.previous.map(|previous| previous.get().to_owned()).unwrap_or_default(),
         approver_ids: entry.approver_ids,

@@ -109,6 +109,8 @@ pub const REPLY_KEPT_MS: u64 = 10 * 60 * 1_000;
 pub const REQUEST_KEY_KEPT_MS: u64 = 24 * 60 * 60 * 1_000;
 /// How often people may revise the payload of one intent.
 pub const REVISIONS_MAX: u32 = 32;
+/// Previews of one intent that are kept besides its newest one.
+pub const EARLIER_PREVIEWS_MAX: usize = 32;
 
 /// Twins that the refusal of a submit names.
 pub const TWINS_LISTED_MAX: usize = 16;

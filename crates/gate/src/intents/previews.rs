@@ -54,14 +54,14 @@ impl Gate {
     ) -> Result<Option<Reading>, GateError> {
         let (found, _) = self.look(|state, _| {
             let head = query::head(state, namespace, intent)?;
-            Ok((head, query::preview(state, namespace, intent)?.unwrap_or_default()))
+            Ok((head, query::next_preview_number(state, namespace, intent)?))
         })?;
-        let (head, last) = found;
+        let (head, number) = found;
         Ok(head.map(|head| Reading {
             epoch,
             intent,
             revision: head.revision,
-            number: last.number.saturating_add(1),
+            number,
         }))
     }
 

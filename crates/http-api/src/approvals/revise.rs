@@ -6,7 +6,7 @@ use api::field;
 use api::legacy::aliases::{OF_REVISIONS, REVISED_RECORD_COUNT};
 use axum::extract::State;
 use gate::ReviseRequest;
-use ledger::{Content, Reply, query};
+use ledger::{Content, PreviewRow, Reply, query};
 use policy::Payload;
 use serde_json::Value;
 use types::limits::RECORD_COUNT_CLAIM_MAX;
@@ -15,6 +15,7 @@ use types::{IntentId, Role};
 use crate::approvals::decide::parse_digest;
 use crate::compat::spellings::respell_by;
 use crate::intents::detail::payload_value;
+use crate::intents::diff;
 use crate::intents::payload_changes::{changes_between, stored_value};
 use crate::intents::read::{intent_id, visible};
 use crate::intents::submit::take_payload;
@@ -109,15 +110,13 @@ async fn dry_run(
 /// `GET /v1/intents/{id}/revisions/{revision}`.
 pub(crate) async fn revision(call: Authed) -> Result<Success, Problem> {
     let (id, namespace) = (intent_id(&call, UNKNOWN)?, call.namespace());
-    let number: u32 = call.path("revision").parse().unwrap_or(0);
+    let number: u64 = call.path("revision").parse().unwrap_or(0);
     let read = call.read_aside(call.freshness()?, move |state, reader, _| {
-        let newest = visible(state, namespace, reader, id)?.revision;
-        if !(1..=newest).contains(&number) {
-            let message = format!("{id} has revisions 1 to {newest}");
-            return Err(Problem::not_found("Revision not found", message));
-        }
+        let number = diff::revision_of(&visible(state, namespace, reader, id)?, number)?;
+        let mut previews = query::previews(state, namespace, id)?;
+        previews.retain(|row| row.revision == number);
         let (content, payload) = query::content_and_payload(state, namespace, id, number)?;
-        Ok(Success::ok(&revision_view(id, number, &content, payload.as_deref())))
+        Ok(Success::ok(&revision_view(id, number, (&content, payload.as_deref()), &previews)))
     });
     let (body, point) = read.await?;
     Ok(body.at(point))
@@ -126,9 +125,14 @@ pub(crate) async fn revision(call: Authed) -> Result<Success, Problem> {
 fn revision_view(
     id: IntentId,
     revision: u32,
-    content: &Content,
-    payload: Option<&[u8]>,
+    (content, payload): (&Content, Option<&[u8]>),
+    previews: &[PreviewRow],
 ) -> api::Revision {
+    let stored = |row: &PreviewRow| api::StoredPreview {
+        number: row.number,
+        preview: diff::summary(Some(row)),
+        voted_on: row.is_voted_on,
+    };
     api::Revision {
         intent_id: id.to_string(),
         revision,
@@ -136,6 +140,7 @@ fn revision_view(
         payload_hash: content.proposal.payload_digest.map(|digest| digest.to_string()),
         record_count: content.record_count,
         reasons: reason_views(&content.decision.reasons),
+        previews: previews.iter().map(stored).collect(),
         redacted: content.redacted.as_ref().map(redaction_view),
     }
 }

@@ -35,6 +35,7 @@ fn entry((entry, joined): &(LeafEntry, JoinedFields)) -> api::AuditEntry {
         agent: intent.and_then(|intent| joined.names.get(&intent.agent)).cloned(),
         submitted_at: intent.map(|intent| iso(intent.submitted_at)),
         revision: intent.map(|intent| intent.revision),
+        preview_number: detail.preview,
         record_count: intent.and_then(|intent| intent.records),
         previous: joined.previous.as_ref().map(metadata),
         approver_ids: joined.approvers.iter().map(ToString::to_string).collect(),

@@ -205,6 +205,12 @@ fn filter(name: &str, operation: &str) -> Meaning {
         }
         ("mine", _) => (bool::schema(), "Only intents that the caller may approve."),
         ("search", _) => (String::schema(), "Only items that contain this text, ignoring case."),
+        ("revision", "getDiff") => {
+            (u32::schema(), "The revision to show, with its last preview, instead of the current.")
+        }
+        ("preview", "getDiff") => {
+            (u32::schema(), "The number of the preview to show, instead of the newest.")
+        }
         ("only", _) => {
             (one_of(&["changed", "cleared", "missing", "unfilled"]), "Only records in this state.")
         }

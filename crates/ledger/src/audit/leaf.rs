@@ -326,4 +326,7 @@ pub struct LeafDetail {
     /// Its texts are erased.
     #[n(4)]
     pub redacted: Option<Redaction>,
+    /// The number of the preview that a decision had in view; from feature level 13 on.
+    #[n(5)]
+    pub preview: Option<u32>,
 }

@@ -28,10 +28,11 @@ use crate::intents::involved::Involved;
 use crate::intents::judge::{approval_digest, by_policy, judge_again, policy_in_force};
 use crate::people::kind::KindOf;
 use crate::people::standing_use::{self, Cover};
+use crate::query::previews::next_preview_number;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::reply::{Effect, Refusal, Reply};
-use crate::rows::preview::{PreviewRow, RowsRead, RowsWanted};
+use crate::rows::preview::{EarlierPreview, PreviewRow, RowsRead, RowsWanted};
 use crate::rows::{ApprovalState, Content, Decision, Head};
 use crate::rules::verdict;
 use crate::table;
@@ -90,6 +91,16 @@ pub(crate) fn row(
     intent: IntentId,
 ) -> Result<Option<PreviewRow>, Fault> {
     state::row(ledger, &table::preview(namespace, intent), |bytes| decode(bytes, "preview"))
+}
+
+/// The readings that are kept besides the newest one, oldest first.
+pub(crate) fn earlier(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+) -> Result<Vec<EarlierPreview>, Fault> {
+    let key = table::outward::earlier_previews(namespace, intent);
+    Ok(state::row(ledger, &key, |bytes| decode(bytes, "earlier previews"))?.unwrap_or_default())
 }
 
 /// Nobody decides before the rows were read.
@@ -191,7 +202,7 @@ fn next(
     let id = reading.intent;
     let head = state::head(ledger, namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
     let before = row(ledger, namespace, id)?.unwrap_or_default();
-    let is_next = reading.number == before.number.saturating_add(1);
+    let is_next = reading.number == next_preview_number(ledger, namespace, id)?;
     let may_run = match head.phase {
         Phase::Held => before.wanted.is_some(),
         Phase::Allowed => true,
@@ -230,6 +241,7 @@ pub(crate) fn end(
         wanted: None,
         is_refused: head.phase != Phase::Held && command.rows.is_none(),
         measured: before.measured.clone(),
+        is_voted_on: false,
     };
     let effects = alloc::vec![Effect::PhaseChanged(head.id), Effect::Runnable];
     let Some(wanted) = before.wanted.filter(|_| head.phase == Phase::Held) else {

@@ -58,7 +58,7 @@ pub fn join(
     ledger: &(impl Read + ?Sized),
     entries: &[&LeafEntry],
 ) -> Result<Vec<JoinedFields>, Fault> {
-    let mut rows = Rows { ledger, heads: BTreeMap::new(), names: BTreeMap::new() };
+    let mut rows = Rows { ledger, heads: BTreeMap::new(), intents: BTreeMap::new(), names: BTreeMap::new() };
     let mut search = EarlierSearch::default();
     for LeafEntry { leaf, .. } in entries {
         if let Some(head) = rows.head(leaf)?.filter(|head| head.revised.is_some()) {
@@ -158,10 +158,11 @@ fn people(body: &LeafBody) -> Option<&LeafPeople> {
     }
 }
 
-/// Reads each head and each name of a page once.
+/// Reads each head, each revision and each name of a page once.
 struct Rows<'l, R: ?Sized> {
     ledger: &'l R,
     heads: BTreeMap<(NamespaceId, IntentId), Option<Head>>,
+    intents: BTreeMap<(NamespaceId, IntentId, u32), JoinedIntent>,
     names: BTreeMap<(NamespaceId, AgentId), Option<String>>,
 }
 
@@ -208,21 +209,20 @@ impl<R: Read + ?Sized> Rows<'_, R> {
     }
 
     fn intent(&mut self, leaf: &Leaf, earlier: &[Leaf]) -> Result<Option<JoinedIntent>, Fault> {
-        let ledger = self.ledger;
-        let Some(head) = self.head(leaf)? else { return Ok(None) };
+        let Some(&Head { id, agent, submitted_at, .. }) = self.head(leaf)? else { return Ok(None) };
         let revised = earlier.iter().chain([leaf]).filter_map(|leaf| match &leaf.body {
             LeafBody::Revised(revised) => Some(revised.revision),
             _ => None,
         });
         let revision = revised.max().unwrap_or(1);
-        let content = state::content(ledger, leaf.namespace, head.id, revision)?;
-        Ok(Some(JoinedIntent {
-            resource: content.proposal.destination,
-            agent: head.agent,
-            submitted_at: head.submitted_at,
-            revision,
-            records: content.record_count.max(content.proposal.record_count_claim),
-        }))
+        let key = (leaf.namespace, id, revision);
+        if !self.intents.contains_key(&key) {
+            let content = state::content(self.ledger, leaf.namespace, id, revision)?;
+            let records = content.record_count.max(content.proposal.record_count_claim);
+            let resource = content.proposal.destination;
+            self.intents.insert(key, JoinedIntent { resource, agent, submitted_at, revision, records });
+        }
+        Ok(self.intents.get(&key).cloned())
     }
 
     /// Who reported an outcome with the token of an order, which leaves no actor in the leaf.

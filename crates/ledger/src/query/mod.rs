@@ -46,7 +46,7 @@ pub use crate::query::outward::{
     serving, waiting_orders, webhook,
 };
 pub use crate::query::previews::{
-    all_preview_rows, preview, preview_rows, rolled_back_by, rows_wanted,
+    all_preview_rows, next_preview_number, preview, preview_chunk, preview_reading, preview_rows, previews, rolled_back_by, rows_wanted,
 };
 pub use crate::query::sealed::sealed;
 pub use crate::query::state::{

@@ -8,10 +8,9 @@ use types::{IntentId, NamespaceId};
 use crate::intents::preview;
 use crate::intents::rollback;
 use crate::query::outward::keys;
-use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::rows::Head;
-use crate::rows::preview::{PreviewRow, TargetRow, TargetRows};
+use crate::rows::preview::{PreviewRow, RowsRead, TargetRow, TargetRows};
 use crate::table;
 use crate::table::Table;
 
@@ -27,6 +26,67 @@ pub fn preview(
     preview::row(ledger, namespace, intent)
 }
 
+/// Every reading of an intent that has ended and is still stored, oldest first. Below feature level
+/// 13 that is only the newest one.
+///
+/// # Errors
+/// See [`preview`].
+pub fn previews(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+) -> Result<Vec<PreviewRow>, Fault> {
+    let earlier = preview::earlier(ledger, namespace, intent)?.into_iter().map(|one| one.row);
+    let newest = preview::row(ledger, namespace, intent)?.filter(|row| row.number > 0);
+    Ok(earlier.chain(newest.map(|row| PreviewRow { wanted: None, ..row })).collect())
+}
+
+/// What one reading found; `None` if it failed, or is not stored any more.
+///
+/// Below feature level 13, the numbers began again at 1 when a person revised the payload. Compare
+/// the digest to be sure that it is the reading that an older leaf is about.
+///
+/// # Errors
+/// See [`preview`].
+pub fn preview_reading(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+    number: u32,
+) -> Result<Option<RowsRead>, Fault> {
+    let found = previews(ledger, namespace, intent)?.into_iter().find(|row| row.number == number);
+    Ok(found.and_then(|row| row.rows))
+}
+
+/// The number that the next reading of an intent must have.
+///
+/// # Errors
+/// See [`preview`].
+pub fn next_preview_number(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+) -> Result<u32, Fault> {
+    let last = previews(ledger, namespace, intent)?.last().map_or(0, |row| row.number);
+    Ok(last.saturating_add(1))
+}
+
+/// One chunk of a reading, from 0, as it is encoded.
+///
+/// # Errors
+/// See [`preview`].
+pub fn preview_chunk(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+    (number, chunk): (u32, u32),
+) -> Result<Option<Vec<u8>>, Fault> {
+    let earlier = preview::earlier(ledger, namespace, intent)?;
+    let found = earlier.iter().find(|one| one.row.number == number);
+    let stored_as = found.map_or(number, |one| one.stored_as);
+    ledger.get(&table::preview_chunk(namespace, intent, stored_as, chunk))
+}
+
 /// One chunk of a reading, from 0; empty if there is none.
 ///
 /// # Errors
@@ -37,9 +97,10 @@ pub fn preview_rows(
     intent: IntentId,
     (number, chunk): (u32, u32),
 ) -> Result<TargetRows, Fault> {
-    let key = table::preview_chunk(namespace, intent, number, chunk);
-    let rows = state::row(ledger, &key, |bytes| decode(bytes, "preview chunk"))?;
-    Ok(rows.unwrap_or_default())
+    match preview_chunk(ledger, namespace, intent, (number, chunk))? {
+        Some(bytes) => Ok(decode(&bytes, "preview chunk")?),
+        None => Ok(TargetRows::default()),
+    }
 }
 
 /// All rows of a reading with so many chunks, in the order of the intent's records.

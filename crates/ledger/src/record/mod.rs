@@ -3,6 +3,7 @@
 //! Invariant: rows follow from events alone; what an event does not say is not written.
 
 pub(crate) mod cluster;
+mod earlier_previews;
 pub(crate) mod freeze;
 pub(crate) mod intent;
 pub(crate) mod kept_replies;
@@ -377,6 +378,9 @@ impl<R: Read> Recorder<R> {
         let terms = terms::of_intent(&head, &content);
         let about = About { intent: id, agent: head.agent, previous, terms };
         let by = (actor, Some(about));
+        let preview = self.mark_preview_in_view(namespace, id, &body)?;
+        let with_preview = preview.map(|_| LeafDetail { preview, ..detail.clone() });
+        let detail = with_preview.as_ref().unwrap_or(detail);
         match content.redacted {
             None => self.append(stamp, namespace, by, body, detail),
             // Texts that arrive after a redaction are not stored at all.

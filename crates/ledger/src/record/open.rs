@@ -18,7 +18,7 @@ use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::intent::lists;
 use crate::record::{Recorder, commit_reason, mark};
-use crate::rows::preview::{PreviewRow, RowsWanted};
+use crate::rows::preview::RowsWanted;
 use crate::rows::{Content, Head, WindowRow};
 use crate::table;
 
@@ -115,10 +115,9 @@ impl<R: Read> Recorder<R> {
             let change = windows::change(&old, Phase::Cancelled);
             self.change_windows(stamp.time, namespace, &old, change)?;
         }
-        // The target's rows were those of other records. A reading in flight is refused later.
+        // A reading in flight is refused later.
         self.want_no_rows(namespace, id)?;
-        self.forget_other_chunks(namespace, id, &PreviewRow::default())?;
-        self.ledger.delete(table::preview(namespace, id));
+        self.replace_preview(namespace, id, None)?;
 
         let mut head = revision.head.clone();
         mark(&mut head, stamp, Phase::Held);

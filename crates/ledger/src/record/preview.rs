@@ -16,7 +16,7 @@ use crate::execution::claim::EXECUTOR;
 use crate::execution::deliveries::Attribution;
 use crate::intents::{preview, request_keys};
 use crate::query::state;
-use crate::read::{Direction, Fault, Read};
+use crate::read::{Fault, Read};
 use crate::record::{Recorder, mark};
 use crate::reply::Effect;
 use crate::rows::Head;
@@ -102,9 +102,8 @@ impl<R: Read> Recorder<R> {
         (intent, row): (IntentId, &PreviewRow),
         judgement: Option<&Judgement>,
     ) -> Result<(), Fault> {
-        self.ledger.put(table::preview(namespace, intent), encode(row));
+        self.replace_preview(namespace, intent, Some(row))?;
         self.ledger.delete(table::rows_wanted(namespace, intent));
-        self.forget_other_chunks(namespace, intent, row)?;
         let mut head = state::expect_head(&self.ledger, namespace, intent)?;
         if let Some(judgement) = judgement {
             self.judged_with_rows(stamp, namespace, &mut head, judgement)?;
@@ -124,30 +123,6 @@ impl<R: Read> Recorder<R> {
             ..LeafDetail::default()
         };
         self.leaf(stamp, namespace, None, Some(intent), body, &detail)
-    }
-
-    /// Deletes all readings but the newest.
-    pub(crate) fn forget_other_chunks(
-        &mut self,
-        namespace: NamespaceId,
-        intent: IntentId,
-        row: &PreviewRow,
-    ) -> Result<(), Fault> {
-        let chunks = row.rows.map_or(0, |rows| rows.chunks);
-        let standing = (0..chunks)
-            .map(|chunk| table::preview_chunk(namespace, intent, row.number, chunk))
-            .collect::<alloc::collections::BTreeSet<_>>();
-        let prefix = table::preview_chunks(namespace, intent);
-        let mut old = alloc::vec::Vec::new();
-        let end = table::end_of(&prefix);
-        self.ledger.scan(&prefix, &end, Direction::Ascending, &mut |key, _| {
-            if !standing.contains(key) {
-                old.push(key.to_vec());
-            }
-            state::go_on(true)
-        })?;
-        old.into_iter().for_each(|key| self.ledger.delete(key));
-        Ok(())
     }
 
     fn judged_with_rows(

@@ -13,7 +13,6 @@ use crate::audit::LeafBody;
 use crate::audit::leaf::{Leaf, LeafDetail, LeafRetention};
 use crate::event::retention::{Justification, RetentionEvent};
 use crate::execution::deliveries;
-use crate::intents::preview;
 use crate::people::rejections;
 use crate::query::audit;
 use crate::query::outward;
@@ -25,7 +24,6 @@ use crate::retention::redact::{
     content_without_words, order_has_words, order_without_words, strip_head,
 };
 use crate::rows::outward::DeliveryRow;
-use crate::rows::preview::PreviewRow;
 use crate::rows::retention::{Ends, PruningRow, Redaction};
 use crate::rows::{Content, ContentRow, Head};
 use crate::table;
@@ -120,11 +118,7 @@ impl<R: Read> Recorder<R> {
         }
         self.erase_first_answer(namespace, intent, redaction)?;
         self.erase_lookups(namespace, intent)?;
-        // A first reading that never ended has chunks, and may have no row.
-        self.forget_other_chunks(namespace, intent, &PreviewRow::default())?;
-        if preview::row(&self.ledger, namespace, intent)?.is_some() {
-            self.ledger.delete(table::preview(namespace, intent));
-        }
+        self.erase_previews(namespace, intent)?;
         if head.has_windows {
             self.ledger.delete(table::intent_windows(namespace, intent));
         }

@@ -17,7 +17,7 @@ use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::event::retention::RetentionEvent;
 use crate::intents::judge::policy_in_force;
-use crate::intents::preview;
+use crate::query::previews::previews;
 use crate::query::{audit, state};
 use crate::read::{Direction, Fault, Read, missing};
 use crate::retention::legal_hold;
@@ -71,8 +71,9 @@ pub(crate) fn look(
             kept.insert(hold, end.with(kept.get(&hold).copied()));
         }
         for intent in prunable {
-            let rows = preview::row(ledger, namespace, intent)?.and_then(|row| row.rows);
-            chunks = chunks.saturating_add(rows.map_or(0, |rows| rows.chunks));
+            let readings = previews(ledger, namespace, intent)?.into_iter();
+            let stored = readings.filter_map(|row| row.rows).map(|rows| rows.chunks);
+            chunks = stored.fold(chunks, u32::saturating_add);
             let event = RetentionEvent::Redacted { intent, by: None };
             done.events.push(elsewhere(namespace, Event::Retention(event)));
             erased = erased.saturating_add(1);

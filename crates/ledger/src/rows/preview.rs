@@ -37,6 +37,21 @@ pub struct PreviewRow {
     /// back for exceeding its ceiling. Later readings of the same statement include them.
     #[cbor(n(7), skip_if = "Option::is_none")]
     pub measured: Option<String>,
+    /// A person or a standing approval has decided with this reading in view; from feature level 13
+    /// on.
+    #[cbor(n(8), skip_if = "types::codec::is_false")]
+    pub is_voted_on: bool,
+}
+
+/// A reading that a newer one or a revision has replaced; from feature level 13 on.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct EarlierPreview {
+    /// The reading as it ended.
+    #[n(0)]
+    pub(crate) row: PreviewRow,
+    /// The number of the reading whose chunks have its rows. Equal rows are stored once.
+    #[n(1)]
+    pub(crate) stored_as: u32,
 }
 
 /// Who waits for a reading, and its possible consequences.

@@ -142,6 +142,8 @@ pub enum Table {
     Rejections = 104,
     /// The refused sign-ins that were recorded lately: one row in each namespace.
     RecentRefusals = 110,
+    /// The readings of a target that newer ones or revisions have replaced, by intent.
+    EarlierPreviews = 111,
     /// Cluster: the cursor of each sink, by namespace and name.
     SinkCursors = 76,
     /// Sets of sinks by version.

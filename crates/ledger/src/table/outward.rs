@@ -78,6 +78,11 @@ pub fn preview(namespace: NamespaceId, id: IntentId) -> Vec<u8> {
     with_u64(namespace, Table::Previews, id.0)
 }
 
+/// Key of the earlier readings for an intent.
+pub(crate) fn earlier_previews(namespace: NamespaceId, id: IntentId) -> Vec<u8> {
+    with_u64(namespace, Table::EarlierPreviews, id.0)
+}
+
 /// Key of a chunk of what was read for an intent.
 #[must_use]
 pub fn preview_chunk(namespace: NamespaceId, id: IntentId, number: u32, chunk: u32) -> Vec<u8> {

@@ -91,6 +91,7 @@ impl Recorded {
                 payload_hash: view.summary.payload_hash.clone(),
                 record_count: view.summary.record_count,
                 reasons: view.reasons.clone(),
+                previews: Vec::new(),
                 redacted: None,
             },
         };

@@ -9,6 +9,7 @@ mod page;
 mod records;
 mod selection;
 mod totals;
+mod version;
 
 use api::{OptionalReason, field};
 use axum::extract::State;
@@ -19,6 +20,8 @@ use types::Role;
 pub(crate) use self::page::overview;
 pub(crate) use self::records::Source;
 use self::selection::Selection;
+use self::version::Version;
+pub(crate) use self::version::revision_of;
 use crate::intents::read::{intent_id, visible};
 use crate::intents::submit::told;
 use crate::request::body::JsonBody;
@@ -32,8 +35,11 @@ use crate::response::times::iso;
 use crate::server::state::App;
 
 /// The query parameters of a diff.
-pub(crate) const QUERY: &[&str] =
-    &["limit", "after", "only", "field", "search", "order", "summary", "consistency", "min_index"];
+#[rustfmt::skip]
+pub(crate) const QUERY: &[&str] = &[
+    "revision", "preview", "limit", "after", "only", "field", "search", "order", "summary",
+    "consistency", "min_index",
+];
 
 const UNKNOWN: &str = "Proposal not found";
 const FORBIDDEN: &str = "refreshing a preview needs a key of role reviewer or admin";
@@ -41,10 +47,14 @@ const FORBIDDEN: &str = "refreshing a preview needs a key of role reviewer or ad
 /// `GET /v1/intents/{id}/diff`.
 pub(crate) async fn diff(call: Authed) -> Result<Success, Problem> {
     let id = intent_id(&call, UNKNOWN)?;
-    let selection = Selection::of(&call)?;
+    let (selection, version) = (Selection::of(&call)?, Version::from_call(&call)?);
     let (namespace, app) = (call.namespace(), call.app.clone());
     let read = call.read_aside(call.freshness()?, move |state, reader, _| {
-        let mut source = Source::read(state, namespace, visible(state, namespace, reader, id)?)?;
+        let head = visible(state, namespace, reader, id)?;
+        let mut source = match version.find(state, namespace, &head)? {
+            None => Source::read(state, namespace, head)?,
+            Some(earlier) => Source::read_earlier(state, namespace, head, earlier)?,
+        };
         source.use_cache(&app.diffs, namespace)?;
         Ok(page::print(&source, &selection, summary(source.preview.as_ref()))?)
     });

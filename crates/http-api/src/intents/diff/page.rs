@@ -42,8 +42,10 @@ pub(super) fn print(
     let body = api::Diff {
         preview,
         intent_id: head.id.to_string(),
-        revision: head.revision,
-        approval_digest: head.approval.digest.to_string(),
+        revision: source.revision,
+        preview_number: source.preview.as_ref().map(|row| row.number).filter(|number| *number > 0),
+        // The current digest would let somebody approve what they have not seen.
+        approval_digest: if source.is_current { head.approval.digest.to_string() } else { String::new() },
         places,
         next: (next < matching).then_some(next),
         matching,

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use ledger::{Content, Fault, Head, PreviewRow, Read, TargetRow, TargetRows, query, table};
+use ledger::{Content, Fault, Head, PreviewRow, Read, TargetRow, TargetRows, query};
 use policy::Payload;
 use policy::diff::{needs_row, operation, record_changes};
 use policy::listing::{self, Listing, Placeholders};
@@ -27,11 +27,15 @@ const UPDATE_SIGNS_MAX: usize = 10_000;
 /// What a diff is made of, from one view of the state.
 pub(crate) struct Source {
     pub(crate) head: Head,
+    /// The revision that is shown.
+    pub(super) revision: u32,
+    /// It shows what reviewers can decide now.
+    pub(super) is_current: bool,
     pub(crate) content: Content,
     pub(crate) preview: Option<PreviewRow>,
     placeholders: Placeholders,
     pub(crate) payload: Option<Vec<u8>>,
-    /// The encoded rows of the target, from the newest reading.
+    /// The encoded rows of the target, from that preview.
     chunks: Vec<Vec<u8>>,
     cached: Option<Arc<Cached>>,
 }
@@ -84,14 +88,22 @@ impl Source {
         namespace: NamespaceId,
         head: Head,
     ) -> Result<Self, Fault> {
-        let (content, payload) =
-            query::content_and_payload(state, namespace, head.id, head.revision)?;
-        let preview = query::preview(state, namespace, head.id)?;
+        let current = (head.revision, query::preview(state, namespace, head.id)?);
+        Ok(Self { is_current: true, ..Self::read_earlier(state, namespace, head, current)? })
+    }
+
+    /// Reads a revision of an intent with one of its previews.
+    pub(super) fn read_earlier(
+        state: &dyn Read,
+        namespace: NamespaceId,
+        head: Head,
+        (revision, preview): (u32, Option<PreviewRow>),
+    ) -> Result<Self, Fault> {
+        let (content, payload) = query::content_and_payload(state, namespace, head.id, revision)?;
         let mut chunks = Vec::new();
         if let Some(PreviewRow { number, rows: Some(rows), .. }) = &preview {
             for chunk in 0..rows.chunks {
-                chunks
-                    .extend(state.get(&table::preview_chunk(namespace, head.id, *number, chunk))?);
+                chunks.extend(query::preview_chunk(state, namespace, head.id, (*number, chunk))?);
             }
         }
         let decision = &content.decision;
@@ -100,7 +112,7 @@ impl Source {
         let set = objects.then(|| state.compiled(namespace, decision.policy_version).ok());
         let placeholders = set.flatten().map(|set| Placeholders::of(&set, &decision.reasons));
         let placeholders = placeholders.unwrap_or_default();
-        Ok(Self { head, content, preview, placeholders, payload, chunks, cached: None })
+        Ok(Self { head, revision, is_current: false, content, preview, placeholders, payload, chunks, cached: None })
     }
 
     /// Makes visits of a large payload use the records that an earlier request has read.
@@ -110,7 +122,7 @@ impl Source {
         namespace: NamespaceId,
     ) -> Result<(), Fault> {
         if self.payload.as_ref().is_some_and(|payload| payload.len() > INLINE_BYTES_MAX) {
-            let key = (namespace, self.head.id, self.head.revision, &self.content, &self.preview);
+            let key = (namespace, self.head.id, self.revision, &self.content, &self.preview);
             let read = |each: &mut dyn FnMut(usize, Record)| self.visit(0..usize::MAX, each);
             self.cached = cache.get(Digest::of(&encode(&key)), &read)?;
         }

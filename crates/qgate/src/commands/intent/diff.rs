@@ -46,7 +46,8 @@ const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate intent diff int_2c2846cac3071a90\n  \
-    qgate intent diff int_2c2846cac3071a90 --refresh")]
+    qgate intent diff int_2c2846cac3071a90 --refresh\n  \
+    qgate intent diff int_2c2846cac3071a90 --preview 1")]
 pub(crate) struct DiffArgs {
     #[command(flatten)]
     intent: IntentRef,
@@ -59,6 +60,12 @@ pub(crate) struct DiffArgs {
     /// Read the current values from the target first. If they changed, earlier approvals are void
     #[arg(long)]
     refresh: bool,
+    /// Show this revision with its last preview, instead of the current revision, e.g. 1
+    #[arg(long, value_name = "N", conflicts_with = "refresh")]
+    revision: Option<u32>,
+    /// Show the preview with this number, as `qgate audit report approvals` lists it, e.g. 1
+    #[arg(long, value_name = "N", conflicts_with_all = ["refresh", "revision"])]
+    preview: Option<u32>,
 }
 
 /// Submit a new intent that undoes what an intent wrote. Later changes by others are kept.
@@ -98,6 +105,8 @@ pub(crate) async fn diff(global: &Global, args: DiffArgs) -> Outcome {
         }
     }
     let request = Request::get(&["v1", "intents", id, "diff"])
+        .query_if("revision", args.revision.map(|number| number.to_string()))
+        .query_if("preview", args.preview.map(|number| number.to_string()))
         .query("limit", args.limit.to_string())
         .query_if("after", args.after.map(|after| after.to_string()).as_deref());
     let answer = client.fetch::<api::Diff>(request).await?;
@@ -106,6 +115,16 @@ pub(crate) async fn diff(global: &Global, args: DiffArgs) -> Outcome {
         return Ok(Exit::Done);
     }
     let diff = answer.data;
+    let version = match (args.revision, args.preview) {
+        (Some(number), _) => format!(" --revision {number}"),
+        (_, Some(number)) => format!(" --preview {number}"),
+        (None, None) => String::new(),
+    };
+    if diff.approval_digest.is_empty() {
+        let preview = diff.preview_number.map(|number| format!(", preview {number}"));
+        let preview = preview.unwrap_or_default();
+        output.say(&format!("revision {}{preview}, which has been replaced", diff.revision));
+    }
     output.say(&in_short(&diff.preview, diff.redacted.as_ref()));
     if diff.preview.state == "redacted" {
         return Ok(Exit::Done);
@@ -115,8 +134,8 @@ pub(crate) async fn diff(global: &Global, args: DiffArgs) -> Outcome {
         None => print(output, &diff)?,
     }
     if let Some(next) = diff.next {
-        output
-            .say(&format!("\nmore: qgate intent diff {id} --limit {} --after {next}", args.limit));
+        let limit = args.limit;
+        output.say(&format!("\nmore: qgate intent diff {id}{version} --limit {limit} --after {next}"));
     }
     Ok(Exit::Done)
 }

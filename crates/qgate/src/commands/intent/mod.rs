@@ -100,8 +100,8 @@ pub(crate) struct ShowArgs {
     /// run yet, as during a freeze
     #[arg(long)]
     exit_decision: bool,
-    /// Show only the payload of this revision, and what policy said about it. The agent's own
-    /// payload is revision 1, e.g. 2
+    /// Show only the payload of this revision, what policy said about it, and its previews. The
+    /// agent's own payload is revision 1, e.g. 2
     #[arg(long, value_name = "N", conflicts_with_all = ["wait", "exit_decision"])]
     revision: Option<u32>,
 }

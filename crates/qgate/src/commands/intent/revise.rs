@@ -11,12 +11,13 @@ use client::{ReleasedForm, Request};
 use serde_json::Value;
 use serde_json::value::to_raw_value;
 
+use crate::commands::intent::diff::in_short;
 use crate::commands::intent::view::print_changes;
 use crate::commands::intent::{agreed, decided_by_another};
 use crate::commands::{read_json, reasons};
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::global::{Global, IntentRef};
-use crate::terminal::output::{Column, cell};
+use crate::terminal::output::{Column, cell, table_of};
 
 const REVISED: &[Column<api::Revised>] = &[
     ("intent", |row| cell(&row.intent_id)),
@@ -32,6 +33,12 @@ const REVISION: &[Column<api::Revision>] = &[
     ("records counted", |row| cell(&row.record_count)),
     ("payload hash", |row| cell(&row.payload_hash)),
     ("redacted", |row| cell(&row.redacted.as_ref()?.at)),
+];
+
+const PREVIEWS: &[Column<api::StoredPreview>] = &[
+    ("preview", |row| cell(&row.number)),
+    ("voted on", |row| cell(&if row.voted_on { "yes" } else { "no" })),
+    ("result", |row| cell(&in_short(&row.preview, None))),
 ];
 
 /// Replace the payload of a held intent. The intent is checked against policy again, loses its
@@ -137,5 +144,9 @@ pub(crate) async fn show_revision(global: &Global, id: &str, revision: u32) -> O
     let all = format!("qgate intent show {id} --revision {revision} --output json");
     output.value("payload", &answer.data.payload, &all);
     reasons(output, &answer.data.reasons);
+    if !answer.data.previews.is_empty() {
+        output.say(&format!("\n{}", table_of(&answer.data.previews, PREVIEWS)));
+        output.say(&format!("\nto see the values: qgate intent diff {id} --preview PREVIEW"));
+    }
     Ok(Exit::Done)
 }
