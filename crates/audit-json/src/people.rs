@@ -86,6 +86,25 @@ pub(crate) enum PeopleMetadata<'a> {
     SignInsRedacted {
         sequences: &'a [u64],
     },
+    ActionRefused(RefusedActionMetadata<'a>),
+}
+
+/// The metadata of a refused action. What is not known is left out.
+#[derive(Serialize)]
+pub(crate) struct RefusedActionMetadata<'a> {
+    route: &'a str,
+    status: u16,
+    cause: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    role: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    intent_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    legal_hold_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    limited_until: Option<String>,
 }
 
 impl<'a> From<&'a LeafPeople> for PeopleMetadata<'a> {
@@ -152,14 +171,32 @@ impl<'a> From<&'a LeafPeople> for PeopleMetadata<'a> {
                 groups,
             },
             LeafPeople::SignedOut(key) => Self::SignedOut { key_id: key.to_string() },
-            LeafPeople::Access(LeafAccess::Refused { cause, limited_until, .. }) => {
+            LeafPeople::Access(access) => access.into(),
+        }
+    }
+}
+
+impl<'a> From<&'a LeafAccess> for PeopleMetadata<'a> {
+    fn from(leaf: &'a LeafAccess) -> Self {
+        match leaf {
+            LeafAccess::Refused { cause, limited_until, .. } => {
                 Self::SignInRefused { cause: cause.name(), limited_until: limited_until.map(iso) }
             }
-            LeafPeople::Access(LeafAccess::LoggedOut(keys)) => {
+            LeafAccess::LoggedOut(keys) => {
                 Self::LoggedOut { key_ids: keys.iter().map(ToString::to_string).collect() }
             }
-            LeafPeople::Access(LeafAccess::Redacted(sequences, _)) => {
-                Self::SignInsRedacted { sequences }
+            LeafAccess::Redacted(sequences, _) => Self::SignInsRedacted { sequences },
+            LeafAccess::ActionRefused(action, limited_until) => {
+                Self::ActionRefused(RefusedActionMetadata {
+                    route: &action.route,
+                    status: action.status,
+                    cause: &action.cause,
+                    role: action.caller.map(|caller| caller.role.name()),
+                    key_id: action.caller.map(|caller| caller.key.to_string()),
+                    intent_id: action.intent.map(|id| id.to_string()),
+                    legal_hold_id: action.legal_hold.map(|id| id.to_string()),
+                    limited_until: limited_until.map(iso),
+                })
             }
         }
     }

@@ -27,6 +27,7 @@ use crate::meters::GateMeters;
 use crate::people::caller::{Caller, CommandReply, Queued, Receiver};
 use crate::people::callers::Callers;
 use crate::people::queue::Queues;
+use crate::people::refused_actions::ProposedRefusals;
 use crate::pool::LargeTaskPool;
 use crate::seal::DataKey;
 
@@ -53,6 +54,7 @@ pub struct Gate {
     pub(crate) engines: Engines,
     pub(crate) lookup_reader: OnceLock<Arc<dyn LookupReader>>,
     callers: Callers,
+    pub(crate) proposed_refusals: ProposedRefusals,
     pub(crate) waiters: Waiters,
     pub(crate) queues: ClaimQueues,
     review_queues: Queues,
@@ -77,6 +79,7 @@ impl Gate {
             engines: Engines::default(),
             lookup_reader: OnceLock::new(),
             callers: Callers::default(),
+            proposed_refusals: ProposedRefusals::default(),
             waiters: Waiters::default(),
             queues: ClaimQueues::default(),
             review_queues: Queues::default(),

@@ -70,6 +70,7 @@ pub use people::grants::GrantRequest;
 pub use people::links::{IssuedLink, LINK_PREFIX, OpenedLink};
 pub use people::nonces::Nonce;
 pub use people::queue::{Held, Queue, Queues, Similar};
+pub use people::refused_actions::{Credentials, RefusedRequest, RequestSubject};
 pub use people::sessions::NewSession;
 pub use people::summary::{Impact, Summary, outline};
 pub use policy::describe::{Audience, Description, KeyField};

@@ -35,6 +35,7 @@ mod transition;
 mod write_hash;
 mod writes;
 
+pub use access::actions::{RecentActions, RefusedAction, RefusedPrincipal};
 pub use access::forms::{
     AccessEvent, ChangeAccess, LeafAccess, Logout, RefusalCause, RefusedSignIn,
 };

@@ -5,7 +5,7 @@
 
 use audit_json::disclosure::{Field, commitments};
 use audit_json::times::iso;
-use ledger::{Leaf, LeafBody, LeafPeople, LeafRetention, LeafRows};
+use ledger::{Leaf, LeafAccess, LeafBody, LeafPeople, LeafRetention, LeafRows};
 use types::codec::decode;
 use types::name::visible;
 use types::{Effect, LookupAnswer, Outcome, Phase, Proposal, RuleSource};
@@ -127,6 +127,13 @@ fn people_sentence(who: &str, people: &LeafPeople, leaf: &Leaf) -> String {
             format!("{who} made the standing approval {id} from it, with bounds.")
         }
         LeafPeople::DelegationUsed(_, from) => format!("{who} decided on behalf of {from}."),
+        LeafPeople::Access(LeafAccess::ActionRefused(action, _)) => match action.legal_hold {
+            Some(hold) => format!("{who} tried to erase it, and legal hold {hold} prevented that."),
+            None => format!(
+                "The gate refused the request `{}` from {who} ({}). Nothing changed.",
+                action.route, action.cause
+            ),
+        },
         LeafPeople::SlackUsed => format!("{who} decided in Slack."),
         LeafPeople::Escalated(groups) => format!("It was escalated to {}.", groups.join(", ")),
         _ => format!("{who} caused the event `{}`.", leaf.body.kind()),

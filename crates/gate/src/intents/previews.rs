@@ -57,12 +57,7 @@ impl Gate {
             Ok((head, query::next_preview_number(state, namespace, intent)?))
         })?;
         let (head, number) = found;
-        Ok(head.map(|head| Reading {
-            epoch,
-            intent,
-            revision: head.revision,
-            number,
-        }))
+        Ok(head.map(|head| Reading { epoch, intent, revision: head.revision, number }))
     }
 
     /// The state of an intent's preview.

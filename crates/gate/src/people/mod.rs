@@ -15,5 +15,6 @@ pub(crate) mod nonces;
 pub(crate) mod outdated;
 pub(crate) mod persons;
 pub(crate) mod queue;
+pub(crate) mod refused_actions;
 pub(crate) mod sessions;
 pub(crate) mod summary;

@@ -105,7 +105,10 @@ const BODIES = {
         11: ([, , role, groups]) => ["signed_in", { role: ROLES[role], groups }],
         12: "signed_out",
         20: "standing_approval_bounded",
-        21: nested(["sign_in_refused", "signed_out_by_provider", "sign_in_refusals_redacted"]),
+        21: nested([
+            "sign_in_refused", "signed_out_by_provider", "sign_in_refusals_redacted",
+            ([[route, status, cause]]) => ["action_refused", { route, status, cause }],
+        ]),
     }),
     65: "evidence_recorded",
 };

@@ -18,6 +18,14 @@ const REFUSALS = {
     no_role: "no rule gives them a role", unusable_claims: "their claims could not be used",
     inactive: "they are suspended or revoked",
 };
+const REFUSED_BECAUSE = {
+    no_credentials: "it had no credentials", invalid_credentials: "its credentials were not valid",
+    expired_credentials: "its API key or session had expired",
+    agent_inactive: "the caller was suspended or revoked",
+    self_approval: "people may not approve a request that they are involved in",
+    approval_not_needed: "it did not need an approval from this person",
+    delegation_not_found: "the caller had no such delegation",
+};
 const CLUSTER_CHANGES = {
     promote: "a promotion", demote: "a demotion", transfer_leader: "a change of leader",
     back_up: "a backup",
@@ -53,6 +61,9 @@ const membership = (m, name) => [
     m.claims_max_age_seconds && ` for ${counted(m.claims_max_age_seconds, "second")}`,
 ];
 const access = (m) => t`${m.role}${m.groups.length > 0 && t` in ${list(m.groups)}`}`;
+const refusedBecause = (m) => (m.legal_hold_id ? t`the legal hold ${code(m.legal_hold_id)} covers it`
+    : m.cause === "forbidden" ? `it was not permitted${m.role ? ` for this ${m.role}` : ""}`
+        : REFUSED_BECAUSE[m.cause] ?? inWords(m.cause));
 const limits = (m) => more({ ...m, scope: null, owner: null, agent: null }) ?? "no limits";
 
 /**
@@ -166,6 +177,10 @@ export const TOPICS = {
         sign_in_refused: (m, { entry: { actor } }) => t`The gate refused a sign-in${actor
             && t` by ${strong(actor)}`}: ${REFUSALS[m.cause] ?? inWords(m.cause)}.${m.limited_until
             && ` Further refusals are not recorded${until(m.limited_until)}.`}`,
+        action_refused: (m, { who, it, entry }) => t`The gate refused ${code(m.route)} from
+            ${entry.actor_id ? who : "an unknown caller"}${m.intent_id && t` about ${it}`}:
+            ${refusedBecause(m)}.${m.limited_until
+            && ` Further refusals of this caller are not recorded${until(m.limited_until)}.`}`,
         sign_in_refusals_redacted: (m, { who }) => t`${who} erased the name in
             ${counted(m.sequences.length, "refused sign-in")}.`,
     },

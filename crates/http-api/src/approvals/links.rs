@@ -11,7 +11,7 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, StatusCode};
 use gate::log::ReadPoint;
-use gate::{Audience, Freshness, OpenedLink, describe};
+use gate::{Audience, Credentials, Freshness, OpenedLink, RequestSubject, describe};
 use ledger::{Fault, LinkRow, Read, Refusal, Reply, query};
 use policy::PolicySet;
 use policy::listing::Placeholders;
@@ -153,6 +153,8 @@ impl GoodLink {
         let opening = call.app.gate.open_link(token, freshness);
         let (found, point) = bounded(opening).await?;
         let link = found.ok_or_else(|| refused(&Refusal::UnknownLink).at(point))?;
+        call.attempt.presents(Credentials::Link(link.row.credential));
+        call.attempt.is_about(RequestSubject::Intent(link.row.intent));
         match &link.refusal {
             Some(refusal) => Err(refused(refusal).at(point)),
             None => Ok(Self { link, point }),

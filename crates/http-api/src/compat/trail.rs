@@ -35,6 +35,8 @@ pub(crate) fn audit_rows(
                 let actor = detail.actor_name.as_deref().unwrap_or(SYSTEM);
                 submitted(*phase, actor, content, (explained.as_deref(), *policy_version))
             }
+            // The agent reads the trail, and nothing happened to its intent.
+            body if body.kind() == LeafBody::ACTION_REFUSED => continue,
             LeafBody::Ended { phase: Phase::Cancelled, .. } if allowed => withdrawn(detail),
             _ => lines(leaf, detail, content),
         };

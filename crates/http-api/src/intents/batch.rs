@@ -26,6 +26,7 @@ use types::{NamespaceId, Role};
 
 use crate::intents::submit::{NEEDS, Spelling, keeps_context, read_named, told, warning};
 use crate::request::admission::charge;
+use crate::request::attempt::{Attempt, is_refusal};
 use crate::request::body::{JsonBody, LinesBody, NDJSON, malformed, plain};
 use crate::request::call::Authed;
 use crate::request::request_key::KeyScope;
@@ -67,6 +68,7 @@ pub(crate) async fn batch(
     let (out, judged) = mpsc::channel(lines);
     let (scope, namespace, gate) = (KeyScope::of(&call), call.namespace(), app.gate.clone());
     let keeps_context = keeps_context(&gate)?;
+    let attempt = call.attempt.clone();
     let mut task = JoinSet::new();
     let warnings = Warnings::default();
     let noted = warnings.clone();
@@ -78,8 +80,19 @@ pub(crate) async fn batch(
     };
     task.spawn(work.in_current_span());
     let (buffer, next, span) = (VecDeque::new(), 1, Span::current());
-    let answers =
-        Answers { gate, namespace, judged, buffer, next, lines, task, request_id, span, warnings };
+    let answers = Answers {
+        gate,
+        namespace,
+        judged,
+        buffer,
+        next,
+        lines,
+        task,
+        request_id,
+        span,
+        warnings,
+        attempt,
+    };
     let body = Body::from_stream(stream::unfold(answers, Answers::step));
     let mut response = (StatusCode::OK, body).into_response();
     let headers = response.headers_mut();
@@ -188,6 +201,7 @@ struct Answers {
     request_id: RequestId,
     span: Span,
     warnings: Warnings,
+    attempt: Attempt,
 }
 
 impl Answers {
@@ -199,7 +213,10 @@ impl Answers {
             self.buffer = more.into();
         }
         if !self.buffer.is_empty() {
-            let bytes = self.print();
+            let (bytes, refusals) = self.print();
+            for refusal in refusals {
+                self.attempt.record_if_refused(&refusal).await;
+            }
             return Some((Ok(bytes), self));
         }
         let is_whole = self.next == self.lines + 1;
@@ -213,8 +230,9 @@ impl Answers {
         Some((Err(io::Error::other("the batch was aborted")), self))
     }
 
-    fn print(&mut self) -> Bytes {
-        let mut text = Vec::new();
+    /// The next lines, and one of each kind of refusal among them.
+    fn print(&mut self) -> (Bytes, Vec<Problem>) {
+        let (mut text, mut refusals) = (Vec::new(), Vec::<Problem>::new());
         while text.len() < INLINE_BYTES_MAX
             && let Some(judged) = self.buffer.pop_front()
         {
@@ -230,6 +248,9 @@ impl Answers {
                     let line = self.next;
                     self.span.in_scope(|| tracing::error!(cause, line, "a line failed"));
                 }
+                if is_refusal(&problem) && refusals.iter().all(|one| one.code() != problem.code()) {
+                    refusals.push(problem.clone());
+                }
                 problem.line(self.request_id.text(), self.next)
             });
             // Wire types have string keys only and cannot fail otherwise.
@@ -237,7 +258,7 @@ impl Answers {
             text.push(b'\n');
             self.next += 1;
         }
-        text.into()
+        (text.into(), refusals)
     }
 }
 

@@ -12,13 +12,14 @@ use axum::http::header::{AUTHORIZATION, IF_MATCH};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri};
 use gate::log::{Consistency, Progress, ProposeError, ReadPoint};
-use gate::{Caller, ErrorCode, Freshness, GateError};
+use gate::{Caller, Credentials, ErrorCode, Freshness, GateError};
 use ledger::{AgentRow, Fault, Read, query};
 use tls::ClientName;
 use types::limits::{PAGE_ROWS_MAX, READ_WAIT_MS_MAX};
 use types::{AgentStatus, Digest, KeyId, LogIndex, NamespaceId, ParseIdError, Role};
 
 use crate::request::admission::admit;
+use crate::request::attempt::Attempt;
 use crate::response::problem::Problem;
 use crate::server::bodies::BodyReservation;
 use crate::server::state::{App, InFlight};
@@ -44,6 +45,7 @@ pub(crate) struct Call {
     /// What the client says that it is; it is recorded with a decision and grants nothing.
     pub(crate) channel: ledger::VoteChannel,
     room: BodyReservation,
+    pub(crate) attempt: Attempt,
     path: Vec<(String, String)>,
     query: Vec<(String, String)>,
 }
@@ -65,7 +67,10 @@ impl FromRequestParts<App> for Call {
         app.queries.check(parts, &query)?;
         let authorization = parts.headers.get(AUTHORIZATION).cloned();
         let session = authorization.is_none().then(|| session_of(app, &parts.headers)).flatten();
-        Ok(Self {
+        let attempt = parts.extensions.get::<Attempt>().cloned();
+        let attempt = attempt.ok_or_else(|| Problem::internal().because(&"no outermost layer"))?;
+        let call = Self {
+            attempt,
             app: app.clone(),
             uri: parts.uri.clone(),
             authorization,
@@ -81,7 +86,9 @@ impl FromRequestParts<App> for Call {
             room: parts.extensions.get().cloned().unwrap_or_default(),
             path: path.collect(),
             query,
-        })
+        };
+        call.attempt.begin(&app.gate, call.path("id"));
+        Ok(call)
     }
 }
 
@@ -221,8 +228,13 @@ impl Call {
     pub(crate) async fn authenticate(self) -> Result<Authed, Problem> {
         // Boxed, so that the futures of requests with API keys stay small.
         let (key_hash, caller) = match (self.session, self.access_token()) {
-            (Some(hash), _) => (hash, Box::pin(caller_of_session(&self.app, &hash)).await?),
-            (None, Some(token)) => Box::pin(caller_of_token(&self.app, token)).await?,
+            (Some(hash), _) => {
+                self.attempt.presents(Credentials::Hash(hash));
+                (hash, Box::pin(caller_of_session(&self.app, &hash)).await?)
+            }
+            (None, Some(token)) => {
+                Box::pin(caller_of_token(&self.app, &self.attempt, token)).await?
+            }
             (None, None) => self.caller_of_key().await?,
         };
         self.room.belongs_to(&self.app, &caller);
@@ -240,8 +252,14 @@ impl Call {
         let (key_hash, may_be_new) = match (&self.certified, self.bearer()) {
             (Some(name), _) => (self.key_of(name).await?, true),
             (None, Some(key)) => (gate::keys::hash(key), looks_like_a_key(key)),
-            (None, None) => return Err(Problem::no_key()),
+            (None, None) => {
+                if self.authorization.is_none() {
+                    self.attempt.presents(Credentials::Missing);
+                }
+                return Err(Problem::no_key());
+            }
         };
+        self.attempt.presents(Credentials::Hash(key_hash));
         let caller = match self.app.gate.caller_of(&key_hash) {
             Ok(caller) => caller,
             Err(GateError::UnknownKey | GateError::Inactive(_)) if may_be_new => {

@@ -1,6 +1,7 @@
 //! Parsing requests: authentication, query, body and its fields.
 
 pub(crate) mod admission;
+pub(crate) mod attempt;
 pub(crate) mod body;
 pub(crate) mod call;
 pub(crate) mod fields;

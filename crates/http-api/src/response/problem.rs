@@ -161,6 +161,15 @@ impl Problem {
         self.0.code
     }
 
+    pub(crate) fn status(&self) -> StatusCode {
+        self.0.status
+    }
+
+    /// The optional members of the body.
+    pub(crate) fn details(&self) -> &api::ProblemDetails {
+        &self.0.more
+    }
+
     /// 429: the ledger has reached its limit of stored `Idempotency-Key`s.
     pub(crate) fn too_many_keys(message: impl Into<String>) -> Self {
         let mut problem = Self::new(ErrorCode::TooManyIdempotencyKeys, message);

@@ -91,7 +91,7 @@ impl Exporter {
             .route("/metrics", get(show))
             .fallback(unknown_route)
             .method_not_allowed_fallback(unknown_method)
-            .layer(from_fn_with_state(Meters::silent(), finish))
+            .layer(from_fn_with_state(Meters::silent([]), finish))
             .with_state(scrape)
     }
 

@@ -19,6 +19,7 @@ use tracing::field::Empty;
 use types::limits::REQUEST_ID_CHARS_MAX;
 
 use crate::request::admission::note_refusal;
+use crate::request::attempt::Attempt;
 use crate::response::problem::Problem;
 use crate::server::bodies::BodyReservation;
 use crate::server::meters::Meters;
@@ -36,6 +37,8 @@ pub(crate) async fn finish(
     let id = request_id(&request);
     request.extensions_mut().insert(id.clone());
     let watched = meters.begin(&request);
+    let attempt = Attempt::new(watched.method(), watched.route());
+    request.extensions_mut().insert(attempt.clone());
     let span = tracing::info_span!(
         "request",
         request_id = id.text(),
@@ -45,6 +48,10 @@ pub(crate) async fn finish(
     );
     let running = AssertUnwindSafe(next.run(request)).catch_unwind();
     let answered = running.instrument(span.clone()).await;
+    let problem = answered.as_ref().ok().and_then(problem_of);
+    if let Some(problem) = problem {
+        attempt.record_if_refused(&problem).instrument(span.clone()).await;
+    }
     let _in_span = span.enter();
     let mut response = answered.unwrap_or_else(|_| {
         tracing::error!("a request panicked");
@@ -70,6 +77,10 @@ pub(crate) async fn finish(
     headers.insert(X_REQUEST_ID, id.0);
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     response
+}
+
+fn problem_of(response: &Response) -> Option<Arc<Problem>> {
+    response.extensions().get().cloned()
 }
 
 /// 404 in the format of existing clients.

@@ -5,6 +5,7 @@
 
 use axum::Router;
 use axum::extract::{FromRequest, Request};
+use axum::http::Method;
 use axum::middleware::from_fn_with_state;
 use axum::routing::post;
 use bytes::Bytes;
@@ -16,11 +17,13 @@ use crate::server::finish::finish;
 use crate::server::meters::Meters;
 use crate::server::state::App;
 
+const ROUTE: &str = "/{service}/{method}";
+
 /// Accepts a POST to any path of two segments. Not counted in metrics: the resulting request is.
 pub(crate) fn router(app: App) -> Router {
     Router::new()
-        .route("/{service}/{method}", post(take_in))
-        .layer(from_fn_with_state(Meters::silent(), finish))
+        .route(ROUTE, post(take_in))
+        .layer(from_fn_with_state(Meters::silent([(Method::POST, ROUTE)]), finish))
         .with_state(app)
 }
 

@@ -90,9 +90,9 @@ impl Meters {
         })
     }
 
-    /// Metrics that are not recorded.
-    pub(crate) fn silent() -> Arc<Self> {
-        metrics::with_local_recorder(&metrics::NoopRecorder, || Self::new([]))
+    /// Metrics for these routes that are not recorded.
+    pub(crate) fn silent(table: impl IntoIterator<Item = (Method, &'static str)>) -> Arc<Self> {
+        metrics::with_local_recorder(&metrics::NoopRecorder, || Self::new(table))
     }
 
     /// Starts to measure a request.
@@ -131,6 +131,11 @@ impl Watched {
     /// The route's template.
     pub(crate) fn route(&self) -> &'static str {
         self.route.path
+    }
+
+    /// The route's method, which is GET for a HEAD request.
+    pub(crate) fn method(&self) -> Method {
+        self.route.method.clone()
     }
 
     /// Records the response.

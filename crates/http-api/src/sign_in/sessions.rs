@@ -8,13 +8,14 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::http::HeaderMap;
-use gate::{Caller, CommandReply, ErrorCode, Freshness, GateError, NewSession};
+use gate::{Caller, CommandReply, Credentials, ErrorCode, Freshness, GateError, NewSession};
 use ledger::{AgentRow, Identity, RefusalCause, Reply, query};
 use oidc::{Issuer, Principal, Provider, RefusedCaller, SignInError};
 use parking_lot::Mutex;
 use types::limits::READ_WAIT_MS_MAX;
 use types::{Digest, LogTime};
 
+use crate::request::attempt::Attempt;
 use crate::request::call::{bounded, catch_up};
 use crate::response::problem::Problem;
 use crate::response::refusals::{refused, unexpected};
@@ -57,10 +58,15 @@ pub(crate) async fn caller_of_session(app: &App, hash: &Digest) -> Result<Caller
 ///
 /// The hash covers the signature, so a known hash is a verified token. Anybody can turn an ECDSA
 /// signature into its one twin; that is a second session of the same principal, with the same end.
-pub(crate) async fn caller_of_token(app: &App, token: &str) -> Result<(Digest, Caller), Problem> {
+pub(crate) async fn caller_of_token(
+    app: &App,
+    attempt: &Attempt,
+    token: &str,
+) -> Result<(Digest, Caller), Problem> {
     let issuer = app.outside.issuers.of_token(token);
     let issuer = issuer.map_err(|error| unauthorized(error.to_string()))?;
     let hash = hash(issuer, "access token", token);
+    attempt.presents(Credentials::Hash(hash));
     if let Ok(caller) = app.gate.caller_of(&hash) {
         return Ok((hash, caller));
     }

@@ -7,6 +7,8 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{AgentId, AgentStatus, Digest, KeyId, LogTime, Salt};
 
+use crate::access::actions::{RecentActions, RefusedAction};
+use crate::audit::LeafBody;
 use crate::people::commands::SaltedReason;
 use crate::people::rows::Identity;
 use crate::rows::{AgentRow, KeyRow};
@@ -23,6 +25,9 @@ pub enum ChangeAccess {
     /// An admin erases the names in the refused sign-ins with these sequence numbers.
     #[n(2)]
     Redact(#[n(0)] Vec<u64>, #[n(1)] SaltedReason),
+    /// The node has refused a request; from feature level 13 on.
+    #[n(3)]
+    ActionRefused(#[n(0)] RefusedAction),
 }
 
 /// A sign-in that the provider completed and the gate refused.
@@ -114,6 +119,8 @@ pub enum AccessEvent {
     LoggedOut(AgentId, String, Vec<KeyRow>),
     /// The admin with this id and name has erased the names in these entries.
     Redacted(AgentId, String, Vec<u64>, SaltedReason),
+    /// A request was refused, and counts in this window.
+    ActionRefused(Box<RefusedAction>, RecentActions),
 }
 
 /// See [`crate::LeafPeople::Access`].
@@ -138,6 +145,10 @@ pub enum LeafAccess {
     /// The names in these entries were erased; a commitment to the reason.
     #[n(2)]
     Redacted(#[n(0)] Vec<u64>, #[n(1)] Digest),
+    /// A request was refused. If it reached a limit: until when further refusals of its caller are
+    /// not recorded.
+    #[n(3)]
+    ActionRefused(#[n(0)] Box<RefusedAction>, #[n(1)] Option<LogTime>),
 }
 
 impl LeafAccess {
@@ -150,6 +161,7 @@ impl LeafAccess {
             Self::Refused { .. } => Self::REFUSED,
             Self::LoggedOut(_) => "signed_out_by_provider",
             Self::Redacted(..) => "sign_in_refusals_redacted",
+            Self::ActionRefused(..) => LeafBody::ACTION_REFUSED,
         }
     }
 }

@@ -1,6 +1,7 @@
 //! How access ends: suspensions, refused sign-ins, and logouts by the identity provider. All of it
-//! needs feature level 11.
+//! needs feature level 11. Refused actions are recorded here too.
 
+pub(crate) mod actions;
 pub(crate) mod forms;
 pub(crate) mod logout;
 mod record;
@@ -28,6 +29,7 @@ pub(crate) fn change(
     match command {
         ChangeAccess::Refused(refusal) => Ok(refused::record(ledger, namespace, refusal, now)?),
         ChangeAccess::LoggedOut(token) => Ok(logout::end(ledger, namespace, token, now)?),
+        ChangeAccess::ActionRefused(action) => Ok(actions::record(ledger, namespace, action, now)?),
         ChangeAccess::Redact(entries, why) => {
             refused::redact(ledger, stamp, envelope, entries, why)
         }

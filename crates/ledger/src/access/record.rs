@@ -39,6 +39,9 @@ impl<R: Read> Recorder<R> {
                 let (leaf, detail) = refused(refusal, recent);
                 (*known, leaf, detail)
             }
+            AccessEvent::ActionRefused(action, recent) => {
+                return self.record_refused_action(stamp, namespace, action, recent);
+            }
             AccessEvent::LoggedOut(agent, name, ended) => {
                 ended.iter().for_each(|session| self.put_key(session));
                 let leaf = LeafAccess::LoggedOut(ended.iter().map(|session| session.id).collect());

@@ -9,6 +9,7 @@ use alloc::boxed::Box;
 use types::limits::{NAMESPACE_LIFETIME_MS_MAX, NAMESPACES_MAX, REMOVAL_ROWS_MAX};
 use types::{NamespaceId, Stamp};
 
+use crate::access::forms::ChangeAccess;
 use crate::admin::agents::{first_agent, first_is_taken, first_key};
 use crate::admin::bootstrap::cluster_admin;
 use crate::command::{Command, Envelope, FirstKey};
@@ -108,6 +109,9 @@ pub(crate) fn objection(ledger: &impl Read, envelope: &Envelope) -> Result<Optio
 
 /// The commands whose rows a removal deletes. Any other one is refused, also a future one.
 fn stays_inside(command: &Command) -> bool {
+    if let Command::ChangeAccess(change) = command {
+        return matches!(**change, ChangeAccess::ActionRefused(_));
+    }
     matches!(
         command,
         Command::Submit(_)

@@ -12,7 +12,7 @@ use crate::rows::outward::DeliveryStatus;
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 84] = [
+    pub const KINDS: [&str; 85] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -30,7 +30,7 @@ impl LeafBody {
         "sinks_applied", "submission_continued", "temporary_namespace_created",
         "unfreeze_vote_recorded", "unfrozen", "webhook_attempt_failed",
         "webhook_delivered", "webhook_failed", "webhook_registered",
-        "sign_in_refused", "sign_in_refusals_redacted", "signed_out_by_provider",
+        "sign_in_refused", "sign_in_refusals_redacted", "signed_out_by_provider", "action_refused",
         "approval_escalated", "delegation_created", "delegation_revoked", "delegation_used",
         "group_removed", "group_set", "signed_in", "signed_out", "slack_button_used",
         "standing_approval_applied", "standing_approval_approved", "standing_approval_created",
@@ -39,6 +39,8 @@ impl LeafBody {
 
     /// The kind of [`LeafBody::Revised`].
     pub const REVISED: &str = "intent_revised";
+    /// The kind of [`crate::LeafAccess::ActionRefused`].
+    pub const ACTION_REFUSED: &str = "action_refused";
     /// The kind of the leaf for each use of a standing approval.
     pub const STANDING_APPLIED: &str = LeafPeople::STANDING_APPLIED;
 

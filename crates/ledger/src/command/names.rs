@@ -9,6 +9,7 @@ use policy::PolicySet;
 use types::limits::STRING_BYTES_MAX;
 use types::{FreezeScope, Proposal, QuotaSubject};
 
+use crate::access::forms::ChangeAccess;
 use crate::command::Command;
 use crate::reply::Refusal;
 
@@ -51,6 +52,14 @@ fn are_short(command: &Command) -> bool {
             QuotaSubject::Owner(owner) => is_short(owner),
             QuotaSubject::Namespace | QuotaSubject::Agent(_) => true,
         },
+        Command::ChangeAccess(change) => match change.as_ref() {
+            ChangeAccess::ActionRefused(action) => {
+                is_short(&action.route) && is_short(&action.cause)
+            }
+            ChangeAccess::Refused(_) | ChangeAccess::LoggedOut(_) | ChangeAccess::Redact(..) => {
+                true
+            }
+        },
         // Their handlers have narrower limits.
         Command::ChangeGroup(_) | Command::ChangeDelegation(_) | Command::SignIn(_) => true,
         Command::Tick
@@ -58,7 +67,6 @@ fn are_short(command: &Command) -> bool {
         | Command::DecideInSlack(_)
         | Command::ChangeStanding(_)
         | Command::SignOut
-        | Command::ChangeAccess(_)
         | Command::Approve(_)
         | Command::Reject(_)
         | Command::Cancel(_)

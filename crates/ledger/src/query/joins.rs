@@ -58,7 +58,8 @@ pub fn join(
     ledger: &(impl Read + ?Sized),
     entries: &[&LeafEntry],
 ) -> Result<Vec<JoinedFields>, Fault> {
-    let mut rows = Rows { ledger, heads: BTreeMap::new(), intents: BTreeMap::new(), names: BTreeMap::new() };
+    let mut rows =
+        Rows { ledger, heads: BTreeMap::new(), intents: BTreeMap::new(), names: BTreeMap::new() };
     let mut search = EarlierSearch::default();
     for LeafEntry { leaf, .. } in entries {
         if let Some(head) = rows.head(leaf)?.filter(|head| head.revised.is_some()) {
@@ -220,7 +221,8 @@ impl<R: Read + ?Sized> Rows<'_, R> {
             let content = state::content(self.ledger, leaf.namespace, id, revision)?;
             let records = content.record_count.max(content.proposal.record_count_claim);
             let resource = content.proposal.destination;
-            self.intents.insert(key, JoinedIntent { resource, agent, submitted_at, revision, records });
+            self.intents
+                .insert(key, JoinedIntent { resource, agent, submitted_at, revision, records });
         }
         Ok(self.intents.get(&key).cloned())
     }

@@ -17,6 +17,7 @@ pub(crate) mod tree;
 pub(crate) mod windows;
 pub(crate) mod workers;
 
+pub use crate::access::actions::refused_action_has_effect;
 pub use crate::access::logout::logout_has_effect;
 pub use crate::access::refused::refusal_has_effect;
 pub use crate::audit::checkpoint::{audit_keys, checkpoint, key_of};
@@ -46,7 +47,8 @@ pub use crate::query::outward::{
     serving, waiting_orders, webhook,
 };
 pub use crate::query::previews::{
-    all_preview_rows, next_preview_number, preview, preview_chunk, preview_reading, preview_rows, previews, rolled_back_by, rows_wanted,
+    all_preview_rows, next_preview_number, preview, preview_chunk, preview_reading, preview_rows,
+    previews, rolled_back_by, rows_wanted,
 };
 pub use crate::query::sealed::sealed;
 pub use crate::query::state::{

@@ -116,7 +116,10 @@ fn add(earlier: &mut Vec<EarlierPreview>, row: PreviewRow) {
         earlier.remove(unvoted.unwrap_or(1));
     }
     let stored_as = row.number;
-    earlier.push(EarlierPreview { row: PreviewRow { wanted: None, measured: None, ..row }, stored_as });
+    earlier.push(EarlierPreview {
+        row: PreviewRow { wanted: None, measured: None, ..row },
+        stored_as,
+    });
 }
 
 /// Most refreshes find the same rows, and then the chunks of the newest reading serve them all.

@@ -144,6 +144,11 @@ pub enum Table {
     RecentRefusals = 110,
     /// The readings of a target that newer ones or revisions have replaced, by intent.
     EarlierPreviews = 111,
+    /// The refused actions that were recorded lately: one row for the principals of a namespace,
+    /// and one for unknown callers.
+    RecentRefusedActions = 112,
+    /// The number of refused actions in the history of an intent, if it has any.
+    RefusedActionCounts = 113,
     /// Cluster: the cursor of each sink, by namespace and name.
     SinkCursors = 76,
     /// Sets of sinks by version.

@@ -27,6 +27,18 @@ pub(crate) fn recent_refusals(namespace: NamespaceId) -> Vec<u8> {
     prefix(namespace, Table::RecentRefusals)
 }
 
+/// The refused actions that a namespace has recorded lately, of known or of unknown callers.
+pub(crate) fn recent_refused_actions(namespace: NamespaceId, are_known: bool) -> Vec<u8> {
+    let mut key = prefix(namespace, Table::RecentRefusedActions);
+    key.push(are_known.into());
+    key
+}
+
+/// The number of refused actions in the history of an intent.
+pub(crate) fn refused_actions_of(namespace: NamespaceId, id: IntentId) -> Vec<u8> {
+    with_u64(namespace, Table::RefusedActionCounts, id.0)
+}
+
 /// Starts a key; the caller appends the parts.
 #[must_use]
 pub fn prefix(namespace: NamespaceId, table: Table) -> Vec<u8> {

@@ -1,4 +1,4 @@
-//! Limits of sign-in at an identity provider.
+//! Limits of sign-in at an identity provider, and of recording refusals.
 
 /// Bytes of a JWT of the identity provider.
 pub const JWT_BYTES_MAX: usize = 16 * 1024;
@@ -18,6 +18,17 @@ pub const SIGN_IN_MS_MAX: u64 = 10 * 60 * 1_000;
 pub const REFUSED_SIGN_INS_MAX: usize = 30;
 /// The length of that window, in milliseconds: one hour.
 pub const REFUSED_SIGN_INS_WINDOW_MS: u64 = 60 * 60 * 1_000;
+/// Refused actions of its principals that one namespace records in such a window. As many of
+/// unknown callers are recorded besides.
+pub const REFUSED_ACTIONS_MAX: usize = 30;
+/// Those of them that one principal can cause.
+pub const REFUSED_ACTIONS_PER_PRINCIPAL_MAX: usize = 10;
+/// Refused actions that become part of one intent's history, and so of its receipt.
+pub const REFUSED_ACTIONS_PER_INTENT_MAX: u32 = 20;
+/// How long the answer to a refused action waits for its audit entry, in milliseconds.
+pub const REFUSED_ACTION_WAIT_MS_MAX: u64 = 500;
+/// How long a node does not propose the same refused action again, in milliseconds.
+pub const REFUSED_ACTION_REPEAT_MS: u64 = 10_000;
 /// Refused sign-ins whose names one request erases.
 pub const REDACTED_SIGN_INS_MAX: usize = 1_000;
 /// Earlier addresses and names of one person, together.

@@ -45,7 +45,11 @@ pub(super) fn print(
         revision: source.revision,
         preview_number: source.preview.as_ref().map(|row| row.number).filter(|number| *number > 0),
         // The current digest would let somebody approve what they have not seen.
-        approval_digest: if source.is_current { head.approval.digest.to_string() } else { String::new() },
+        approval_digest: if source.is_current {
+            head.approval.digest.to_string()
+        } else {
+            String::new()
+        },
         places,
         next: (next < matching).then_some(next),
         matching,

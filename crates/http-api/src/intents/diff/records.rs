@@ -112,7 +112,17 @@ impl Source {
         let set = objects.then(|| state.compiled(namespace, decision.policy_version).ok());
         let placeholders = set.flatten().map(|set| Placeholders::of(&set, &decision.reasons));
         let placeholders = placeholders.unwrap_or_default();
-        Ok(Self { head, revision, is_current: false, content, preview, placeholders, payload, chunks, cached: None })
+        Ok(Self {
+            head,
+            revision,
+            is_current: false,
+            content,
+            preview,
+            placeholders,
+            payload,
+            chunks,
+            cached: None,
+        })
     }
 
     /// Makes visits of a large payload use the records that an earlier request has read.

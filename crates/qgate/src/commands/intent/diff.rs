@@ -135,7 +135,9 @@ pub(crate) async fn diff(global: &Global, args: DiffArgs) -> Outcome {
     }
     if let Some(next) = diff.next {
         let limit = args.limit;
-        output.say(&format!("\nmore: qgate intent diff {id}{version} --limit {limit} --after {next}"));
+        output.say(&format!(
+            "\nmore: qgate intent diff {id}{version} --limit {limit} --after {next}"
+        ));
     }
     Ok(Exit::Done)
 }

@@ -1,4 +1,4 @@
-//! The report `access`: freezes, refused sign-ins, and every change to who may do what.
+//! The report `access`: freezes, refused sign-ins and actions, and every change to who may do what.
 
 use std::collections::BTreeSet;
 
@@ -13,11 +13,11 @@ use crate::terminal::output::Output;
 const SIGNED_IN: &str = "signed_in";
 
 #[rustfmt::skip]
-const KINDS: [&str; 16] = [
+const KINDS: [&str; 17] = [
     "frozen", "unfreeze_vote_recorded", "unfrozen",
     "agent_registered", "agent_suspended", "agent_resumed", "agent_revoked", "role_changed",
     "group_set", "group_removed", "delegation_created", "delegation_revoked",
-    "key_rotated", "join_token_issued", "sign_in_refused", SIGNED_IN,
+    "key_rotated", "join_token_issued", "sign_in_refused", "action_refused", SIGNED_IN,
 ];
 
 /// What the identity provider granted at a sign-in.

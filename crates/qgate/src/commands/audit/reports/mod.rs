@@ -39,7 +39,8 @@ enum Report {
     #[command(after_help = "Example: qgate audit report standing --since 30d")]
     Standing(Scope),
     Approvers(approvers::ApproversArgs),
-    /// List freezes, refused sign-ins, and changes to roles, groups, delegations and API keys.
+    /// List freezes, refused sign-ins and actions, and changes to roles, groups, delegations and
+    /// API keys.
     #[command(after_help = "Example: qgate audit report access --since 2026-11-01 --until \
         2026-12-01")]
     Access(PeriodArgs),
