@@ -87,6 +87,7 @@ nav:
       - audit.md
       - audit/page.md
       - audit/questions.md
+      - audit/refusals.md
       - audit/outsiders.md
       - sinks.md
       - retention.md

@@ -338,6 +338,14 @@ async fn refusals_are_those_of_the_http_api() {
         assert!(status.message().to_lowercase().contains(says), "{shown}: {status}");
         assert_eq!(problem["message"], status.message(), "{shown}");
     }
+    let refused = LeafFilter { kind: "action_refused".into(), ..leaves() };
+    let causes = eventually("the refusals are recorded", || async {
+        let entries = pages(&mut audit(&dev, auditor), refused.clone()).await;
+        let details = entries.iter().flat_map(|entry| entry.metadata.parse::<Value>());
+        let causes: Vec<Value> = details.map(|details| details["cause"].clone()).collect();
+        (causes.len() >= 3).then_some(causes)
+    });
+    assert_eq!(causes.await, ["no_credentials", "invalid_credentials", "forbidden"]);
 
     // Data of another namespace is invisible.
     let mut theirs = audit(&dev, stranger);

@@ -1,5 +1,6 @@
 import pytest
 from history import POLICY, make
+from provider import running_gate, running_provider
 
 from quorum_gate.testing import DevGate
 
@@ -12,3 +13,15 @@ def history():
         yield make(gate, 900)
     finally:
         gate.close()
+
+
+@pytest.fixture(scope="module")
+def issuer():
+    with running_provider() as url:
+        yield url
+
+
+@pytest.fixture(scope="module")
+def gate(issuer):
+    with running_gate(issuer) as running:
+        yield running

@@ -7,7 +7,7 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { checkScreen, openPage, press, sees, signIn } from "./support/browser.mjs";
-import { ROOT } from "./support/gate.mjs";
+import { ROOT, until } from "./support/gate.mjs";
 import { startHistory } from "./support/history.mjs";
 import { reads } from "./support/intents.mjs";
 import { wordingFaults } from "./support/wording.mjs";
@@ -32,6 +32,7 @@ const EVERY_DETAIL = {
     members: [], claims: [], groups: ["finance"], resources: ["*"], running: [], key_ids: ["key_1"],
     sequences: [1], event: "held", said: "in_doubt", cause: "no_role", change: "promote",
     phase: "held", votes: 1, required: 2, node_id: 1, from: "backup", scope: "all", match: null,
+    route: "GET /v1/agents",
 };
 
 function flipped(base64, at) {
@@ -248,6 +249,23 @@ test("the audit page", async (t) => {
         await shown("kind=frozen");
         await reads(main, "the page is not in a secure context");
         assert.deepEqual(await marks(), ["Not verified"]);
+    });
+
+    await t.test("says who was refused what, and verifies those entries", async () => {
+        const approve = (key) => gate.ask("POST", `/v1/intents/${refund}/approve`, {}, { key });
+        await assert.rejects(approve(gate.keys.auditor));
+        await assert.rejects(approve("guessed"));
+        await shown("kind=action_refused");
+        const refused = "The gate refused POST /v1/intents/{id}/approve from";
+        await reads(main, `${refused} an unknown caller: its credentials were not valid.`);
+        await reads(main, "about the write to billing.refunds: it was not permitted for this auditor.");
+        const { count } = await gate.ask("GET", "/v1/audit/entries?kind=action_refused");
+        await until("the entries are signed", async () => {
+            const { size, signed } = await gate.ask("GET", "/v1/audit/checkpoint");
+            return signed.size === size;
+        });
+        await shown("kind=action_refused");
+        await reads(main, `verified ${count} of ${count} entries`);
     });
 
     await t.test("is not offered to an agent", async () => {

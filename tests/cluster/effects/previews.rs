@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use client::{Client, Decision};
+use client::{Client, Decision, Request};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -64,6 +64,27 @@ pub(crate) async fn without_writes(database: &tokio_postgres::Client) -> Vec<Val
     rows
 }
 
+/// Each of the intent's votes leads to the diff that its reviewer saw.
+async fn assert_earlier_previews(cluster: &Cluster, id: &str, seen: [&Value; 2]) {
+    let client = cluster.client("/reviewer_keys/0", 0);
+    let search = Request::get(&["v1", "audit", "entries"]).query("intent", id);
+    let votes = client.send(search.query("kind", "approval_vote_recorded")).await.unwrap().body;
+    assert_eq!(votes["count"], 2);
+    for (vote, seen) in votes["entries"].as_array().unwrap().iter().zip(seen) {
+        let (number, revision) = (&vote["preview_number"], seen["revision"].to_string());
+        for (name, value) in [("preview", number.to_string()), ("revision", revision.clone())] {
+            let request = Request::get(&["v1", "intents", id, "diff"]).query(name, value);
+            let diff = client.send(request).await.unwrap().body;
+            for field in ["revision", "preview_number", "read_at", "counts", "records"] {
+                assert_eq!(diff[field], seen[field], "{field} by {name}");
+            }
+        }
+        let listed = client.get(&["v1", "intents", id, "revisions", &revision]).await.unwrap().body;
+        let listed = &listed["previews"][0];
+        assert_eq!((&listed["number"], &listed["voted_on"]), (number, &json!(true)));
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn an_overwritten_crm_is_seen_before_it_happens_and_put_back_after() {
     let _turn = turns::together();
@@ -99,6 +120,7 @@ async fn an_overwritten_crm_is_seen_before_it_happens_and_put_back_after() {
     approve(&reviewers[0], &id, &again).await;
     succeeded(&reviewers[0], &id).await;
     assert_ne!(without_writes(&database).await, with_phone(before, row, "+1-555-000-0001"));
+    assert_earlier_previews(&cluster, &id, [&seen, &again]).await;
 
     // What others change in the meantime stays, and is reported.
     database.execute(phone, &[&row, &"+1-555-000-0002"]).await.unwrap();

@@ -3,6 +3,7 @@
 pub(crate) mod legal_holds;
 pub(crate) mod proofs;
 pub(crate) mod redactions;
+pub(crate) mod refused_actions;
 pub(crate) mod signed;
 pub(crate) mod streams;
 pub(crate) mod tiles;

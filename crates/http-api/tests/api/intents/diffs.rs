@@ -195,3 +195,28 @@ async fn pages_of_a_large_diff_follow_its_revisions() {
         api.post(&format!("{path}/revise"), &api.reviewer, revision).await.is(200);
     }
 }
+
+#[tokio::test]
+async fn an_earlier_revision_is_shown_without_a_digest_to_approve() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    let payload = |phone| json!({ "records": [{ "id": "a", "set": { "phone": phone } }] });
+    let mut body = crate::support::basic(500);
+    body["payload"] = payload("1");
+    let path = format!("/v1/intents/{}", api.submit(body).await);
+    let revision = json!({ "payload": payload("2") });
+    api.post(&format!("{path}/revise"), &api.reviewer, revision).await.is(200);
+    let diff = async |query| api.get(&format!("{path}/diff?{query}"), &api.reviewer).await;
+    for (query, revision, phone) in [("revision=1", 1, "1"), ("revision=2", 2, "2"), ("", 2, "2")] {
+        let got = diff(query).await.is(200);
+        let shown = (&got.body["revision"], &got.body["records"][0]["fields"][0]["after"]);
+        assert_eq!(shown, (&json!(revision), &json!(phone)));
+        assert_eq!(got.text("approval_digest").is_empty(), revision == 1);
+    }
+    for (query, status, words) in [
+        ("revision=3", 404, "has revisions 1 to 2"),
+        ("preview=1", 404, "stored previews: none"),
+        ("preview=1&revision=1", 400, "cannot be combined"),
+    ] {
+        assert!(diff(query).await.is(status).text("message").contains(words), "{query}");
+    }
+}

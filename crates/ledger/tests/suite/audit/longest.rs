@@ -304,6 +304,7 @@ fn of_people() -> Vec<LeafBody> {
             who: Digest([255; 32]),
             limited_until: Some(TIME),
         }),
+        LeafPeople::Access(refused_action()),
         LeafPeople::Access(LeafAccess::LoggedOut(vec![KEY; SESSIONS_MAX])),
         LeafPeople::Access(LeafAccess::Redacted(
             vec![u64::MAX; REDACTED_SIGN_INS_MAX],
@@ -311,6 +312,18 @@ fn of_people() -> Vec<LeafBody> {
         )),
     ];
     all.map(|leaf| LeafBody::People(Box::new(leaf))).into()
+}
+
+fn refused_action() -> LeafAccess {
+    let action = RefusedAction {
+        route: name(),
+        status: u16::MAX,
+        cause: name(),
+        caller: Some(RefusedPrincipal { agent: AGENT, key: KEY, role: Role::Admin }),
+        intent: Some(INTENT),
+        legal_hold: Some(LegalHoldId(u64::MAX)),
+    };
+    LeafAccess::ActionRefused(Box::new(action), Some(TIME))
 }
 
 fn temporary(expires_at: Option<LogTime>) -> LeafBody {

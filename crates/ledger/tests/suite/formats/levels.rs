@@ -11,7 +11,7 @@ use crate::support::phone::{Scene, issue};
 use crate::support::{ADMIN, NS, Node, accepted, channel, http_destination, postgres_destination};
 
 /// One log for each level, with its name among the golden bytes.
-pub(crate) fn all(gates: &str) -> [(&'static str, Node); 12] {
+pub(crate) fn all(gates: &str) -> [(&'static str, Node); 14] {
     [
         ("reminded.", reminded(gates)),
         ("interrupted.", interrupted()),
@@ -25,6 +25,8 @@ pub(crate) fn all(gates: &str) -> [(&'static str, Node); 12] {
         ("rotated.", crate::execution::secrets::golden_log()),
         ("bounded.", crate::people::rejections::golden_log()),
         ("twins.", crate::intents::claims::golden_log()),
+        ("previewed.", crate::intents::earlier_previews::golden_log()),
+        ("refused.", crate::people::refused_actions::golden_log()),
     ]
 }
 

@@ -3,6 +3,7 @@
 pub(crate) mod ageing;
 pub(crate) mod approvals;
 pub(crate) mod claims;
+pub(crate) mod earlier_previews;
 pub(crate) mod guards;
 pub(crate) mod links;
 pub(crate) mod model;

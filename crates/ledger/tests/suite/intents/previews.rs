@@ -23,15 +23,15 @@ const GATES: &str = "gates:
       - require_approval_if_clears: { over: 0 }
 ";
 
-struct Scene {
-    node: Node,
+pub(super) struct Scene {
+    pub(super) node: Node,
     agent: KeyId,
-    person: KeyId,
+    pub(super) person: KeyId,
     epoch: LogIndex,
 }
 
 impl Scene {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let mut node = Node::with_policies(&[("gates.yaml", GATES)]);
         let agent = node.register("bot", Role::Agent, None);
         let person = node.register("rita", Role::Reviewer, None);
@@ -41,7 +41,7 @@ impl Scene {
     }
 
     /// Submits these phones, and claims that there were none before.
-    fn submit(&mut self, resource: &str, phones: &[Value]) -> IntentId {
+    pub(super) fn submit(&mut self, resource: &str, phones: &[Value]) -> IntentId {
         let payload = payload(phones, &json!(""));
         let reply =
             self.node.submit(self.agent, &json!({"resource": resource, "payload": payload}));
@@ -49,13 +49,13 @@ impl Scene {
     }
 
     fn reading(&self, intent: IntentId) -> Reading {
-        let row = query::preview(&self.node.state, NS, intent).unwrap().unwrap_or_default();
+        let number = query::next_preview_number(&self.node.state, NS, intent).unwrap();
         let revision = self.node.head(intent).revision;
-        Reading { epoch: self.epoch, intent, revision, number: row.number + 1 }
+        Reading { epoch: self.epoch, intent, revision, number }
     }
 
     /// Reads one record whose phone is this one.
-    fn read(&mut self, intent: IntentId, phone: &str) -> String {
+    pub(super) fn read(&mut self, intent: IntentId, phone: &str) -> String {
         let reading = self.reading(intent);
         self.read_as(reading, phone)
     }
@@ -87,12 +87,12 @@ impl Scene {
         serde_json::from_slice(&bytes).unwrap()
     }
 
-    fn approve(&mut self, intent: IntentId) -> String {
+    pub(super) fn approve(&mut self, intent: IntentId) -> String {
         let digest = Some(self.node.head(intent).approval.digest);
         word(&self.node.approve(self.person, intent, digest))
     }
 
-    fn claim(&mut self, intent: IntentId) -> Result<OrderRow, String> {
+    pub(super) fn claim(&mut self, intent: IntentId) -> Result<OrderRow, String> {
         match self.node.claim(self.epoch, intent) {
             Reply::Claimed(order, _) => Ok(*order),
             other => Err(word(&other)),
@@ -115,7 +115,7 @@ impl Scene {
     }
 }
 
-fn payload(phones: &[Value], before: &Value) -> Value {
+pub(super) fn payload(phones: &[Value], before: &Value) -> Value {
     let records = phones.iter().enumerate().map(|(at, phone)| {
         let id = (at + 1).to_string();
         json!({ "id": id, "set": { "phone": phone }, "before": { "phone": before } })

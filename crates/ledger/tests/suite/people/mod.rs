@@ -5,6 +5,7 @@ mod delegations;
 mod exclusions;
 mod many;
 mod races;
+pub(crate) mod refused_actions;
 pub(crate) mod rejections;
 mod rules;
 mod sessions;
