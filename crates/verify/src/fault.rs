@@ -58,7 +58,7 @@ impl fmt::Display for Fault {
 /// Opens a file to be read line by line, after its byte-order mark if it has one.
 ///
 /// Copying, mailing or editing these files may add a byte-order mark, Windows line endings and
-/// blank lines at the end. These are ignored.
+/// blank lines at the start or the end. These are ignored.
 pub(crate) fn open(path: &Path) -> Result<BufReader<File>, Fault> {
     let named = |what: &dyn fmt::Display| Fault::unreadable(format!("{}: {what}", path.display()));
     let mut file = File::open(path).map(BufReader::new).map_err(|error| named(&error))?;
@@ -71,10 +71,27 @@ pub(crate) fn open(path: &Path) -> Result<BufReader<File>, Fault> {
     Ok(file)
 }
 
+/// The first line that is not blank, and the number of lines before it.
+pub(crate) fn first_line(from: &mut impl BufRead) -> Result<(String, usize), Fault> {
+    let mut skipped = 0;
+    loop {
+        match next_line(from)? {
+            None => return Err(Fault::unreadable("the file is empty")),
+            Some((text, _)) if text.trim().is_empty() => skipped += 1,
+            Some((text, true)) => return Ok((text, skipped)),
+            Some((_, false)) => return Err(truncated()),
+        }
+    }
+}
+
+fn truncated() -> Fault {
+    Fault::unreadable("a line has no newline: the file is truncated")
+}
+
 /// The next line without its newline, which is required.
 pub(crate) fn line(from: &mut impl BufRead) -> Result<Option<String>, Fault> {
     match line_or_half(from)? {
-        Some((_, false)) => Err(Fault::unreadable("a line has no newline: the file is truncated")),
+        Some((_, false)) => Err(truncated()),
         line => Ok(line.map(|(text, _)| text)),
     }
 }
@@ -111,11 +128,17 @@ fn next_line(from: &mut impl BufRead) -> Result<Option<(String, bool)>, Fault> {
 
 /// The rest of the file, with uniform line endings.
 pub(crate) fn rest(from: &mut impl BufRead) -> Result<String, Fault> {
-    let mut text = String::new();
+    let mut bytes = Vec::new();
     let mut limited = std::io::Read::take(from, LINE_BYTES_MAX);
-    match std::io::Read::read_to_string(&mut limited, &mut text) {
-        Ok(_) if text.trim_ascii_end().is_empty() => Ok(String::new()),
-        Ok(_) => Ok(text.trim_ascii_end().replace("\r\n", "\n") + "\n"),
-        Err(error) => Err(Fault::unreadable(error.to_string())),
+    let read = std::io::Read::read_to_end(&mut limited, &mut bytes);
+    read.map_err(|error| Fault::unreadable(error.to_string()))?;
+    match std::str::from_utf8(bytes.trim_ascii_end()) {
+        Ok("") => Ok(String::new()),
+        Ok(text) => Ok(text.replace("\r\n", "\n") + "\n"),
+        // A signature line begins with a dash that is not ASCII.
+        Err(_) => Err(Fault::unreadable(
+            "the file is not in UTF-8; a program may have saved it in another encoding, such as \
+             Windows-1252: save it as UTF-8, or use the original",
+        )),
     }
 }

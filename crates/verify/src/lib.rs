@@ -21,13 +21,14 @@ mod trusted;
 
 use std::path::PathBuf;
 
+use audit_json::times::read_time;
 use clap::Args;
 use types::LogTime;
 
 pub use fault::Fault;
 
 use crate::keys::Keys;
-use crate::period::{Coverage, parse_time};
+use crate::period::Coverage;
 use crate::trusted::Trusted;
 
 /// Starts the last line of an export that ends before its signed tree does. The hashes of the
@@ -79,10 +80,10 @@ struct Questions {
     #[arg(long, value_name = "FILE")]
     document: Option<PathBuf>,
     /// Check that an export has every entry from this time or date on, e.g. 2026-11-01
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    #[arg(long, value_name = "TIME", value_parser = read_time)]
     since: Option<LogTime>,
     /// Check that an export has every entry before this time or date, e.g. 2026-12-01
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    #[arg(long, value_name = "TIME", value_parser = read_time)]
     until: Option<LogTime>,
 }
 
@@ -140,7 +141,7 @@ fn examine(files: &Files, questions: &Questions) -> Result<Findings, Fault> {
     let trusted = trusted.as_deref().map(|path| Trusted::read(path, &keys)).transpose()?;
     let coverage = Coverage::new(questions.since, questions.until)?;
     let mut lines = fault::open(file)?;
-    let first = fault::line(&mut lines)?.ok_or_else(|| Fault::unreadable("the file is empty"))?;
+    let (first, blank_lines) = fault::first_line(&mut lines)?;
     if first.starts_with('{') {
         return Err(Fault::unreadable("this is the stream of a sink: check it with --stream"));
     }
@@ -155,6 +156,13 @@ fn examine(files: &Files, questions: &Questions) -> Result<Findings, Fault> {
         findings.warnings.extend(trusted.map(|old| old.replace(&note)).transpose()?.flatten());
         return Ok(findings);
     }
+    if !first.starts_with("quorum-gate-") {
+        return Err(Fault::unreadable(format!(
+            "line {} does not begin a receipt or an export; remove any text or spaces before \
+             `quorum-gate-`",
+            blank_lines + 1
+        )));
+    }
     // Otherwise the signed head of any receipt would be trusted from then on.
     if trusted.is_some() {
         return Err(Fault::unreadable(
@@ -167,7 +175,7 @@ fn examine(files: &Files, questions: &Questions) -> Result<Findings, Fault> {
         ));
     }
     let receipt::ProvenReceipt { summary, leaves, disclosed } =
-        receipt::check(&first, &mut lines, &keys)?;
+        receipt::check((&first, blank_lines), &mut lines, &keys)?;
     let mut findings = Findings::new(summary);
     if questions.explain {
         findings.details = story::tell(&leaves, disclosed.as_ref());

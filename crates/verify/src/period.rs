@@ -3,7 +3,7 @@
 //! The times of leaves never decrease. An export without gaps therefore has every leaf of a period
 //! if it also has one from before the period, or starts the log, and one from after the period.
 
-use audit_json::times::{iso, read_text};
+use audit_json::times::iso;
 use types::LogTime;
 
 use crate::fault::Fault;
@@ -20,13 +20,6 @@ pub(crate) struct Coverage {
     hashes: u64,
     /// The hashes since the last readable leaf.
     recent_hashes: u64,
-}
-
-/// Reads the value of `--since` or `--until`.
-pub(crate) fn parse_time(text: &str) -> Result<LogTime, String> {
-    let ms = read_text(text).and_then(|ms| u64::try_from(ms).ok());
-    let advice = "write a date or a time with its zone, such as 2026-11-22T09:30:00+01:00";
-    ms.map(LogTime).ok_or_else(|| advice.into())
 }
 
 impl Coverage {

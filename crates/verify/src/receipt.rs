@@ -24,17 +24,19 @@ pub(crate) struct ProvenReceipt {
     pub(crate) disclosed: Option<Disclosed>,
 }
 
-/// Checks a receipt whose first line was read.
+/// Checks a receipt whose first line was read, after this many blank ones.
 pub(crate) fn check(
-    first: &str,
+    (first, blank_lines): (&str, usize),
     file: &mut impl BufRead,
     keys: &Keys,
 ) -> Result<ProvenReceipt, Fault> {
     let (openings, first) = match first {
-        FIRST_LINE => read_openings(file).map(|(openings, next)| (Some(openings), next))?,
+        FIRST_LINE => {
+            read_openings(file, blank_lines).map(|(openings, next)| (Some(openings), next))?
+        }
         _ => (None, first.to_owned()),
     };
-    let lines_before = openings.as_ref().map_or(0, |openings| openings.len() + 1);
+    let lines_before = blank_lines + openings.as_ref().map_or(0, |openings| openings.len() + 1);
     let text = format!("{first}\n{}", fault::rest(file)?);
     let receipt: Receipt = text.parse().map_err(|ReceiptError { line }| {
         Fault::unreadable(ReceiptError { line: line + lines_before }.to_string())
@@ -73,14 +75,19 @@ pub(crate) fn check(
 }
 
 /// Reads the lines of a disclosure, and the first line after them.
-fn read_openings(file: &mut impl BufRead) -> Result<(Vec<Opening>, String), Fault> {
+fn read_openings(
+    file: &mut impl BufRead,
+    blank_lines: usize,
+) -> Result<(Vec<Opening>, String), Fault> {
     let (mut openings, mut bytes) = (Vec::new(), 0);
     loop {
         let line = fault::line(file)?.unwrap_or_default();
         if !line.starts_with("open ") {
             return Ok((openings, line));
         }
-        let invalid = || Fault::unreadable(ReceiptError { line: openings.len() + 2 }.to_string());
+        let invalid = || {
+            Fault::unreadable(ReceiptError { line: blank_lines + openings.len() + 2 }.to_string())
+        };
         let opening = Opening::parse(&line).ok_or_else(invalid)?;
         bytes += opening.value.len();
         if bytes > VALUE_BYTES_MAX || openings.len() == OPENINGS_MAX {

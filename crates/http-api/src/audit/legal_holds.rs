@@ -1,6 +1,7 @@
 //! Legal holds protect possible evidence from redaction.
 
 use api::{Field, LegalHoldRequest, RequiredReason, field};
+use audit_json::times::TimeError;
 use axum::extract::State;
 use axum::http::StatusCode;
 use ledger::{LegalHold, LegalScope, Refusal, Reply, query};
@@ -77,8 +78,10 @@ where
 fn read_time(fields: &mut Fields, field: Field<impl Text>) -> Result<Option<LogTime>, Problem> {
     let Some(value) = fields.value(field) else { return Ok(None) };
     let ms = read_ms(&value).and_then(|ms| u64::try_from(ms).ok());
-    let message = "expected a date, or a time with its zone, such as 2026-11-27T18:00:00Z";
-    ms.map(|ms| Some(LogTime(ms))).ok_or_else(|| Problem::invalid(field, message))
+    ms.map(|ms| Some(LogTime(ms))).ok_or_else(|| {
+        let error = value.as_str().and_then(|text| audit_json::times::read_time(text).err());
+        Problem::invalid(field, error.unwrap_or(TimeError::Malformed).to_string())
+    })
 }
 
 fn read_reason(mut fields: Fields, field: Field<String>) -> Result<String, Problem> {

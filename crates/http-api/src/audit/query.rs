@@ -10,7 +10,7 @@ use crate::audit::filter::{Matches, RequestedFilter, text, unknown};
 use crate::audit::log::shown_to;
 use crate::request::call::Call;
 use crate::response::problem::Problem;
-use crate::response::times::read_text;
+use crate::response::times::read_time;
 
 /// Hex digits of the query's digest in a cursor.
 const DIGEST_CHARS: usize = 16;
@@ -117,9 +117,7 @@ impl Question {
 /// A query parameter that is a time or a date.
 pub(crate) fn time(call: &Call, name: &'static str) -> Result<Option<LogTime>, Problem> {
     let Some(text) = text(call, name)? else { return Ok(None) };
-    let ms = read_text(text).and_then(|ms| u64::try_from(ms).ok());
-    let message = "expected a time with its zone or a date, such as 2026-11-22T09:30:00Z";
-    ms.map(|ms| Some(LogTime(ms))).ok_or_else(|| Problem::field(name, message))
+    read_time(text).map(Some).map_err(|error| Problem::field(name, error.to_string()))
 }
 
 fn read_cursor(text: &str) -> Result<PageStart, Problem> {

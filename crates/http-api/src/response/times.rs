@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-pub(crate) use audit_json::times::{iso, read_text};
+pub(crate) use audit_json::times::{iso, read_text, read_time};
 
 /// Unix milliseconds of a time that a client sent: a number of them, a time with its zone, or a
 /// date, which is its midnight in UTC.

@@ -32,7 +32,7 @@ struct ProgramOutput {
 }
 
 /// Runs it with these files.
-fn run(file: &str, keys: &str, trusted: Option<&str>) -> ProgramOutput {
+fn run(file: impl AsRef<[u8]>, keys: &str, trusted: Option<&str>) -> ProgramOutput {
     let home = TempDir::new().unwrap();
     let path = |name: &str| home.path().join(name);
     fs::write(path("file.txt"), file).unwrap();

@@ -1,7 +1,7 @@
 //! Files as editors, mail and other systems return them: what they add is ignored.
 
 use crate::log::{bytes, export, leaves, receipt, sound};
-use crate::{NODE, keys, run};
+use crate::{NODE, expect, keys, run};
 
 type Change = fn(&str) -> String;
 
@@ -38,4 +38,27 @@ fn other_encodings_are_named() {
     let said = run(&export(&all, 0, &NODE.sign(&all)), &wide, None);
     assert_eq!(said.code, Some(5), "{}", said.text);
     assert!(said.text.contains("keys.txt: saved as UTF-16; save it as UTF-8"), "{}", said.text);
+}
+
+#[test]
+fn a_file_in_windows_1252_is_named_as_such() {
+    let all = bytes(&leaves(&sound()));
+    let note = NODE.sign(&all);
+    for file in [export(&all, 0, &note), receipt(&all, &[1, 2], &note)] {
+        // The dash of a signature line is the only character that is not ASCII.
+        let saved: Vec<u8> = file.chars().map(|one| u8::try_from(one).unwrap_or(0x97)).collect();
+        let said = run(saved, &keys(), None);
+        assert_eq!(said.code, Some(5), "{}", said.text);
+        assert!(said.text.contains("such as Windows-1252: save it as UTF-8"), "{}", said.text);
+    }
+}
+
+#[test]
+fn blank_lines_before_a_file_are_ignored_and_other_text_is_named() {
+    let all = bytes(&leaves(&sound()));
+    let note = NODE.sign(&all);
+    for file in [export(&all, 0, &note), receipt(&all, &[1, 2], &note)] {
+        expect(&format!("\n \r\n{file}"), &keys(), 0, "ok: ");
+        expect(&format!("\nHello,\n{file}"), &keys(), 5, "line 2 does not begin a receipt");
+    }
 }

@@ -2,13 +2,14 @@
 //!
 //! Invariant: a time without a zone is never guessed. It needs `--tz`, and must exist exactly once.
 
+use audit_json::times::{TimeError, read_text, read_time};
 use clap::Args;
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::terminal::failure::Failure;
-use crate::terminal::output::note;
+use crate::terminal::output::{harmless, note};
 
 /// The time zone of arguments and of output.
 #[derive(Debug, Args)]
@@ -55,16 +56,22 @@ impl PeriodArgs {
         self.since.iter().chain(&self.until).any(|text| age(text).is_some())
     }
 
-    /// Converts ages and local times. Other text is left for the gate to read or to refuse.
+    /// Converts ages and local times.
     ///
     /// # Errors
-    /// A usage failure for a local time that the clocks skip or repeat.
+    /// A usage failure for text that is not a time, and for a local time that the clocks skip or
+    /// repeat.
     pub(crate) fn resolve(&self) -> Result<Period, Failure> {
         let now = Timestamp::now();
-        let bound = |text: &Option<String>| {
-            text.as_deref().map(|text| instant(text, self.zone.tz.as_ref(), now)).transpose()
+        let bound = |option: &str, text: &Option<String>| {
+            let Some(text) = text.as_deref().filter(|text| !text.is_empty()) else {
+                return Ok(None);
+            };
+            let time = instant(text, self.zone.tz.as_ref(), now)?;
+            read_time(&time).map(|_| Some(time)).map_err(|error| invalid(option, text, error))
         };
-        let period = Period { since: bound(&self.since)?, until: bound(&self.until)? };
+        let period =
+            Period { since: bound("--since", &self.since)?, until: bound("--until", &self.until)? };
         if period.is_reversed() {
             note("warning: --since is later than --until, so the period is empty");
         }
@@ -73,19 +80,41 @@ impl PeriodArgs {
 }
 
 impl Period {
+    /// The part of the period that lies between two times; `None` if there is none.
+    pub(crate) fn within(&self, from: Timestamp, to: Timestamp) -> Option<Self> {
+        let (since, until) = self.bounds();
+        let (since, until) =
+            (since.map_or(from, |at| at.max(from)), until.map_or(to, |at| at.min(to)));
+        (since < until)
+            .then(|| Self { since: Some(since.to_string()), until: Some(until.to_string()) })
+    }
+
     fn is_reversed(&self) -> bool {
+        matches!(self.bounds(), (Some(since), Some(until)) if since > until)
+    }
+
+    fn bounds(&self) -> (Option<Timestamp>, Option<Timestamp>) {
         let read = |bound: &Option<String>| {
-            let text = bound.as_deref()?;
-            let date = || start_of_day(text.parse().ok()?, &TimeZone::UTC).ok();
-            text.parse::<Timestamp>().ok().or_else(date)
+            Timestamp::from_millisecond(read_text(bound.as_deref()?)?).ok()
         };
-        read(&self.since).zip(read(&self.until)).is_some_and(|(since, until)| since > until)
+        (read(&self.since), read(&self.until))
     }
 }
 
 /// Reads the value of an option that takes a date.
 pub(crate) fn date(text: &str) -> Result<Date, String> {
-    text.parse().map_err(|_| "use a date that exists, such as 2026-11-20".into())
+    text.parse().map_err(|_| match read_time(text) {
+        Err(error @ (TimeError::Impossible | TimeError::YearLast)) => error.to_string(),
+        _ => "expected a date, such as 2026-11-20".into(),
+    })
+}
+
+fn invalid(option: &str, text: &str, error: TimeError) -> Failure {
+    let failure = Failure::usage(format!("{option} {}: {error}", harmless(text)));
+    match error {
+        TimeError::NoZone => failure.next("or name the zone with --tz, as in --tz Europe/Berlin"),
+        _ => failure.next("write it like 2026-11-22, 2026-11-22T09:30+01:00, or 7d for an age"),
+    }
 }
 
 fn named_zone(name: &str) -> Result<TimeZone, String> {

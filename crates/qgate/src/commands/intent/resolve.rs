@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::io::{IsTerminal, stdin};
 use std::time::{Duration, Instant};
 
+use audit_json::times::{TimeError, read_time};
 use clap::{ArgGroup, Args};
 use client::{Client, Error, Request, Resolution};
 use futures::{StreamExt, stream};
@@ -281,5 +282,5 @@ impl Tally {
 /// A time with its zone, or a day, which begins at midnight UTC.
 fn time(text: &str) -> Result<Timestamp, String> {
     let parsed = text.parse().or_else(|_| format!("{text}T00:00:00Z").parse());
-    parsed.map_err(|_| "write it like 2026-11-22 or 2026-11-22T12:00:00Z".into())
+    parsed.map_err(|_| read_time(text).err().unwrap_or(TimeError::Malformed).to_string())
 }
