@@ -58,7 +58,8 @@ def main() -> None:
     try:
         made = history.make(gate, options.intents, partial(print, end="\r", file=sys.stderr))
         decided = sum(1 for one in made.intents if one.decided_by)
-        print(f"\n{len(made.intents)} intents, of which people decided {decided}")
+        print(f"\n{len(made.intents)} intents, of which people decided {decided}", end="")
+        print(f" and a standing approval allowed {len(made.standing)}")
         for question in QUESTIONS:
             arguments = ["audit", *shlex.split(question), "--tz", "Europe/Berlin", "-o", "csv"]
             measure(question, partial(history.qgate, gate, *arguments))

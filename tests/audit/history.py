@@ -28,6 +28,8 @@ DAYS = ("2030-01-31 09:00:00", "2030-01-31 23:10:00", "2030-02-10 09:00:00")
 LATER = "2030-03-05 09:00:00"
 BATCH_MAX = 500
 DECISIONS_MAX = 50
+# One intent in twenty is a mail that a standing approval allows.
+INTENTS_PER_STANDING_USE = 20
 
 
 @dataclass
@@ -130,7 +132,12 @@ def make(gate, size, progress=lambda text: None):
         for first in range(0, count, BATCH_MAX):
             progress(f"day {day + 1}: {first} of {count} intents")
             _work(history, draw, day, min(BATCH_MAX, count - first))
-        _ADMINISTRATION[day](history)
+        if day == 0:
+            _use_a_standing_approval(history, size // INTENTS_PER_STANDING_USE)
+        elif day == 1:
+            _change_policy(history)
+        else:
+            _change_access(history)
     gate.restart(env=clock(LATER))
     history.register("latecomer", "auditor")
     return history
@@ -173,7 +180,7 @@ def _body(draw):
     return body | {"record_count": records, "metadata": {"run": draw.getrandbits(50)}}
 
 
-def _first_day(history):
+def _use_a_standing_approval(history, uses):
     def mail(number):
         return {
             "resource": "mail.send",
@@ -185,15 +192,18 @@ def _first_day(history):
     body = {
         "like": sample.id,
         "digest": sample.digest,
-        "max_intents": 3,
+        "max_intents": uses,
         "until": "2030-02-02T00:00:00Z",
     }
     standing = history.post("bob", "/v1/standing-approvals", body)["id"]
-    mails = history.submit(0, "billing-bot", [mail(number) for number in range(1, 5)])
-    history.standing = {one.id: standing for one in mails if one.phase == "allowed"}
+    # The last mail finds the standing approval used up.
+    bodies = [mail(number) for number in range(1, uses + 2)]
+    for first in range(0, len(bodies), BATCH_MAX):
+        mails = history.submit(0, "billing-bot", bodies[first : first + BATCH_MAX])
+        history.standing |= {one.id: standing for one in mails if one.phase == "allowed"}
 
 
-def _second_day(history):
+def _change_policy(history):
     files = {
         "policies": POLICY.replace("over: 100", "over: 100 "),
         "spare": "destinations: [spare]\n",
@@ -201,7 +211,7 @@ def _second_day(history):
     history.post("pat", "/v1/policies", {"policies": files}, "PUT")
 
 
-def _third_day(history):
+def _change_access(history):
     ids = history.ids
     history.post("admin", f"/v1/agents/{ids['bob']}/suspend")
     history.post("admin", f"/v1/agents/{ids['bob']}/resume")
@@ -212,6 +222,3 @@ def _third_day(history):
     history.post("admin", f"/v1/agents/{ids['crm-bot']}/rotate-key", {"overlap_seconds": 600})
     freeze = history.post("admin", "/v1/freezes", {"scope": "namespace", "reason": "drill"}, "PUT")
     history.post("admin", f"/v1/freezes/{freeze['id']}/unfreeze", {"reason": "over"})
-
-
-_ADMINISTRATION = (_first_day, _second_day, _third_day)

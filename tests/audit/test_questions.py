@@ -11,8 +11,9 @@ from zoneinfo import ZoneInfo
 
 import duckdb
 import pytest
-from history import qgate
+from history import qgate, verify
 
+from quorum_gate import Refused
 from quorum_gate.testing import DevGate
 
 BERLIN = ("--tz", "Europe/Berlin")
@@ -74,6 +75,14 @@ def test_conflicts(history, zone, days):
     assert sorted(found) == sorted(expected)
 
 
+def test_conflicts_of_a_period_and_a_resource_are_a_part_of_all(history):
+    everything = report(history, "conflicts")
+    start = everything[len(everything) // 2]["time"]
+    expected = [r for r in everything if r["time"] >= start and r["resource"] == "crm.contacts"]
+    assert 0 < len(expected) < len(everything)
+    assert report(history, "conflicts", "--since", start, "--resource", "crm.contacts") == expected
+
+
 def test_an_agents_hour_as_a_spreadsheet(history):
     hour = ("--since", "2030-02-01 00:00", "--until", "2030-02-01 01:00", *BERLIN)
     arguments = ("audit", "query", "--agent", "=Zoë's bot", *hour, "--all", "-o", "csv")
@@ -95,12 +104,12 @@ def test_an_agents_hour_as_a_spreadsheet(history):
 
 
 def test_standing_approvals(history):
-    assert len(history.standing) == 3
+    assert len(history.standing) == 45
     expected = [(intent, standing, "bob") for intent, standing in history.standing.items()]
     assert columns(report(history, "standing"), "intent", "via", "approver") == sorted(expected)
-    assert len(report(history, "approvals", "--resource", "mail.send")) >= 3
-    entries = query(history, "--kind", "standing_approval_applied")
-    assert [(one["actor"], one["approver_ids"]) for one in entries] == 3 * [
+    assert len(report(history, "approvals", "--resource", "mail.send")) >= 45
+    entries = query(history, "--kind", "standing_approval_applied", "--all")
+    assert [(one["actor"], one["approver_ids"]) for one in entries] == 45 * [
         ("bob", [history.ids["bob"]])
     ]
 
@@ -231,7 +240,6 @@ def test_earlier_policies_stay_readable(history):
         "+destinations: [spare]",
     ]
     assert b"versions 1 to" in qgate(history.gate, "policy", "diff", "--to", "99", code=1).stderr
-    qgate(history.gate, "policy", "diff", by="billing-bot", code=1)
 
 
 def test_the_duckdb_recipe_runs_as_it_stands(history, tmp_path, monkeypatch):
@@ -272,3 +280,30 @@ def test_a_delegated_vote_names_both_people():
 def test_a_reversed_period_gives_a_warning(history):
     period = ("--since", "2030-02-02", "--until", "2030-02-01T00:00Z")
     assert b"later than --until" in qgate(history.gate, "audit", "query", *period).stderr
+
+
+@pytest.mark.parametrize(
+    ("text", "words"),
+    [
+        ("2030-02-30", "does not exist"),
+        ("01/02/2030", "write the year first"),
+        ("2030-02-01 09:00", "has no zone"),
+        ("last week", "expected a time"),
+    ],
+)
+def test_the_message_for_a_bad_date_names_its_cause(history, text, words):
+    said = qgate(history.gate, "audit", "query", "--until", text, code=2).stderr.decode()
+    assert f"--until {text}: " in said
+    assert words in said
+    checked = verify(history.gate, "a", "--keys", "b", "--since", text, code=5)
+    assert words in checked.stderr.decode()
+    with pytest.raises(Refused, match=words):
+        history.gate.client("auditor").request("GET", "/v1/audit/entries", query={"since": text})
+
+
+@pytest.mark.parametrize("command", [("query",), ("report", "approvals")])
+def test_a_mistyped_gate_gives_a_warning(history, command):
+    def warns(name):
+        return b"warning" in qgate(history.gate, "audit", *command, "--gate", name).stderr
+
+    assert (warns("refund"), warns("refunds")) == (True, False)

@@ -61,9 +61,11 @@ const membership = (m, name) => [
     m.claims_max_age_seconds && ` for ${counted(m.claims_max_age_seconds, "second")}`,
 ];
 const access = (m) => t`${m.role}${m.groups.length > 0 && t` in ${list(m.groups)}`}`;
-const refusedBecause = (m) => (m.legal_hold_id ? t`the legal hold ${code(m.legal_hold_id)} covers it`
-    : m.cause === "forbidden" ? `it was not permitted${m.role ? ` for this ${m.role}` : ""}`
-        : REFUSED_BECAUSE[m.cause] ?? inWords(m.cause));
+const refusedBecause = ({ cause, role, legal_hold_id: hold }) => {
+    if (hold) return t`the legal hold ${code(hold)} covers it`;
+    if (cause === "forbidden") return `it was not permitted${role ? ` for this ${role}` : ""}`;
+    return REFUSED_BECAUSE[cause] ?? inWords(cause);
+};
 const limits = (m) => more({ ...m, scope: null, owner: null, agent: null }) ?? "no limits";
 
 /**

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use client::{Client, Error, Request};
 use tokio::time::{Instant, timeout_at};
-use types::AgentId;
 use types::limits::PAGE_ROWS_MAX;
+use types::{AgentId, Role};
 
 use crate::terminal::failure::Failure;
 use crate::terminal::output::{Output, harmless};
@@ -23,11 +23,13 @@ pub(crate) struct Names<'c> {
     client: &'c Client,
     output: Output,
     known: HashMap<String, Option<String>>,
+    /// Whether the caller may read other principals, once that was asked.
+    reads_others: Option<bool>,
 }
 
 impl<'c> Names<'c> {
     pub(crate) fn new(client: &'c Client, output: Output) -> Self {
-        Self { client, output, known: HashMap::new() }
+        Self { client, output, known: HashMap::new(), reads_others: None }
     }
 
     /// Replaces each text that is the id of an agent or a person with its name.
@@ -38,7 +40,14 @@ impl<'c> Names<'c> {
         let deadline = Instant::now() + DELAY_MAX;
         for text in ids.into_iter().filter(|id| id.parse::<AgentId>().is_ok()) {
             let id = text.as_str();
+            if self.reads_others.is_none() {
+                let caller = timeout_at(deadline, own_profile(self.client)).await;
+                let caller = caller.ok().and_then(Result::ok);
+                self.reads_others = Some(caller.as_ref().is_none_or(reads_others));
+                self.known.extend(caller.map(|caller| (caller.id, Some(caller.profile.name))));
+            }
             if !self.known.contains_key(id)
+                && self.reads_others == Some(true)
                 && Instant::now() < deadline
                 && let Ok(answer) =
                     timeout_at(deadline, self.client.get(&["v1", "agents", id])).await
@@ -75,12 +84,12 @@ pub(crate) async fn resolve(
     if names.is_empty() {
         return Ok(());
     }
-    let (agents, advice) = match list_agents(client).await {
-        Err(Error::Refused(refusal)) if refusal.status == 403 => {
-            let caller = client.get(&["v1", "agents", "self"]).await?.read()?;
-            (vec![caller], "use the id: this key can look up only its own name")
-        }
-        listed => (listed?, "see the names and ids in your namespace with `qgate agent list`"),
+    let caller = own_profile(client).await?;
+    let (agents, advice) = if reads_others(&caller) {
+        let advice = "see the names and ids in your namespace with `qgate agent list`";
+        (list_agents(client).await?, advice)
+    } else {
+        (vec![caller], "use the id: this key can look up only its own name")
     };
     let describe = |agent: &&api::ListedAgent| {
         harmless(&format!("{} ({}, {})", agent.id, agent.profile.role, agent.profile.status))
@@ -101,6 +110,17 @@ pub(crate) async fn resolve(
         }
     }
     Ok(())
+}
+
+async fn own_profile(client: &Client) -> Result<api::ListedAgent, Error> {
+    client.get(&["v1", "agents", "self"]).await?.read()
+}
+
+/// A request that the role does not allow would be recorded in the audit log as a refused action,
+/// although the user never asked for it.
+fn reads_others(caller: &api::ListedAgent) -> bool {
+    let mut roles = Role::ALL.into_iter();
+    roles.find(|role| role.name() == caller.profile.role).is_none_or(Role::may_read_all)
 }
 
 /// Reads every page, because names are not unique.

@@ -8,6 +8,7 @@ use serde_json::value::RawValue;
 use types::limits::PAGE_ROWS_MAX;
 
 use crate::commands::audit::period::Period;
+use crate::commands::audit::words;
 use crate::terminal::failure::Failure;
 use crate::terminal::output::Output;
 use crate::terminal::sheet::{Cell, Sheet};
@@ -35,9 +36,12 @@ enum Position {
 
 /// A search of a period, to which the caller adds its filters.
 pub(super) fn search(period: &Period) -> Request {
-    Request::get(&["v1", "audit", "entries"])
-        .query_if("since", period.since.as_deref())
-        .query_if("until", period.until.as_deref())
+    during(Request::get(&["v1", "audit", "entries"]), period)
+}
+
+/// Limits a search that has no period yet to this one.
+pub(super) fn during(search: Request, period: &Period) -> Request {
+    search.query_if("since", period.since.as_deref()).query_if("until", period.until.as_deref())
 }
 
 impl<'c> Pages<'c> {
@@ -97,7 +101,8 @@ pub(super) fn sheet(output: Output, zone: &TimeZone) -> Sheet<13> {
 
 /// The row of an entry, with names in place of the ids in its details.
 pub(super) fn row(entry: api::AuditEntry, output: Output) -> Result<[Cell; 13], Failure> {
-    let details = with_names(&entry.metadata, &entry, output);
+    let words = is_plain(output).then(|| words::details(&entry.event_type, &entry.metadata));
+    let details = words.flatten().unwrap_or_else(|| with_names(&entry.metadata, &entry, output));
     let previous = entry.previous.as_deref().map(|previous| with_names(previous, &entry, output));
     Ok([
         entry.sequence.into(),
@@ -134,11 +139,16 @@ pub(super) fn members<T: DeserializeOwned>(details: &RawValue) -> Result<T, Fail
 
 /// Adds the name to each id of a principal, as in `rita (agt_…)`. A plain table has only the name.
 fn with_names(details: &RawValue, entry: &api::AuditEntry, output: Output) -> String {
-    let keeps_ids = output.is_wide() || output.is_csv() || output.is_json();
+    let keeps_ids = !is_plain(output);
     let mut text = details.get().to_owned();
     for (id, name) in entry.names.iter().filter(|(id, _)| details.get().contains(*id)) {
         let named = if keeps_ids { format!("{name} ({id})") } else { name.clone() };
         text = text.replace(&format!("\"{id}\""), &serde_json::Value::from(named).to_string());
     }
     text
+}
+
+/// Whether the output is a table for people, which may leave out what programs need.
+fn is_plain(output: Output) -> bool {
+    !(output.is_wide() || output.is_csv() || output.is_json())
 }

@@ -7,6 +7,7 @@ pub(crate) mod files;
 mod period;
 pub(crate) mod query;
 pub(crate) mod reports;
+mod words;
 
 use api::field;
 use clap::Subcommand;

@@ -8,11 +8,11 @@ use serde_json::Value;
 use types::limits::{PAGE_ROWS_DEFAULT, PAGE_ROWS_MAX};
 
 use crate::commands::audit::entries::{self, Pages};
-use crate::commands::audit::period::{PeriodArgs, ZoneArg};
+use crate::commands::audit::period::{Period, PeriodArgs, ZoneArg};
 use crate::commands::setup::completion::Suggested;
 use crate::terminal::failure::Failure;
 use crate::terminal::names::{self, Names};
-use crate::terminal::output::{Output, json, json_line, line};
+use crate::terminal::output::{Output, harmless, json, json_line, line, note};
 
 /// The intents that a search or a report is about.
 #[derive(Debug, Args)]
@@ -57,12 +57,29 @@ impl IntentFilters {
     pub(super) async fn add(&self, client: &Client, request: Request) -> Result<Request, Failure> {
         let mut agent = self.agent.clone();
         names::resolve(client, &mut agent).await?;
+        if let Some(gate) = &self.gate {
+            warn_if_unused(client, gate).await?;
+        }
         Ok(request
             .query_if("agent", agent)
             .query_if("resource", self.resource.as_deref())
             .query_if("gate", self.gate.as_deref())
             .query_if("min_records", self.min_records.map(|least| least.to_string())))
     }
+}
+
+/// An empty result for a mistyped name must not pass for the answer that nothing happened. It is
+/// not an error, because a new gate has no entries yet either.
+async fn warn_if_unused(client: &Client, gate: &str) -> Result<(), Failure> {
+    let search = entries::search(&Period::default()).query("gate", gate);
+    if Pages::new(client, search).first().await?.is_none() {
+        note(&format!(
+            "warning: no intent has ever been checked against a gate or a named policy called \
+             `{}`; check the name with `qgate policy list`",
+            harmless(gate)
+        ));
+    }
+    Ok(())
 }
 
 impl Filters {

@@ -1,19 +1,15 @@
-//! The reports `approvals`, `standing` and `conflicts`, which list who approved what.
-
-use std::collections::{HashMap, HashSet};
+//! The reports `approvals` and `standing`, which list who approved what.
 
 use client::Client;
 use serde::Deserialize;
 
-use crate::commands::audit::entries::{self, Pages, members, name, time};
-use crate::commands::audit::period::Period;
+use crate::commands::audit::entries::{members, name, time};
 use crate::commands::audit::reports::{Scope, require_joined};
 use crate::terminal::failure::Failure;
 use crate::terminal::output::Output;
 use crate::terminal::sheet::{Cell, Sheet};
 
-const VOTE: &str = "approval_vote_recorded";
-const STANDING_VOTE: &str = "standing_approval_approved";
+pub(super) const VOTE: &str = "approval_vote_recorded";
 const STANDING_APPLIED: &str = "standing_approval_applied";
 /// Directly precedes a decision that was made on behalf of someone else.
 const DELEGATION_USED: &str = "delegation_used";
@@ -37,6 +33,7 @@ pub(super) async fn approvals(
 ) -> Result<(), Failure> {
     list(client, output, scope, &[VOTE, STANDING_APPLIED, DELEGATION_USED]).await?;
     output.remark("to see an approved payload: qgate intent show INTENT --revision REVISION");
+    output.remark("to see the values that it replaced: qgate intent diff INTENT --preview PREVIEW");
     Ok(())
 }
 
@@ -46,45 +43,6 @@ pub(super) async fn standing(
     scope: &Scope,
 ) -> Result<(), Failure> {
     list(client, output, scope, &[STANDING_APPLIED]).await
-}
-
-pub(super) async fn conflicts(
-    client: &Client,
-    output: Output,
-    scope: &Scope,
-) -> Result<(), Failure> {
-    let (period, zone) = (scope.period.resolve()?, scope.period.zone());
-    let day =
-        |entry: &api::AuditEntry| time(&entry.created_at).map(|at| zone.to_datetime(at).date());
-    // Both may lie outside the period: earlier or later on the same day, or before the vote.
-    let mut changed_policy = HashSet::new();
-    let mut revised = HashMap::new();
-    let changes =
-        entries::search(&Period::default()).query("kind", "policies_applied,intent_revised");
-    let changes = Pages::new(client, changes).for_each(|entry| {
-        match entry.intent_id.clone() {
-            Some(intent) => _ = revised.entry((entry.actor_id, intent)).or_insert(entry.sequence),
-            None => _ = changed_policy.insert((day(&entry)?, entry.actor_id)),
-        }
-        Ok(())
-    });
-    changes.await?;
-    let mut sheet = Sheet::new(output, &zone, columns("conflict"));
-    let votes = scope.pages(client, &period, &[VOTE, STANDING_VOTE]).await?.for_each(|entry| {
-        let own = entry.intent_id.clone().map(|intent| (entry.actor_id.clone(), intent));
-        let has_revised =
-            own.and_then(|own| revised.get(&own)).is_some_and(|at| *at < entry.sequence);
-        let has_changed = changed_policy.contains(&(day(&entry)?, entry.actor_id.clone()));
-        let conflict = match (has_changed, has_revised) {
-            (true, true) => "changed policy that day, and revised the intent",
-            (true, false) => "changed policy that day",
-            (false, true) => "revised the intent",
-            (false, false) => return Ok(()),
-        };
-        sheet.push(row(entry, None, conflict.into())?)
-    });
-    votes.await?;
-    sheet.finish()
 }
 
 async fn list(
@@ -111,18 +69,18 @@ async fn list(
 }
 
 #[rustfmt::skip]
-fn columns(last: &'static str) -> [&'static str; 12] {
+pub(super) fn columns(last: &'static str) -> [&'static str; 13] {
     [
-        "leaf", "time", "approver", "approver_id", "via", "intent", "revision", "agent", "agent_id",
-        "resource", "records", last,
+        "leaf", "time", "approver", "approver_id", "via", "intent", "revision", "preview", "agent",
+        "agent_id", "resource", "records", last,
     ]
 }
 
-fn row(
+pub(super) fn row(
     entry: api::AuditEntry,
     delegator: Option<String>,
     last: Cell,
-) -> Result<[Cell; 12], Failure> {
+) -> Result<[Cell; 13], Failure> {
     require_joined(&entry)?;
     let ApprovalDetails { channel, standing_approval_id } = members(&entry.metadata)?;
     let ids: Vec<&str> =
@@ -142,6 +100,7 @@ fn row(
         via.into(),
         entry.intent_id.into(),
         entry.revision.map(u64::from).into(),
+        entry.preview_number.map(u64::from).into(),
         entry.agent.into(),
         entry.agent_id.into(),
         entry.resource.into(),

@@ -6,6 +6,7 @@
 mod access;
 mod approvals;
 mod approvers;
+mod conflicts;
 mod decision_times;
 
 use clap::{Args, Subcommand};
@@ -75,7 +76,7 @@ impl Scope {
 pub(crate) async fn run(client: &Client, output: Output, args: ReportArgs) -> Result<(), Failure> {
     match args.report {
         Report::Approvals(scope) => approvals::approvals(client, output, &scope).await,
-        Report::Conflicts(scope) => approvals::conflicts(client, output, &scope).await,
+        Report::Conflicts(scope) => conflicts::run(client, output, &scope).await,
         Report::Standing(scope) => approvals::standing(client, output, &scope).await,
         Report::Approvers(args) => approvers::run(client, output, &args).await,
         Report::Access(period) => access::run(client, output, &period).await,
