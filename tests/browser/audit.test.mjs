@@ -258,7 +258,7 @@ test("the audit page", async (t) => {
         await shown("kind=action_refused");
         const refused = "The gate refused POST /v1/intents/{id}/approve from";
         await reads(main, `${refused} an unknown caller: its credentials were not valid.`);
-        await reads(main, "about the write to billing.refunds: it was not permitted for this auditor.");
+        await reads(main, "the write to billing.refunds: it was not permitted for this auditor.");
         const { count } = await gate.ask("GET", "/v1/audit/entries?kind=action_refused");
         await until("the entries are signed", async () => {
             const { size, signed } = await gate.ask("GET", "/v1/audit/checkpoint");

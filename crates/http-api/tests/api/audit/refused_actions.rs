@@ -66,7 +66,7 @@ async fn a_redaction_that_a_legal_hold_stops_is_recorded() {
     let (id, why) = (api.submit(basic(500)).await, json!({ "reason": "case 1" }));
     let redact = format!("/v1/intents/{id}/redact");
     api.post(&redact, &api.admin, why.clone()).await.is(409);
-    assert_eq!(refusals(&api, "").await, [json!(0); 0], "an open intent is no refusal of access");
+    assert_eq!(refusals(&api, "").await.len(), 0, "an open intent is no refusal of access");
     api.post(&format!("/v1/intents/{id}/reject"), &api.reviewer, why.clone()).await.is(200);
     let hold = json!({ "intent": id, "reason": "case 2" });
     let hold = api.put("/v1/legal-holds", &api.admin, hold).await.is(201);
