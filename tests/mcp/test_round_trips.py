@@ -22,7 +22,7 @@ class Relay(BaseHTTPRequestHandler):
     def do_GET(self):
         server = self.server
         if not self.path.startswith("/v1/changes"):
-            server.routes.append(re.sub(r"(int|exe)_\w+", "*", f"{self.command} {self.path}"))
+            server.routes.append(f"{self.command} {self.path}")
         if not server.claims:
             del self.headers["Gate-Claim"], self.headers["Gate-Lease"]
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))) or None
@@ -44,6 +44,14 @@ class Relay(BaseHTTPRequestHandler):
 
     def log_message(self, *args):
         pass
+
+
+def routes_about(relay, intents):
+    """The requests so far, without ids. All tests share an agent, so a proxy also reads the
+    intents that other tests left open, whenever they change; those reads are left out."""
+    own = {intent["id"] for intent in intents}
+    about_own = (route for route in relay.routes if own.issuperset(re.findall(r"int_\w+", route)))
+    return [re.sub(r"(int|exe)_\w+", "*", route) for route in about_own]
 
 
 @pytest.fixture
@@ -72,14 +80,14 @@ def test_an_allowed_call_takes_one_request_more_only_at_an_older_gate(
     hook = Hook(processes, gate, env=relay.env)
     assert hook.before("Write", {"a": 1})["updatedInput"] == {"a": 1}
     hook.event("PostToolUse", tool_response={})
-    assert relay.routes == expected
+    assert routes_about(relay, gate.intents(hook.prefix)) == expected
 
     client = shop.connect(env=relay.env)
     # A proxy lists the open calls once, before its first one.
     client.call("write", {"a": 0})
     relay.routes.clear()
     assert text_of(client.call("write", {"a": 1})) == 'did {"a": 1}'
-    assert relay.routes == expected
+    assert routes_about(relay, shop.intents()) == expected
     for intent in [*gate.intents(hook.prefix), *shop.intents()]:
         entries = gate.ask(f"/v1/audit/entries?intent={intent['id']}")["entries"]
         assert len({entry["index"] for entry in entries}) == len(expected)
