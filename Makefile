@@ -117,6 +117,10 @@ bench-guard: dist ## compare an allowed call of a guarded function with one subm
 bench-questions: dist ## time an auditor's questions on 100,000 intents; BENCH='--intents 30000' changes a run
 	@$(STAGE) bench-questions python3 benches/questions.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
 
+.PHONY: bench-backtest
+bench-backtest: dist ## time a backtest of 1,000,000 intents; BENCH='--intents 100000' changes a run
+	@$(STAGE) bench-backtest python3 benches/backtest.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+
 .PHONY: bench-fleet
 bench-fleet: dist ## compare 1,000 quiet agents alone and next to loud ones; BENCH='--rounds 1' changes a run
 	@$(STAGE) bench-fleet cargo bench --workspace $(CARGO_FLAGS) --bench fleet -- \

@@ -64,6 +64,7 @@ nav:
       - rules/shell.md
       - people/titles.md
       - rules/testing.md
+      - rules/changing.md
       - policies.md
       - tools/editors.md
   - Review:

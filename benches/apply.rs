@@ -181,6 +181,7 @@ impl Node {
             joins: None,
             claim: None,
             refuses_twins: None,
+            shadow: None,
             context: None,
         };
         let mut envelope = self.envelope(Some(KEY), Command::Submit(Box::new(submit)));

@@ -11,6 +11,7 @@ from contextlib import ExitStack, closing, suppress
 from decimal import Decimal
 from functools import partialmethod
 from http.client import HTTPConnection, HTTPMessage, HTTPResponse
+from itertools import chain, pairwise
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
@@ -161,10 +162,12 @@ class Gate:
 
 
 def _read(response: HTTPResponse) -> list[Any]:
-    """Returns the lines of a body, or the data of the first event of a stream."""
+    """Returns the lines of a body, or the data of a stream's first event other than `progress`."""
     media_type = response.headers.get_content_type()
     if media_type == EVENTS:
-        lines = [next(line[5:] for line in response if line.startswith(b"data:"))]
+        pairs = pairwise(chain([b""], response))
+        events = (line for before, line in pairs if before != b"event: progress\n")
+        lines = [next(line[5:] for line in events if line.startswith(b"data:"))]
     elif media_type in (JSON, LINES):
         lines = response.read().splitlines()
     else:

@@ -78,6 +78,9 @@ def test_submits(gate: Gate) -> None:
     gate.post("/v1/intents/batch", [{}] * 1001, status=400)
     gate.post("/v1/policies/simulate", {"resource": "two.a", "payload": [{"id": 1}]})
     gate.post("/v1/policies/simulate", {"resource": "open.a", "policies": {"other": POLICY}})
+    stricter = {"other": "gates: [{name: a, resource: '*', policies: [block_when: count > 0]}]"}
+    gate.post("/v1/policies/backtest", {"policies": stricter, "last": 2})
+    gate.post("/v1/policies/backtest", {"policies": stricter}, by="agent", status=403)
     gate.get("/v1/changes?after=0&limit=2", by="agent", volatile="next")
     gate.get("/v1/changes/stream?after=0", by="agent")
     gate.get("/v1/changes/stream", by="agent", volatile="next")

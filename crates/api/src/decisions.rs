@@ -40,6 +40,15 @@ pub struct Reason {
     pub hits_total: u64,
 }
 
+/// What the gates in shadow mode would have decided. None of it was enforced.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ShadowDecision {
+    /// One of `allow`, `hold`, `block` or `duplicate`.
+    pub outcome: String,
+    /// The rules that objected, most severe first.
+    pub reasons: Vec<Reason>,
+}
+
 /// A place in a payload that a rule matched.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Hit {

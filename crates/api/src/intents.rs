@@ -193,6 +193,10 @@ pub struct Intent {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub budgets: Option<Vec<Budget>>,
+    /// What the gates in shadow mode said, if any matched. Agents do not get it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub shadow: Option<crate::decisions::ShadowDecision>,
     /// The typed profile (metadata schema) of the intent.
     #[schema(required)]
     pub profile: Option<String>,

@@ -1,9 +1,12 @@
 //! Policy documents and their versions.
 
+mod backtests;
+
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
+pub use self::backtests::*;
 use crate::common::{Diagnostic, present};
 
 /// The active policies.
@@ -32,6 +35,9 @@ pub struct PolicyList {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub gates: Option<Vec<String>>,
+    /// The names of the gates in shadow mode, which `gates` does not list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shadow_gates: Vec<String>,
 }
 
 /// A policy document as it was written.
@@ -123,6 +129,9 @@ pub struct PoliciesApplied {
     pub changed: bool,
     /// The names of the gates in the set.
     pub gates: Vec<String>,
+    /// The names of the gates in shadow mode, which `gates` does not list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shadow_gates: Vec<String>,
     /// Problems in the documents that did not stop the change.
     pub warnings: Vec<Diagnostic>,
 }

@@ -3,7 +3,7 @@
 use ledger::{DiffCounts, LeafBody, LeafRestore, LeafRetention, LeafTree};
 use types::{Effect, Outcome, Quota, QuotaSubject};
 
-use crate::members::{Metadata, PreviewCounts, RunningCall};
+use crate::members::{Metadata, PreviewCounts, RunningCall, ShadowRule};
 use crate::times::iso;
 use crate::votes::Origin;
 
@@ -28,6 +28,10 @@ impl<'a> From<&'a LeafBody> for Metadata<'a> {
             LeafBody::DuplicateRefused { gate, .. } => {
                 Self::DuplicateRefused { gate: gate.as_deref() }
             }
+            LeafBody::Shadow(shadow) => Self::Shadow {
+                outcome: shadow.outcome.name(),
+                rules: shadow.reasons.iter().map(ShadowRule::from).collect(),
+            },
             LeafBody::Evidence(evidence) => Self::Evidence {
                 lookups: evidence.reads,
                 lookups_commitment: evidence.lookups.map(|digest| digest.to_string()),

@@ -24,6 +24,10 @@ pub(crate) enum Metadata<'a> {
     DuplicateRefused {
         gate: Option<&'a str>,
     },
+    Shadow {
+        outcome: &'static str,
+        rules: Vec<ShadowRule<'a>>,
+    },
     Evidence {
         lookups: u32,
         lookups_commitment: Option<String>,
@@ -262,4 +266,25 @@ pub(crate) struct PreviewCounts {
 pub(crate) struct RunningCall {
     pub(crate) execution_id: String,
     pub(crate) intent_id: String,
+}
+
+/// A rule of a gate in shadow mode that objected.
+#[derive(Serialize)]
+pub(crate) struct ShadowRule<'a> {
+    gate: Option<&'a str>,
+    rule: &'a str,
+    outcome: &'static str,
+    file: &'a str,
+    line: u32,
+}
+
+impl<'a> From<&'a ledger::LeafReason> for ShadowRule<'a> {
+    fn from(reason: &'a ledger::LeafReason) -> Self {
+        let gate = match &reason.source {
+            types::RuleSource::Gate(name) => Some(name.as_str()),
+            _ => None,
+        };
+        let types::SourceLocation { file, line } = &reason.place;
+        Self { gate, rule: &reason.rule, outcome: reason.outcome.name(), file, line: *line }
+    }
 }

@@ -7,6 +7,7 @@
 
 mod admin;
 mod audit;
+pub mod backtest;
 mod errors;
 mod execution;
 mod fleet;

@@ -32,6 +32,7 @@ mod secrets;
 mod session;
 pub mod table;
 mod transition;
+mod trial;
 mod write_hash;
 mod writes;
 
@@ -42,8 +43,8 @@ pub use access::forms::{
 pub use admin::settings::Serving;
 pub use audit::LeafBody;
 pub use audit::leaf::{
-    Leaf, LeafBreaker, LeafDetail, LeafFreeze, LeafLate, LeafLists, LeafRetention, LeafRevision,
-    LeafRows, LeafTree,
+    Leaf, LeafBreaker, LeafDetail, LeafFreeze, LeafLate, LeafLists, LeafReason, LeafRetention,
+    LeafRevision, LeafRows, LeafTree,
 };
 pub use audit::namespace::LeafTemporary;
 pub use audit::restore::{LeafRestore, Lineage};
@@ -94,6 +95,8 @@ pub use identities::{Delegated, Identities, Vote};
 pub use intents::exclusions::Exclusions;
 pub use intents::involved::{Exclusion, Involved};
 pub use intents::origin::{Rejection, VoteChannel, VoteOrigin};
+pub use intents::preview::{PENDING as PREVIEW_PENDING, comes_first as needs_preview};
+pub use intents::submit::RULES_BESIDE_POLICY;
 pub use people::commands::{
     ChangeDelegation, ChangeGroup, ChangeStanding, DecideInSlack, DecideMany, NewDelegation,
     NewStanding, SaltedReason, Selected, SignIn,
@@ -150,6 +153,9 @@ pub use tlog::{
     VerifierKey, WitnessKey, leaf_hash,
 };
 pub use transition::Transition;
+pub use trial::counters::{CounterSession, Counters, Occasion};
+pub use trial::shadow::{LeafShadow, ShadowJudged, ShadowVerdict};
+pub use trial::{Share, TrialVerdict};
 pub use types::levels::{
     CLAIM_LEVEL, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, LEAVER_KEYS_LEVEL, REVIEW_LEVEL,
 };

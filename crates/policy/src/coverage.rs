@@ -75,6 +75,15 @@ pub fn coverage(
     found
 }
 
+/// The gates in shadow mode that match a resource and a trigger. They never cover the resource.
+#[must_use]
+pub fn shadow_coverage(set: &PolicySet, resource: &str, trigger: Option<&str>) -> Coverage {
+    let matching = set.shadow_scopes().zip(&set.shadow_gates).filter(|(_, gate)| {
+        glob::matches(&gate.resource, resource) && trigger_matches(gate.trigger.as_deref(), trigger)
+    });
+    Coverage { scopes: matching.map(|(scope, _)| scope).collect(), ..Coverage::default() }
+}
+
 /// An exact name is narrower than any pattern, and a pattern is narrower the more it spells out.
 pub(crate) fn narrowness(pattern: &str) -> (bool, usize) {
     (!pattern.contains('*'), pattern.chars().filter(|letter| *letter != '*').count())

@@ -3,24 +3,25 @@
 //! Facts are a pure function of payload, proposal, metadata, set and version. Patterns and regular
 //! expressions are compiled when the engine is made, never per intent.
 
-use std::collections::BTreeSet;
+mod prepared;
+
 use std::sync::Arc;
 
 use serde_json::Value;
 use types::limits::ENVIRONMENT_CHARS_MAX;
-use types::{Digest, Proposal, StandingId, codec};
+use types::{Digest, Proposal, StandingId};
 
+use self::prepared::{PreparedList, PreparedRule, PreparedRules, digest_of};
 use crate::conditions::{CompiledBounds, Declarations, Evaluator, Expression};
-use crate::coverage::{Coverage, coverage};
-use crate::declared::RecordDeclaration;
-use crate::expressions::{RuleExpressions, Watchers};
+use crate::coverage::{Coverage, coverage, shadow_coverage};
+use crate::expressions::Watchers;
 use crate::facts::{Applies, Evidence, Facts, Finding, ScopeFacts, ScopeRef};
 use crate::near::{self, NearMatch, WatchedNames};
 use crate::payload::{Subject, View};
 use crate::profiles;
 use crate::risk;
-use crate::rules::{Prepared, RuleKind, RuleScope};
-use crate::set::{PolicySet, Rule};
+use crate::rules::{RuleKind, RuleScope};
+use crate::set::{PolicySet, Rule, RuleList};
 
 /// A policy set, prepared for the extraction of facts.
 pub struct Engine {
@@ -30,34 +31,18 @@ pub struct Engine {
     resources: Vec<PreparedList>,
     default_policy: Option<PreparedList>,
     named: Vec<PreparedList>,
+    shadow_gates: Vec<PreparedList>,
     watched: WatchedNames,
     declarations: Declarations,
     watchers: Watchers,
+    shadow_watchers: Watchers,
 }
 
-struct PreparedList {
-    /// The `when` of a gate.
-    when: Option<Expression>,
-    base: PreparedRules,
-    environments: Vec<PreparedRules>,
-}
-
-struct PreparedRules {
-    /// Over the scope's name and its rules, in no order.
-    digest: Digest,
-    /// [`Facts::rules_digest`] where nothing else applies.
-    digest_alone: Digest,
-    /// Environments share the rules that they do not replace.
-    rules: Vec<Arc<PreparedRule>>,
-    /// A rule, or the gate's `when`, needs feature level 8.
-    needs_evidence: bool,
-    /// An expression uses `before`.
-    wants_rows: bool,
-}
-
-enum PreparedRule {
-    Plain(Prepared),
-    Expressions(Box<RuleExpressions>),
+/// The part of a set that facts are extracted for.
+struct Selection<'e> {
+    coverage: Coverage,
+    near: Vec<NearMatch>,
+    watchers: &'e Watchers,
 }
 
 impl Engine {
@@ -66,23 +51,29 @@ impl Engine {
     pub fn new(set: Arc<PolicySet>, version: u64) -> Self {
         let declarations = Declarations::new(&set.named_lists, &set.lookups);
         let (mut gates, mut resources, mut named) = (Vec::new(), Vec::new(), Vec::new());
-        let mut default_policy = None;
-        for scope in set.scopes() {
+        let (mut default_policy, mut shadow_gates) = (None, Vec::new());
+        for scope in set.scopes().chain(set.shadow_scopes()) {
             let list = PreparedList::new(&set, scope, &declarations);
             match scope {
                 ScopeRef::Gate(_) => gates.push(list),
                 ScopeRef::Resource(_) => resources.push(list),
                 ScopeRef::Default => default_policy = Some(list),
                 ScopeRef::Named(_) => named.push(list),
+                ScopeRef::Shadow(_) => shadow_gates.push(list),
             }
         }
-        let (watched, watchers) = (WatchedNames::of(&set), Watchers::new(&set, &declarations));
+        let watched = WatchedNames::of(&set);
+        let watchers = Watchers::new(set.lists().flat_map(RuleList::all), &declarations);
+        let shadow_rules = set.shadow_scopes().flat_map(|scope| set.rules_of(scope));
+        let shadow_watchers = Watchers::new(shadow_rules, &declarations);
         Self {
             version,
             gates,
             resources,
             default_policy,
             named,
+            shadow_gates,
+            shadow_watchers,
             watched,
             declarations,
             watchers,
@@ -142,7 +133,6 @@ impl Engine {
         declared: Option<&str>,
         bounds: &[&CompiledBounds],
     ) -> Facts {
-        let view = View::of(subject);
         let proposal = subject.proposal;
         let near = self.watched.near(&self.set, &proposal.destination);
         let mut coverage = self.coverage(proposal);
@@ -150,6 +140,31 @@ impl Engine {
             // The default is for names that no gate or entry watches.
             coverage.scopes.retain(|scope| *scope != ScopeRef::Default);
         }
+        let selection = Selection { coverage, near, watchers: &self.watchers };
+        self.extract(subject, declared, selection, bounds)
+    }
+
+    /// Extracts the facts of the gates in shadow mode. There are none unless such a gate matches
+    /// the intent, or has an order rule that watches its resource.
+    #[must_use]
+    pub fn shadow_facts(&self, subject: &Subject<'_>, declared: Option<&str>) -> Option<Facts> {
+        let Proposal { destination, trigger, .. } = subject.proposal;
+        let coverage = shadow_coverage(&self.set, destination, trigger.as_deref());
+        if coverage.scopes.is_empty() && !self.shadow_watchers.watch(destination) {
+            return None;
+        }
+        let selection = Selection { coverage, near: Vec::new(), watchers: &self.shadow_watchers };
+        Some(Facts { peer_uncovered: false, ..self.extract(subject, declared, selection, &[]) })
+    }
+
+    fn extract(
+        &self,
+        subject: &Subject<'_>,
+        declared: Option<&str>,
+        Selection { coverage, near, watchers }: Selection<'_>,
+        bounds: &[&CompiledBounds],
+    ) -> Facts {
+        let (view, proposal) = (View::of(subject), subject.proposal);
         let sent = subject.metadata.and_then(|metadata| metadata.get("environment"));
         let sent = sent.and_then(Value::as_str);
         let environment = declared.or(sent);
@@ -173,7 +188,7 @@ impl Engine {
         evaluator.use_view(counting);
         let bounds: Vec<_> = bounds.iter().map(|bounds| bounds.check(&evaluator)).collect();
         evaluator.use_view(&view);
-        let evidence = self.evidence(evaluator, &proposal.destination, needs_evidence);
+        let evidence = evidence(evaluator, watchers, &proposal.destination, needs_evidence);
         let required = self.required_profiles(&findings);
         let wants_rows = !subject.has_rows && (uses_before || self.wants_rows(&findings));
         for near in &near {
@@ -235,19 +250,6 @@ impl Engine {
             own.or_else(|| rules.any(|rule| rule.kind.count_path() == Some(None)).then_some(plain))
         });
         views.max_by_key(|view| view.count.unwrap_or(u64::MAX)).unwrap_or(plain)
-    }
-
-    /// What expressions have seen, and the marks that the intent leaves for order rules.
-    fn evidence(
-        &self,
-        evaluator: Evaluator<'_>,
-        resource: &str,
-        is_needed: bool,
-    ) -> Option<Box<Evidence>> {
-        let marks = self.watchers.marks(resource, &evaluator);
-        let evidence = Evidence { marks, ..evaluator.into_evidence() };
-        let has_reads = !evidence.wanted.is_empty() || !evidence.answers.is_empty();
-        (is_needed || has_reads || !evidence.marks.is_empty()).then(|| Box::new(evidence))
     }
 
     /// Every rule in force.
@@ -326,6 +328,7 @@ impl Engine {
             ScopeRef::Resource(index) => self.resources.get(index as usize)?,
             ScopeRef::Default => self.default_policy.as_ref()?,
             ScopeRef::Named(index) => self.named.get(index as usize)?,
+            ScopeRef::Shadow(index) => self.shadow_gates.get(index as usize)?,
         };
         let overlay = environment.and_then(|name| {
             list.environments.iter().position(|environment| environment.name == name)
@@ -347,105 +350,21 @@ struct InForce<'a> {
     environment: Option<u32>,
 }
 
-impl PreparedList {
-    fn new(set: &PolicySet, scope: ScopeRef, declarations: &Declarations) -> Self {
-        let list = set.list(scope).expect("the scope is one of this set");
-        let when = set.when(scope).map(|when| declarations.compile(&when.source));
-        let scope_digest = set.scope_digest(scope);
-        let prepare = |rule: &Rule| {
-            let expressions = RuleExpressions::new(&rule.kind, &scope_digest, declarations);
-            let plain = || PreparedRule::Plain(Prepared::of(&rule.kind));
-            Arc::new(expressions.map(Box::new).map_or_else(plain, PreparedRule::Expressions))
-        };
-        let context = ListContext { set, scope, when: when.as_ref(), declarations };
-        let base = context.prepared(&list.rules, list.rules.iter().map(prepare).collect(), None);
-        let environments = list.environments.iter().map(|environment| {
-            let of_base = |rule: &Rule| {
-                let at = list.rules.iter().position(|base| base == rule)?;
-                base.rules.get(at).cloned()
-            };
-            let rules = environment.rules.iter();
-            let ready = rules.map(|rule| of_base(rule).unwrap_or_else(|| prepare(rule))).collect();
-            context.prepared(&environment.rules, ready, Some(&environment.name))
-        });
-        let environments = environments.collect();
-        Self { when, base, environments }
-    }
-}
-
-/// What the rules of a scope have in common in all of its environments.
-struct ListContext<'a> {
-    set: &'a PolicySet,
-    scope: ScopeRef,
-    when: Option<&'a Expression>,
-    declarations: &'a Declarations,
-}
-
-impl ListContext<'_> {
-    fn prepared(
-        &self,
-        rules: &[Rule],
-        ready: Vec<Arc<PreparedRule>>,
-        environment: Option<&str>,
-    ) -> PreparedRules {
-        let of_rules = ready.iter().flat_map(|rule| match rule.as_ref() {
-            PreparedRule::Plain(_) => Vec::new(),
-            PreparedRule::Expressions(expressions) => expressions.all(),
-        });
-        let expressions: Vec<&Expression> = of_rules.chain(self.when).collect();
-        let digest = self.digest(rules, &expressions, environment);
-        PreparedRules {
-            digest,
-            digest_alone: digest_of(vec![digest], [false; 2]),
-            needs_evidence: self.when.is_some() || rules.iter().any(Rule::needs_evidence),
-            wants_rows: expressions.iter().any(|one| one.uses("before")),
-            rules: ready,
-        }
-    }
-
-    /// Covers all that decides: the rules, the gate's `when` and its declaration of records, and
-    /// the lists and look-ups that they name. A message decides nothing.
-    fn digest(
-        &self,
-        rules: &[Rule],
-        expressions: &[&Expression],
-        environment: Option<&str>,
-    ) -> Digest {
-        let kind = match self.scope {
-            ScopeRef::Gate(_) => "gate",
-            ScopeRef::Resource(_) => "resource",
-            ScopeRef::Default => "default",
-            ScopeRef::Named(_) => "policy",
-        };
-        let mut encoded: Vec<Vec<u8>> =
-            rules.iter().map(|rule| codec::encode(&rule.kind)).collect();
-        encoded.sort();
-        let name = self.set.name(self.scope).unwrap_or_default();
-        let mut parts = vec![kind.as_bytes(), name.as_bytes()];
-        parts.push(if environment.is_some() { b"overlay" } else { b"base" });
-        parts.push(environment.unwrap_or_default().as_bytes());
-        parts.extend(encoded.iter().map(Vec::as_slice));
-        parts.extend(self.set.when(self.scope).map(|when| when.source.as_bytes()));
-        let declared = self.set.records(self.scope).cloned();
-        let declared = declared.map(|one| codec::encode(&RecordDeclaration { line: 0, ..one }));
-        parts.extend(declared.as_deref());
-        let definitions = expressions.iter().flat_map(|one| self.declarations.definitions_of(one));
-        parts.extend(definitions.collect::<BTreeSet<_>>());
-        Digest::of_parts(&parts)
-    }
+/// What expressions have seen, and the marks that the intent leaves for order rules.
+fn evidence(
+    evaluator: Evaluator<'_>,
+    watchers: &Watchers,
+    resource: &str,
+    is_needed: bool,
+) -> Option<Box<Evidence>> {
+    let marks = watchers.marks(resource, &evaluator);
+    let evidence = Evidence { marks, ..evaluator.into_evidence() };
+    let has_reads = !evidence.wanted.is_empty() || !evidence.answers.is_empty();
+    (is_needed || has_reads || !evidence.marks.is_empty()).then(|| Box::new(evidence))
 }
 
 fn rules_digest(digests: Vec<Digest>, coverage: &Coverage) -> Digest {
     digest_of(digests, [coverage.trigger_unmatched, coverage.policy_missing])
-}
-
-/// Neither lines nor the order of files and scopes are in it: moving a rule changes nothing.
-fn digest_of(mut digests: Vec<Digest>, flags: [bool; 2]) -> Digest {
-    digests.sort_unstable();
-    let flags = flags.map(u8::from);
-    let mut parts: Vec<&[u8]> = vec![&flags];
-    parts.extend(digests.iter().map(|digest| digest.0.as_slice()));
-    Digest::of_parts(&parts)
 }
 
 #[cfg(test)]

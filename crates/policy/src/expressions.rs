@@ -6,7 +6,7 @@ use crate::budgets::{Mark, Order};
 use crate::conditions::{CompiledBudget, CompiledOrder, Declarations, Evaluator, Expression};
 use crate::facts::Finding;
 use crate::rules::RuleKind;
-use crate::set::{PolicySet, RuleList};
+use crate::set::Rule;
 
 /// The compiled expressions of one rule.
 pub(crate) enum RuleExpressions {
@@ -51,9 +51,9 @@ impl RuleExpressions {
 pub(crate) struct Watchers(Vec<(Order, CompiledOrder)>);
 
 impl Watchers {
-    pub(crate) fn new(set: &PolicySet, declared: &Declarations) -> Self {
+    pub(crate) fn new<'s>(rules: impl Iterator<Item = &'s Rule>, declared: &Declarations) -> Self {
         let mut all: Vec<(Order, CompiledOrder)> = Vec::new();
-        for rule in set.lists().flat_map(RuleList::all) {
+        for rule in rules {
             let RuleKind::Order(order) = &rule.kind else { continue };
             // Rules that look for the same marks share them, for the longest of their windows.
             match all.iter_mut().find(|(other, _)| other.group() == order.group()) {
@@ -64,6 +64,11 @@ impl Watchers {
             }
         }
         Self(all)
+    }
+
+    /// Whether an intent to this resource leaves marks.
+    pub(crate) fn watch(&self, resource: &str) -> bool {
+        self.0.iter().any(|(order, _)| glob::matches(&order.resource, resource))
     }
 
     /// The marks that an intent to this resource leaves.

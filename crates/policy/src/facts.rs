@@ -201,6 +201,23 @@ pub enum ScopeRef {
     /// Index into [`crate::PolicySet::named`].
     #[n(3)]
     Named(#[n(0)] u32),
+    /// Index into [`crate::PolicySet::shadow_gates`].
+    #[n(4)]
+    Shadow(#[n(0)] u32),
+}
+
+impl ScopeRef {
+    /// The word that keeps the stored digests of different kinds of scopes apart. It never changes.
+    #[must_use]
+    pub fn kind(self) -> &'static str {
+        match self {
+            Self::Gate(_) => "gate",
+            Self::Resource(_) => "resource",
+            Self::Default => "default",
+            Self::Named(_) => "policy",
+            Self::Shadow(_) => "shadow",
+        }
+    }
 }
 
 /// One scope that matched.

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use types::levels::CONDITIONS_LEVEL;
-use types::{Digest, Quota, RuleSource, SourceLocation};
+use types::{Digest, LogTime, Quota, RuleSource, SourceLocation};
 
 use crate::budgets::{AccountGroup, Budget, Window};
 use crate::declared::{GateCondition, Lookup, NamedList, Presentation, RecordDeclaration};
@@ -52,6 +52,10 @@ pub struct PolicySet {
     /// The look-ups; from feature level 8 on.
     #[cbor(n(10), skip_if = "Vec::is_empty")]
     pub lookups: Vec<Lookup>,
+    /// The gates with `mode: shadow`; from feature level 13 on. They are kept apart from the other
+    /// gates, so that no code enforces them by accident.
+    #[cbor(n(11), skip_if = "Vec::is_empty")]
+    pub shadow_gates: Vec<GateRules>,
 }
 
 /// The quotas of a namespace's policy.
@@ -243,6 +247,7 @@ impl PolicySet {
             quotas: None,
             named_lists: Vec::new(),
             lookups: Vec::new(),
+            shadow_gates: Vec::new(),
         }
     }
 
@@ -256,7 +261,22 @@ impl PolicySet {
         windows.max().unwrap_or(0)
     }
 
-    /// Every list of rules.
+    /// The earliest time whose intents can influence a decision at `now` through a budget, an order
+    /// rule, a dedup window or a rate limit. It is `None` if the set enforces no such rule.
+    #[must_use]
+    pub fn looks_back_to(&self, now: LogTime) -> Option<LogTime> {
+        let back = |ms: u64| LogTime(now.0.saturating_sub(ms));
+        let starts = self.lists().flat_map(RuleList::all).filter_map(|rule| match &rule.kind {
+            RuleKind::Budget(budget) => Some(budget.window.at(now).since),
+            RuleKind::Order(order) => Some(back(order.within_ms)),
+            RuleKind::IdempotencyKey(key) => Some(back(key.window_ms)),
+            RuleKind::RateLimits(limits) => Some(back(limits.span_ms())),
+            _ => None,
+        });
+        starts.min()
+    }
+
+    /// Every list of rules that is enforced.
     pub(crate) fn lists(&self) -> impl Iterator<Item = &RuleList> {
         let gates = self.gates.iter().map(|gate| &gate.rules);
         let resources = self.resources.iter().map(|entry| &entry.rules);
@@ -264,13 +284,28 @@ impl PolicySet {
         gates.chain(resources).chain(&self.default_policy).chain(named)
     }
 
-    /// Every scope, in the order of gates, entries, the default and named policies.
+    /// Every enforced scope, in the order of gates, entries, the default and named policies.
     pub fn scopes(&self) -> impl Iterator<Item = ScopeRef> + '_ {
         let gates = (0..).zip(&self.gates).map(|(index, _)| ScopeRef::Gate(index));
         let resources = (0..).zip(&self.resources).map(|(index, _)| ScopeRef::Resource(index));
         let default = self.default_policy.iter().map(|_| ScopeRef::Default);
         let named = (0..).zip(&self.named).map(|(index, _)| ScopeRef::Named(index));
         gates.chain(resources).chain(default).chain(named)
+    }
+
+    /// The scopes of the gates in shadow mode.
+    pub fn shadow_scopes(&self) -> impl Iterator<Item = ScopeRef> + '_ {
+        (0..).zip(&self.shadow_gates).map(|(index, _)| ScopeRef::Shadow(index))
+    }
+
+    /// The gate that a scope refers to, whether it is enforced or in shadow mode.
+    #[must_use]
+    pub fn gate(&self, scope: ScopeRef) -> Option<&GateRules> {
+        match scope {
+            ScopeRef::Gate(index) => self.gates.get(index as usize),
+            ScopeRef::Shadow(index) => self.shadow_gates.get(index as usize),
+            ScopeRef::Resource(_) | ScopeRef::Default | ScopeRef::Named(_) => None,
+        }
     }
 
     /// Every rule of a scope, also those of its environments, which repeat the ones they keep.
@@ -300,8 +335,8 @@ impl PolicySet {
     /// has one.
     #[must_use]
     pub fn longest_within_ms(&self, group: AccountGroup) -> u64 {
-        let rules =
-            self.scopes().flat_map(|scope| self.rules_of(scope).map(move |rule| (scope, rule)));
+        let scopes = self.scopes().chain(self.shadow_scopes());
+        let rules = scopes.flat_map(|scope| self.rules_of(scope).map(move |rule| (scope, rule)));
         let windows = rules.filter_map(|(scope, rule)| match &rule.kind {
             RuleKind::Order(order) if order.group() == group => Some(order.within_ms),
             RuleKind::Budget(budget) => match budget.window {
@@ -316,15 +351,13 @@ impl PolicySet {
     /// The `when` of a scope that is a gate.
     #[must_use]
     pub fn when(&self, scope: ScopeRef) -> Option<&GateCondition> {
-        let ScopeRef::Gate(index) = scope else { return None };
-        self.gates.get(index as usize)?.when.as_ref()
+        self.gate(scope)?.when.as_ref()
     }
 
     /// What a scope that is a gate declares about records.
     #[must_use]
     pub fn records(&self, scope: ScopeRef) -> Option<&RecordDeclaration> {
-        let ScopeRef::Gate(index) = scope else { return None };
-        self.gates.get(index as usize)?.records.as_ref()
+        self.gate(scope)?.records.as_ref()
     }
 
     /// The message of a rule in a scope: its own, or that of its gate's `when`.
@@ -337,7 +370,7 @@ impl PolicySet {
     #[must_use]
     pub fn list(&self, scope: ScopeRef) -> Option<&RuleList> {
         match scope {
-            ScopeRef::Gate(index) => Some(&self.gates.get(index as usize)?.rules),
+            ScopeRef::Gate(_) | ScopeRef::Shadow(_) => Some(&self.gate(scope)?.rules),
             ScopeRef::Resource(index) => Some(&self.resources.get(index as usize)?.rules),
             ScopeRef::Default => self.default_policy.as_ref(),
             ScopeRef::Named(index) => Some(&self.named.get(index as usize)?.rules),
@@ -348,7 +381,7 @@ impl PolicySet {
     #[must_use]
     pub fn name(&self, scope: ScopeRef) -> Option<&str> {
         match scope {
-            ScopeRef::Gate(index) => Some(&self.gates.get(index as usize)?.name),
+            ScopeRef::Gate(_) | ScopeRef::Shadow(_) => Some(&self.gate(scope)?.name),
             ScopeRef::Resource(index) => Some(&self.resources.get(index as usize)?.resource),
             ScopeRef::Default => Some("default_policy"),
             ScopeRef::Named(index) => Some(&self.named.get(index as usize)?.id),
@@ -358,13 +391,10 @@ impl PolicySet {
     /// Identifies a scope in every version of the set that has it.
     #[must_use]
     pub fn scope_digest(&self, scope: ScopeRef) -> Digest {
-        let kind: &[u8] = match scope {
-            ScopeRef::Gate(_) => b"gate",
-            ScopeRef::Resource(_) => b"resource",
-            ScopeRef::Default => b"default",
-            ScopeRef::Named(_) => b"policy",
-        };
-        Digest::of_parts(&[kind, self.name(scope).unwrap_or_default().as_bytes()])
+        Digest::of_parts(&[
+            scope.kind().as_bytes(),
+            self.name(scope).unwrap_or_default().as_bytes(),
+        ])
     }
 
     /// A scope as reasons name it.
@@ -372,7 +402,9 @@ impl PolicySet {
     pub fn source(&self, scope: ScopeRef) -> Option<RuleSource> {
         let name = self.name(scope)?;
         Some(match scope {
-            ScopeRef::Gate(_) | ScopeRef::Resource(_) => RuleSource::Gate(name.into()),
+            ScopeRef::Gate(_) | ScopeRef::Shadow(_) | ScopeRef::Resource(_) => {
+                RuleSource::Gate(name.into())
+            }
             ScopeRef::Named(_) => RuleSource::Policy(name.into()),
             ScopeRef::Default => RuleSource::Default,
         })

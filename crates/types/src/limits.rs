@@ -2,11 +2,13 @@
 //! compares.
 
 mod access;
+mod backtests;
 mod descriptions;
 mod oauth;
 mod rules;
 
 pub use access::*;
+pub use backtests::*;
 pub use descriptions::*;
 pub use oauth::*;
 pub use rules::*;

@@ -7,7 +7,7 @@ use ledger::{
     PolicySourceRow, RegisterAgent, Reply, RequestKey, RotateKey, SetAgentStatus, SetRole,
     SourceFile, query,
 };
-use policy::Problem;
+use policy::{Compiled, Problem};
 use types::levels::TEMPORARY_NAMESPACES_LEVEL;
 use types::{AgentId, AgentStatus, KeyId, NamespaceId, Role};
 
@@ -71,6 +71,8 @@ pub struct NewPolicies {
     pub warnings: Vec<Problem>,
     /// Names of the gates in force.
     pub gates: Vec<String>,
+    /// The names of its gates in shadow mode.
+    pub shadow_gates: Vec<String>,
     /// Whether the document is new.
     pub created: bool,
 }
@@ -261,19 +263,12 @@ impl Gate {
         // A hostile document can take long to compile, so this never runs on a request thread.
         let compiled = self.pool().large(move || policy::compile(&sources)).await?;
         let mut compiled = compiled.map_err(GateError::InvalidPolicy)?;
-        let level = self.feature_level()?;
-        let too_new = policy::beyond_level(&compiled.set, level);
-        if !too_new.is_empty() {
-            return Err(GateError::InvalidPolicy(too_new));
+        let problems = self.review_policies(caller.namespace, &mut compiled).await?;
+        if !problems.is_empty() {
+            return Err(GateError::InvalidPolicy(problems));
         }
-        let unmet = self.beyond_groups(caller.namespace, &compiled.set).await?;
-        if !unmet.is_empty() {
-            return Err(GateError::InvalidPolicy(unmet));
-        }
-        let beyond = self.beyond_people(caller.namespace, &compiled.set)?;
-        compiled.warnings.extend(beyond);
-        compiled.warnings.extend(self.rule_warnings(caller.namespace, &compiled.set)?);
         let gates = compiled.set.gates.iter().map(|gate| gate.name.clone()).collect();
+        let shadow_gates = compiled.set.shadow_gates.iter().map(|gate| gate.name.clone()).collect();
         let command = Command::ApplyPolicies(Box::new(ApplyPolicies {
             if_version,
             sources: files,
@@ -281,7 +276,28 @@ impl Gate {
             origin,
         }));
         let answer = self.command(caller, None, command).await?;
-        Ok(NewPolicies { answer, warnings: compiled.warnings, gates, created: false })
+        Ok(NewPolicies { answer, warnings: compiled.warnings, gates, shadow_gates, created: false })
+    }
+
+    /// Returns the problems for which this cluster would refuse compiled policies. If there are
+    /// none, it adds the warnings that depend on the cluster.
+    ///
+    /// # Errors
+    /// [`GateError`] if the ledger cannot be read.
+    pub async fn review_policies(
+        &self,
+        namespace: NamespaceId,
+        Compiled { set, warnings }: &mut Compiled,
+    ) -> Result<Vec<Problem>, GateError> {
+        let mut problems = policy::beyond_level(set, self.feature_level()?);
+        if problems.is_empty() {
+            problems = self.beyond_groups(namespace, set).await?;
+        }
+        if problems.is_empty() {
+            warnings.extend(self.beyond_people(namespace, set)?);
+            warnings.extend(self.rule_warnings(namespace, set)?);
+        }
+        Ok(problems)
     }
 
     /// Puts or deletes one document of the active set.

@@ -10,8 +10,8 @@ use ledger::{AgentRow, Command, Envelope, RequestKey, Submit, SubmitClaim, encod
 use policy::{AgentView, Facts, Inputs, Outline, Payload, Subject};
 use serde_json::Value;
 use types::codec::encode;
-use types::limits::{INLINE_BYTES_MAX, RECORDS_MAX};
-use types::{Digest, IntentId, LogTime, LookupAnswer, Proposal};
+use types::limits::{INLINE_BYTES_MAX, LOG_COMMAND_BYTES_MAX, RECORDS_MAX};
+use types::{Digest, IntentId, LogTime, LookupAnswer, LookupRequest, Proposal};
 
 use crate::errors::GateError;
 use crate::ids::{random, salt, unix_ms};
@@ -80,6 +80,7 @@ impl Candidate {
             },
         };
         let mut facts = in_force.facts_for(&subject, Some(agent.id));
+        let shadow = in_force.shadow_facts(&subject);
         facts.by_value = by_value(&proposal, bytes.as_deref());
         facts.shape = in_force
             .may_cover(caller.agent.id, &proposal.destination)
@@ -94,6 +95,7 @@ impl Candidate {
             proposal,
             payload: bytes,
             facts,
+            shadow,
             joins,
             context: said,
             claim: request.claim,
@@ -126,8 +128,12 @@ impl Candidate {
     }
 
     /// It and its encoded command; the cost is proportional to its payload.
-    pub(crate) fn encoded(self: Box<Self>) -> (Box<Self>, Vec<u8>) {
-        let command = encode_command(&self.envelope);
+    pub(crate) fn encoded(mut self: Box<Self>) -> (Box<Self>, Vec<u8>) {
+        let mut command = encode_command(&self.envelope);
+        // A gate in shadow mode must never be the reason why a submit is too large.
+        if command.len() > LOG_COMMAND_BYTES_MAX && self.submit_mut().shadow.take().is_some() {
+            command = encode_command(&self.envelope);
+        }
         (self, command)
     }
 
@@ -156,6 +162,15 @@ impl Candidate {
         &self.submit().facts
     }
 
+    /// The look-ups to read next. Those of gates in shadow mode come last, so that they cannot use
+    /// up the time or the room of the enforced ones.
+    pub(crate) fn wanted(&self) -> &[LookupRequest] {
+        match (self.facts().wanted(), &self.submit().shadow) {
+            ([], Some(shadow)) => shadow.wanted(),
+            (enforced, _) => enforced,
+        }
+    }
+
     /// Extracts the facts again, for the active versions and with these look-ups.
     pub(crate) fn with_answers(
         mut self: Box<Self>,
@@ -172,7 +187,9 @@ impl Candidate {
             inputs: Inputs { now: self.now, agent, context, answers },
         };
         let facts = in_force.facts_for(&subject, Some(self.agent.id));
+        let shadow = in_force.shadow_facts(&subject);
         let Facts { shape, by_value, .. } = *self.facts();
+        self.submit_mut().shadow = shadow;
         self.submit_mut().facts = Facts { shape, by_value, ..facts };
         self.made_for = in_force.versions();
         self

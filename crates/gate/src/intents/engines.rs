@@ -60,7 +60,16 @@ impl InForce {
         namespace: NamespaceId,
         (policies, destinations): (u64, Option<u64>),
     ) -> Result<Self, GateError> {
-        let engine = engine_of(state, namespace, policies)?;
+        Self::trying(engine_of(state, namespace, policies)?, state, namespace, destinations)
+    }
+
+    /// Any policies, with the destinations of a version.
+    pub(crate) fn trying(
+        engine: Arc<Engine>,
+        state: &dyn Read,
+        namespace: NamespaceId,
+        destinations: Option<u64>,
+    ) -> Result<Self, GateError> {
         let destinations = destinations_of(state, namespace, destinations)?;
         Ok(Self { engine, destinations, has_freezes: false, standing: Arc::default() })
     }
@@ -125,6 +134,16 @@ impl InForce {
         facts.destinations_version = self.versions().1;
         facts.order_key = serving.and_then(|found| order_key(found, subject));
         facts
+    }
+
+    /// Extracts the facts of the gates in shadow mode, if any of them is concerned.
+    pub(crate) fn shadow_facts(&self, subject: &Subject<'_>) -> Option<Box<Facts>> {
+        if self.engine.set().shadow_gates.is_empty() {
+            return None;
+        }
+        let serving = self.serving(&subject.proposal.destination);
+        let declared = serving.and_then(|found| found.environment.as_deref());
+        self.engine.shadow_facts(subject, declared).map(Box::new)
     }
 }
 

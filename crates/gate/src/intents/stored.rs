@@ -26,6 +26,30 @@ pub(crate) struct Material {
     has_rows: bool,
     /// Whether it is held, so that a standing approval may cover it once its rows are read.
     is_held: bool,
+    /// Whether the stated count is that of a statement's preview, and not the agent's.
+    is_count_measured: bool,
+}
+
+/// The target's rows of one reading, and how many rows a statement affects.
+pub(crate) struct Reading {
+    rows: Vec<TargetRow>,
+    affected: Option<u64>,
+}
+
+impl Reading {
+    pub(crate) fn read(
+        state: &dyn Read,
+        namespace: NamespaceId,
+        intent: IntentId,
+        chunks: Chunks,
+    ) -> Result<Self, GateError> {
+        let affected = match chunks {
+            // A statement has one chunk.
+            (number, 1) => query::preview_rows(state, namespace, intent, (number, 0))?.affected(),
+            _ => None,
+        };
+        Ok(Self { rows: query::all_preview_rows(state, namespace, intent, chunks)?, affected })
+    }
 }
 
 /// Which answers of look-ups new facts are made with.
@@ -55,8 +79,30 @@ impl Material {
             now: content.decision.grounds.map_or(head.submitted_at, |grounds| grounds.now),
             has_rows: false,
             is_held: head.phase == Phase::Held,
+            is_count_measured: false,
             proposal: content.proposal,
         })
+    }
+
+    /// Adds the payload as it was submitted.
+    pub(crate) fn add_payload(&mut self, bytes: Option<&[u8]>) {
+        self.payload = stored_payload(self.proposal.payload_kind, bytes);
+    }
+
+    /// Puts the target's rows into the payload.
+    pub(crate) fn add_reading(&mut self, Reading { rows, affected }: Reading) {
+        // Rules on counts use the larger of the stated count and their own, so the rows that a
+        // statement affects are stated here.
+        let claim = self.proposal.record_count_claim;
+        self.proposal.record_count_claim = claim.max(affected);
+        self.is_count_measured = affected.is_some() && claim.is_none();
+        self.has_rows = true;
+        self.payload = with_rows(std::mem::replace(&mut self.payload, Payload::Absent), rows);
+    }
+
+    /// The name of its agent.
+    pub(crate) fn agent_name(&self) -> Option<&str> {
+        self.agent.as_ref().map(|agent| agent.name.as_str())
     }
 
     pub(crate) fn facts(&self, in_force: &InForce, answers: &[LookupAnswer]) -> Facts {
@@ -70,7 +116,12 @@ impl Material {
             inputs: Inputs { now: self.now, agent, context, answers },
         };
         let covered = self.agent.as_ref().filter(|_| self.is_held && self.has_rows);
-        in_force.facts_for(&subject, covered.map(|agent| agent.id))
+        let mut facts = in_force.facts_for(&subject, covered.map(|agent| agent.id));
+        if self.is_count_measured {
+            // A statement that lists more ids than exist has not understated anything.
+            facts.claimed_count = facts.count();
+        }
+        facts
     }
 }
 
@@ -101,42 +152,29 @@ impl Gate {
     ) -> Result<Option<Facts>, GateError> {
         let (stored, _) = self.look(|state, _| {
             let Some(head) = query::head(state, namespace, intent)? else { return Ok(None) };
-            let rows = match chunks {
-                None => None,
-                Some(chunks) => Some(query::all_preview_rows(state, namespace, intent, chunks)?),
-            };
+            let reading = chunks.map(|chunks| Reading::read(state, namespace, intent, chunks));
             let (content, payload) =
                 query::content_and_payload(state, namespace, intent, head.revision)?;
             let known = match content.decision.lookups().filter(|_| answers == Answers::Stored) {
                 Some(digest) => query::lookups(state, namespace, intent, Some(digest))?,
                 None => None,
             };
-            let affected = match chunks {
-                // A statement has one chunk.
-                Some((number, 1)) => {
-                    query::preview_rows(state, namespace, intent, (number, 0))?.affected()
-                }
-                _ => None,
-            };
             let material = Material::read(state, namespace, &head, content)?;
-            Ok(Some((material, payload, (rows, affected), known)))
+            Ok(Some((material, payload, reading.transpose()?, known)))
         })?;
-        let Some((mut material, payload, (rows, affected), known)) = stored else {
-            return Ok(None);
-        };
-        // Rules on counts use the larger of the stated count and their own, so the rows that a
-        // statement affects are stated here.
-        let claim = material.proposal.record_count_claim;
-        material.proposal.record_count_claim = claim.max(affected);
+        let Some((mut material, payload, reading, known)) = stored else { return Ok(None) };
         let bytes = payload.as_ref().map_or(0, Vec::len);
-        let restore = move || restored(material, payload.as_deref(), rows);
+        let restore = move || {
+            material.add_payload(payload.as_deref());
+            let shape = Outline::shape_of(&material.payload, material.metadata.as_ref());
+            if let Some(reading) = reading {
+                material.add_reading(reading);
+            }
+            (material, shape)
+        };
         let (material, shape) = self.pool().run(bytes, restore).await?;
         let known = known.map(|row| row.answers).unwrap_or_default();
-        let mut facts = self.facts_from(material, bytes, known).await?;
-        if affected.is_some() && claim.is_none() {
-            // A statement that lists more ids than exist has not understated anything.
-            facts.claimed_count = facts.count();
-        }
+        let facts = self.facts_from(material, bytes, known).await?;
         Ok(Some(Facts { shape: Some(shape), ..facts }))
     }
 
@@ -161,22 +199,6 @@ impl Gate {
             }
         }
     }
-}
-
-/// The material with its payload, and the shape of that payload as it was sent.
-fn restored(
-    mut material: Material,
-    payload: Option<&[u8]>,
-    rows: Option<Vec<TargetRow>>,
-) -> (Material, policy::Shape) {
-    let payload = stored_payload(material.proposal.payload_kind, payload);
-    let shape = Outline::shape_of(&payload, material.metadata.as_ref());
-    material.has_rows = rows.is_some();
-    material.payload = match rows {
-        Some(rows) => with_rows(payload, rows),
-        None => payload,
-    };
-    (material, shape)
 }
 
 /// The payload as it was submitted. Erased bytes are no payload, for which count rules hold. JSON

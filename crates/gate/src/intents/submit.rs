@@ -80,7 +80,7 @@ impl Gate {
             note_intent(candidate.intent());
             candidate.check()?;
             self.check_level(&candidate)?;
-            if !candidate.facts().wanted().is_empty() {
+            if !candidate.wanted().is_empty() {
                 turn.iter_mut().for_each(|turn| turn.leave());
                 (candidate, command) = self.with_lookups(caller, (candidate, command)).await?;
                 if let Some(turn) = turn.as_deref_mut() {
@@ -117,13 +117,13 @@ impl Gate {
         caller: &Caller,
         (mut candidate, mut command): (Box<Candidate>, Vec<u8>),
     ) -> Result<(Box<Candidate>, Vec<u8>), GateError> {
-        if candidate.facts().wanted().is_empty() {
+        if candidate.wanted().is_empty() {
             return Ok((candidate, command));
         }
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
         let known = candidate.facts().answers().to_vec();
         let mut lookups = self.lookups_after(caller.namespace, &in_force, known);
-        while lookups.read(candidate.facts().wanted()).await {
+        while lookups.read(candidate.wanted()).await {
             let (in_force, answers) = (in_force.clone(), lookups.answers());
             let bytes = candidate.bytes + lookups.bytes();
             let again = move || candidate.with_answers(&in_force, &answers).encoded();

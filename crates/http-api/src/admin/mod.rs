@@ -1,6 +1,7 @@
 //! Administration: principals, policies, settings, freezes, the cluster.
 
 pub(crate) mod agents;
+pub(crate) mod backtest;
 pub(crate) mod cluster;
 pub(crate) mod cluster_changes;
 pub(crate) mod deliveries;

@@ -37,6 +37,7 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
                 applied_by: Some(head.by.to_string()),
                 origin: Some(head.origin.clone()),
                 gates: Some(gates),
+                shadow_gates: set.shadow_gates.iter().map(|gate| gate.name.clone()).collect(),
             })
         })
         .await?;

@@ -109,6 +109,7 @@ fn answer(
             body.digest = digest.to_string();
             body.changed = *changed;
             body.gates.clone_from(&applied.gates);
+            body.shadow_gates.clone_from(&applied.shadow_gates);
             body.warnings = places(&applied.warnings);
             Ok(Success::new(status, &body).committed(committed).header(ETAG, etag(*version)))
         }

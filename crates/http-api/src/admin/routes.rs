@@ -1,10 +1,11 @@
 //! The routes of administration.
 
 use crate::admin::{
-    agents, cluster, cluster_changes, deliveries, freezes, namespaces, policies, policy_changes,
-    quotas, setting_changes, settings, sinks,
+    agents, backtest, cluster, cluster_changes, deliveries, freezes, namespaces, policies,
+    policy_changes, quotas, setting_changes, settings, sinks,
 };
 use crate::intents::{budgets, simulate};
+use crate::routes::content::Content;
 use crate::routes::route::{ADMIN, Access, READ, Route, delete, get, post, put};
 
 pub(crate) fn agent_routes() -> Vec<Route> {
@@ -90,6 +91,13 @@ pub(crate) fn policy_routes() -> Vec<Route> {
             .body::<api::SimulateRequest>()
             .answer::<api::Simulation>(200)
             .who(Access::Key("an agent, reviewer, auditor or admin")),
+        post("/v1/policies/backtest", backtest::run, "Judge past intents by other policies")
+            .id("backtestPolicies")
+            .body::<api::BacktestRequest>()
+            .answer_as(200, Content::events::<api::BacktestProgress>())
+            .answer_as(200, Content::events::<api::Backtest>())
+            .answer_as(200, Content::events::<api::Problem>())
+            .who(Access::Key("an auditor or admin")),
     ]
 }
 

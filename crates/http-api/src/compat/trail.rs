@@ -257,7 +257,7 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
                 EventDetails { rollback: Some(rollback.to_string()), ..Default::default() },
             )]
         }
-        LeafBody::People(_) | LeafBody::Evidence(_) => {
+        LeafBody::People(_) | LeafBody::Evidence(_) | LeafBody::Shadow(_) => {
             vec![line(leaf.body.kind(), actor, from_leaf(audit_json::metadata(&leaf.body)))]
         }
         other => vec![line(other.kind(), actor, EventDetails::default())],

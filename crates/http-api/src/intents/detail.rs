@@ -91,6 +91,7 @@ impl Rows {
             lookups: self.grounds.as_ref().map(GroundsRows::lookups),
             lookups_before_run: self.grounds.as_ref().map(GroundsRows::lookups_before_run),
             budgets: self.grounds.as_ref().map(GroundsRows::budgets),
+            shadow: self.grounds.as_ref().and_then(GroundsRows::shadow),
             profile: proposal.profile.clone(),
             profile_summary: profile_summary(proposal).filter(|_| head.revised.is_none()),
             reasons: reason_views(&content.decision.reasons),

@@ -6,11 +6,12 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ledger::query::TrailPage;
-use ledger::{BudgetState, Content, Fault, Head, LeafBody, LookupsRow, Read, query};
+use ledger::{BudgetState, Content, Fault, Head, LeafBody, LookupsRow, Read, ShadowVerdict, query};
 use types::limits::BUDGET_KEYS_MAX;
 use types::{LogTime, LookupAnswer, LookupResult, NamespaceId};
 
 use crate::intents::budgets::budget_view;
+use crate::intents::view::reason_views;
 use crate::response::times::iso;
 
 /// The ledger's rows of what an intent was judged with.
@@ -22,10 +23,11 @@ pub(crate) struct GroundsRows {
     /// A newer reading with other answers.
     lookups_before_run: Option<LookupsRow>,
     budgets: Vec<BudgetState>,
+    shadow: Option<ShadowVerdict>,
 }
 
 impl GroundsRows {
-    /// Reads them. An intent that no such rule has judged costs no read.
+    /// Reads them. An intent that no such rule has judged costs one read.
     pub(crate) fn read(
         state: &dyn Read,
         (namespace, now): (NamespaceId, LogTime),
@@ -36,8 +38,9 @@ impl GroundsRows {
         // A policy that came after the decision may have read look-ups before the run.
         let has_leaf =
             || trail.entries.iter().any(|(leaf, _)| matches!(leaf.body, LeafBody::Evidence(_)));
+        let shadow = query::shadow_verdict(state, namespace, head.id)?;
         if decision.grounds.is_none() && !has_leaf() {
-            return Ok(Self::default());
+            return Ok(Self { shadow, ..Self::default() });
         }
         let newest = query::lookups(state, namespace, head.id, None)?;
         let (lookups, lookups_before_run) = match decision.lookups() {
@@ -49,6 +52,7 @@ impl GroundsRows {
             judged_at: decision.grounds.as_ref().map(|grounds| grounds.now),
             lookups,
             lookups_before_run,
+            shadow,
             budgets: query::budgets_of(state, (namespace, now), (head, content), BUDGET_KEYS_MAX)?,
         })
     }
@@ -68,6 +72,13 @@ impl GroundsRows {
 
     pub(crate) fn budgets(&self) -> Vec<api::Budget> {
         self.budgets.iter().map(budget_view).collect()
+    }
+
+    pub(crate) fn shadow(&self) -> Option<api::ShadowDecision> {
+        self.shadow.as_ref().map(|verdict| api::ShadowDecision {
+            outcome: verdict.outcome.name().into(),
+            reasons: reason_views(&verdict.reasons),
+        })
     }
 
     /// The salt and the exact bytes that the intent's audit leaves commit to.

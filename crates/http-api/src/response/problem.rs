@@ -246,7 +246,7 @@ impl Problem {
         }
     }
 
-    fn body(&self, request_id: &str) -> api::Problem {
+    pub(crate) fn body(&self, request_id: &str) -> api::Problem {
         api::Problem {
             error: self.0.error.to_string(),
             code: (self.0.error != self.0.code.name()).then(|| self.0.code.name().into()),

@@ -134,14 +134,17 @@ impl Route {
     }
 
     /// Whether the route supports `Idempotency-Key`. Requests with a token are idempotent or
-    /// refused by themselves, simulations and repeated heartbeats change nothing, and items of a
-    /// batch have their own keys.
+    /// refused by themselves, simulations, backtests and repeated heartbeats change nothing, and
+    /// items of a batch have their own keys.
     pub(crate) fn remembers_requests(&self) -> bool {
         self.method == Method::POST
             && matches!(self.who, Access::Key(_))
             && !matches!(
                 self.path,
-                "/v1/policies/simulate" | "/v1/intents/batch" | "/v1/executions/{id}/heartbeat"
+                "/v1/policies/simulate"
+                    | "/v1/policies/backtest"
+                    | "/v1/intents/batch"
+                    | "/v1/executions/{id}/heartbeat"
             )
     }
 

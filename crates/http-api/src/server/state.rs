@@ -51,6 +51,8 @@ pub(crate) struct Shared {
     /// The OpenAPI document, once it was requested.
     pub(crate) openapi: OnceLock<Vec<u8>>,
     pub(crate) first_uses: FirstUses,
+    /// Held by the running backtest. Each can take much memory, so they run one at a time.
+    pub(crate) backtest_turn: tokio::sync::Mutex<()>,
     in_flight: Mutex<HashMap<KeyId, usize>>,
     stopping: watch::Sender<bool>,
 }
@@ -83,6 +85,7 @@ impl App {
             diffs: DiffCache::default(),
             openapi: OnceLock::new(),
             first_uses: FirstUses::default(),
+            backtest_turn: tokio::sync::Mutex::default(),
             in_flight: Mutex::default(),
             stopping,
         }))

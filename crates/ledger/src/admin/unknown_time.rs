@@ -11,7 +11,7 @@ use crate::query::state;
 use crate::read::{Fault, Read};
 
 /// Why an intent is held that may repeat an action from the lost time.
-const UNKNOWN_WINDOWS: &str = "unknown_windows";
+pub(crate) const UNKNOWN_WINDOWS: &str = "unknown_windows";
 
 /// The time until which nothing is pruned: legal holds from the lost time must be placed again
 /// first.

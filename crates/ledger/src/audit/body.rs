@@ -12,8 +12,9 @@ use types::{
 
 use super::leaf::{LeafBreaker, LeafFreeze, LeafLate, LeafLists, LeafReason, LeafRetention};
 use super::{leaf::LeafRows, leaf::LeafTree, restore::LeafRestore};
-use crate::command::cluster::ClusterChange;
-use crate::rows::{freeze::Running, outward::DeliveryStatus};
+use crate::{
+    command::cluster::ClusterChange, rows::freeze::Running, rows::outward::DeliveryStatus,
+};
 
 /// What happened, by kind.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -495,4 +496,7 @@ pub enum LeafBody {
     /// See [`crate::RulesEvent::EvidenceRecorded`]; from feature level 8 on.
     #[n(65)]
     Evidence(#[n(0)] Box<crate::rules::events::LeafEvidence>),
+    /// A gate in shadow mode would have stopped the intent; from feature level 13 on.
+    #[n(66)]
+    Shadow(#[n(0)] Box<crate::trial::shadow::LeafShadow>),
 }

@@ -12,7 +12,7 @@ use crate::rows::outward::DeliveryStatus;
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 85] = [
+    pub const KINDS: [&str; 86] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -35,6 +35,7 @@ impl LeafBody {
         "group_removed", "group_set", "signed_in", "signed_out", "slack_button_used",
         "standing_approval_applied", "standing_approval_approved", "standing_approval_created",
         "standing_approval_revoked", "evidence_recorded", "standing_approval_bounded",
+        "shadow_objected",
     ];
 
     /// The kind of [`LeafBody::Revised`].
@@ -81,6 +82,7 @@ impl LeafBody {
             Self::QuotaSet(_) => "quota_set",
             Self::People(people) => people.kind(),
             Self::Evidence(_) => "evidence_recorded",
+            Self::Shadow(_) => "shadow_objected",
             Self::SinksApplied(..) => "sinks_applied",
             Self::ExecutorTookOver { .. } => "executor_took_over",
             Self::GivenBack { .. } => "execution_given_back",

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{
     AgentId, Digest, ExecutionId, FreezeId, FreezeScope, IntentId, KeyId, LegalHoldId, LogIndex,
-    LogTime, NamespaceId, NodeId, Outcome, RuleSource, Salt, SourceLocation,
+    LogTime, NamespaceId, NodeId, Outcome, Reason, RuleSource, Salt, SourceLocation,
 };
 
 use crate::audit::LeafBody;
@@ -289,6 +289,12 @@ impl LeafLists {
             *taken = bytes;
         }
         parts.last_mut().expect("there is a part from the beginning")
+    }
+}
+
+impl From<&Reason> for LeafReason {
+    fn from(Reason { source, rule, outcome, place, .. }: &Reason) -> Self {
+        Self { source: source.clone(), rule: rule.clone(), outcome: *outcome, place: place.clone() }
     }
 }
 

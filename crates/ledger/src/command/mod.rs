@@ -335,6 +335,9 @@ pub struct Submit {
     /// Creates no intent while it has open twins; from feature level 12 on.
     #[n(9)]
     pub refuses_twins: Option<bool>,
+    /// Facts for the gates in shadow mode, if any of them is concerned; from feature level 13 on.
+    #[n(10)]
+    pub shadow: Option<Box<Facts>>,
 }
 
 /// See [`Command::Approve`].

@@ -107,7 +107,7 @@ fn are_short(command: &Command) -> bool {
 /// The names of rules: each reason of a submit has its gate or policy, and its file.
 fn are_short_in(set: &PolicySet) -> bool {
     set.documents.iter().all(|document| is_short(&document.file))
-        && set.gates.iter().all(|gate| is_short(&gate.name))
+        && set.gates.iter().chain(&set.shadow_gates).all(|gate| is_short(&gate.name))
         && set.resources.iter().all(|entry| is_short(&entry.resource))
         && set.named.iter().all(|policy| is_short(&policy.id))
 }

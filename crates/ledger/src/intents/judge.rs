@@ -136,7 +136,7 @@ pub(crate) fn judge_revision(
     run(&OtherIntents { world, own: head.id }, head.agent, now, policy, facts)
 }
 
-fn run<W: LedgerView<Error = Fault>>(
+pub(crate) fn run<W: LedgerView<Error = Fault>>(
     world: &W,
     agent: AgentId,
     now: LogTime,
@@ -161,11 +161,11 @@ fn run<W: LedgerView<Error = Fault>>(
     })
 }
 
-struct LedgerWorld<'l, R> {
-    ledger: &'l R,
-    namespace: NamespaceId,
-    agent: AgentId,
-    now: LogTime,
+pub(crate) struct LedgerWorld<'l, R> {
+    pub(crate) ledger: &'l R,
+    pub(crate) namespace: NamespaceId,
+    pub(crate) agent: AgentId,
+    pub(crate) now: LogTime,
 }
 
 impl<R: Read> LedgerView for LedgerWorld<'_, R> {

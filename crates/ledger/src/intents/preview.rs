@@ -39,7 +39,7 @@ use crate::table;
 use crate::transition::{Stop, Transition};
 
 /// Why an intent is held until its target's rows are read.
-pub(crate) const PENDING: &str = "preview_pending";
+pub const PENDING: &str = "preview_pending";
 
 /// Why an intent is held whose target could not be read.
 const UNREADABLE: &str = "preview_failed";
@@ -51,11 +51,8 @@ const DRIFTED: &str = "rows_changed";
 const REVISIONS_BY_POLICY_MAX: u32 = 5;
 
 /// Whether an intent's target is read before it is decided.
-pub(crate) fn comes_first(
-    serving: Option<&Destination>,
-    outcome: Outcome,
-    facts: &policy::Facts,
-) -> bool {
+#[must_use]
+pub fn comes_first(serving: Option<&Destination>, outcome: Outcome, facts: &policy::Facts) -> bool {
     let wants_rows = facts.wants_rows || serving.is_some_and(Destination::takes_statements);
     let is_decided = outcome == Outcome::Block || (outcome == Outcome::Allow && !wants_rows);
     !is_decided && serving.is_some_and(Destination::reads_rows)

@@ -17,7 +17,7 @@ use types::{
 };
 
 use crate::admin::settings;
-use crate::admin::unknown_time::mind_unknown_windows;
+use crate::admin::unknown_time::{UNKNOWN_WINDOWS, mind_unknown_windows};
 use crate::command::{Envelope, Submit};
 use crate::credential::principal_who;
 use crate::event::Event;
@@ -42,6 +42,14 @@ use crate::rows::{AgentRow, ApprovalState, Content, Decision, Head, IdempotencyK
 use crate::rules::events::RulesEvent;
 use crate::table;
 use crate::transition::{Stop, Transition};
+use crate::trial::shadow;
+
+const DESTINATION_NOT_ALLOWED: &str = "destination_not_allowed";
+const POLICY_NOT_ALLOWED: &str = "policy_not_allowed";
+
+/// The built-in rules that stop a submit whatever the policy says.
+pub const RULES_BESIDE_POLICY: [&str; 3] =
+    [DESTINATION_NOT_ALLOWED, POLICY_NOT_ALLOWED, UNKNOWN_WINDOWS];
 
 /// Judges and accepts an intent.
 ///
@@ -146,6 +154,7 @@ fn admitted(
     let mut done = accepted(stamp, namespace, command, by, judged, new);
     done.events.extend(evidence(command));
     done.events.extend(used.map(|used| used.event(command.intent)));
+    done.events.extend(shadow::judged(ledger, (namespace, stamp.time), agent.id, command, policy)?);
     if is_counted {
         done.events.push(Event::Quota(Box::new(QuotaEvent::Counted(agent.id, scopes))));
     }
@@ -308,7 +317,7 @@ fn scope_reasons(agent: &AgentRow, command: &Submit) -> Vec<Reason> {
     let destination = &command.proposal.destination;
     if !agent.allowed_destinations.is_empty() && !agent.allowed_destinations.contains(destination) {
         block(
-            "destination_not_allowed",
+            DESTINATION_NOT_ALLOWED,
             format!("Agent {} may not use destination '{destination}'", agent.name),
         );
     }
@@ -316,7 +325,7 @@ fn scope_reasons(agent: &AgentRow, command: &Submit) -> Vec<Reason> {
         && !agent.allowed_policies.is_empty()
         && !agent.allowed_policies.contains(policy)
     {
-        block("policy_not_allowed", format!("Agent {} may not name policy '{policy}'", agent.name));
+        block(POLICY_NOT_ALLOWED, format!("Agent {} may not name policy '{policy}'", agent.name));
     }
     reasons
 }
@@ -458,6 +467,7 @@ fn first_head(
         escalated_at: None,
         rejected_through: None,
         booked_at: None,
+        counts_in_shadow: None,
     }
 }
 

@@ -135,6 +135,22 @@ pub fn intents_changed(
     broken.map_or(Ok((next == leaves.end).then_some(changed)), |error| Err(error.into()))
 }
 
+/// The leaves with these sequence numbers, of all namespaces and without their texts.
+///
+/// # Errors
+/// See [`search`].
+pub fn leaves_in(ledger: &(impl Read + ?Sized), range: Range<u64>) -> Result<Vec<Leaf>, Fault> {
+    let (from, to, mut found) = (table::leaf(range.start), table::leaf(range.end), Vec::new());
+    ledger.scan(&from, &to, Direction::Ascending, &mut |_, value| {
+        found.push(decode::<Leaf>(value, "audit leaf"));
+        go_on(true)
+    })?;
+    if found.len() as u64 != range.end.saturating_sub(range.start) {
+        return Err(missing("an audit leaf"));
+    }
+    Ok(found.into_iter().collect::<Result<_, _>>()?)
+}
+
 /// The first leaf that is not older than a time, or the size of the tree: leaves are in the order
 /// of time.
 ///

@@ -39,7 +39,7 @@ pub use crate::query::holdups::{Holdup, has_freezes, holdup};
 pub use crate::query::intents::{IntentFilter, IntentPage, held, intents, newest_of};
 pub use crate::query::joins::{JoinedFields, JoinedIntent, join};
 pub use crate::query::leaves::{
-    FoundLeaves, LeafSearch, first_leaf_since, intents_changed, search, search_any,
+    FoundLeaves, LeafSearch, first_leaf_since, intents_changed, leaves_in, search, search_any,
 };
 pub use crate::query::links::{link, link_objection, link_of};
 pub use crate::query::outward::{
@@ -64,7 +64,8 @@ pub use crate::query::workers::{ClaimFilter, Offer, knows_request, offer};
 pub use crate::quota::{exhausted, quota_in_force, quotas_of, quotas_set, used_today};
 pub use crate::retention::legal_hold::in_force as legal_holds;
 pub use crate::rules::check::check_accounts;
-pub use crate::rules::evidence::{lookups, lookups_of_leaf};
+pub use crate::rules::evidence::{lookups, lookups_of_leaf, lookups_until};
 pub use crate::rules::queries::{budget_page, budgets_of};
 pub use crate::secrets::tokens::oauth_tokens;
 pub use crate::secrets::waits::{secret_unavailable_at, waits_for_secret};
+pub use crate::trial::shadow::shadow_verdict;

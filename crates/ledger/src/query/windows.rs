@@ -10,6 +10,7 @@ use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::rows::{Head, WindowRow};
 use crate::table;
+use crate::trial::shadow;
 
 /// Another intent that holds one of the windows which this one had.
 pub(crate) fn window_holder(
@@ -29,13 +30,14 @@ pub(crate) fn window_holder(
     Ok(None)
 }
 
-/// How many windows an intent holds.
+/// How many windows an intent holds, with those of gates in shadow mode.
 pub(crate) fn windows_of(
     ledger: &impl Read,
     namespace: NamespaceId,
     head: &Head,
 ) -> Result<usize, Fault> {
-    windows(ledger, namespace, head).map(|held| held.len())
+    let in_shadow = shadow::share(ledger, namespace, head)?.map_or(0, |share| share.windows.len());
+    Ok(windows(ledger, namespace, head)?.len().saturating_add(in_shadow))
 }
 
 /// The windows that an intent holds, with their lengths in milliseconds.

@@ -29,7 +29,7 @@ impl Counted {
         next.checked_sub(n).map_or(Ok(None), |number| self.time(ledger, number))
     }
 
-    pub(super) fn add<R: Read>(&self, ledger: &mut Overlay<R>, now: LogTime) -> Result<(), Fault> {
+    pub(crate) fn add<R: Read>(&self, ledger: &mut Overlay<R>, now: LogTime) -> Result<(), Fault> {
         let (mut first, next) = self.range(ledger)?;
         for _ in 0..2 {
             if self.time(ledger, first)?.is_some_and(|time| now.since_ms(time) > DAY_MS) {

@@ -108,7 +108,7 @@ impl<R: Read> Recorder<R> {
         head.decided = Some(decided.clone());
         head.runs_by = *runs_by;
         let content = self.content(namespace, &head)?;
-        self.book(stamp.time, namespace, &mut head, &content)?;
+        self.book(stamp.time, namespace, &mut head, content.decision.grounds.as_deref())?;
         self.tell(stamp, namespace, &head, Phase::Allowed, &Attribution::by(decided))?;
         self.change_phase(stamp, namespace, head, Phase::Allowed)?;
         let detail = LeafDetail { reason: None, ..detail_of(decided) };
@@ -190,7 +190,7 @@ impl<R: Read> Recorder<R> {
             self.list_joinable(namespace, &mut head, content)?;
         }
         if head.phase == Phase::Allowed {
-            self.book(stamp.time, namespace, &mut head, content)?;
+            self.book(stamp.time, namespace, &mut head, content.decision.grounds.as_deref())?;
         }
         self.put_content(namespace, &head, content, (payload.as_deref(), &opened));
         self.ledger.put(table::intent_by_phase(namespace, phase_byte(head.phase), id), []);
@@ -302,6 +302,7 @@ impl<R: Read> Recorder<R> {
             self.want_no_rows(namespace, id)?;
         }
         self.settle(stamp.time, namespace, &mut head, phase)?;
+        self.follow_in_shadow((namespace, stamp.time), &mut head, phase)?;
         head.standing.take_if(|_| phase == Phase::Held);
         if phase.is_terminal() {
             self.unlist_joinable(namespace, &mut head)?;
@@ -331,7 +332,18 @@ impl<R: Read> Recorder<R> {
         if is_last && held.len() > WINDOWS_WITH_CONTENT_MAX {
             self.ledger.delete(table::intent_windows(namespace, head.id));
         }
-        for (fingerprint, window_ms) in held {
+        self.change_held_windows((namespace, now), head, &held, change)
+    }
+
+    /// The same for a caller that knows which windows the intent holds.
+    pub(crate) fn change_held_windows(
+        &mut self,
+        (namespace, now): (NamespaceId, LogTime),
+        head: &Head,
+        held: &[(Digest, u64)],
+        change: Change,
+    ) -> Result<(), Fault> {
+        for (fingerprint, window_ms) in held.iter().copied() {
             let key = table::window(namespace, &fingerprint);
             let row: Option<WindowRow> = match self.ledger.get(&key)? {
                 Some(bytes) => Some(decode(&bytes, "window")?),
@@ -444,12 +456,7 @@ impl<R: Read> Recorder<R> {
 }
 
 pub(crate) fn lists(content: &Content, windows: &[(Digest, u64)]) -> LeafLists {
-    let reasons = content.decision.reasons.iter().map(|reason| LeafReason {
-        source: reason.source.clone(),
-        rule: reason.rule.clone(),
-        outcome: reason.outcome,
-        place: reason.place.clone(),
-    });
+    let reasons = content.decision.reasons.iter().map(LeafReason::from);
     let windows = windows.iter().map(|(fingerprint, _)| content.salt.commit(&fingerprint.0));
     LeafLists { reasons: reasons.collect(), windows: windows.collect() }
 }

@@ -119,6 +119,7 @@ impl<R: Read> Recorder<R> {
         self.erase_first_answer(namespace, intent, redaction)?;
         self.erase_lookups(namespace, intent)?;
         self.erase_previews(namespace, intent)?;
+        self.erase_shadow(namespace, &mut head)?;
         if head.has_windows {
             self.ledger.delete(table::intent_windows(namespace, intent));
         }

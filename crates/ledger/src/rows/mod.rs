@@ -219,6 +219,9 @@ pub struct Head {
     /// When it was booked in budgets and order rules; `None` once that is given back.
     #[n(31)]
     pub booked_at: Option<LogTime>,
+    /// Present while it has a share in the counters of gates in shadow mode.
+    #[n(32)]
+    pub counts_in_shadow: Option<bool>,
 }
 
 impl Head {

@@ -7,6 +7,7 @@ use minicbor::{Decode, Encode};
 use types::{Digest, IntentId, LookupAnswer};
 
 use crate::rules::grounds::Grounds;
+use crate::trial::shadow::ShadowJudged;
 
 /// See [`crate::Event::Rules`].
 #[derive(Debug, Clone, PartialEq)]
@@ -26,6 +27,8 @@ pub enum RulesEvent {
         /// What it asks of the newer rules.
         grounds: Option<Box<Grounds>>,
     },
+    /// Gates in shadow mode have judged an intent that was just submitted.
+    ShadowJudged(ShadowJudged),
     /// Bookings of an account may have expired. No leaf.
     AccountDue(Digest),
     /// The last use of a distinct value may have expired. No leaf.

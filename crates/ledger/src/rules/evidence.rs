@@ -13,6 +13,7 @@ use types::{Digest, IntentId, LogTime, LookupAnswer, NamespaceId};
 use crate::query::state;
 use crate::read::{Direction, Fault, Read};
 use crate::table::{self, Table};
+use crate::trial::shadow::shadow_verdict;
 
 /// One reading of an intent's look-ups.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -76,4 +77,31 @@ pub fn lookups(
         ControlFlow::Break(())
     })?;
     Ok(found.transpose()?)
+}
+
+/// All answers that were recorded for an intent up to a time, newest first. Those that only gates
+/// in shadow mode have read come last.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn lookups_until(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+    time: LogTime,
+) -> Result<Vec<LookupAnswer>, Fault> {
+    let (from, mut rows) = (prefix(namespace, intent), Vec::new());
+    ledger.scan(&from, &table::end_of(&from), Direction::Descending, &mut |_, bytes| {
+        rows.push(decode::<LookupsRow>(bytes, "look-ups"));
+        ControlFlow::Continue(())
+    })?;
+    let mut answers = Vec::new();
+    for row in rows {
+        answers.extend(
+            Some(row?).filter(|row| row.at <= time).into_iter().flat_map(|row| row.answers),
+        );
+    }
+    answers
+        .extend(shadow_verdict(ledger, namespace, intent)?.into_iter().flat_map(|row| row.answers));
+    Ok(answers)
 }

@@ -61,6 +61,7 @@ impl<R: Read> Recorder<R> {
                 self.ledger.put_encoded(table::content(namespace, *intent, head.revision), &row);
                 Ok(())
             }
+            RulesEvent::ShadowJudged(judged) => self.record_shadow(stamp, namespace, judged),
             RulesEvent::AccountDue(account) => self.sweep_account(stamp.time, (namespace, account)),
             RulesEvent::ValueDue(value) => self.sweep_value(stamp.time, (namespace, value)),
         }
@@ -72,9 +73,8 @@ impl<R: Read> Recorder<R> {
         now: LogTime,
         namespace: NamespaceId,
         head: &mut Head,
-        content: &Content,
+        grounds: Option<&Grounds>,
     ) -> Result<(), Fault> {
-        let grounds = content.decision.grounds.as_deref();
         let Some(grounds) = grounds.filter(|grounds| grounds.touches_accounts()) else {
             return Ok(());
         };
@@ -100,25 +100,32 @@ impl<R: Read> Recorder<R> {
         head: &mut Head,
         phase: Phase,
     ) -> Result<(), Fault> {
-        let Some(booked_at) = head.booked_at else { return Ok(()) };
-        let had_no_effect = match phase {
-            Phase::Held | Phase::Rejected => true,
-            Phase::Failed => head.effect == Some(Effect::None),
-            Phase::Expired | Phase::Cancelled => head.runs_by.is_some(),
-            _ => false,
-        };
-        if !had_no_effect && phase != Phase::Succeeded {
+        if head.booked_at.is_none() || !(had_no_effect(head, phase) || phase == Phase::Succeeded) {
             return Ok(());
         }
-        let content = self.content(namespace, head)?;
-        let Some(grounds) = content.decision.grounds.as_deref() else { return Ok(()) };
-        if had_no_effect {
+        let Content { decision, proposal, .. } = self.content(namespace, head)?;
+        let booked = (decision.grounds.as_deref(), proposal.undoes.is_some());
+        self.settle_grounds((namespace, now), head, phase, booked)
+    }
+
+    /// The same for a caller that knows what was booked, and whether the intent is a rollback.
+    pub(crate) fn settle_grounds(
+        &mut self,
+        (namespace, now): (NamespaceId, LogTime),
+        head: &mut Head,
+        phase: Phase,
+        (grounds, is_rollback): (Option<&Grounds>, bool),
+    ) -> Result<(), Fault> {
+        let Some((booked_at, grounds)) = head.booked_at.zip(grounds) else { return Ok(()) };
+        if had_no_effect(head, phase) {
             head.booked_at = None;
             return self.give_back(booked_at, namespace, grounds);
         }
         // A rollback undoes a step, and does not count as one.
-        let marks = grounds.marks.iter();
-        let marks = marks.filter(|mark| mark.needs_success && content.proposal.undoes.is_none());
+        if phase != Phase::Succeeded || is_rollback {
+            return Ok(());
+        }
+        let marks = grounds.marks.iter().filter(|mark| mark.needs_success);
         self.book_marks(now, namespace, (head.id, grounds.policy_version), marks)
     }
 
@@ -422,5 +429,15 @@ impl<R: Read> Recorder<R> {
     fn make_due(&mut self, at: LogTime, kind: DueKind, (namespace, subject): AccountId<'_>) {
         let at = LogTime(at.0.checked_next_multiple_of(DUE_GRID_MS).unwrap_or(at.0));
         self.schedule.add(at, namespace, kind, &subject.0);
+    }
+}
+
+/// Whether an intent that enters this phase is known to have changed nothing.
+fn had_no_effect(head: &Head, phase: Phase) -> bool {
+    match phase {
+        Phase::Held | Phase::Rejected => true,
+        Phase::Failed => head.effect == Some(Effect::None),
+        Phase::Expired | Phase::Cancelled => head.runs_by.is_some(),
+        _ => false,
     }
 }

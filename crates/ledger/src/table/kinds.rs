@@ -173,6 +173,10 @@ pub enum Table {
     Twins = 97,
     /// How far that index is built: one row in each namespace that has it.
     TwinIndex = 98,
+    /// What gates in shadow mode said, by intent.
+    ShadowVerdicts = 120,
+    /// The shares of open intents in the counters of those gates, by intent.
+    ShadowShares = 121,
 }
 
 /// Rows of [`Table::Meta`].

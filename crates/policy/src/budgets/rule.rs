@@ -122,6 +122,9 @@ pub struct Order {
     /// Whether the key comes from the target, so that reasons must not show it to the agent.
     #[n(6)]
     pub hides_key: bool,
+    /// Whether its gate is in shadow mode, so that it shares no marks with enforced rules.
+    #[cbor(n(7), skip_if = "types::codec::is_false")]
+    pub is_shadow: bool,
 }
 
 impl Order {
@@ -134,8 +137,9 @@ impl Order {
     /// Identifies the marks that it looks for. They depend on neither its gate nor its window.
     #[must_use]
     pub fn group(&self) -> AccountGroup {
-        let own = [self.key(), &self.resource];
-        let parts = own.into_iter().chain(self.same_as.iter().map(String::as_str));
+        let own =
+            self.is_shadow.then_some("shadow").into_iter().chain([self.key(), &self.resource]);
+        let parts = own.chain(self.same_as.iter().map(String::as_str));
         AccountGroup::from_parts(&parts.map(str::as_bytes).collect::<Vec<_>>())
     }
 }

@@ -122,7 +122,16 @@ pub(super) fn read_order(node: &Node, is_required: bool, report: &mut Report<'_>
     let within = report.required(node, &fields, "within")?;
     let within_ms = report.span(within, "`within`", BUDGET_WINDOW_MS_MAX)?;
     let blocks = read_outcome(&fields, "outcome", report)?;
-    Some(Order { is_required, resource, same, same_as, within_ms, blocks, hides_key })
+    Some(Order {
+        is_required,
+        resource,
+        same,
+        same_as,
+        within_ms,
+        blocks,
+        hides_key,
+        is_shadow: false,
+    })
 }
 
 /// The expressions of a key, and whether one of them may use values of a target.

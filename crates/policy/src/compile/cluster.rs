@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use types::levels::{CONDITIONS_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL, STATEMENTS_LEVEL};
+use types::levels::{CONDITIONS_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL, SHADOW_LEVEL, STATEMENTS_LEVEL};
 
 use super::Problem;
 use super::together::unmet_together;
@@ -85,7 +85,9 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
     });
     let variables =
         newer_variables(set).into_iter().map(|(name, at, line)| (name, STATEMENTS_LEVEL, at, line));
-    let others = quotas.chain(lists).chain(lookups).chain(conditions);
+    let shadows = set.shadow_gates.iter().map(|gate| &gate.rules);
+    let shadows = shadows.map(|list| ("mode: shadow", SHADOW_LEVEL, list.document, list.line));
+    let others = quotas.chain(lists).chain(lookups).chain(conditions).chain(shadows);
     let others = others.chain(declarations).chain(presentations).chain(variables);
     for (word, needed, document, line) in others.filter(|(_, needed, ..)| *needed > level) {
         let (file, message) = (set.place(document, line).file, needs_level(word, needed, level));

@@ -10,12 +10,14 @@ use super::report::{Fields, Report, Site};
 use super::rules::read_list;
 use crate::declared::{GateCondition, Lookup, NamedList, Presentation, RecordDeclaration, WHEN};
 use crate::describe::template;
+use crate::rules::RuleKind;
 use crate::set::{DocumentKind, GateRules, NamedPolicy, Quotas, ResourceEntry, RuleList};
 
 /// The contents of one document, with the positions of its names.
 #[derive(Default)]
 pub(super) struct Contents {
     pub(super) gates: Vec<(GateRules, Node)>,
+    pub(super) shadow_gates: Vec<(GateRules, Node)>,
     pub(super) resources: Vec<(ResourceEntry, Node)>,
     pub(super) default_policy: Option<(RuleList, Node)>,
     pub(super) named: Option<NamedPolicy>,
@@ -114,8 +116,13 @@ fn read_gates(node: &Node, document: u32, contents: &mut Contents, report: &mut 
         report.warn(node, "no gates: nothing is covered here");
     }
     for item in items {
-        if let Some(gate) = read_gate(item, document, report) {
-            contents.gates.push(gate);
+        let Some(fields) = report.fields(item, GATE) else { continue };
+        let mode = fields.get("mode").and_then(|mode| report.word(mode, "mode", &MODES));
+        match read_gate(item, &fields, document, report) {
+            Some((gate, name)) if mode == Some("shadow") => {
+                contents.shadow_gates.push((in_shadow(gate), name));
+            }
+            gate => contents.gates.extend(gate),
         }
     }
 }
@@ -124,12 +131,31 @@ fn read_gates(node: &Node, document: u32, contents: &mut Contents, report: &mut 
 #[rustfmt::skip]
 const GATE: &[&str] = &[
     "name", "trigger", "resource", "policies", WHEN, "records", "one_record", "parts", "keys",
-    "title", "key_fields",
+    "title", "key_fields", "mode",
 ];
 
-fn read_gate(node: &Node, document: u32, report: &mut Report<'_>) -> Option<(GateRules, Node)> {
-    let fields = report.fields(node, GATE)?;
-    let name_node = report.required(node, &fields, "name")?;
+/// The values of a gate's `mode`.
+const MODES: [&str; 2] = ["enforce", "shadow"];
+
+/// Gives the order rules of a gate marks of their own. Its other counters are already named after
+/// its scope.
+fn in_shadow(mut gate: GateRules) -> GateRules {
+    let RuleList { rules, environments, .. } = &mut gate.rules;
+    for rule in rules.iter_mut().chain(environments.iter_mut().flat_map(|one| &mut one.rules)) {
+        if let RuleKind::Order(order) = &mut rule.kind {
+            order.is_shadow = true;
+        }
+    }
+    gate
+}
+
+fn read_gate(
+    node: &Node,
+    fields: &Fields<'_>,
+    document: u32,
+    report: &mut Report<'_>,
+) -> Option<(GateRules, Node)> {
+    let name_node = report.required(node, fields, "name")?;
     let name = report.name(name_node, "the gate's name")?;
     let trigger = match fields.get("trigger") {
         Some(trigger) => Some(report.name(trigger, "the trigger")?),
@@ -142,7 +168,7 @@ fn read_gate(node: &Node, document: u32, report: &mut Report<'_>) -> Option<(Gat
             return None;
         }
     };
-    let policies = report.required(node, &fields, "policies")?;
+    let policies = report.required(node, fields, "policies")?;
     let rules = read_rules(policies, document, node, report);
     let when = match fields.get(WHEN) {
         Some(when) => {
@@ -151,9 +177,9 @@ fn read_gate(node: &Node, document: u32, report: &mut Report<'_>) -> Option<(Gat
         }
         None => None,
     };
-    let records = read_declaration(&fields, report)?;
+    let records = read_declaration(fields, report)?;
     let records = Some(records).filter(|declared| declared != RecordDeclaration::NONE);
-    let presentation = read_presentation(&fields, report);
+    let presentation = read_presentation(fields, report);
     let gate = GateRules { name, trigger, resource, rules, when, records, presentation };
     Some((gate, name_node.clone()))
 }

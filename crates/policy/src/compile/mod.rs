@@ -266,6 +266,7 @@ impl Building {
         };
         for contents in self.contents {
             set.gates.extend(contents.gates.into_iter().map(|(gate, _)| gate));
+            set.shadow_gates.extend(contents.shadow_gates.into_iter().map(|(gate, _)| gate));
             set.resources.extend(contents.resources.into_iter().map(|(entry, _)| entry));
             set.default_policy =
                 set.default_policy.or(contents.default_policy.map(|(rules, _)| rules));
@@ -315,6 +316,7 @@ impl Building {
             let gates = contents
                 .gates
                 .iter()
+                .chain(&contents.shadow_gates)
                 .map(|(gate, node)| ("gate", gate.name.as_str(), gate.rules.document, node));
             let entries = contents.resources.iter().map(|(entry, node)| {
                 ("resource", entry.resource.as_str(), entry.rules.document, node)

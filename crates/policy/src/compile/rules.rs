@@ -301,7 +301,11 @@ fn read_word(name: &str, value: &Node, meant: &[&str], later: &[&str], report: &
         return;
     }
     if later.contains(&word) {
-        let message = format!("`{name}: {word}` has no effect; it acts as `{}`", meant.join(""));
+        let mut message =
+            format!("`{name}: {word}` has no effect; it acts as `{}`", meant.join(""));
+        if name == "mode" {
+            message.push_str(". Only a gate can be in shadow mode: write it next to `resource`");
+        }
         report.warn(value, &message);
     } else if word == "auto_approve_if_low_risk" {
         report.error(value, "a time-out never approves; write `reject`");

@@ -32,6 +32,11 @@ pub struct RateLimits {
 impl RateLimits {
     pub(super) const KEY: &'static str = "rate_limits";
 
+    /// The longest span in which it counts intents.
+    pub(crate) fn span_ms(&self) -> u64 {
+        if self.per_agent_per_day.is_some() { DAY_MS } else { HOUR_MS }
+    }
+
     pub(super) fn judge<W: LedgerView>(
         &self,
         evaluation: &mut Evaluation<'_, W>,

@@ -3,6 +3,10 @@
 //! Invariant: what `lint` passes is what `apply` sends; both compile with the same code, and the
 //! gate compiles it again.
 
+mod backtest;
+mod changes;
+mod dry_run;
+
 use clap::{Args, Subcommand};
 use client::{Client, Request, TypedBody};
 use policy::Problem;
@@ -23,6 +27,7 @@ const APPLIED: &[Column<api::PoliciesApplied>] = &[
     ("changed", |row| cell(&row.changed)),
     ("digest", |row| cell(&row.digest)),
     ("gates", |row| cell(&row.gates)),
+    ("in shadow", |row| cell(&Some(&row.shadow_gates).filter(|names| !names.is_empty()))),
     ("policies", |row| cell(&row.policies)),
 ];
 
@@ -30,6 +35,7 @@ const IN_FORCE: &[Column<api::PolicyList>] = &[
     ("version", |row| cell(&row.version)),
     ("policies", |row| cell(&row.policies)),
     ("gates", |row| cell(&row.gates)),
+    ("in shadow", |row| cell(&Some(&row.shadow_gates).filter(|names| !names.is_empty()))),
     ("digest", |row| cell(&row.digest)),
     ("applied", |row| cell(&row.applied_at)),
     ("by", |row| cell(&row.applied_by)),
@@ -42,6 +48,7 @@ pub(crate) enum PolicyCommand {
     Init(InitArgs),
     Lint(LintArgs),
     Test(TestArgs),
+    Backtest(backtest::BacktestArgs),
     Apply(ApplyArgs),
     /// List the active policies.
     #[command(after_help = "Example: qgate policy list")]
@@ -53,13 +60,19 @@ pub(crate) enum PolicyCommand {
 
 /// Replace all active policies with the policies in a directory.
 #[derive(Debug, Args)]
-#[command(after_help = "Example: qgate policy apply policies --if-version 3")]
+#[command(after_help = "Examples:\n  \
+    qgate policy apply policies --dry-run\n  \
+    qgate policy apply policies --if-version 3")]
 pub(crate) struct ApplyArgs {
     #[command(flatten)]
     policies: PolicyDirectory,
     /// Apply only if the active policies are still at this version, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
+    /// Apply nothing. Show the difference from the active policies, and what it would have changed
+    /// for the last 10,000 intents of the past week
+    #[arg(long)]
+    dry_run: bool,
 }
 
 /// Show one policy document as it was applied.
@@ -79,6 +92,7 @@ pub(crate) async fn run(global: &Global, command: PolicyCommand) -> Outcome {
         PolicyCommand::Init(args) => policy_init::run(global.output(), &args).await,
         PolicyCommand::Lint(args) => policy_lint::run(global.output(), &args),
         PolicyCommand::Test(args) => policy_tests::run(global, &args).await,
+        PolicyCommand::Backtest(args) => backtest::run(global, &args).await,
         PolicyCommand::Apply(args) => apply(global, &args).await,
         PolicyCommand::List => list(global).await,
         PolicyCommand::Show(args) => show(global, &args).await,
@@ -134,6 +148,9 @@ async fn apply(global: &Global, args: &ApplyArgs) -> Outcome {
     let sources = Sources::of_directory(&args.policies.directory)?;
     let compiled = checked(&sources)?;
     compiled.warnings.iter().for_each(|warning| note(&format!("warning: {}", shown(warning))));
+    if args.dry_run {
+        return dry_run::run(global, (&sources, &compiled), args.if_version).await;
+    }
     let answer =
         apply_set(&global.client()?, &sources, &compiled.warnings, args.if_version).await?;
     global.output().answer(&answer, APPLIED);
@@ -158,7 +175,13 @@ async fn show(global: &Global, args: &ShowArgs) -> Outcome {
         .query_if("version", args.version.map(|version| version.to_string()));
     let answer = global.client()?.fetch::<api::Policy>(request).await;
     let answer = answer.map_err(|error| {
-        Failure::from(error).next_if_unknown("see which there are with `qgate policy list`")
+        Failure::from(error).next_if_unknown(match args.version {
+            Some(_) => {
+                "`qgate policy list` shows the newest version, and \
+                        `qgate policy diff --to VERSION` what a version changed"
+            }
+            None => "see which there are with `qgate policy list`",
+        })
     })?;
     if global.output().is_json() {
         print_json(&answer.body);

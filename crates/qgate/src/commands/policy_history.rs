@@ -44,20 +44,7 @@ pub(crate) async fn run(global: &Global, args: &DiffArgs) -> Outcome {
     };
     let from = args.from.unwrap_or(to.saturating_sub(1));
     let (new, old) = (files(&client, to).await?, files(&client, from).await?);
-    let mut diff = String::new();
-    for name in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
-        let (before, after) = (old.get(name), new.get(name));
-        let title = |text: Option<&String>, version: u64| match text {
-            Some(_) => format!("{version}/{name}"),
-            None => "/dev/null".to_owned(),
-        };
-        let lines = TextDiff::from_lines(
-            before.map_or("", String::as_str),
-            after.map_or("", String::as_str),
-        );
-        let (old_title, new_title) = (title(before, from), title(after, to));
-        diff.push_str(&lines.unified_diff().header(&old_title, &new_title).to_string());
-    }
+    let diff = unified((&from.to_string(), &old), (&to.to_string(), &new));
     if global.output().is_json() {
         json(&serde_json::json!(Difference { from, to, diff }));
     } else if diff.is_empty() {
@@ -68,8 +55,30 @@ pub(crate) async fn run(global: &Global, args: &DiffArgs) -> Outcome {
     Ok(Exit::Done)
 }
 
-/// The text of each file of a version. Version 0 is the state before any policy was applied.
-async fn files(client: &Client, version: u64) -> Result<BTreeMap<String, String>, Failure> {
+/// The text of each file, by its name.
+pub(super) type Files = BTreeMap<String, String>;
+
+/// The difference between two sets of files, each with its label, in the unified format.
+pub(super) fn unified((from, old): (&str, &Files), (to, new): (&str, &Files)) -> String {
+    let mut diff = String::new();
+    for name in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
+        let (before, after) = (old.get(name), new.get(name));
+        let title = |text: Option<&String>, label: &str| match text {
+            Some(_) => format!("{label}/{name}"),
+            None => "/dev/null".to_owned(),
+        };
+        let lines = TextDiff::from_lines(
+            before.map_or("", String::as_str),
+            after.map_or("", String::as_str),
+        );
+        let (old_title, new_title) = (title(before, from), title(after, to));
+        diff.push_str(&lines.unified_diff().header(&old_title, &new_title).to_string());
+    }
+    diff
+}
+
+/// The files of a version. Version 0 is the state before any policy was applied.
+pub(super) async fn files(client: &Client, version: u64) -> Result<Files, Failure> {
     let mut files = BTreeMap::new();
     if version == 0 {
         return Ok(files);

@@ -154,6 +154,7 @@ impl<'a> Runner<'a> {
             joins: sent.request.joins.then_some(true),
             claim: None,
             refuses_twins: None,
+            shadow: None,
             context: sent.request.context.as_ref().map(policy::json::canonical),
         }));
         let reply = self.sandbox.send(Some(sent.agent.id), command)?;

@@ -7,3 +7,4 @@ pub(crate) mod policies;
 pub(crate) mod quotas;
 pub(crate) mod settings;
 pub(crate) mod sinks;
+pub(crate) mod trials;

@@ -9,6 +9,7 @@ const LIMITS: &str = concat!(
     include_str!("../../../../types/src/limits.rs"),
     include_str!("../../../../types/src/limits/access.rs"),
     include_str!("../../../../types/src/limits/descriptions.rs"),
+    include_str!("../../../../types/src/limits/backtests.rs"),
     include_str!("../../../../types/src/limits/oauth.rs"),
     include_str!("../../../../types/src/limits/rules.rs"),
 );

@@ -337,7 +337,16 @@ fn every_leaf_has_room_at_its_longest() {
     let set = of_settings().into_iter().chain(of_what_is_stopped()).chain(of_the_cluster());
     let mut kinds = BTreeSet::new();
     let evidence = LeafEvidence { reads: u32::MAX, lookups: SOME, context: SOME };
-    for body in decided.chain(set).chain(of_people()).chain([LeafBody::Evidence(evidence.into())]) {
+    // One leaf has room for 48 KiB of reasons.
+    let reason = LeafReason {
+        source: RuleSource::Gate("g".repeat(24 * 1024)),
+        rule: String::new(),
+        outcome: Outcome::Block,
+        place: SourceLocation { file: "f".repeat(24 * 1024), line: u32::MAX },
+    };
+    let shadow = LeafShadow { outcome: Outcome::Block, reasons: vec![reason] };
+    let of_rules = [LeafBody::Evidence(evidence.into()), LeafBody::Shadow(shadow.into())];
+    for body in decided.chain(set).chain(of_people()).chain(of_rules) {
         let kind = body.kind();
         kinds.insert(kind);
         let leaf = Leaf {

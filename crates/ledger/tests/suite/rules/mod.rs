@@ -4,6 +4,7 @@ mod budgets;
 mod lookups;
 mod model;
 mod order;
+pub(crate) mod shadow;
 
 use ledger::*;
 use serde_json::{Value, json};

@@ -197,6 +197,7 @@ impl Node {
             salt: Salt([7; 32]),
             payload: payload.canonical_bytes().map(|bytes| bytes.into_owned()),
             facts: self.facts(&proposal, &payload, false),
+            shadow: self.shadow_facts(&proposal, &payload),
             proposal,
             joins: request["join"].as_bool(),
             claim: None,
@@ -256,6 +257,13 @@ impl Node {
         let revision = self.head(intent).revision;
         let content = query::content(&self.state, NS, intent, revision).unwrap();
         self.facts(&content.proposal, &Payload::Json(payload), true)
+    }
+
+    fn shadow_facts(&self, proposal: &Proposal, payload: &Payload) -> Option<Box<policy::Facts>> {
+        let inputs = policy::Inputs { now: self.now, ..Default::default() };
+        let subject =
+            Subject { namespace: NS, proposal, payload, metadata: None, has_rows: false, inputs };
+        self.engine().shadow_facts(&subject, None).map(Box::new)
     }
 
     pub fn facts(&self, proposal: &Proposal, payload: &Payload, has_rows: bool) -> policy::Facts {

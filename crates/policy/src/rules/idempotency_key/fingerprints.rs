@@ -14,7 +14,7 @@ use types::Digest;
 use types::limits::WINDOWS_PER_INTENT_MAX;
 
 use super::IdempotencyKey;
-use crate::facts::{Finding, KeyFact, ScopeRef};
+use crate::facts::{Finding, KeyFact};
 use crate::payload::{Content, View};
 use crate::reading::{fields, records, sent};
 use crate::rules::prepared::RuleScope;
@@ -175,12 +175,7 @@ fn hashed(
 
 fn fingerprint(view: &View<'_>, scope: RuleScope<'_>, key_parts: &[String]) -> Digest {
     let namespace = view.namespace.0.to_be_bytes();
-    let kind: &[u8] = match scope.scope {
-        ScopeRef::Gate(_) => b"gate",
-        ScopeRef::Resource(_) => b"resource",
-        ScopeRef::Named(_) => b"policy",
-        ScopeRef::Default => b"default",
-    };
+    let kind = scope.scope.kind().as_bytes();
     let fixed: [&[u8]; 4] = [&namespace, kind, scope.name.as_bytes(), view.destination.as_bytes()];
     let parts: Vec<&[u8]> =
         fixed.into_iter().chain(key_parts.iter().map(|part| part.as_bytes())).collect();

@@ -4,7 +4,7 @@
 
 mod entries;
 pub(crate) mod files;
-mod period;
+pub(crate) mod period;
 pub(crate) mod query;
 pub(crate) mod reports;
 mod words;

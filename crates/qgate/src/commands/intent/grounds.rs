@@ -32,6 +32,10 @@ pub(super) fn print(output: Output, intent: &api::Intent, all: &str) {
         output.say("\nbudgets");
         output.say(&table_of(budgets, BUDGETS));
     }
+    if let Some(api::ShadowDecision { outcome, reasons }) = &intent.shadow {
+        output.say(&format!("\ngates in shadow mode, not enforced: {}", harmless(outcome)));
+        crate::commands::reasons(output, reasons);
+    }
 }
 
 fn lookup(answer: &api::Lookup, all: &str) -> String {

@@ -1,0 +1,155 @@
+//! Backtests: a candidate policy judges past intents again, in the order of the audit log.
+//!
+//! A backtest advances in short steps, each on a view of the ledger, so that it can share the pool
+//! for long reads. Its counters are first filled with what happened before the period.
+//! Invariant: it writes nothing and reads no destination. An intent for which something was not
+//! recorded is counted as not judged, and never guessed.
+
+mod past;
+mod replay;
+mod report;
+
+use std::sync::Arc;
+
+use ledger::{Counters, Direction, Leaf, LeafBody, Read, Term, query};
+use policy::{Engine, PolicySet};
+use types::limits::{BACKTEST_ROWS_MAX, BACKTEST_STEP_BYTES_MAX, BACKTEST_STEP_LEAVES_MAX};
+use types::{LogTime, NamespaceId};
+
+use self::replay::Replay;
+pub use self::report::{Change, ChangeKind, Example, NotJudged, PeopleDecided, Report};
+use crate::errors::GateError;
+use crate::intents::engines::InForce;
+
+/// An open intent takes as much memory as this many counters.
+const ROWS_OF_AN_INTENT: usize = 6;
+
+/// Which intents a backtest judges.
+#[derive(Debug, Clone, Copy)]
+pub struct Period {
+    /// Those that were submitted from this time on.
+    pub since: LogTime,
+    /// Those that were submitted before this time.
+    pub until: LogTime,
+    /// Only the newest of them, if there are more than this.
+    pub last: Option<usize>,
+}
+
+/// A backtest in progress.
+pub struct Backtest {
+    counters: Counters,
+    replay: Replay,
+    period: Period,
+    /// The leaf at which the counters begin to fill.
+    first: u64,
+    next: u64,
+}
+
+impl Backtest {
+    /// Prepares a backtest of the log as it is in this view.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`] if state cannot be read; so for every method here.
+    pub fn begin(
+        state: &dyn Read,
+        namespace: NamespaceId,
+        set: Arc<PolicySet>,
+        mut period: Period,
+    ) -> Result<Self, GateError> {
+        let end = query::first_leaf_since(state, period.until)?;
+        let mut start = query::first_leaf_since(state, period.since)?.min(end);
+        if let Some(last) = period.last
+            && let Some(leaf) = nth_last(state, namespace, "intent_submitted", start..end, last)?
+        {
+            (start, period.since) = (leaf.sequence, leaf.time);
+        }
+        let looks_back_to = set.looks_back_to(period.since);
+        let first = match looks_back_to {
+            Some(time) => query::first_leaf_since(state, time)?.min(start),
+            None => start,
+        };
+        let applied = nth_last(state, namespace, "destinations_applied", 0..first, 1)?;
+        let destinations = applied.and_then(|leaf| match leaf.body {
+            LeafBody::DestinationsApplied { version, .. } => Some(version),
+            _ => None,
+        });
+        let engine = Arc::new(Engine::new(set.clone(), Counters::POLICY_VERSION));
+        let candidate = InForce::trying(engine, state, namespace, destinations)?;
+        let replay = Replay::new(namespace, candidate, start..end, looks_back_to.is_some());
+        Ok(Self { counters: Counters::new(set), replay, period, first, next: first })
+    }
+
+    /// Replays the next leaves.
+    ///
+    /// # Errors
+    /// See [`Self::begin`].
+    pub fn step(&mut self, state: &dyn Read) -> Result<(), GateError> {
+        let Self { counters, replay, next, .. } = self;
+        let end = replay.period.end.min(*next + BACKTEST_STEP_LEAVES_MAX);
+        let leaves = query::leaves_in(state, *next..end)?;
+        replay.payload_bytes = 0;
+        counters.update(|counters| {
+            for leaf in &leaves {
+                replay.take(state, counters, leaf)?;
+                *next += 1;
+                if replay.payload_bytes >= BACKTEST_STEP_BYTES_MAX {
+                    break;
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// How many leaves it has replayed, and how many there are.
+    #[must_use]
+    pub fn progress(&self) -> (u64, u64) {
+        (self.next - self.first, self.replay.period.end - self.first)
+    }
+
+    /// Whether every leaf was replayed.
+    #[must_use]
+    pub fn is_done(&self) -> bool {
+        self.next == self.replay.period.end
+    }
+
+    /// Whether it has outgrown [`BACKTEST_ROWS_MAX`], so that it must not go on.
+    #[must_use]
+    pub fn is_too_large(&self) -> bool {
+        let intents = self.replay.open_intents() + self.replay.report.changes.len();
+        self.counters.rows() + intents * ROWS_OF_AN_INTENT > BACKTEST_ROWS_MAX
+    }
+
+    /// The period that it covers, and what it has found.
+    #[must_use]
+    pub fn finish(self) -> (Period, Report) {
+        (self.period, self.replay.report)
+    }
+}
+
+/// The n-th last leaf of a kind in a range; 1 is the last.
+fn nth_last(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    kind: &str,
+    mut range: std::ops::Range<u64>,
+    mut n: usize,
+) -> Result<Option<Leaf>, GateError> {
+    loop {
+        let search = query::LeafSearch {
+            namespaces: &[namespace],
+            terms: &[Term::kind(kind)],
+            intent: None,
+            from: range.start,
+            to: range.end,
+            order: Direction::Descending,
+            limit: n,
+        };
+        let mut page = query::search(state, search)?;
+        n -= page.entries.len();
+        match page.next {
+            _ if n == 0 => return Ok(page.entries.pop().map(|entry| entry.leaf)),
+            Some(next) => range.end = next,
+            None => return Ok(None),
+        }
+    }
+}

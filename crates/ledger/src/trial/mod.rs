@@ -1,0 +1,137 @@
+//! Rules on trial: they judge real intents with counters of their own, and decide nothing.
+//!
+//! `shadow` tries gates as intents arrive, and `counters` serves backtests of past intents. Both
+//! use the code that books, settles and expires the real counters.
+//! Invariant: an intent counts as it really went on, unless the rules on trial would have refused
+//! it. So an intent that they would only have held counts as if people had approved it.
+
+pub(crate) mod counters;
+pub(crate) mod shadow;
+
+use alloc::boxed::Box;
+use alloc::string::ToString;
+use alloc::vec::Vec;
+
+use minicbor::{Decode, Encode};
+use policy::Facts;
+use types::{AgentId, Digest, LogTime, NamespaceId, Outcome, Phase, Reason};
+
+use crate::intents::judge::Judged;
+use crate::intents::preview;
+use crate::intents::windows::{self, Change};
+use crate::quota::rates::Counted;
+use crate::read::{Fault, Read};
+use crate::record::Recorder;
+use crate::reply::Refusal;
+use crate::rows::Head;
+use crate::rules::grounds::Grounds;
+
+/// What rules on trial say about an intent.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TrialVerdict {
+    /// The most severe result.
+    pub outcome: Outcome,
+    /// The results that would stop the intent, most severe first.
+    pub reasons: Vec<Reason>,
+    /// How many people would have to approve it if it were held.
+    pub approvals: u32,
+    /// What it adds to the counters if it goes ahead.
+    pub share: Share,
+    /// The scopes whose rate limits count it.
+    pub counted_in: Vec<Digest>,
+}
+
+/// An intent's share in the budgets, order rules and dedup windows of rules on trial.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Share {
+    /// What it asks of budgets, and the marks that it leaves for order rules.
+    #[n(0)]
+    pub grounds: Option<Box<Grounds>>,
+    /// The dedup windows that it holds, with their lengths in milliseconds.
+    #[n(1)]
+    pub windows: Vec<(Digest, u64)>,
+    /// When it was booked; `None` before that, and once it is given back.
+    #[n(2)]
+    pub booked_at: Option<LogTime>,
+    /// Whether the intent is a rollback.
+    #[n(3)]
+    pub is_rollback: bool,
+}
+
+impl TrialVerdict {
+    /// A request that the ledger would refuse without storing it counts as blocked.
+    fn new(judged: Judged, facts: &Facts, is_rollback: bool) -> Self {
+        let Judged { mut reasons, windows, approvals, grounds, counted_in, .. } = judged;
+        reasons.retain(|reason| reason.outcome > Outcome::Allow);
+        let refusal = match &facts.profile_fault {
+            _ if facts.peer_uncovered => Some(("no_policy", Refusal::NothingCovers)),
+            Some(fault) => Some(("require_profile", Refusal::Profile(fault.clone()))),
+            None => None,
+        };
+        if let Some((rule, refusal)) = refusal {
+            let reason = preview::reason(rule, refusal.to_string());
+            reasons.insert(0, Reason { outcome: Outcome::Block, ..reason });
+        }
+        let windows = windows.iter().map(|window| (window.fingerprint, window.window_ms));
+        let share = Share {
+            grounds: grounds.filter(|grounds| grounds.touches_accounts()),
+            windows: windows.filter(|_| !is_rollback).collect(),
+            booked_at: None,
+            is_rollback,
+        };
+        Self {
+            outcome: reasons.first().map_or(Outcome::Allow, |reason| reason.outcome),
+            reasons,
+            approvals: approvals.count.max(1),
+            share,
+            counted_in: if is_rollback { Vec::new() } else { counted_in },
+        }
+    }
+}
+
+impl Share {
+    /// Whether no counter depends on what becomes of the intent.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.grounds.is_none() && self.windows.is_empty()
+    }
+}
+
+impl<R: Read> Recorder<R> {
+    /// Updates the counters of rules on trial for an intent that goes from the phase in its head to
+    /// another one. A new intent starts from `held`.
+    fn follow_trial(
+        &mut self,
+        (namespace, now): (NamespaceId, LogTime),
+        head: &Head,
+        phase: Phase,
+        share: &mut Share,
+    ) -> Result<(), Fault> {
+        if let Some(grounds) = share.grounds.as_deref() {
+            let mut own = Head { booked_at: share.booked_at, ..head.clone() };
+            if head.phase == Phase::Held && phase == Phase::Allowed {
+                self.book(now, namespace, &mut own, Some(grounds))?;
+            }
+            let booked = (Some(grounds), share.is_rollback);
+            self.settle_grounds((namespace, now), &mut own, phase, booked)?;
+            share.booked_at = own.booked_at;
+        }
+        let change = windows::change(head, phase);
+        self.change_held_windows((namespace, now), head, &share.windows, change)?;
+        if change == Change::Released {
+            share.windows.clear();
+        }
+        Ok(())
+    }
+
+    /// Counts a submit in the rate limits of these scopes.
+    fn count_trial(
+        &mut self,
+        (namespace, now): (NamespaceId, LogTime),
+        agent: AgentId,
+        scopes: &[Digest],
+    ) -> Result<(), Fault> {
+        let mut add = |scope| Counted::of(namespace, scope, agent).add(&mut self.ledger, now);
+        scopes.iter().try_for_each(&mut add)
+    }
+}

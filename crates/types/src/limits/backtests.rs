@@ -1,0 +1,12 @@
+//! Limits of backtests.
+
+/// Counters and open intents that a backtest keeps in memory, at about 150 bytes each.
+pub const BACKTEST_ROWS_MAX: usize = 3_000_000;
+/// The most intents that `last` can ask for.
+pub const BACKTEST_LAST_MAX: u64 = 10_000;
+/// Examples of each kind of change.
+pub const BACKTEST_EXAMPLES_MAX: usize = 3;
+/// Audit leaves that a backtest reads before other long reads get a turn.
+pub const BACKTEST_STEP_LEAVES_MAX: u64 = 512;
+/// Bytes of payloads after which it gives up its turn sooner.
+pub const BACKTEST_STEP_BYTES_MAX: usize = 4 * 1024 * 1024;
