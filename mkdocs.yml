@@ -87,6 +87,7 @@ nav:
   - Audit:
       - audit.md
       - audit/page.md
+      - audit/statistics.md
       - audit/questions.md
       - audit/refusals.md
       - audit/outsiders.md

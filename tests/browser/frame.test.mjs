@@ -68,7 +68,7 @@ test("the whole page", async (t) => {
             }
         }
         const views = ["held?kind=", "intent/", "standing?like=", "people", "budgets", "freezes?"];
-        for (const view of [...views, "audit", "cluster"]) {
+        for (const view of [...views, "audit", "cluster", "overview", "policies?"]) {
             assert.ok([...links].some((href) => href.includes(`#/${view}`)), view);
         }
         for (const [url, headers] of requests) {

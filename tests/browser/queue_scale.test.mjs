@@ -43,7 +43,7 @@ test("10,000 held intents are one list, of which few are in the document", async
     const ids = await gate.submitAll(ofKind("crm.contacts", 10_000));
     const page = await openPage(t, gate);
     await sees(page, "10,000 intents in 1 group");
-    await page.locator(".kinds a").click();
+    await page.locator(".kinds a[data-row]").click();
     await page.getByLabel(`Select ${ids[0]}`).check();
     for (const at of [1_000, 9_999, 5_432]) {
         await page.locator(".windowed").evaluate((list, share) => {

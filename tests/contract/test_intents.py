@@ -293,3 +293,17 @@ def test_audit(gate: Gate) -> None:
     gate.get("/v1/audit/proof/consistency?from=1&to=2", volatile="proof")
     gate.get("/v1/audit/log/checkpoint")
     gate.get("/v1/audit/log/tile/0/000.p/1")
+
+
+def test_statistics(gate: Gate) -> None:
+    gate.apply(POLICY)
+    gate.submit("open.a", {})
+    gate.submit("open.a", "a secret")
+    gate.post(f"{gate.submit('held.a', {})}/approve", by="ann", record=False)
+    gate.submit("uncovered", {})
+    gate.get("/v1/statistics?interval=2d", by="auditor", volatile="median_ms p90_ms")
+    gate.get("/v1/statistics?interval=1s", status=400)
+    gate.get("/v1/statistics", by="agent", status=403)
+    gate.get("/v1/policy-rules")
+    gate.get("/v1/policy-rules?version=99", status=404)
+    gate.get("/v1/policy-history?limit=1")

@@ -35,6 +35,7 @@ mod schemas;
 mod service;
 mod sessions;
 mod settings;
+mod statistics;
 mod submit;
 mod trail;
 
@@ -58,5 +59,6 @@ pub use schemas::Schemas;
 pub use service::*;
 pub use sessions::*;
 pub use settings::*;
+pub use statistics::*;
 pub use submit::*;
 pub use trail::*;

@@ -103,6 +103,18 @@ pub struct QueueRule {
     pub gate: Option<String>,
     /// A human-readable explanation.
     pub message: String,
+    /// The policy file that contains the rule.
+    #[serde(default)]
+    #[schema(required)]
+    pub file: Option<String>,
+    /// The line number in `file`, counted from 1.
+    #[serde(default)]
+    #[schema(required)]
+    pub line: Option<u32>,
+    /// The version of the policies to which `file` and `line` refer.
+    #[serde(default)]
+    #[schema(required)]
+    pub policy_version: u64,
 }
 
 /// A page of held intents. If you filter by `kind`, the page also shows how their payloads differ.

@@ -34,6 +34,11 @@ export function intentAddress(id) {
     return `#/intent/${encodeURIComponent(id)}`;
 }
 
+/** The rule on a line of a policy file, in a version or else in the active one. */
+export function ruleAddress({ file, line }, version, more) {
+    return address("policies", { version, file, line, ...more });
+}
+
 /** Goes to the same view with other values. */
 export function go(changes) {
     const { name, query } = place();

@@ -2,7 +2,7 @@
 //
 // Promise: amounts are shown digit for digit as the gate wrote them; the page never calculates.
 
-import { address } from "./address.js";
+import { address, ruleAddress } from "./address.js";
 import { ask, every } from "./api.js";
 import { el, fill, head, long, refill, table } from "./dom.js";
 import { decimal, localTime, when } from "./words.js";
@@ -52,7 +52,8 @@ const amount = (number, unit) => (number === null ? null : [decimal(number), uni
 const COLUMNS = {
     Budget: ({ gate, budget, window, file, line }) => [
         el("a", { href: address("budgets", { gate, budget }) }, el("strong", null, budget)), " ", window,
-        el("p", { class: "fine" }, `gate ${gate} · `, el("code", null, `${file}:${line}`)),
+        el("p", { class: "fine" }, `gate ${gate} · `,
+            el("a", { href: ruleAddress({ file, line }), class: "to-rule" }, el("code", null, `${file}:${line}`))),
     ],
     Key: ({ key }) => (key === null ? el("span", { class: "quiet" }, "Erased")
         : key && el("code", { class: "key" }, long(key, KEY_CHARS))),

@@ -25,6 +25,8 @@ import { count, counted, moveTimes } from "./words.js";
 const VIEWS = {
     queue: { show: queue, name: "Queue", isFor: () => true },
     intents: { show: intents, name: "Intents", isFor: () => true },
+    overview: { show: onDemand("statistics", "overview"), name: "Overview", isFor: (me) => me.reads },
+    policies: { show: onDemand("statistics", "policies"), name: "Policies", isFor: (me) => me.reads },
     standing: { show: standing, name: "Standing", more: " approvals", isFor: (me) => me.reads },
     people: { show: people, name: "People", isFor: (me) => me.reads },
     budgets: { show: budgets, name: "Budgets", isFor: (me) => me.reads },
@@ -95,8 +97,11 @@ async function show() {
         setTitle();
         if (back && returnTo(back)) return;
         scrollTo(0, 0);
-        const first = (field && document.getElementById(field)) || main.querySelector("h1");
+        // A link may lead to one part of a view, such as a rule.
+        const linked = !field && main.querySelector(".linked-to");
+        const first = (field && document.getElementById(field)) || linked || main.querySelector("h1");
         first?.focus({ preventScroll: true });
+        if (linked) linked.scrollIntoView({ block: "center" });
     } catch (error) {
         if (!signal.aborted) fail(error, signal);
     }

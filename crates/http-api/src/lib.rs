@@ -18,6 +18,7 @@ mod routes;
 mod server;
 mod sign_in;
 mod slack;
+mod statistics;
 mod ui;
 
 use std::sync::Arc;

@@ -6,12 +6,14 @@ mod backtests;
 mod descriptions;
 mod oauth;
 mod rules;
+mod statistics;
 
 pub use access::*;
 pub use backtests::*;
 pub use descriptions::*;
 pub use oauth::*;
 pub use rules::*;
+pub use statistics::*;
 
 /// Bytes of an HTTP body, and of a gRPC message.
 pub const BODY_BYTES_MAX: usize = 16 * 1024 * 1024;

@@ -12,7 +12,7 @@ import { decision, isFinal, putBack } from "./decisions.js";
 import { whatChanged } from "./differences.js";
 import { budgetsUsed, context, lookups } from "./grounds.js";
 import { batchOf } from "./payload.js";
-import { asked, facing, heading, reasons } from "./question.js";
+import { asked, facing, heading, reasons, shadow } from "./question.js";
 import { readDiff, recordList, records } from "./records.js";
 import { revised } from "./revise.js";
 import { readOrder, running } from "./running.js";
@@ -102,8 +102,8 @@ class Page {
                 found.phase === "held" && [same(found.equal_intents), tooFew(found.too_few_approvers)]),
             el("div", { class: "columns" },
                 el("div", null, asked(shown, mails), revised(shown), story(shown)),
-                el("aside", null, reasons(shown), context(shown), decision(shown, me, (work) => this.act(work)),
-                    budgetsUsed(shown), lookups(shown), running(shown, me), facing(shown, me)),
+                el("aside", null, reasons(shown, me), context(shown), decision(shown, me, (work) => this.act(work)),
+                    shadow(shown, me), budgetsUsed(shown), lookups(shown), running(shown, me), facing(shown, me)),
                 el("div", null, statement(shown), !mails && records(shown, parts), trail(found.id, events))));
         for (const id of open) document.getElementById(id)?.setAttribute("open", "");
         if (focused) document.getElementById(focused)?.focus({ preventScroll: true });

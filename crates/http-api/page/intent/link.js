@@ -69,7 +69,8 @@ function view(shown, me, trouble, act) {
     const { intent } = shown;
     return el("div", { class: "linked" },
         heading(shown), trouble, missing(shown)?.node, concerns(shown),
-        asked(shown), reasons(shown), context(shown), preview(shown, me), budgetsUsed(shown), lookups(shown),
+        asked(shown), reasons(shown, me), context(shown), preview(shown, me),
+        budgetsUsed(shown), lookups(shown),
         intent.phase === "held" ? el("section", { class: "sheet", id: "decision", "aria-label": "Decision" },
             el("p", null, "This link decides once, in the name of ",
                 el("strong", null, intent.reviewer_name ?? "its creator"), "."),

@@ -1,5 +1,6 @@
 // The heading of an intent, what its agent sent, the result of policy rule by rule, and its details.
 
+import { ruleAddress } from "../address.js";
 import { el, facts, prose } from "../dom.js";
 import { count, counted, decimal, exact, localTime, mark, when } from "../words.js";
 import { ROOM, sent } from "../sent/sent.js";
@@ -13,6 +14,11 @@ const TITLES = { held: "Why it is held", blocked: "Why it is blocked" };
 const OUTCOMES = {
     hold: ["warn", "Needs approval"], block: ["bad", "Blocked"], duplicate: ["bad", "Duplicate"],
     allow: ["good", "Allowed"],
+};
+/** What a gate in shadow mode would have done: the mark of a reason, and the verb. */
+const SHADOW_OUTCOMES = {
+    hold: ["Would hold", "held this intent for approval"], block: ["Would block", "blocked this intent"],
+    duplicate: ["Would refuse", "refused this intent as a duplicate"],
 };
 /** Headings for rules whose message may be the policy's own text, which does not name the rule. */
 const RULES = {
@@ -51,16 +57,36 @@ export function heading(shown) {
 }
 
 /** The result of each rule, the most severe first. */
-export function reasons({ intent }) {
+export function reasons({ intent }, me) {
     const { phase, reasons: all } = intent;
     const title = isBlockedNow(intent) ? "Why it cannot be approved"
         : TITLES[phase] ?? (all[0]?.outcome === "hold" ? "Why it was held" : "Policy result");
     const isMixed = all.some(({ outcome }) => outcome !== "hold");
-    const items = Array.from(Map.groupBy(all, said).values(), (alike, place) => reason(alike, place, isMixed));
+    const markOf = (outcome) => isMixed && (OUTCOMES[outcome] ?? ["", outcome]);
+    const items = reasonItems(all, "hits", markOf, me?.reads && intent.policy_version);
     return el("section", { "aria-labelledby": "reasons" },
         el("h2", { id: "reasons" }, title),
         all.length === 0 ? el("p", { class: "quiet" }, "No rule held or blocked it.")
             : el("ul", { class: "reasons" }, items));
+}
+
+/** What gates in shadow mode would have done when the intent was submitted. */
+export function shadow({ intent: { shadow: result, policy_version: latest }, events }, me) {
+    if (!result) return null;
+    const version = events.find((event) => event.event_type === "policy_checked")?.metadata.policy_version ?? latest;
+    const objections = result.reasons.filter(({ outcome }) => outcome !== "allow");
+    const markOf = (outcome) => outcome !== result.outcome && ["", SHADOW_OUTCOMES[outcome][0]];
+    return el("section", { class: "in-shadow", "aria-labelledby": "shadow" },
+        el("h2", { id: "shadow" }, "Shadow mode ", el("span", { class: "mark" }, "Not enforced")),
+        el("p", { class: "quiet" }, `A gate in shadow mode would have ${SHADOW_OUTCOMES[result.outcome][1]}. `,
+            "This had no effect on the decision."),
+        el("ul", { class: "reasons" }, reasonItems(objections, "shadow-hits", markOf, me.reads && version)));
+}
+
+/** `markOf(outcome)` may return a tone and a word. With a `version`, each reason links to its rule in that. */
+function reasonItems(all, prefix, markOf, version) {
+    return Array.from(Map.groupBy(all, said).values(), (alike, place) =>
+        reason(alike, `${prefix}-${place}`, markOf(alike[0].outcome), version));
 }
 
 /** A budget's message says in UTC when it has room again. */
@@ -71,24 +97,26 @@ const inLocalTime = (message) =>
 const said = ({ outcome, message, hits }) => JSON.stringify([outcome, message, hits]);
 
 /** What one rule says, or several alike. Its outcome is named only if the heading does not say it for all. */
-function reason(alike, place, isMixed) {
-    const [{ outcome, message, hits: found = [], hits_total: all = 0 }] = alike, kind = RULES[alike[0].rule];
+function reason(alike, id, marked, version) {
+    const [{ message, hits: found = [], hits_total: all = 0 }] = alike, kind = RULES[alike[0].rule];
     // A condition on a single record names the whole payload, which the page shows already.
     const isWhole = all === 1 && found[0]?.path === "$" && found[0].excerpt.startsWith("{\"");
     const [hits, total] = isWhole ? [[], 0] : [found, all];
-    const [tone, word] = OUTCOMES[outcome] ?? ["", outcome];
-    const origin = ({ gate, policy, rule, file, line }) => (gate ?? policy) && el("p", { class: "fine" },
-        gate ? `Gate ${gate}` : `Policy ${policy}`, " · ",
-        el("code", { title: rule }, file ? `${file}:${line}` : rule));
+    const origin = ({ gate, policy, rule, file, line }) => {
+        const place = el("code", { title: rule }, file ? `${file}:${line}` : rule);
+        const href = version > 0 && file && ruleAddress({ file, line }, version, { key: rule, gate: gate ?? policy });
+        return (gate ?? policy) && el("p", { class: "fine" },
+            gate ? `Gate ${gate}` : `Policy ${policy}`, " · ", href ? el("a", { href }, place) : place);
+    };
     const list = (some) => el("ul", { class: "hits", "data-sent": true }, some.map((hit) =>
         el("li", null, el("code", null, hit.path), " ", el("q", null, hit.excerpt))));
     const unnamed = total - hits.length;
     return el("li", null,
-        el("p", null, isMixed && [el("span", { class: `mark ${tone}` }, word), " "],
+        el("p", null, marked && [el("span", { class: `mark ${marked[0]}` }, marked[1]), " "],
             kind && !message.startsWith(kind) && [el("strong", null, `${kind}:`), " "], prose(inLocalTime(message))),
         alike.map(origin),
         hits.length > 0 && list(hits.slice(0, HITS)),
-        hits.length > HITS && el("details", { id: `hits-${place}` },
+        hits.length > HITS && el("details", { id },
             el("summary", null, counted(Math.max(total, hits.length) - HITS, "more place")), list(hits.slice(HITS)),
             unnamed > 0 && el("p", { class: "quiet" }, `${count(unnamed)} of them are not listed.`)),
         hits.length <= HITS && unnamed > 0 && el("p", { class: "quiet" }, `and ${counted(unnamed, "more place")}`));

@@ -1,5 +1,6 @@
 // What held intents would do and where their decision stands, in a few words.
 
+import { ruleAddress } from "../address.js";
 import { el, prose } from "../dom.js";
 import { count, counted, later, when } from "../words.js";
 import { outlierMark } from "./amounts.js";
@@ -82,7 +83,12 @@ export function askerOf({ agent_name: name, agent_id: id, resource, action, trig
     return [name ?? id, action !== resource && action, trigger].filter(Boolean).join(" · ");
 }
 
-/** Why a kind is held. */
+/** Why a kind is held. Each reason links to its rule. */
 export function why({ rules }) {
-    return rules.map(({ message }, at) => [at > 0 && "; ", prose(message)]);
+    const withLink = (reason) => {
+        const { rule: key, gate, file, line, message, policy_version: version } = reason;
+        const href = ruleAddress(reason, version, { key, gate });
+        return [prose(message), file && [" ", el("a", { href, class: "to-rule" }, `${file}:${line}`)]];
+    };
+    return rules.map((reason, at) => [at > 0 && "; ", withLink(reason)]);
 }

@@ -98,6 +98,7 @@ impl Kind<'_, '_> {
         let (gate, state, namespace) = source;
         let content = query::content(state, namespace, head.id, head.revision)?;
         let has_current_rules = gate.has_current_rules(state, namespace, &content)?;
+        let version = content.decision.policy_version;
         // The first, one from the middle and the last show more of a kind than three neighbours.
         let sample = BTreeSet::from([0, members.len() / 2, members.len() - 1]);
         let sample = sample.into_iter().map(|at| members[at].view(source, amounts));
@@ -116,7 +117,7 @@ impl Kind<'_, '_> {
             resource: summary.resource.clone(),
             action: summary.action.clone(),
             trigger: summary.trigger.clone(),
-            rules: summary.reasons.iter().map(rule_view).collect(),
+            rules: summary.reasons.iter().map(|reason| rule_view(reason, version)).collect(),
             fields: summary.outline.fields.clone(),
             fields_total: summary.outline.fields_total,
             impact: impact_view(impact),
@@ -231,15 +232,19 @@ fn in_short(sample: &Sample) -> String {
     format!("{}, {}, …{largest}", first.text, other.text)
 }
 
-fn rule_view(reason: &Reason) -> api::QueueRule {
+fn rule_view(reason: &Reason, policy_version: u64) -> api::QueueRule {
     let gate = match &reason.source {
         RuleSource::Gate(name) | RuleSource::Policy(name) => Some(name),
         RuleSource::Default | RuleSource::System => None,
     };
+    let place = Some(&reason.place).filter(|place| !place.file.is_empty());
     api::QueueRule {
         rule: reason.rule.clone(),
         gate: gate.cloned(),
         message: reason.message.clone(),
+        file: place.map(|place| place.file.clone()),
+        line: place.map(|place| place.line),
+        policy_version,
     }
 }
 

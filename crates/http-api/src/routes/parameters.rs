@@ -101,7 +101,7 @@ fn in_query(name: &str, operation: &str) -> Meaning {
             (u64::schema(), "The id of the last event that was received.")
         }
         ("after", _) => (u64::schema(), "The `next` value from the previous page."),
-        ("before", "listPolicyVersions") => {
+        ("before", "listPolicyVersions" | "listPolicyHistory") => {
             (u64::schema(), "The `next` value from the previous page.")
         }
         ("before", _) => (String::schema(), "The `next` value from the previous page."),
@@ -165,6 +165,19 @@ fn in_query(name: &str, operation: &str) -> Meaning {
 fn filter(name: &str, operation: &str) -> Meaning {
     match (name, operation) {
         ("until", _) => (String::schema(), "Only items before this time or date."),
+        ("since", "getStatistics") => {
+            (String::schema(), "The start of the period. The default is 24 hours ago.")
+        }
+        ("interval", _) => (
+            String::schema(),
+            "The length of each interval, such as `15m`. The default is the fewest whole hours \
+             that divide the period into at most 2,500 intervals.",
+        ),
+        ("max_entries", _) => (
+            u64::schema(),
+            "The number of audit entries after which the gate stops and answers for a shorter \
+             period. The default and the maximum are 10,000,000.",
+        ),
         ("since", _) => (String::schema(), "Only items at or after this time or date."),
         ("status", _) => {
             (String::schema(), "Only intents with this status, such as `pending_approval`.")

@@ -24,7 +24,7 @@ use crate::server::finish::{finish, unknown_method, unknown_route};
 use crate::server::meters::Meters;
 use crate::server::state::App;
 use crate::server::{health, page};
-use crate::{HttpConfig, Outside, admin, audit, compat, people, sign_in, slack};
+use crate::{HttpConfig, Outside, admin, audit, compat, people, sign_in, slack, statistics};
 
 const REPORTER: Access = Access::Key(
     "the order's worker, the submitting agent or an admin. The order's token is also accepted",
@@ -49,6 +49,7 @@ pub(crate) fn routes() -> Vec<Route> {
         ("Namespaces", admin::routes::namespace_routes()),
         ("Cluster operations", admin::routes::cluster_routes()),
         ("Audit log", audit::routes::audit_routes()),
+        ("Statistics", statistics::routes()),
         ("Legal holds", audit::routes::legal_hold_routes()),
         ("Service", other_routes()),
         ("Legacy routes", compat::routes::routes().into_iter().map(Route::deprecated).collect()),

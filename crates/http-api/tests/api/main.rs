@@ -11,3 +11,4 @@ mod execution;
 mod intents;
 mod people;
 mod server;
+mod statistics;

@@ -11,6 +11,7 @@ pub(crate) mod leaves;
 pub(crate) mod links;
 pub(crate) mod outward;
 pub(crate) mod previews;
+mod scan;
 pub(crate) mod sealed;
 pub(crate) mod state;
 pub(crate) mod tree;
@@ -50,6 +51,7 @@ pub use crate::query::previews::{
     all_preview_rows, next_preview_number, preview, preview_chunk, preview_reading, preview_rows,
     previews, rolled_back_by, rows_wanted,
 };
+pub use crate::query::scan::{LeafScan, Scanned, scan_leaves};
 pub use crate::query::sealed::sealed;
 pub use crate::query::state::{
     agent, agents, approval_waits, cluster, content, content_and_payload, duplicate_count,

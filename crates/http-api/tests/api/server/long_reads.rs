@@ -55,6 +55,7 @@ async fn every_long_read_waits_for_its_own_threads_and_for_none_of_submits() {
         "/v1/intents/ID/receipt", "/v1/intents/ID/revisions/1", "/v1/agents", "/v1/budgets",
         "/v1/quotas", "/v1/namespaces", "/v1/groups", "/v1/delegations", "/v1/standing-approvals",
         "/v1/legal-holds", "/v1/policies/basic/versions", "/v1/channels/ops/deliveries?limit=0",
+        "/v1/statistics", "/v1/policy-rules", "/v1/policy-history",
     ];
     let others = [
         ("/v1/changes?after=0", api.agent.as_str()),

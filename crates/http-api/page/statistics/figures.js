@@ -1,0 +1,100 @@
+// What the Overview and the Policies page share: series, shares, bars and the names of rules.
+//
+// Promise: a bar only repeats figures that are written next to it, and a share is never rounded to
+// 0% or 100% unless it is exactly that.
+
+import { intentAddress, ruleAddress } from "../address.js";
+import { el } from "../dom.js";
+import { count } from "../words.js";
+
+/** Decisions as they are stacked, from the baseline. Each has a colour and a pattern. */
+export const DECISIONS = {
+    blocked: "Blocked", duplicates: "Duplicate", held: "Held", standing: "Standing approval",
+    allowed: "Allowed",
+};
+export const REVIEWS = {
+    approved: "Approved", revised: "Approved after a revision", rejected: "Rejected",
+    expired: "Expired", cancelled: "Cancelled", waiting: "Awaiting approval",
+};
+/** Rules that have no text in a policy file. */
+const UNWRITTEN = {
+    awaiting_review: "No other rule of the policy decided",
+    destination_changed: "The destination changed",
+    destination_not_allowed: "The agent may not use the resource",
+    idempotency_key: "The idempotency key was already used",
+    lookups_changed: "A look-up changed",
+    no_policy: "No policy covers the resource",
+    payload: "The payload cannot be read safely",
+    policy_not_allowed: "The agent may not use the policy",
+    policy_not_found: "The named policy does not exist",
+    preview_failed: "The preview could not be read",
+    preview_pending: "The preview was not read yet",
+    record_count: "The agent reported too few records",
+    rows_changed: "The target’s records changed",
+    trigger_unmatched: "No gate covers the trigger",
+};
+
+export function sum(counts, names = Object.keys(counts)) {
+    return names.reduce((total, name) => total + (counts[name] ?? 0), 0);
+}
+
+export function percent(part, whole) {
+    const rounded = Math.round(part / whole * 100);
+    return part > 0 && rounded === 0 ? "<1%" : part < whole && rounded === 100 ? ">99%" : `${rounded}%`;
+}
+
+/** `45 s`, `3 min 20 s`, `2 h 5 min`, `3 d 4 h`. */
+export function duration(ms) {
+    const units = [["d", 86_400_000], ["h", 3_600_000], ["min", 60_000], ["s", 1_000]];
+    const at = units.findIndex(([, size]) => ms >= size);
+    if (at < 0) return "<1\u00a0s";
+    const [name, size] = units[at], [smaller, part] = units[at + 1] ?? [];
+    const rest = smaller ? Math.floor(ms % size / part) : 0;
+    return `${Math.floor(ms / size)}\u00a0${name}${rest > 0 ? `\u00a0${rest}\u00a0${smaller}` : ""}`;
+}
+
+/** Sets the share of its container that an element fills. The page may not have style attributes. */
+export function sized(node, share) {
+    node.style.setProperty("--share", String(Math.min(1, share)));
+    return node;
+}
+
+/** The parts of a stacked bar or column in which `whole` fills all the room. */
+export function segments(counts, names, whole) {
+    return names.filter((name) => counts[name] > 0)
+        .map((name) => sized(el("span", { class: `fill is-${name}` }), counts[name] / whole));
+}
+
+export function bar(counts, whole, names = Object.keys(counts)) {
+    return el("span", { class: "meter", "aria-hidden": "true" }, segments(counts, names, whole));
+}
+
+export function swatch(name) {
+    return el("span", { class: `swatch fill is-${name}`, "aria-hidden": "true" });
+}
+
+/** The counts that are not zero, each after its swatch: `12 held`. */
+export function breakdown(counts, titles) {
+    const part = ([name, title]) => counts[name] > 0 && [
+        el("span", { class: "part" }, swatch(name), `${count(counts[name])} ${title.toLowerCase()}`), " ",
+    ];
+    return Object.entries(titles).map(part);
+}
+
+/** What a rule says: its text in the policy, or words for one that has none. */
+export function ruleText({ key, source }) {
+    return source ? el("code", { class: "rule-text", "data-sent": true }, source)
+        : el("span", null, Object.hasOwn(UNWRITTEN, key) ? UNWRITTEN[key] : key);
+}
+
+/** The Policies page at the rule of some statistics. */
+export function statisticsAddress({ rule, policy_version: version }, period) {
+    return ruleAddress(rule, rule.file && version, { period: period.id, rule: rule.id });
+}
+
+/** Links to intents, of which the first is the newest. */
+export function examples(ids) {
+    const link = (id, at) => [" ", el("a", { href: intentAddress(id), "aria-label": `Example ${at + 1}: ${id}` },
+        String(at + 1))];
+    return ids.length > 0 && el("span", { class: "examples" }, "Examples", ids.map(link));
+}
