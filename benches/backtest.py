@@ -31,7 +31,7 @@ gates:
     resource: crm.*
     policies:
       - require_approval_over: 10
-      - require_approval_if_template_error: true
+      - require_approval_if_template_error
   - name: refunds
     resource: billing.refund
     policies:
