@@ -74,7 +74,7 @@ def fill(gate: DevGate, size: int) -> Counter[tuple[str, str]]:
         print(f"{phases.total()} of {size} intents", end="\r", file=sys.stderr)
         bodies = [draw_body(draw) for _ in range(min(BATCH, missing))]
         for body, answer in zip(bodies, agent.batch(bodies), strict=True):
-            if not isinstance(answer, Intent) or answer.status == "duplicate_blocked":
+            if not isinstance(answer, Intent):
                 continue
             phases[answer.phase] += 1
             if len(body["payload"].get("records", ())) == 12:

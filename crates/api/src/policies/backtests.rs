@@ -115,7 +115,7 @@ pub struct BacktestChange {
     /// What became of them, if they were held at the time.
     #[schema(required)]
     pub people: Option<BacktestPeople>,
-    /// The first of them.
+    /// The first of them. Intents that people rejected take the place of others.
     pub examples: Vec<BacktestExample>,
 }
 

@@ -60,7 +60,7 @@ pub struct Change {
     pub intents: u64,
     /// What became of those that were held at the time.
     pub people: PeopleDecided,
-    /// The first of them.
+    /// The first of them; those that people rejected displace others.
     pub examples: Vec<Example>,
 }
 
@@ -118,8 +118,16 @@ impl Report {
         if before == Outcome::Hold {
             change.people.add(head);
         }
-        if change.examples.len() < BACKTEST_EXAMPLES_MAX {
-            change.examples.push(Example {
+        // What people have rejected is what an operator most needs to see.
+        let examples = &mut change.examples;
+        if examples.len() == BACKTEST_EXAMPLES_MAX
+            && head.phase == Phase::Rejected
+            && let Some(other) = examples.iter().rposition(|one| one.phase != Phase::Rejected)
+        {
+            examples.remove(other);
+        }
+        if examples.len() < BACKTEST_EXAMPLES_MAX {
+            examples.push(Example {
                 intent: head.id,
                 submitted_at: head.submitted_at,
                 agent: material.agent_name().map(Into::into),

@@ -77,7 +77,7 @@ async fn changes_are_grouped_by_rule_with_what_people_decided() {
     }
     assert_eq!(attempt(&api, &ids[1], "approve", json!({})).await, 200);
     assert_eq!(attempt(&api, &ids[2], "approve", json!({})).await, 200);
-    assert_eq!(attempt(&api, &ids[3], "reject", json!({ "reason": "no" })).await, 200);
+    assert_eq!(attempt(&api, &ids[5], "reject", json!({ "reason": "no" })).await, 200);
     api.post(&format!("/v1/intents/{}/cancel", ids[4]), &api.agent, json!({})).await.is(200);
     let new = refunds(
         "{require_approval_when: payload.amount > 50}, {require_approvals: 2}, \
@@ -100,7 +100,7 @@ async fn changes_are_grouped_by_rule_with_what_people_decided() {
     });
     assert_eq!((&weaker["people"], &stricter["people"]), (&people, &Value::Null));
     let examples = weaker["examples"].as_array().unwrap().iter().map(|one| &one["intent_id"]);
-    assert!(examples.eq(&ids[1..4]), "{weaker}");
+    assert!(examples.eq([&ids[1], &ids[2], &ids[5]]), "{weaker}");
     let example = &stricter["examples"][0];
     assert_eq!(
         (&example["message"], &example["agent_name"]),
