@@ -27,11 +27,11 @@ test("a gate that has decided requests", async (t) => {
     await t.test("the overview has the figures, and they lead to their entries", async (t) => {
         const page = await openPage(t, gate, { key: gate.keys.auditor, hash: "#/overview" });
         await sees(page, "Used up");
-        assert.deepEqual(await texts(page.locator(".figures dt + dd").filter({ has: page.locator("a") })),
+        assert.deepEqual(await texts(page.locator(".figures dt + dd a")),
             ["114", "80", "30", "3", "1"]);
         const stopped = await texts(page.locator("#stopped li"));
         assert.equal(stopped[0], `${LARGE} 23 23 held refunds`);
-        assert.ok(stopped.includes("block_when: payload.amount > 5000 2 2 blocked refunds, no longer in force"));
+        assert.ok(stopped[2].endsWith("amount > 5000 2 2 blocked refunds, no longer in force"));
         assert.deepEqual(await texts(page.locator("#reviews .part")),
             ["24 approved", "3 rejected", "3 awaiting approval"]);
         assert.deepEqual(await texts(page.locator("#tight li > b")), ["Used up", "72%"]);
@@ -62,21 +62,22 @@ test("a gate that has decided requests", async (t) => {
         await sees(page, /^\d+ entr(y|ies) in view/);
     });
 
-    await t.test("columns are days of the reader's calendar, also when the clocks change", async (t) => {
+    await t.test("columns are local days, also when the clocks change", async (t) => {
         const page = await openPage(t, gate, { key: null, timezoneId: "Europe/Berlin" });
         const columns = await page.evaluate(async () => {
             const { columnsOf, periodOf } = await import("./ui/statistics/period.js");
             const since = "2026-10-23T22:00:00.000Z";
             const intervals = ["24T21", "24T22", "25T22", "25T23"]
                 .map((hour) => ({ start: `2026-10-${hour}:00:00.000Z`, decisions: { held: 1 } }));
-            const found = { since, covered_since: since, until: "2026-10-26T12:00:00.000Z", intervals };
+            const found =
+                { since, covered_since: since, until: "2026-10-26T12:00:00.000Z", intervals };
             return columnsOf(periodOf(new URLSearchParams("period=30d")), found);
         });
         assert.deepEqual(columns.map(({ title, counts }) => [title, counts.held]),
             [["Sat, Oct 24", 1], ["Sun, Oct 25", 2], ["Mon, Oct 26", 1]]);
     });
 
-    await t.test("each rule has its own figures, and one that only annoys stands out", async (t) => {
+    await t.test("each rule has its figures, and one that only annoys stands out", async (t) => {
         const page = await openPage(t, gate, { hash: "#/policies" });
         await sees(page, "1 rule is almost always approved");
         const figures = (text) => texts(rowOf(page, text).locator("td:not(:first-child) b"));
@@ -87,8 +88,9 @@ test("a gate that has decided requests", async (t) => {
         assert.deepEqual(await figures("amount > 5000"), ["0", "2"]);
         assert.deepEqual(await figures("No policy covers"), ["1", "0"]);
         assert.deepEqual(await figures("amount > 100"), ["12", "0", "1"]);
-        assert.equal(await page.getByRole("row").filter({ hasText: "Almost always approved" }).count(), 1);
-        await sees(page, "They would have stopped 12 intents, of which the enforced rules allowed 1.");
+        assert.equal(await rowOf(page, "Almost always approved").count(), 1);
+        await sees(page,
+            "They would have stopped 12 intents, of which the enforced rules allowed 1.");
         await checkScreen(page, "policies");
     });
 
@@ -122,7 +124,7 @@ test("a gate that has decided requests", async (t) => {
         await checkScreen(page, "policy-history");
     });
 
-    await t.test("an intent shows what shadow mode would have done, but not to its agent", async (t) => {
+    await t.test("an intent shows its shadow result, but not to its agent", async (t) => {
         const page = await openPage(t, gate, { hash: `#/intent/${shadowed}` });
         const section = page.getByRole("region", { name: "Shadow mode Not enforced" });
         await sees(section, "would have held this intent for approval");
@@ -130,17 +132,20 @@ test("a gate that has decided requests", async (t) => {
         await section.getByRole("link").click();
         await sees(page.locator("tr.linked-to"), "payload.amount > 100");
 
-        const own = await gate.submit({ resource: "shop.refund", payload: { order: 0, customer: "c", amount: 250 } });
+        const own = await gate.submit({ resource: "shop.refund",
+            payload: { order: 0, customer: "c", amount: 250 } });
         const agent = await openPage(t, gate, { key: gate.keys.agent, hash: `#/intent/${own}` });
         await sees(agent, "gates.yaml:");
-        assert.equal(await agent.locator("a[href*='#/policies'], a[href*='#/overview'], .in-shadow").count(), 0);
+        const hidden = agent.locator("a[href*='#/policies'], a[href*='#/overview'], .in-shadow");
+        assert.equal(await hidden.count(), 0);
     });
 
     await t.test("figures that are late or cover less than the period say so", async (t) => {
         const page = await openPage(t, gate);
         let release;
         const released = new Promise((resolve) => { release = resolve; });
-        await alter(page, ({ until }) => released.then(() => ({ complete: false, covered_since: until })));
+        await alter(page, ({ until }) =>
+            released.then(() => ({ complete: false, covered_since: until })));
         await page.goto(`${gate.url}/#/policies?version=1&file=gates.yaml&line=5`);
         await sees(page, "Counting what each rule did");
         release();

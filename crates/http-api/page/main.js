@@ -27,7 +27,7 @@ const VIEWS = {
     intents: { show: intents, name: "Intents", isFor: () => true },
     overview: { show: onDemand("statistics", "overview"), name: "Overview", isFor: (me) => me.reads },
     policies: { show: onDemand("statistics", "policies"), name: "Policies", isFor: (me) => me.reads },
-    standing: { show: standing, name: "Standing", more: " approvals", isFor: (me) => me.reads },
+    standing: { show: standing, name: "Standing", title: "Standing approvals", isFor: (me) => me.reads },
     people: { show: people, name: "People", isFor: (me) => me.reads },
     budgets: { show: budgets, name: "Budgets", isFor: (me) => me.reads },
     freezes: { show: freezes, name: "Freezes", isFor: () => true },
@@ -165,8 +165,8 @@ function drawBar() {
     const name = VIEWS[viewName()].under ?? viewName();
     const link = ([id, view]) => {
         const badge = waiting[id] > 0 && el("span", { class: "badge" }, count(waiting[id]));
-        return el("a", { href: `#/${id}`, id: `to-${id}`, "aria-current": id === name && "page" },
-            view.name, view.more && el("span", { class: "if-wide" }, view.more), badge);
+        return el("a", { href: `#/${id}`, id: `to-${id}`, title: view.title, "aria-current": id === name && "page" },
+            view.name, badge);
     };
     const text = JSON.stringify([name, me, waiting]);
     // Redrawn under the pointer, a link would lose its click.

@@ -18,7 +18,12 @@ const policy = (conditions, most, more = "") => `gates:
 ${conditions}      - block_when: payload.amount > ${most}
       - idempotency_key: { key: order, window_seconds: 900 }
       - budgets:
-          - { name: daily, sum: payload.amount, currency: EUR, max: 1000, per: [payload.customer], within: 24h }
+          - name: daily
+            sum: payload.amount
+            currency: EUR
+            max: 1000
+            per: [payload.customer]
+            within: 24h
       - expires_after: 4h
   - name: contacts
     resource: crm.contacts
@@ -32,17 +37,20 @@ const SHADOW = `  - name: stricter-refunds
       - require_approval_when: payload.amount > 100
 `;
 
-/** Returns the gate, and the ids of an intent held in version 1 and of one that a shadow gate would hold. */
+/** Returns the gate, an intent that version 1 held, and one that a shadow gate would hold. */
 export async function startShop(t) {
     const gate = await startGate(t, { policy: policy(LARGE + ABROAD, 5_000) });
     const [support, nightly] = [await gate.register("support-bot"), await gate.register(LONG_NAME)];
     let order = 0;
     const refund = (amount, more) => ({
-        resource: "shop.refund", payload: { order: order += 1, customer: `c-${order}`, amount, country: "DE", ...more },
+        resource: "shop.refund",
+        payload: { order: order += 1, customer: `c-${order}`, amount, country: "DE", ...more },
     });
-    const refunds = (number, amount, more) => Array.from({ length: number }, () => refund(amount, more));
+    const refunds = (number, amount, more) =>
+        Array.from({ length: number }, () => refund(amount, more));
     const decide = (ids, verb) =>
-        Promise.all(ids.map((id) => gate.ask("POST", `/v1/intents/${id}/${verb}`, {}, { key: gate.keys.reviewer })));
+        Promise.all(ids.map((id) =>
+            gate.ask("POST", `/v1/intents/${id}/${verb}`, {}, { key: gate.keys.reviewer })));
 
     await gate.submitAll(refunds(60, 20), support.key);
     await decide(await gate.submitAll(refunds(12, 300), support.key), "approve");
@@ -57,14 +65,16 @@ export async function startShop(t) {
     await decide([await gate.submit(refund(400, { country: "FR" }), nightly.key)], "approve");
     await gate.submit(refund(3_000), nightly.key);
     await gate.send("POST", "/v1/intents", refund(20, { order: 1 }), { key: support.key });
-    await gate.submitAll([...refunds(10, 100, { customer: "ada" }), ...refunds(8, 90, { customer: "bob" })]);
+    await gate.submitAll([...refunds(10, 100, { customer: "ada" }),
+        ...refunds(8, 90, { customer: "bob" })]);
     const shadowed = await gate.submit(refund(150), support.key);
     await gate.submit({ resource: "wiki.page", payload: { title: "Returns" } });
 
     // The agent claims that both fields are empty. Only the preview shows that one is not.
     await startCrm(t, gate, { rows: [{ id: "a", phone: "555" }, { id: "b", phone: "" }] });
     const clear = (id) => gate.submit({
-        resource: "crm.contacts", payload: { records: [{ id, set: { phone: "" }, before: { phone: "" } }] },
+        resource: "crm.contacts",
+        payload: { records: [{ id, set: { phone: "" }, before: { phone: "" } }] },
     });
     await Promise.all((await Promise.all(["a", "b"].map(clear))).map((id) => gate.previewed(id)));
     return { gate, earlier, shadowed };

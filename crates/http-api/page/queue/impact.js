@@ -88,7 +88,7 @@ export function why({ rules }) {
     const withLink = (reason) => {
         const { rule: key, gate, file, line, message, policy_version: version } = reason;
         const href = ruleAddress(reason, version, { key, gate });
-        return [prose(message), file && [" ", el("a", { href, class: "to-rule" }, `${file}:${line}`)]];
+        return [prose(message), file && [" · ", el("a", { href, class: "to-rule" }, `${file}:${line}`)]];
     };
     return rules.map((reason, at) => [at > 0 && "; ", withLink(reason)]);
 }

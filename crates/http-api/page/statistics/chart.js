@@ -19,7 +19,8 @@ const entriesOf = ({ since, until }) =>
 export function decisionChart(columns, totals) {
     const names = Object.keys(DECISIONS).filter((name) => totals[name] > 0);
     const top = axisTop(Math.max(...columns.map(({ counts }) => sum(counts))));
-    const stacks = columns.map(({ counts }) => el("span", { class: "stack" }, segments(counts, names, top)));
+    const stacks =
+        columns.map(({ counts }) => el("span", { class: "stack" }, segments(counts, names, top)));
     const legend = el("p", { class: "legend" });
     const plot = el("div", {
         class: "plot", id: "plot", role: "slider", tabindex: "0", "aria-label": "Time in the chart",
@@ -42,18 +43,21 @@ export function decisionChart(columns, totals) {
         el("span", null, tick && at / columns.length < LAST_TICK && el("span", null, tick)));
     return [
         legend,
-        el("div", { class: "chart" }, el("div", { class: "levels", "aria-hidden": "true" }, levels), plot,
+        el("div", { class: "chart" },
+            el("div", { class: "levels", "aria-hidden": "true" }, levels), plot,
             el("div", { class: "ticks", "aria-hidden": "true" }, ticks)),
         el("p", { id: "plot-help", hidden: true },
             "The arrow keys choose a time. Enter opens its requests in the audit log."),
-        el("details", null, el("summary", null, "View as a table"), asTable(columns, names.toReversed())),
+        el("details", null, el("summary", null, "View as a table"),
+            asTable(columns, names.toReversed())),
     ];
 }
 
 /** The smallest round number that has room for a value, and whole numbers on its grid lines. */
 function axisTop(highest) {
     for (let power = 1; ; power *= 10) {
-        const steps = [1, 1.5, 2, 2.5, 3, 4, 5, 6, 8].map((step) => step * power).filter(Number.isInteger);
+        const steps = [1, 1.5, 2, 2.5, 3, 4, 5, 6, 8].map((step) => step * power)
+            .filter(Number.isInteger);
         const step = steps.find((one) => one * GRID_LINES >= highest);
         if (step) return step * GRID_LINES;
     }

@@ -40,7 +40,8 @@ export function sum(counts, names = Object.keys(counts)) {
 
 export function percent(part, whole) {
     const rounded = Math.round(part / whole * 100);
-    return part > 0 && rounded === 0 ? "<1%" : part < whole && rounded === 100 ? ">99%" : `${rounded}%`;
+    return part > 0 && rounded === 0 ? "<1%" : part < whole && rounded === 100 ? ">99%"
+        : `${rounded}%`;
 }
 
 /** `45 s`, `3 min 20 s`, `2 h 5 min`, `3 d 4 h`. */
@@ -50,10 +51,10 @@ export function duration(ms) {
     if (at < 0) return "<1\u00a0s";
     const [name, size] = units[at], [smaller, part] = units[at + 1] ?? [];
     const rest = smaller ? Math.floor(ms % size / part) : 0;
-    return `${Math.floor(ms / size)}\u00a0${name}${rest > 0 ? `\u00a0${rest}\u00a0${smaller}` : ""}`;
+    return [Math.floor(ms / size), name, ...rest > 0 ? [rest, smaller] : []].join("\u00a0");
 }
 
-/** Sets the share of its container that an element fills. The page may not have style attributes. */
+/** Sets the share of its container that an element fills, without a style attribute. */
 export function sized(node, share) {
     node.style.setProperty("--share", String(Math.min(1, share)));
     return node;
@@ -76,15 +77,18 @@ export function swatch(name) {
 /** The counts that are not zero, each after its swatch: `12 held`. */
 export function breakdown(counts, titles) {
     const part = ([name, title]) => counts[name] > 0 && [
-        el("span", { class: "part" }, swatch(name), `${count(counts[name])} ${title.toLowerCase()}`), " ",
+        el("span", { class: "part" }, swatch(name),
+            `${count(counts[name])} ${title.toLowerCase()}`), " ",
     ];
     return Object.entries(titles).map(part);
 }
 
 /** What a rule says: its text in the policy, or words for one that has none. */
 export function ruleText({ key, source }) {
-    return source ? el("code", { class: "rule-text", "data-sent": true }, source)
-        : el("span", null, Object.hasOwn(UNWRITTEN, key) ? UNWRITTEN[key] : key);
+    if (!source) return el("span", null, Object.hasOwn(UNWRITTEN, key) ? UNWRITTEN[key] : key);
+    // A budget is an item of a list, and its key is on a line above.
+    const text = source.includes(key) ? source : `${key}:\n${source.replace(/^/gm, "  ")}`;
+    return el("code", { class: "rule-text", "data-sent": true }, text);
 }
 
 /** The Policies page at the rule of some statistics. */
@@ -94,7 +98,7 @@ export function statisticsAddress({ rule, policy_version: version }, period) {
 
 /** Links to intents, of which the first is the newest. */
 export function examples(ids) {
-    const link = (id, at) => [" ", el("a", { href: intentAddress(id), "aria-label": `Example ${at + 1}: ${id}` },
-        String(at + 1))];
+    const link = (id, at) => [" ",
+        el("a", { href: intentAddress(id), "aria-label": `Example ${at + 1}: ${id}` }, at + 1)];
     return ids.length > 0 && el("span", { class: "examples" }, "Examples", ids.map(link));
 }

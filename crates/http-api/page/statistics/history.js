@@ -13,7 +13,8 @@ const ROOM = { lines: 400, lineChars: 1_000 };
 const CONTEXT_LINES = 3;
 
 export function tabs(current) {
-    const tab = (id, href, title) => el("a", { href, "aria-current": id === current && "true" }, title);
+    const tab = (id, href, title) =>
+        el("a", { href, "aria-current": id === current && "true" }, title);
     return el("nav", { class: "tabs", "aria-label": "Policies" },
         tab("rules", "#/policies", "Rules"), tab("history", "#/policies/history", "History"));
 }
@@ -21,30 +22,38 @@ export function tabs(current) {
 /** `#/policies/history`; `before` is the version at which a later page begins. */
 export async function history({ root, query, signal }) {
     const before = query.get("before");
-    const page = await ask("GET", ["v1", "policy-history"], { query: { before, limit: PAGE_ROWS }, signal });
+    const page =
+        await ask("GET", ["v1", "policy-history"], { query: { before, limit: PAGE_ROWS }, signal });
     if (signal.aborted) return;
-    const turn = (title, to) => el("a", { href: address("policies/history", { before: to }) }, title);
+    const turn = (title, to) =>
+        el("a", { href: address("policies/history", { before: to }) }, title);
     const none = before ? "There are no older versions." : "No policies have been applied yet.";
     fill(root, head("Policies"), tabs("history"),
         page.versions.length === 0 ? el("p", { class: "none" }, none)
-            : el("ol", { class: "versions" }, page.versions.map((one, at) => entry(one, !before && at === 0, signal))),
+            : el("ol", { class: "versions" },
+                page.versions.map((one, at) => entry(one, !before && at === 0, signal))),
         el("p", { class: "actions turns" }, before && turn("Newest versions", null),
             page.next && turn("Older versions", page.next)));
 }
 
 function entry(one, isActive, signal) {
-    const { version, applied_at: at, applied_by: by, applied_by_name: name, origin, documents, gates } = one;
+    const { version, applied_at: at, applied_by: by, applied_by_name: name } = one;
+    const { origin, documents, gates } = one;
     const changed = (change) => {
-        const names = gates.filter((gate) => gate.change === change), rest = names.length - GATES_SHOWN;
-        const shown = names.slice(0, GATES_SHOWN).map((gate, index) => [index > 0 && ", ", el("b", null, gate.name)]);
+        const names = gates.filter((gate) => gate.change === change);
+        const rest = names.length - GATES_SHOWN;
+        const shown = names.slice(0, GATES_SHOWN)
+            .map((gate, index) => [index > 0 && ", ", el("b", null, gate.name)]);
         return names.length > 0 && el("p", { "data-sent": true }, `${capitalized(change)} `, shown,
             rest > 0 && ` and ${rest} more`);
     };
     return el("li", { class: "panel" },
         el("div", { class: "head" },
-            el("h2", null, el("a", { href: address("policies", { version }) }, `Version ${version}`)),
+            el("h2", null,
+                el("a", { href: address("policies", { version }) }, `Version ${version}`)),
             isActive && el("span", { class: "mark good" }, "In force"),
-            el("p", { class: "fine" }, el("bdi", null, name ?? by), ` applied it on ${localTime(at)}`,
+            el("p", { class: "fine" }, el("bdi", null, name ?? by),
+                ` applied it on ${localTime(at)}`,
                 origin && [" from ", el("code", { "data-sent": true }, origin)])),
         ["added", "changed", "removed"].map(changed),
         documents.map((document) => fileChange(document, version, signal)));
@@ -87,7 +96,7 @@ function fileChange({ name, change }, version, signal) {
         ]);
         return aroundChanges(difference(...texts.map((text) => text.replace(/\n$/, ""))));
     };
-    return onOpening(["File ", el("code", null, name), ` was ${change}`], read, signal);
+    return onOpening(["Document ", el("code", null, name), ` was ${change}`], read, signal);
 }
 
 /** Replaces each run of lines that are far from any change with their number. */

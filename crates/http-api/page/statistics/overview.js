@@ -8,7 +8,9 @@ import { decisionChart } from "./chart.js";
 import {
     DECISIONS, REVIEWS, bar, breakdown, duration, percent, ruleText, statisticsAddress, sum,
 } from "./figures.js";
-import { auditAddress, columnsOf, coverage, periodField, periodOf, readStatistics } from "./period.js";
+import {
+    auditAddress, columnsOf, coverage, periodField, periodOf, readStatistics,
+} from "./period.js";
 
 const RULES_SHOWN = 6, BUDGETS_SHOWN = 6;
 const STOPS = { held: "Held", blocked: "Blocked", duplicates: "Refused" };
@@ -24,7 +26,8 @@ export async function overview({ root, query, signal }) {
     const budgets = el("div", null, none("Loading …"));
     const hasRequests = sum(found.decisions) > 0;
     fill(root, head("Overview", periodField(period)),
-        el("p", { class: "quiet" }, `Requests since ${localTime(found.covered_since)}.`), coverage(found),
+        el("p", { class: "quiet" }, `Requests since ${localTime(found.covered_since)}.`),
+        coverage(found),
         keyFigures(found),
         el("div", { class: "panels" },
             panel("over-time", "Decisions over time", `Requests per ${period.per}`,
@@ -33,13 +36,17 @@ export async function overview({ root, query, signal }) {
             panel("stopped", "What was stopped, and why",
                 el("a", { href: address("policies", { period: period.id }) }, "All rules"),
                 stoppedByRule(found, period)),
-            panel("reviews", "Time to decide", "From the request to the last approval or the rejection",
+            panel("reviews", "Time to decide",
+                "From the request to the last approval or the rejection",
                 reviews(found)),
             panel("agents", "Busiest agents",
-                found.agents_total > found.agents.length && `${found.agents.length} of ${count(found.agents_total)}`,
+                found.agents_total > found.agents.length
+                    && `${found.agents.length} of ${count(found.agents_total)}`,
                 agents(found)),
-            panel("tight", "Budgets near their limit", el("a", { href: "#/budgets" }, "All budgets"), budgets)));
-    tightBudgets(signal).catch((error) => problem(error)).then((shown) => signal.aborted || fill(budgets, shown));
+            panel("tight", "Budgets near their limit",
+                el("a", { href: "#/budgets" }, "All budgets"), budgets)));
+    tightBudgets(signal).catch((error) => problem(error))
+        .then((shown) => signal.aborted || fill(budgets, shown));
 }
 
 const none = (text) => el("p", { class: "nothing" }, text);
@@ -59,29 +66,35 @@ function ranking(rows) {
 }
 
 function keyFigures(found) {
-    const { decisions, reviews: { waiting }, time_to_decide: { median_ms: median, p90_ms: most } } = found;
+    const { decisions, reviews: { waiting } } = found;
+    const { median_ms: median, p90_ms: most } = found.time_to_decide;
     const all = sum(decisions), { allowed, standing, held, blocked, duplicates } = decisions;
     const figure = (title, value, filters, note) => el("div", null, el("dt", null, title),
-        el("dd", null, filters && value !== "0" ? el("a", { href: auditAddress(found, filters) }, value) : value),
+        el("dd", null, !filters || value === "0" ? value
+            : el("a", { href: auditAddress(found, filters) }, value)),
         note && el("dd", { class: "fine" }, note));
     const share = (part) => all > 0 && `${percent(part, all)} of requests`;
     const entered = (phase) => ({ kind: "intent_submitted", phase });
     return el("dl", { class: "figures" },
-        figure("Requests", count(all), { kind: REQUESTS }, all > 0 && `from ${counted(found.agents_total, "agent")}`),
-        figure("Allowed", count(allowed + standing), entered("allowed"), share(allowed + standing)),
+        figure("Requests", count(all), { kind: REQUESTS },
+            all > 0 && `from ${counted(found.agents_total, "agent")}`),
+        figure("Allowed", count(allowed + standing), entered("allowed"),
+            standing > 0 ? `${count(standing)} by standing approval` : share(allowed)),
         figure("Held", count(held), entered("held"),
-            waiting > 0 ? el("a", { href: "#/queue" }, `${count(waiting)} awaiting approval`) : share(held)),
+            waiting > 0 ? el("a", { href: "#/queue" }, `${count(waiting)} awaiting approval`)
+                : share(held)),
         figure("Blocked", count(blocked), entered("blocked"), share(blocked)),
         figure("Duplicates", count(duplicates), { kind: "duplicate_refused" }, share(duplicates)),
         figure("Median time to decide", median === null ? "None" : duration(median), null,
-            most !== null && `90% within ${duration(most)}`));
+            most !== null && `90% within ${duration(Math.max(most, 1_000))}`));
 }
 
 function stoppedByRule({ rules }, period) {
     const names = Object.keys(STOPS), stopping = rules.filter((one) => sum(one, names) > 0);
     if (stopping.length === 0) return none("No rule stopped a request in this period.");
     return ranking(stopping.slice(0, RULES_SHOWN).map((one) => ({
-        name: el("a", { href: statisticsAddress(one, period), class: "one-line" }, ruleText(one.rule)),
+        name: el("a", { href: statisticsAddress(one, period), class: "clamp" },
+            ruleText(one.rule)),
         figure: count(sum(one, names)),
         meter: bar(one, sum(stopping[0], names), names),
         details: [breakdown(one, STOPS), el("span", { class: "origin" },
@@ -94,17 +107,20 @@ function reviews({ reviews: ends, time_to_decide: { count: decided, histogram } 
     if (sum(ends) === 0) return none("No request was held in this period.");
     const highest = Math.max(...histogram.map((range) => range.count));
     const row = ({ under_seconds: under, count: number }, at) => {
-        const [from, to] = [histogram[at - 1]?.under_seconds, under].map((s) => s && duration(s * 1_000));
+        const [from, to] =
+            [histogram[at - 1]?.under_seconds, under].map((s) => s && duration(s * 1_000));
         return el("tr", null,
-            el("th", { scope: "row" }, !from ? `Under ${to}` : to ? `${from} to ${to}` : `${from} or more`),
+            el("th", { scope: "row" },
+                !from ? `Under ${to}` : to ? `${from} to ${to}` : `${from} or more`),
             el("td", null, bar({ time: number }, highest)), el("td", null, count(number)));
     };
     return [
         decided === 0 ? none("Nobody has decided one of these requests yet.")
             : el("table", { class: "histogram", "aria-label": "Intents by time to decide" },
                 el("tbody", null, histogram.map(row))),
-        el("h3", null, `What became of ${sum(ends) === 1 ? "the held intent" : `${count(sum(ends))} held intents`}`),
-        bar(ends, sum(ends), Object.keys(REVIEWS)), el("p", { class: "fine parts" }, breakdown(ends, REVIEWS)),
+        el("h3", null, `What became of ${counted(sum(ends), "held intent")}`),
+        bar(ends, sum(ends), Object.keys(REVIEWS)),
+        el("p", { class: "fine parts" }, breakdown(ends, REVIEWS)),
     ];
 }
 
@@ -125,26 +141,31 @@ async function tightBudgets(signal) {
     const all = [];
     let after;
     for (let pages = 0; pages < BUDGET_PAGES_MAX && after !== null; pages += 1) {
-        const page = await ask("GET", ["v1", "budgets"], { query: { after, limit: BUDGET_PAGE_ROWS }, signal });
+        const page = await ask("GET", ["v1", "budgets"],
+            { query: { after, limit: BUDGET_PAGE_ROWS }, signal });
         all.push(...page.budgets);
         after = page.next;
     }
     if (all.length === 0 && after === null) return none("The active policies have no budgets.");
-    const shareOf = ({ used, max, exceeded }) => (exceeded ? 1 : Number(max) > 0 ? Number(used) / Number(max) : 0);
-    const near = all.filter((one) => shareOf(one) >= NEAR_LIMIT).sort((one, other) => shareOf(other) - shareOf(one));
+    const shareOf = ({ used, max, exceeded }) =>
+        (exceeded ? 1 : Number(max) > 0 ? Number(used) / Number(max) : 0);
+    const near = all.filter((one) => shareOf(one) >= NEAR_LIMIT)
+        .sort((one, other) => shareOf(other) - shareOf(one));
     const rest = near.length - BUDGETS_SHOWN;
     return [
         near.length === 0 ? none("No budget has used half of its limit.")
             : ranking(near.slice(0, BUDGETS_SHOWN).map((one) => budgetRow(one, shareOf(one)))),
-        rest > 0 && el("p", { class: "fine" }, `${counted(rest, "more key has", "more keys have")} used at least half.`),
+        rest > 0 && el("p", { class: "fine" },
+            `${counted(rest, "more key has", "more keys have")} used at least half.`),
         after !== null && el("p", { class: "fine" },
-            `Only ${counted(all.length, "key")} were compared. Others may be closer to their limit.`),
+            `Only ${counted(all.length, "key")} were compared. Others may be closer to a limit.`),
     ];
 }
 
 function budgetRow({ gate, budget, key, used, max, unit, window, exceeded, room_at: at }, share) {
     return {
-        name: el("span", { class: "one-line" }, el("a", { href: address("budgets", { gate, budget }) }, budget),
+        name: el("span", { class: "one-line" },
+            el("a", { href: address("budgets", { gate, budget }) }, budget),
             key && [" for ", el("code", { "data-sent": true, title: key }, key)]),
         figure: exceeded ? el("span", { class: "mark warn" }, "Used up") : percent(share, 1),
         meter: bar({ [exceeded ? "held" : "time"]: share }, 1),

@@ -83,7 +83,8 @@ export function columnsOf({ per, step }, { since, until, covered_since: covered,
         columns.push({
             since: new Date(Math.max(from, Date.parse(covered))).toISOString(),
             until: new Date(to).toISOString(),
-            title: isDay ? title.format(from) : `${title.format(from)} to ${format(CLOCK).format(to)}`,
+            title: isDay ? title.format(from)
+                : `${title.format(from)} to ${format(CLOCK).format(to)}`,
             tick: columns.length % step === 0 && tick.format(from),
             counts,
         });

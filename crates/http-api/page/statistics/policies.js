@@ -14,55 +14,68 @@ import { STOPS, decidedByPeople, isRoutine, ruleTable } from "./rules.js";
 /** How long the rules wait for their figures before they are shown without them. */
 const FIGURES_WAIT_MS = 700;
 const ROUTINE_SHOWN = 5;
-const KINDS = { gate: "Gate", resource: "Resource", default: "Default policy", policy: "Named policy" };
+const KINDS =
+    { gate: "Gate", resource: "Resource", default: "Default policy", policy: "Named policy" };
 
-/** `#/policies?period=30d`, `#/policies?version=3&file=gates.yaml&line=12`, `#/policies/history`. */
-export async function policies(parts) {
-    const { root, rest, query, signal } = parts;
-    if (rest[0] === "history") return history(parts);
+/** `#/policies?period=30d&version=3&file=gates.yaml&line=12`, or `#/policies/history`. */
+export function policies(parts) {
+    return parts.rest[0] === "history" ? history(parts) : showRules(parts);
+}
+
+async function showRules({ root, query, signal }) {
     const period = periodOf(query);
-    const counting = readStatistics(period, signal).then((found) => ({ found }), (error) => ({ error }));
-    const set = await ask("GET", ["v1", "policy-rules"], { query: { version: query.get("version") }, signal });
-    const early = await Promise.race([counting, new Promise((done) => { setTimeout(done, FIGURES_WAIT_MS); })]);
-    if (signal.aborted) return undefined;
+    const counting = readStatistics(period, signal)
+        .then((found) => ({ found }), (error) => ({ error }));
+    const set = await ask("GET", ["v1", "policy-rules"],
+        { query: { version: query.get("version") }, signal });
+    const early = await Promise.race([counting,
+        new Promise((done) => { setTimeout(done, FIGURES_WAIT_MS); })]);
+    if (signal.aborted) return;
     const node = el("div", { class: "policies" });
     const draw = ({ found, error } = {}) => refill(node, error && problem(error),
         new RulesView({ set, found, period, query, isCounting: !found && !error }).draw());
     draw(early);
-    fill(root, head("Policies", periodField(period)), tabs("rules"), node, files(set, query, signal));
-    if (early) return undefined;
+    fill(root, head("Policies", periodField(period)), tabs("rules"), node,
+        files(set, query, signal));
+    if (early) return;
     counting.then((late) => {
         if (signal.aborted) return;
         draw(late);
-        if (document.activeElement.matches(".linked-to")) document.activeElement.scrollIntoView({ block: "center" });
+        node.querySelector(".linked-to:focus")?.scrollIntoView({ block: "center" });
     });
-    return undefined;
 }
 
 class RulesView {
     constructor({ set, found, period, query, isCounting }) {
         Object.assign(this, { set, found, period, isCounting });
         this.counts = new Map(found?.rules.map((one) => [one.rule.id, one]));
-        const place = (one) => one.file === query.get("file") && String(one.line) === query.get("line");
-        const all = [...set.gates.flatMap(({ rules }) => rules), ...found?.rules.map(({ rule }) => rule) ?? []];
+        const place = (one) =>
+            one.file === query.get("file") && String(one.line) === query.get("line");
+        const all = [...set.gates.flatMap(({ rules }) => rules),
+            ...found?.rules.map(({ rule }) => rule) ?? []];
         const onLine = set.gates.flatMap(({ rules }) => rules).filter(place);
         const named = (rule) => rule.id === query.get("rule");
-        const isIt = (rule) => rule.key === query.get("key") && rule.gate === (query.get("gate") ?? rule.gate);
+        const isIt = (rule) =>
+            rule.key === query.get("key") && rule.gate === (query.get("gate") ?? rule.gate);
         this.linked = (all.find(named) ?? onLine.find(isIt) ?? onLine[0])?.id;
         // The reason of an environment names a line of its gate that starts no rule.
-        const above = ({ file, line }) => file === query.get("file") && line <= Number(query.get("line"));
+        const above = ({ file, line }) =>
+            file === query.get("file") && line <= Number(query.get("line"));
         this.linkedGate = this.linked ? undefined : set.gates.findLast(above);
     }
 
     draw() {
-        const { set, found } = this, listed = new Set(set.gates.flatMap(({ rules }) => rules.map(({ id }) => id)));
+        const { set, found } = this;
+        const listed = new Set(set.gates.flatMap(({ rules }) => rules.map(({ id }) => id)));
         const others = found?.rules.filter(({ rule }) => !listed.has(rule.id)) ?? [];
         const isBuiltIn = ({ rule }) => rule.gate === null;
-        const [shadow, enforced] = [true, false].map((is) => set.gates.filter((gate) => gate.shadow === is));
+        const [shadow, enforced] =
+            [true, false].map((is) => set.gates.filter((gate) => gate.shadow === is));
         const isActive = set.version === set.active_version;
         return [
             this.#lead(), found && coverage(found), this.#routine(),
-            set.gates.length === 0 && el("p", { class: "none" }, "There are no rules, so every request is held. ",
+            set.gates.length === 0
+                && el("p", { class: "none" }, "There are no rules, so every request is held. ",
                 "An admin adds rules with ", el("code", null, "qgate policy apply"), "."),
             enforced.map((gate) => this.#gate(gate)),
             shadow.length > 0 && el("section", { "aria-labelledby": "shadow" },
@@ -70,7 +83,8 @@ class RulesView {
                 shadow.map((gate) => this.#gate(gate))),
             this.#unlisted("built-in", "Built-in rules", "These apply whatever the policies say.",
                 others.filter(isBuiltIn)),
-            this.#unlisted("other-rules", isActive ? "Other rules of this period" : "Rules of other versions",
+            this.#unlisted("other-rules",
+                isActive ? "Other rules of this period" : "Rules of other versions",
                 "A rule counts as a new one when its settings or the name of its gate change.",
                 others.filter((one) => !isBuiltIn(one))),
         ];
@@ -80,46 +94,57 @@ class RulesView {
         const { set: { version, active_version: active }, found, period, isCounting } = this;
         const isEarlier = version !== active, isCut = found?.rules_total > found?.rules.length;
         return [
-            isEarlier && notice("warn", el("strong", null, `This is version ${version}, which is no longer in force. `),
-                el("a", { href: address("policies", { period: period.id }) }, `Show version ${active}`)),
-            el("p", { class: "quiet", role: "status" }, !isEarlier && version > 0 && `Version ${version} is in force. `,
+            isEarlier && notice("warn",
+                el("strong", null, `This is version ${version}, which is no longer in force. `),
+                el("a", { href: address("policies", { period: period.id }) },
+                    `Show version ${active}`)),
+            el("p", { class: "quiet", role: "status" },
+                !isEarlier && version > 0 && `Version ${version} is in force. `,
                 isCounting && "Counting what each rule did …",
-                found && `The figures count requests since ${localTime(found.covered_since)}, in every version `
-                    + "that has the rule.",
-                isCut && ` Only the ${count(found.rules.length)} most frequent rules have figures.`),
+                found && `The figures count requests since ${localTime(found.covered_since)}, `
+                    + "in every version that has the rule.",
+                isCut && ` Only the top ${count(found.rules.length)} rules have figures.`),
         ];
     }
 
     /** The rules in force whose holds people nearly always approve. */
     #routine() {
         const { set, found, period } = this;
-        const all = found?.rules.filter((one) => one.active && one.rule.file && isRoutine(one)) ?? [];
+        const all = (found?.rules ?? []).filter(isRoutine)
+            .filter(({ active, rule }) => active && rule.file);
         if (all.length === 0 || set.version !== set.active_version) return null;
         const item = (one) => el("li", null,
-            el("a", { href: statisticsAddress(one, period), class: "one-line" }, ruleText(one.rule)),
-            el("p", { class: "fine" }, "People approved ", percent(one.reviews.approved, decidedByPeople(one)),
-                ` of ${counted(decidedByPeople(one), "intent")} unchanged. It was the only reason for `,
+            el("a", { href: statisticsAddress(one, period), class: "one-line" },
+                ruleText(one.rule)),
+            el("p", { class: "fine" }, "People approved ",
+                percent(one.reviews.approved, decidedByPeople(one)),
+                ` of ${counted(decidedByPeople(one), "intent")} unchanged. `,
+                "It was the only reason for ",
                 `${count(one.held_alone)} of its ${counted(one.held, "hold")}.`));
         return el("section", { class: "panel routine", "aria-labelledby": "routine" },
-            el("h2", { id: "routine" }, `${counted(all.length, "rule is", "rules are")} almost always approved`),
-            el("p", { class: "quiet" }, "Consider a narrower rule or a standing approval, to save reviewers’ time."),
+            el("h2", { id: "routine" },
+                `${counted(all.length, "rule is", "rules are")} almost always approved`),
+            el("p", { class: "quiet" },
+                "Consider a narrower rule or a standing approval, to save reviewers’ time."),
             el("ul", { class: "plain" }, all.slice(0, ROUTINE_SHOWN).map(item)));
     }
 
     #gate(gate) {
-        const { kind, name, shadow, resource, trigger, rules } = gate, at = this.set.gates.indexOf(gate);
-        const id = `gate-${at}`, level = shadow ? "h3" : "h2", code = (text) => el("code", null, text);
+        const { kind, name, shadow, resource, trigger, rules } = gate;
+        const at = this.set.gates.indexOf(gate);
+        const id = `gate-${at}`, level = shadow ? "h3" : "h2";
+        const code = (text) => el("code", null, text);
         const isLinked = gate === this.linkedGate;
-        return el("section", {
-            class: `panel gate${isLinked ? " linked-to" : ""}`, id, tabindex: isLinked && "-1",
-        },
-        el("div", { class: "head" },
+        const heading = el("div", { class: "head" },
             el(level, { "data-sent": true }, kind === "default" ? KINDS.default : name),
             shadow && el("span", { class: "mark" }, "Not enforced"),
-            el("p", { class: "fine" }, kind === "default" ? "Covers what nothing else covers" : KINDS[kind],
-                kind === "gate" && [" for ", code(resource)], trigger && [" on ", code(trigger)])),
-        rules.length === 0 ? el("p", { class: "nothing" }, "It has no rules.")
-            : ruleTable(`Rules of ${name}`, rules, { ...this, isShadow: shadow }));
+            el("p", { class: "fine" },
+                kind === "default" ? "Covers what nothing else covers" : KINDS[kind],
+                kind === "gate" && [" for ", code(resource)], trigger && [" on ", code(trigger)]));
+        const classes = `panel gate${isLinked ? " linked-to" : ""}`;
+        return el("section", { class: classes, id, tabindex: isLinked && "-1" }, heading,
+            rules.length === 0 ? el("p", { class: "nothing" }, "It has no rules.")
+                : ruleTable(`Rules of ${name}`, rules, { ...this, isShadow: shadow }));
     }
 
     #shadowSummary() {
@@ -129,7 +154,8 @@ class RulesView {
         return el("p", { class: "quiet" }, "These gates are evaluated, but they stop nothing. ",
             all === 0 ? "They would not have stopped any request in this period."
                 : ["They would have stopped ", el("a", { href }, counted(all, "intent")),
-                    `, of which the enforced rules allowed ${count(shadow.allowed)}. `, examples(shadow.examples)]);
+                    `, of which the enforced rules allowed ${count(shadow.allowed)}. `,
+                    examples(shadow.examples)]);
     }
 
     #unlisted(id, title, about, all) {
@@ -142,7 +168,9 @@ class RulesView {
 
 function files({ version, documents }, query, signal) {
     const view = ({ id, file }) =>
-        fileView({ id, file, version }, file === query.get("file") && Number(query.get("line")), signal);
-    return documents.length > 0 && el("section", { class: "policy-files", "aria-labelledby": "files" },
+        fileView({ id, file, version }, file === query.get("file") && Number(query.get("line")),
+            signal);
+    return documents.length > 0
+        && el("section", { class: "policy-files", "aria-labelledby": "files" },
         el("h2", { id: "files" }, `Files of version ${version}`), documents.map(view));
 }

@@ -2,7 +2,9 @@
 
 import { el, table } from "../dom.js";
 import { count } from "../words.js";
-import { REVIEWS, bar, breakdown, examples, percent, ruleText, statisticsAddress, sum } from "./figures.js";
+import {
+    REVIEWS, bar, breakdown, examples, percent, ruleText, statisticsAddress, sum,
+} from "./figures.js";
 import { auditAddress } from "./period.js";
 
 /** A rule is marked once people have decided this many of its holds, and approved this share. */
@@ -19,7 +21,7 @@ export function isRoutine(counts) {
     return decided >= ROUTINE_DECISIONS_MIN && counts.reviews.approved >= ROUTINE_SHARE * decided;
 }
 
-/** `view` has the statistics as `found`, their `counts` by rule, and the id of the `linked` rule. */
+/** `view` has the statistics as `found`, their `counts` by rule, and the `linked` rule's id. */
 export function ruleTable(label, rules, view) {
     const { isShadow, linked } = view;
     const columns = isShadow ? ["Would hold", "Would block", "Newly stopped"]
@@ -27,7 +29,8 @@ export function ruleTable(label, rules, view) {
     const node = table(label, ["Rule", ...columns], rules.map((rule) => {
         const counts = view.counts.get(rule.id);
         // A list that was cut does not say that its missing rules did nothing.
-        const isKnown = counts || (rule.can_stop && view.found?.rules.length === view.found?.rules_total);
+        const isKnown =
+            counts || (rule.can_stop && view.found?.rules.length === view.found?.rules_total);
         const figures = !view.found || !isKnown ? [null, null, null]
             : isShadow ? shadowCells(counts?.shadow) : enforcedCells(rule, counts, view.found);
         return {
@@ -39,20 +42,25 @@ export function ruleTable(label, rules, view) {
     return node;
 }
 
-function aboutRule(rule, counts, { isShadow, isUnlisted, period, linked }) {
+function aboutRule(rule, counts, { isShadow, isUnlisted, period, linked, set }) {
+    // The notice about an earlier version may be far above the rule.
+    const isActive = set.version === set.active_version;
+    const mark = isActive ? "Linked rule" : "Linked rule, earlier version";
     const place = rule.file && el("code", null, `${rule.file}:${rule.line}`);
     const inShadow = counts && !isShadow && sum(counts.shadow, STOPS);
     const notes = [
         isUnlisted && rule.gate && el("bdi", null, rule.gate),
         isUnlisted && place
-            ? el("a", { href: statisticsAddress(counts, period) }, place, ` in version ${counts.policy_version}`)
+            ? el("a", { href: statisticsAddress(counts, period) }, place,
+                ` in version ${counts.policy_version}`)
             : place,
         rule.environment && ["only in ", el("bdi", null, rule.environment)],
         inShadow > 0 && `would have stopped ${count(inShadow)} in shadow mode`,
         counts && examples(isShadow ? counts.shadow.examples : counts.examples),
     ];
     return el("div", null, ruleText(rule),
-        el("p", { class: "fine" }, rule.id === linked && [el("span", { class: "mark linked-mark" }, "Linked rule"), " "],
+        el("p", { class: "fine" },
+            rule.id === linked && [el("span", { class: "mark linked-mark" }, mark), " "],
             notes.filter(Boolean).map((note, at) => [at > 0 && " · ", note])));
 }
 
@@ -67,7 +75,8 @@ function enforcedCells(rule, counts, found) {
         figure(held, held > alone && `${count(held - alone)} also by other rules`,
             standing > 0 && `${count(standing)} more passed by standing approval`),
         figure(blocked + duplicates,
-            duplicates > 0 && el("a", { href: refusals }, duplicates === 1 ? "as a duplicate" : "as duplicates")),
+            duplicates > 0 && el("a", { href: refusals },
+                duplicates === 1 ? "as a duplicate" : "as duplicates")),
         held > 0 ? approvals(counts) : null,
     ];
 }
@@ -85,7 +94,8 @@ function approvals(counts) {
 
 function shadowCells({ held = 0, blocked = 0, duplicates = 0, allowed = 0 } = {}) {
     return [
-        figure(held), figure(blocked + duplicates, duplicates > 0 && `${count(duplicates)} as duplicates`),
-        figure(allowed, allowed > 0 && "The enforced rules allowed these without a review."),
+        figure(held),
+        figure(blocked + duplicates, duplicates > 0 && `${count(duplicates)} as duplicates`),
+        figure(allowed, allowed > 0 && "allowed now, without a review"),
     ];
 }
