@@ -90,3 +90,20 @@ def test_large_results_neither_overflow_a_page_nor_a_table():
         table = qgate(own, "audit", "query", "--kind", "executed", "--all").stdout
         assert table.count(b"more characters)") == 10
         assert len(table) < 10_000
+
+
+def test_an_objection_in_shadow_mode_is_told_in_words(tmp_path):
+    policy = """
+gates:
+  - {name: live, resource: a, policies: [require_approval_over: 9]}
+  - {name: trial, resource: a, mode: shadow, policies: [block_when: payload.n > 1]}
+"""
+    keys, receipt = tmp_path / "keys.txt", tmp_path / "receipt.txt"
+    with DevGate(policy) as own:
+        intent = own.agent.submit("a", {"n": 2})
+        table = qgate(own, "audit", "query", "--kind", "shadow_objected").stdout
+        assert b"not enforced; would have blocked it: block_when in trial" in table
+        qgate(own, "intent", "receipt", intent.id, "--out", receipt)
+        qgate(own, "audit", "keys", "--out", keys)
+        story = verify(own, receipt, "--keys", keys, "--explain").stdout
+    assert b"blocked it, but was not enforced. These rules objected: block_when in trial." in story

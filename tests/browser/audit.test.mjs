@@ -7,7 +7,7 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { checkScreen, openPage, press, sees, signIn } from "./support/browser.mjs";
-import { ROOT, until } from "./support/gate.mjs";
+import { ROOT, startGate, until } from "./support/gate.mjs";
 import { startHistory } from "./support/history.mjs";
 import { reads } from "./support/intents.mjs";
 import { wordingFaults } from "./support/wording.mjs";
@@ -32,8 +32,13 @@ const EVERY_DETAIL = {
     members: [], claims: [], groups: ["finance"], resources: ["*"], running: [], key_ids: ["key_1"],
     sequences: [1], event: "held", said: "in_doubt", cause: "no_role", change: "promote",
     phase: "held", votes: 1, required: 2, node_id: 1, from: "backup", scope: "all", match: null,
-    route: "GET /v1/agents",
+    route: "GET /v1/agents", rules: [{ gate: "crm", rule: "block_when" }],
 };
+
+const signed = (gate) => until("every entry is signed", async () => {
+    const head = await gate.ask("GET", "/v1/audit/checkpoint");
+    return head.signed?.size === head.size;
+});
 
 function flipped(base64, at) {
     const bytes = Buffer.from(base64, "base64");
@@ -260,12 +265,23 @@ test("the audit page", async (t) => {
         await reads(main, `${refused} an unknown caller: its credentials were not valid.`);
         await reads(main, "the write to billing.refunds: it was not permitted for this auditor.");
         const { count } = await gate.ask("GET", "/v1/audit/entries?kind=action_refused");
-        await until("the entries are signed", async () => {
-            const { size, signed } = await gate.ask("GET", "/v1/audit/checkpoint");
-            return signed.size === size;
-        });
+        await signed(gate);
         await shown("kind=action_refused");
         await reads(main, `verified ${count} of ${count} entries`);
+    });
+
+    await t.test("says what a gate in shadow mode would have done", async (t) => {
+        const policy = `gates:
+  - {name: live, resource: a, policies: [require_approval_over: 9]}
+  - {name: trial, resource: a, mode: shadow, policies: [require_approval: always]}`;
+        const other = await startGate(t, { policy });
+        await other.submit({ resource: "a", payload: {} });
+        await signed(other);
+        const own = await openPage(t, other, { key: other.keys.auditor });
+        await own.getByRole("link", { name: "Audit", exact: true }).click();
+        await reads(own.locator("main"), "A gate in shadow mode would have held the write to a, but"
+            + " was not enforced. These rules objected: require_approval in trial.");
+        await reads(own.locator("main"), /verified (\d+) of \1 entries/);
     });
 
     await t.test("is not offered to an agent", async () => {

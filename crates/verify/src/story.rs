@@ -5,7 +5,7 @@
 
 use audit_json::disclosure::{Field, commitments};
 use audit_json::times::iso;
-use ledger::{Leaf, LeafAccess, LeafBody, LeafPeople, LeafRetention, LeafRows};
+use ledger::{Leaf, LeafAccess, LeafBody, LeafPeople, LeafReason, LeafRetention, LeafRows};
 use types::codec::decode;
 use types::name::visible;
 use types::{Effect, LookupAnswer, Outcome, Phase, Proposal, RuleSource};
@@ -49,6 +49,16 @@ fn sentence(leaf: &Leaf, has_standing_approval: bool) -> String {
                 format!("The gate recorded the context and the answers to {reads} look-up(s).")
             }
         },
+        LeafBody::Shadow(shadow) => {
+            let verb = match shadow.outcome {
+                Outcome::Allow => "allowed it",
+                Outcome::Hold => "held it",
+                Outcome::Duplicate => "refused it as a duplicate",
+                Outcome::Block => "blocked it",
+            };
+            let rules = objections(&shadow.reasons);
+            format!("A gate in shadow mode would have {verb}, but was not enforced.{rules}")
+        }
         LeafBody::DuplicateRefused { .. } => format!("The gate refused a duplicate from {who}."),
         LeafBody::Joined(_) => format!("{who} repeated the request, and joined this intent."),
         LeafBody::Revised(revised) => format!(
@@ -152,6 +162,14 @@ fn submitted(body: &LeafBody, has_standing_approval: bool) -> String {
         Phase::Allowed if has_standing_approval => "required approval".into(),
         other => format!("{} it", other.name()),
     };
+    let rules = objections(reasons);
+    format!(
+        "submitted a write to {destination}. Policy version {policy_version} {decision}.{rules}"
+    )
+}
+
+/// A further sentence with the rules that did not allow the intent, if there are any.
+fn objections(reasons: &[LeafReason]) -> String {
     let rules =
         reasons.iter().filter(|reason| reason.outcome > Outcome::Allow).map(|reason| match &reason
             .source
@@ -162,10 +180,7 @@ fn submitted(body: &LeafBody, has_standing_approval: bool) -> String {
             RuleSource::Default | RuleSource::System => reason.rule.clone(),
         });
     let rules = rules.collect::<Vec<_>>().join(", ");
-    let rules = if rules.is_empty() { rules } else { format!(" These rules objected: {rules}.") };
-    format!(
-        "submitted a write to {destination}. Policy version {policy_version} {decision}.{rules}"
-    )
+    if rules.is_empty() { rules } else { format!(" These rules objected: {rules}.") }
 }
 
 fn preview(read: &LeafRows) -> String {

@@ -10,6 +10,7 @@ const PHASES = [
     "rejected", "cancelled", "superseded", "expired",
 ];
 const ROLES = ["agent", "worker", "reviewer", "auditor", "operator", "admin"];
+const OUTCOMES = ["allow", "hold", "duplicate", "block"];
 const EFFECTS = ["none", "partial", "unknown"];
 
 const id = (prefix) => (number) =>
@@ -111,6 +112,7 @@ const BODIES = {
         ]),
     }),
     65: "evidence_recorded",
+    66: ([[result]]) => ["shadow_objected", { outcome: OUTCOMES[result] }],
 };
 
 /**

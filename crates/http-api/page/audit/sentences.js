@@ -14,6 +14,7 @@ const LISTED_MAX = 20;
 /** The names under which the gate lists its own actions. */
 const GATE_NAMES = ["system", "executor"];
 const DECISIONS = { held: "held it for approval", allowed: "allowed it", blocked: "blocked it" };
+const WOULD_HAVE = { hold: "held", duplicate: "refused", block: "blocked" };
 const REFUSALS = {
     no_role: "no rule gives them a role", unusable_claims: "their claims could not be used",
     inactive: "they are suspended or revoked",
@@ -40,6 +41,7 @@ const until = (time) => time && ` until ${localTime(time)}`;
 const link = (id, title) => el("a", { href: intentAddress(id), title: id }, title);
 const standing = (m) => t`the standing approval ${code(m.standing_approval_id)}`;
 const freeze = (m) => t`the freeze ${code(m.freeze_id)}`;
+const rule = ({ rule: name, gate }) => [code(name), gate && t` in ${strong(gate)}`];
 const failure = (m) => EFFECTS[m.effect] ?? EFFECTS.unknown;
 
 function list(items, show = strong) {
@@ -82,6 +84,10 @@ export const TOPICS = {
             m.lookups > 0 && counted(m.lookups, "look-up"),
             m.context_commitment && "the agent’s context",
         ].filter(Boolean).join(" and ") || "evidence"} for ${it}.`,
+        shadow_objected: (m, { it }) => t`A gate in shadow mode would have
+            ${WOULD_HAVE[m.outcome] ?? "stopped"} ${it}${m.outcome === "duplicate"
+            && " as a duplicate"}, but was not enforced.${m.rules.length > 0
+            && t` These rules objected: ${list(m.rules, rule)}.`}`,
         duplicate_refused: (_, { who, it }) => t`${who} sent a duplicate of ${it}, which the gate
             refused.`,
         intent_joined: (_, { who, it }) => t`${who} requested ${it} again while it was still open.`,

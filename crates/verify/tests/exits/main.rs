@@ -240,7 +240,7 @@ fn what_cannot_be_read_is_5() {
     let keys = keys();
     let cases: [(&str, &str, &str); 10] = [
         ("", &keys, "the file is empty"),
-        ("hello\n", &keys, "line 1 is invalid in a receipt"),
+        ("hello\n", &keys, "line 1 does not begin a receipt or an export"),
         (&sound.replace("export/1", "export/2"), &keys, "lines 1 and 2"),
         // No log has so many leaves.
         (&sound.replace("/1 0 13\n", &format!("/1 0 {}\n", 1_u64 << 63)), &keys, "lines 1 and 2"),

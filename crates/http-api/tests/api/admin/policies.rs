@@ -145,7 +145,8 @@ async fn a_simulation_explains_and_stores_nothing() {
     assert_eq!((got.text("outcome"), &got.body["covered"]), ("hold", &json!(false)));
     assert_eq!(api.get("/v1/intents", &api.admin).await.body["count"], 0);
     let after = api.get("/v1/audit/checkpoint", &api.auditor).await;
-    assert_eq!(after.body["size"], before.body["size"]);
+    let added = after.body["size"].as_u64().unwrap() - before.body["size"].as_u64().unwrap();
+    assert_eq!(added, 1, "only the request that was forbidden is recorded");
 }
 
 /// The intent would stay held until it expires, and every reviewer would wait for another one.

@@ -275,6 +275,18 @@ fn sent(
     tokio::spawn(async move { api.post(&path, &key, body).await })
 }
 
+/// The answer to a step that was applied. If it is a refusal, it waits for its audit entry, which
+/// is queued behind the steps that are still pending.
+async fn answered(api: &TestApi, answer: JoinHandle<TestResponse>, pending: usize) -> TestResponse {
+    while !answer.is_finished() {
+        if api.log.waiting() > pending {
+            api.log.let_one_go(pending);
+        }
+        tokio::task::yield_now().await;
+    }
+    answer.await.unwrap()
+}
+
 async fn reviewer(api: &TestApi, who: usize) -> (String, String) {
     let (name, owner) = PEOPLE[who];
     match owner {
@@ -346,7 +358,7 @@ async fn whatever_is_raced_is_as_if_one_came_after_the_other() {
             let at = dice.throw(steps.len());
             let (step, answer) = (steps.remove(at), answers.remove(at));
             api.log.let_one_go(at);
-            let answer = answer.unwrap().await.unwrap();
+            let answer = answered(&api, answer.unwrap(), steps.len()).await;
             heard.push((step, answer.status));
             let expected = model.hear(step);
             assert_eq!(answer.status, expected, "round {round}, {step:?}: {}", answer.body);

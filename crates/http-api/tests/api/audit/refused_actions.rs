@@ -33,7 +33,7 @@ async fn an_entry_says_who_tried_what_and_why_it_was_refused() {
     api.post(&format!("/v1/agents/{gone}/revoke"), &api.admin, json!({})).await.is(200);
     let (rotated, old) = api.register("rotated", "reviewer").await;
     let rotate = format!("/v1/agents/{rotated}/rotate-key");
-    api.post(&rotate, &api.admin, json!({ "overlap_seconds": 60 })).await.is(200);
+    api.post(&rotate, &api.admin, json!({ "overlap_seconds": 60 })).await.is(201);
     api.log.advance_ms(60_000);
     api.register("somebody", "agent").await;
     let secret = format!("gate_sk_{}", "7".repeat(48));
@@ -94,7 +94,8 @@ async fn a_refusal_is_recorded_in_the_namespace_of_its_caller() {
     for body in [json!({ "name": "blue" }), json!({ "name": "trial", "expires_in": "1h" })] {
         let made = api.post("/v1/namespaces", &api.admin, body).await.is(201);
         let key = made.body["admin"]["apiKey"].as_str().unwrap();
-        api.post("/v1/namespaces", key, json!({ "name": "other" })).await.is(403);
+        let agent = api.post("/v1/agents/register", key, json!({ "name": "bot" })).await.is(201);
+        api.get("/v1/agents", agent.text("apiKey")).await.is(403);
         let found = api.get("/v1/audit/entries?kind=action_refused", key).await.is(200);
         assert_eq!(found.body["count"], 1, "{}", made.body);
     }

@@ -195,6 +195,7 @@ async fn what_is_refused_as_a_whole_submits_nothing() {
     }
     let waits = bearer(Request::post(format!("{PATH}?wait=5s")), &api.agent);
     api.send(waits.body(Body::from(item.clone()))).await.is(400);
+    assert_eq!(api.log.applied(), before, "something was submitted");
     for (key, status, error) in [
         ("", 401, "Missing or invalid Authorization header"),
         (&format!("gate_sk_{}", "0".repeat(48)), 401, "Invalid API key"),
@@ -204,12 +205,12 @@ async fn what_is_refused_as_a_whole_submits_nothing() {
         let request = bearer(Request::post(PATH), key).body(Body::from(item.clone()));
         assert_eq!(api.send(request).await.is(status).text("error"), error);
     }
-    assert_eq!(api.log.applied(), before, "something was submitted");
+    assert_eq!(api.log.applied(), before + 4, "only the refusals are recorded");
 
     assert_eq!(send(&api, large(limit)).await.len(), 1, "the largest body");
     let most = many[..many.len() - item.len() - 1].to_owned();
     assert_eq!(statuses(&send(&api, most).await), [200; 1_000]);
-    assert_eq!(api.log.applied(), before + 1_001);
+    assert_eq!(api.log.applied(), before + 4 + 1_001);
     for declared in [None, Some("APPLICATION/X-NDJSON; charset=utf-8")] {
         let request = bearer(Request::post(PATH), &api.admin);
         let request = declared.iter().fold(request, |r, value| r.header("Content-Type", *value));

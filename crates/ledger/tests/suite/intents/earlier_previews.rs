@@ -8,7 +8,8 @@ use types::limits::EARLIER_PREVIEWS_MAX;
 use types::{IntentId, Salt};
 
 use crate::intents::previews::{Scene, payload};
-use crate::support::{ADMIN, NS, Node};
+use crate::support::decisions::rejection;
+use crate::support::{ADMIN, NS, Node, word};
 
 /// A held intent whose first reading found the phone `first`.
 fn held(level: u32) -> (Scene, IntentId) {
@@ -39,7 +40,8 @@ fn eventful(level: u32) -> (Scene, IntentId) {
     refresh(&mut scene, intent, "second");
     scene.node.revise(scene.person, intent, &payload(&[json!("3"), json!("4")], &json!("")));
     assert_eq!(scene.read(intent, "third"), "Done");
-    scene.node.reject(scene.person, intent);
+    let reject = rejection(intent, Some(scene.node.head(intent).approval.digest), None);
+    assert_eq!(word(&scene.node.send(Some(scene.person), reject)), "rejected");
     (scene, intent)
 }
 
