@@ -30,7 +30,7 @@ use crate::request::call::Authed;
 use crate::request::fields::Fields;
 use crate::response::events::{event_stream, write_event};
 use crate::response::problem::{Problem, places};
-use crate::response::times::{iso, read_text};
+use crate::response::times::{iso, read_time};
 use crate::server::finish::RequestId;
 use crate::server::state::App;
 
@@ -104,9 +104,7 @@ fn period(fields: &mut Fields, now: LogTime) -> Result<Period, Problem> {
 
 fn time(fields: &mut Fields, field: Field<Option<String>>) -> Result<Option<LogTime>, Problem> {
     let Some(text) = fields.string(field)? else { return Ok(None) };
-    let expected = "expected a date, or a time with its zone, such as 2026-11-20T17:00:00Z";
-    let ms = read_text(&text).ok_or_else(|| Problem::invalid(field, expected))?;
-    Ok(Some(LogTime(u64::try_from(ms).unwrap_or(0))))
+    read_time(&text).map(Some).map_err(|error| Problem::invalid(field, error.to_string()))
 }
 
 async fn replay(
