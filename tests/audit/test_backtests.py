@@ -106,23 +106,27 @@ def test_rules_on_previews_are_judged_with_the_recorded_rows(target, directory):
 
 def test_it_runs_on_a_follower_although_the_leader_is_named_first(directory):
     with DevGate(POLICY, nodes=3) as gate:
-        gate.agent.submit("crm.contacts", None, record_count=50)
+        # An admin of another namespace may not read the status of the cluster.
+        key = gate.admin.request("POST", "/v1/namespaces", {"name": "shop"})["apiKey"]
         leader = gate.leader()
         endpoints = sorted(gate.endpoints, key=lambda one: one != gate.endpoints[leader - 1])
-        env = {"QGATE_ENDPOINT": ",".join(endpoints), "QGATE_API_KEY": gate.keys["admin"]}
+        env = {"QGATE_ENDPOINT": ",".join(endpoints), "QGATE_API_KEY": key}
         command = [gate.binary, "policy", "backtest", directory(POLICY), "--json"]
         found = json.loads(subprocess.check_output(command, env=os.environ | env))
-        assert (found["judged"], found["on_leader"]) == (1, False)
+        assert found["node_id"] != leader
+        command = [gate.binary, "audit", "query", "--kind", "action_refused", "--json"]
+        assert json.loads(subprocess.check_output(command, env=os.environ | env))["entries"] == []
 
 
 def test_a_dry_run_shows_the_difference_and_its_effect_and_applies_nothing(directory):
     with DevGate(POLICY) as gate:
         held = gate.agent.submit("crm.contacts", None, record_count=50)
         dry_run = ("policy", "apply", "--dry-run")
-        candidate = directory(POLICY.replace("over: 100", "over: 10"))
+        candidate = directory(POLICY.replace("over: 100", "over: 10").replace("\n", "\r\n"))
         shown = qgate(gate, *dry_run, candidate, by="admin").stdout.decode()
         assert "+  - {name: crm, resource: crm.*, policies: [require_approval_over: 10]}" in shown
         assert "allow -> hold: 1 intent" in shown
+        assert shown.count("\n-") == 1
         assert held.id in shown
         qgate(gate, *dry_run, candidate, "--if-version", "7", by="admin", code=1)
         unmet = POLICY.replace("require_approval: always", "require_approvals: {group: nobody}")

@@ -144,6 +144,9 @@ pub struct NodeList {
     pub node_id: u64,
     /// The members of the cluster.
     pub nodes: Vec<NodeAddress>,
+    /// The id of the leader, if this node knows it.
+    #[serde(default)]
+    pub leader_id: Option<u64>,
 }
 
 /// The address of a node.

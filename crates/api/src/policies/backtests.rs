@@ -77,6 +77,9 @@ pub struct BacktestNotJudged {
     pub missing_lookup: u64,
     /// The policies need the target's rows, which were not read or are no longer stored.
     pub missing_preview: u64,
+    /// The decision would change, but perhaps only because the counters lack an earlier intent that
+    /// was redacted or has no recorded look-up.
+    pub incomplete_counters: u64,
 }
 
 /// The intents whose decision would change in the same way because of the same rule.

@@ -5,6 +5,7 @@
 //! Invariant: it writes nothing and reads no destination. An intent for which something was not
 //! recorded is counted as not judged, and never guessed.
 
+mod gaps;
 mod past;
 mod replay;
 mod report;

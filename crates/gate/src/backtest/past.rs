@@ -16,6 +16,8 @@ pub(super) struct Past {
     pub(super) outcome: Outcome,
     /// The most severe rule that objected, and what it said if that is still known.
     pub(super) cause: Option<(LeafReason, Option<String>)>,
+    /// All rules that objected.
+    pub(super) objections: Vec<LeafReason>,
     pub(super) approvals: u32,
     /// What the built-in rules said that no policy changes.
     pub(super) at_least: Outcome,
@@ -46,6 +48,11 @@ impl Past {
         let mut past = Self {
             outcome: reasons.iter().map(|reason| reason.outcome).max().unwrap_or(Outcome::Allow),
             cause: None,
+            objections: reasons
+                .iter()
+                .filter(|one| one.outcome > Outcome::Allow)
+                .cloned()
+                .collect(),
             approvals: approvals.max(1),
             at_least: beside.map(|reason| reason.outcome).max().unwrap_or(Outcome::Allow),
             preview: Preview::NotNeeded,
@@ -56,17 +63,15 @@ impl Past {
                 (past.preview, past.outcome) = (Preview::ReadAt(leaf), outcome);
             }
         }
-        let is_cause = |outcome| outcome == past.outcome && outcome > Outcome::Allow;
-        let stored = stored.iter().filter(|reason| is_cause(reason.outcome));
-        let mut stored = stored.map(|reason| (LeafReason::from(reason), reason.message.as_str()));
         // A leaf has the reasons of the submit, but not those that came with the rows.
-        let cause = match past.preview {
-            Preview::ReadAt(_) => stored.clone().next().map(|(reason, _)| reason),
-            _ => reasons.iter().find(|reason| is_cause(reason.outcome)).cloned(),
-        };
+        if let Preview::ReadAt(_) = past.preview {
+            let objecting = stored.iter().filter(|reason| reason.outcome > Outcome::Allow);
+            past.objections = objecting.map(LeafReason::from).collect();
+        }
+        let cause = past.objections.iter().find(|reason| reason.outcome == past.outcome);
         past.cause = cause.map(|cause| {
-            let message = stored.find(|(reason, _)| *reason == cause);
-            (cause, message.map(|(_, message)| message.to_owned()))
+            let same = stored.iter().find(|reason| LeafReason::from(*reason) == *cause);
+            (cause.clone(), same.map(|reason| reason.message.clone()))
         });
         Ok(past)
     }

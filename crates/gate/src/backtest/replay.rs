@@ -15,6 +15,7 @@ use types::{
     Destination, Digest, IntentId, LogIndex, LogTime, NamespaceId, Outcome, Phase, Reason,
 };
 
+use super::gaps::Gaps;
 use super::past::{Past, Preview};
 use super::report::Report;
 use crate::errors::GateError;
@@ -30,6 +31,7 @@ pub(super) struct Replay {
     /// Whether the candidate has rules that depend on earlier intents.
     has_counters: bool,
     open: HashMap<IntentId, Box<Open>>,
+    gaps: Gaps,
     pub(super) report: Report,
     /// The bytes of payloads that were read since this was last reset.
     pub(super) payload_bytes: usize,
@@ -42,6 +44,8 @@ struct Open {
     /// The phase that it has really reached since, and the log index of that change.
     last: (Phase, LogIndex),
     share: Share,
+    /// Whether its share is incomplete, because its payload or a look-up is missing.
+    is_gap: bool,
     course: Course,
     /// The revision whose payload counts.
     revision: u32,
@@ -82,8 +86,8 @@ impl Replay {
         period: Range<u64>,
         has_counters: bool,
     ) -> Self {
-        let (open, report) = (HashMap::new(), Report::default());
-        Self { namespace, candidate, period, has_counters, open, report, payload_bytes: 0 }
+        let (open, gaps, report) = (HashMap::new(), Gaps::default(), Report::default());
+        Self { namespace, candidate, period, has_counters, open, gaps, report, payload_bytes: 0 }
     }
 
     pub(super) fn open_intents(&self) -> usize {
@@ -127,6 +131,9 @@ impl Replay {
             }
             _ => return Ok(()),
         };
+        if open.is_gap {
+            self.gaps.note(leaf.time);
+        }
         let is_last = leaf.body.phase().is_some_and(|phase| (phase, leaf.index) == open.last);
         if open.waiting.is_some() || (self.has_counters && !is_last) {
             self.open.insert(open.head.id, open);
@@ -141,6 +148,7 @@ impl Replay {
             last: (head.phase, head.changed_index),
             head: Head { phase: Phase::Held, was_allowed: false, effect: None, ..head },
             share: Share::default(),
+            is_gap: false,
             course: Course::AsRecorded,
             revision: 1,
             reading: None,
@@ -175,7 +183,7 @@ impl Replay {
         if is_compared {
             let span = (self.namespace, self.period.end);
             let past = Past::read(state, span, &open.head, decided, &examined.reasons)?;
-            outcome = self.compare_or_wait(state, open, (&examined, verdict), past)?;
+            outcome = self.compare_or_wait(state, (leaf.time, open), (&examined, verdict), past)?;
         }
         let was_blocked = leaf.body.phase() == Some(Phase::Blocked);
         match outcome {
@@ -193,7 +201,7 @@ impl Replay {
     fn compare_or_wait(
         &mut self,
         state: &dyn Read,
-        open: &mut Open,
+        (now, open): (LogTime, &mut Open),
         (examined, mut verdict): (&Examined, TrialVerdict),
         past: Past,
     ) -> Result<Option<Outcome>, GateError> {
@@ -215,13 +223,13 @@ impl Replay {
                 Preview::NotNeeded | Preview::NeverRead => verdict.outcome = Outcome::Hold,
             }
         }
-        self.compare(state, open.head.id, (examined, &verdict), &past)
+        self.compare(state, (now, open.head.id), (examined, &verdict), &past)
     }
 
     fn compare(
         &mut self,
         state: &dyn Read,
-        id: IntentId,
+        (now, id): (LogTime, IntentId),
         (examined, verdict): (&Examined, &TrialVerdict),
         past: &Past,
     ) -> Result<Option<Outcome>, GateError> {
@@ -229,10 +237,14 @@ impl Replay {
             self.report.not_judged.missing_lookup += 1;
             return Ok(None);
         }
-        self.report.judged += 1;
         if past.differs_from(verdict) {
+            if self.gaps.may_explain((self.candidate.engine.set(), now), past, verdict) {
+                self.report.not_judged.incomplete_counters += 1;
+                return Ok(None);
+            }
             self.report.add_change(&self.head(state, id)?, &examined.material, past, verdict);
         }
+        self.report.judged += 1;
         Ok(Some(verdict.outcome.max(past.at_least)))
     }
 
@@ -246,7 +258,7 @@ impl Replay {
     ) -> Result<Box<Open>, GateError> {
         let mut open = self.begin(state, id)?;
         open.revision = open.head.revision;
-        if let Ok(Examined { facts, material, .. }) = self.examine(state, &open, leaf.time)? {
+        if let Ok(Examined { facts, material, .. }) = self.examine(state, &mut open, leaf.time)? {
             let is_rollback = material.proposal.undoes.is_some();
             let occasion = if is_rollback { Occasion::Rollback } else { Occasion::Again };
             open.share = counters.judge(leaf.time, &open.head, &facts, occasion)?.share;
@@ -322,7 +334,7 @@ impl Replay {
         let mut verdict =
             counters.judge(leaf.time, &open.head, &examined.facts, Occasion::Again)?;
         open.share.grounds = verdict.share.grounds.take();
-        match self.compare(state, open.head.id, (&examined, &verdict), past)? {
+        match self.compare(state, (leaf.time, open.head.id), (&examined, &verdict), past)? {
             // Where both agree, the next leaves say how it went on.
             Some(outcome) if outcome != past.outcome => {
                 open.decide(counters, leaf.time, outcome, false)
@@ -350,7 +362,7 @@ impl Replay {
         state: &dyn Read,
         counters: &CounterSession<'_>,
         now: LogTime,
-        open: &Open,
+        open: &mut Open,
     ) -> Result<Option<Share>, GateError> {
         let Ok(Examined { facts, .. }) = self.examine(state, open, now)? else { return Ok(None) };
         let occasion = if open.share.is_rollback { Occasion::Rollback } else { Occasion::Again };
@@ -361,13 +373,14 @@ impl Replay {
     fn examine(
         &mut self,
         state: &dyn Read,
-        open: &Open,
+        open: &mut Open,
         time: LogTime,
     ) -> Result<Result<Examined, Missing>, GateError> {
         let (namespace, id) = (self.namespace, open.head.id);
         let (mut content, payload) =
             query::content_and_payload(state, namespace, id, open.revision)?;
         if content.redacted.is_some() {
+            open.is_gap = true;
             return Ok(Err(Missing::Payload));
         }
         self.payload_bytes += payload.as_ref().map_or(0, Vec::len);
@@ -387,6 +400,7 @@ impl Replay {
             let answers = query::lookups_until(state, namespace, id, time)?;
             facts = material.facts(&self.candidate, &answers);
         }
+        open.is_gap = !facts.wanted().is_empty();
         Ok(Ok(Examined { material, facts, reasons }))
     }
 }

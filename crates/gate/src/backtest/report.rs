@@ -31,6 +31,8 @@ pub struct NotJudged {
     pub missing_lookup: u64,
     /// It needs the target's rows, which were not read or are no longer stored.
     pub missing_preview: u64,
+    /// Their decision would change, but perhaps only because the counters lack an earlier intent.
+    pub incomplete_counters: u64,
 }
 
 /// What the changes of one group have in common.

@@ -164,6 +164,7 @@ fn view(app: &App, period: Period, report: Report) -> api::Backtest {
             redacted: not_judged.redacted,
             missing_lookup: not_judged.missing_lookup,
             missing_preview: not_judged.missing_preview,
+            incomplete_counters: not_judged.incomplete_counters,
         },
         refused_duplicates,
         changes,

@@ -36,6 +36,7 @@ pub(crate) fn audit_rows(
                 submitted(*phase, actor, content, (explained.as_deref(), *policy_version))
             }
             // The agent reads the trail, and nothing happened to its intent.
+            LeafBody::Shadow(_) => continue,
             body if body.kind() == LeafBody::ACTION_REFUSED => continue,
             LeafBody::Ended { phase: Phase::Cancelled, .. } if allowed => withdrawn(detail),
             _ => lines(leaf, detail, content),
@@ -257,7 +258,7 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
                 EventDetails { rollback: Some(rollback.to_string()), ..Default::default() },
             )]
         }
-        LeafBody::People(_) | LeafBody::Evidence(_) | LeafBody::Shadow(_) => {
+        LeafBody::People(_) | LeafBody::Evidence(_) => {
             vec![line(leaf.body.kind(), actor, from_leaf(audit_json::metadata(&leaf.body)))]
         }
         other => vec![line(other.kind(), actor, EventDetails::default())],

@@ -10,5 +10,6 @@ pub(super) async fn list(call: Authed) -> Success {
         .members
         .iter()
         .map(|one| api::NodeAddress { id: one.node.0, http: one.http.clone() });
-    Success::ok(&api::NodeList { node_id: status.node.0, nodes: nodes.collect() })
+    let leader_id = status.leader.map(|leader| leader.0);
+    Success::ok(&api::NodeList { node_id: status.node.0, nodes: nodes.collect(), leader_id })
 }

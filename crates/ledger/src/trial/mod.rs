@@ -70,6 +70,9 @@ impl TrialVerdict {
         };
         if let Some((rule, refusal)) = refusal {
             let reason = preview::reason(rule, refusal.to_string());
+            // The rule that causes the refusal may have a reason too, which knows its place.
+            let own = reasons.iter().position(|reason| reason.rule == rule);
+            let reason = own.map_or(reason, |at| reasons.remove(at));
             reasons.insert(0, Reason { outcome: Outcome::Block, ..reason });
         }
         let windows = windows.iter().map(|window| (window.fingerprint, window.window_ms));

@@ -67,10 +67,15 @@ pub(super) fn unified((from, old): (&str, &Files), (to, new): (&str, &Files)) ->
             Some(_) => format!("{label}/{name}"),
             None => "/dev/null".to_owned(),
         };
-        let lines = TextDiff::from_lines(
-            before.map_or("", String::as_str),
-            after.map_or("", String::as_str),
-        );
+        // Otherwise an editor that saves CRLF would hide a real change among all other lines.
+        let plain = |text: Option<&String>| {
+            text.map_or("", |text| text.trim_start_matches('\u{feff}')).replace("\r\n", "\n")
+        };
+        let (old_text, new_text) = (plain(before), plain(after));
+        if old_text == new_text && before.zip(after).is_some_and(|(old, new)| old != new) {
+            diff.extend([name, " differs only in its line endings or its byte order mark\n"]);
+        }
+        let lines = TextDiff::from_lines(&old_text, &new_text);
         let (old_title, new_title) = (title(before, from), title(after, to));
         diff.push_str(&lines.unified_diff().header(&old_title, &new_title).to_string());
     }

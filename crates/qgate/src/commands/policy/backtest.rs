@@ -109,7 +109,7 @@ async fn followers_first(global: &Global) -> Result<Client, Failure> {
     }
     let follows = async |endpoint: &Endpoint| {
         let client = global.client_of(vec![endpoint.clone()]).ok()?;
-        let status = client.fetch::<api::Cluster>(Request::get(&["v1", "cluster"]));
+        let status = client.fetch::<api::NodeList>(Request::get(&["v1", "nodes"]));
         let status = tokio::time::timeout(ROLE_WAIT, status).await.ok()?.ok()?.data;
         Some(status.leader_id? != status.node_id)
     };

@@ -15,6 +15,7 @@ pub(super) fn print(result: &api::Backtest, zone: &TimeZone) {
         (not_judged.redacted, "redacted"),
         (not_judged.missing_lookup, "without a recorded look-up"),
         (not_judged.missing_preview, "without a recorded preview"),
+        (not_judged.incomplete_counters, "with incomplete counters"),
     ]);
     if !missing.is_empty() {
         line(&format!("Not judged: {missing}."));
@@ -44,7 +45,11 @@ fn print_change(change: &api::BacktestChange, zone: &TimeZone) {
     };
     let place =
         change.file.as_ref().zip(change.line).map(|(file, line)| format!(", {file}:{line}"));
-    let verb = if change.is_earlier_rule { "no longer by" } else { "by" };
+    let verb = match change {
+        api::BacktestChange { is_earlier_rule: true, .. } => "no longer by",
+        api::BacktestChange { approvals_after: Some(_), .. } => "still held by",
+        _ => "by",
+    };
     line("");
     line(&harmless(&format!("{how}: {}", intents(change.intents))));
     line(&harmless(&format!("  {verb} {rule} {owner}{}", place.unwrap_or_default())));

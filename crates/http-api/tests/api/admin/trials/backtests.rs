@@ -148,8 +148,31 @@ async fn it_uses_recorded_lookups_and_counts_what_it_cannot_judge() {
     let reads = crm.reads.load(Ordering::SeqCst);
     let found = backtest(&api, json!({ "policies": { "l": LOOKUP, "r": with_limit(2) } })).await;
     assert_eq!((&found["judged"], &found["changed"]), (&json!(4), &json!(2)));
-    let not_judged = json!({ "redacted": 1, "missing_lookup": 1, "missing_preview": 0 });
+    let not_judged = json!({ "redacted": 1, "missing_lookup": 1, "missing_preview": 0, "incomplete_counters": 0 });
     assert_eq!((&found["not_judged"], crm.reads.load(Ordering::SeqCst)), (&not_judged, reads));
+}
+
+#[tokio::test]
+async fn a_redacted_intent_causes_no_false_change_and_hides_no_certain_one() {
+    let limit = refunds("{budgets: [{name: all, sum: payload.amount, max: 100, within: 1h}]}");
+    let order = "gates: [{name: deploys, resource: deploy, policies: \
+                 [{require_earlier: {resource: refund, same: payload.customer, within: 1h}}]}]";
+    let api = TestApi::policed(&[("limit", &limit), ("order", order)]).await;
+    let erased = api.submit(refund(1, 90)).await;
+    run(&api, &erased, true).await;
+    assert_eq!(send(&api, refund(2, 20)).await.1, "hold");
+    let deploy = json!({ "resource": "deploy", "payload": { "customer": 1 } });
+    assert_eq!(send(&api, deploy).await.1, "allow");
+    let reason = json!({ "reason": "asked" });
+    api.post(&format!("/v1/intents/{erased}/redact"), &api.admin, reason).await.is(200);
+    let counts = async |limit: &str| {
+        let body = json!({ "policies": { "limit": limit, "order": order }, "last": 2 });
+        let found = backtest(&api, body).await;
+        json!([found["changed"], found["not_judged"]["incomplete_counters"]])
+    };
+    assert_eq!(counts(&limit).await, json!([0, 2]));
+    assert_eq!(counts(&refunds("{block_when: payload.amount == 20}")).await, json!([1, 1]));
+    assert_eq!(counts(&refunds("{require_approval_over: 5}")).await, json!([1, 1]));
 }
 
 #[tokio::test]

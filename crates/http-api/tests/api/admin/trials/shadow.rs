@@ -86,7 +86,8 @@ async fn their_lookups_are_read_but_never_hold_and_redaction_erases_what_they_fo
         let (id, reads) = (id.unwrap(), crm.reads.load(Ordering::SeqCst));
         assert_eq!((outcome, &shadow_of(&api, &id).await["outcome"]), ("allow", &json!(expected)));
         let path = format!("/v1/intents/{id}");
-        assert_eq!(api.get(&path, &api.agent).await.is(200).body.get("shadow"), None);
+        let own = api.get(&path, &api.agent).await.is(200).body.to_string();
+        assert!(!own.contains("shadow"), "{own}");
         run(&api, &id, true).await;
         assert_eq!(crm.reads.load(Ordering::SeqCst), reads, "they are not read again");
         api.post(&format!("{path}/redact"), &api.admin, json!({ "reason": "asked" })).await.is(200);
