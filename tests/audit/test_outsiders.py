@@ -123,8 +123,8 @@ def test_a_document_is_compared_with_the_final_payload(files):
         (pretty.replace("90", "-90").encode(), 3, "is not the recorded payload"),
         (pretty.replace("90", "90.00000000000000001").encode(), 3, "is not the recorded payload"),
         (json.dumps(REVISED, ensure_ascii=False).encode("cp1252"), 3, "check its encoding"),
-        (pretty.replace("90", "91").encode(), 3, "is not the recorded payload"),
-        (pretty.replace("{", '{"amount": 9000,').encode(), 3, "is not the recorded payload"),
+        (pretty.replace("90", "91").encode(), 3, "they differ at $.amount"),
+        (pretty.replace("{", '{"amount": 9000,').encode(), 3, "it repeats a name"),
         (json.dumps(SENT).encode(), 3, "which a reviewer then revised"),
     ]
     for content, code, words in cases:

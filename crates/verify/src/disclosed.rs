@@ -9,6 +9,7 @@ use std::path::Path;
 use audit_json::disclosure::{Field, Opening, VALUE_BYTES_MAX, commitments};
 use ledger::{Leaf, LeafBody};
 use serde_json::Value;
+use types::name::visible;
 
 use crate::fault::Fault;
 
@@ -74,7 +75,7 @@ impl Disclosed {
             None if types::text::decode(&document).is_err() => {
                 "is not the recorded payload, and is not text in UTF-8; check its encoding".into()
             }
-            None => "is not the recorded payload".into(),
+            None => format!("is not the recorded payload{}", difference(&document, payload)),
         };
         Err(Fault::Leaf(Some(leaf.sequence), format!("{name} {why}")))
     }
@@ -96,6 +97,35 @@ fn read_document(path: &Path) -> Result<Vec<u8>, Fault> {
 fn is_same(document: &[u8], payload: &[u8]) -> bool {
     document == payload
         || as_json(document).zip(as_json(payload)).is_some_and(|(one, two)| is_equal(&one, &two))
+}
+
+/// Where a document differs from a payload that is JSON, as the end of a sentence.
+fn difference(document: &[u8], payload: &[u8]) -> String {
+    match (as_json(document), as_json(payload)) {
+        (_, None) => String::new(),
+        (None, Some(_)) => ": it is not valid JSON, or it repeats a name".into(),
+        (Some(one), Some(two)) => format!(": they differ at ${}", visible(&path(&one, &two))),
+    }
+}
+
+/// The JSON path of a difference between two values that are not equal.
+fn path(one: &Value, two: &Value) -> String {
+    let inner = match (one, two) {
+        (Value::Array(one), Value::Array(two)) => {
+            let mut pairs = one.iter().zip(two).enumerate();
+            let found = pairs.find(|(_, (one, two))| !is_equal(one, two));
+            found.map(|(at, (one, two))| format!("[{at}]{}", path(one, two)))
+        }
+        (Value::Object(one), Value::Object(two)) => {
+            one.keys().chain(two.keys()).find_map(|name| match one.get(name).zip(two.get(name)) {
+                Some((one, two)) if is_equal(one, two) => None,
+                Some((one, two)) => Some(format!(".{name}{}", path(one, two))),
+                None => Some(format!(".{name}")),
+            })
+        }
+        _ => None,
+    };
+    inner.unwrap_or_default()
 }
 
 /// Compares numbers by their exact value, because programs save `90.50` as `90.5`.

@@ -78,6 +78,14 @@ pub(crate) fn first_line(from: &mut impl BufRead) -> Result<(String, usize), Fau
         match next_line(from)? {
             None => return Err(Fault::unreadable("the file is empty")),
             Some((text, _)) if text.trim().is_empty() => skipped += 1,
+            Some((text, _)) if text.trim_end().contains('\r') => {
+                return Err(Fault::unreadable("lines end with a carriage return alone; use LF"));
+            }
+            Some((text, true)) if text.ends_with([' ', '\t']) => {
+                let line = skipped + 1;
+                let what = format!("line {line} ends with a space; remove those from every line");
+                return Err(Fault::unreadable(what));
+            }
             Some((text, true)) => return Ok((text, skipped)),
             Some((_, false)) => return Err(truncated()),
         }

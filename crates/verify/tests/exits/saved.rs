@@ -60,5 +60,7 @@ fn blank_lines_before_a_file_are_ignored_and_other_text_is_named() {
     for file in [export(&all, 0, &note), receipt(&all, &[1, 2], &note)] {
         expect(&format!("\n \r\n{file}"), &keys(), 0, "ok: ");
         expect(&format!("\nHello,\n{file}"), &keys(), 5, "line 2 does not begin a receipt");
+        expect(&file.replace('\n', " \n"), &keys(), 5, "line 1 ends with a space");
+        expect(&file.replace('\n', "\r"), &keys(), 5, "a carriage return alone");
     }
 }
