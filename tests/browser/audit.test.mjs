@@ -249,13 +249,6 @@ test("the audit page", async (t) => {
         await reads(main, "verified 1 of 1 entry");
     });
 
-    await t.test("says that it cannot verify without a secure context", async () => {
-        await page.evaluate(() => Object.defineProperty(crypto, "subtle", { value: undefined }));
-        await shown("kind=frozen");
-        await reads(main, "the page is not in a secure context");
-        assert.deepEqual(await marks(), ["Not verified"]);
-    });
-
     await t.test("says who was refused what, and verifies those entries", async () => {
         const approve = (key) => gate.ask("POST", `/v1/intents/${refund}/approve`, {}, { key });
         await assert.rejects(approve(gate.keys.auditor));
@@ -268,6 +261,13 @@ test("the audit page", async (t) => {
         await signed(gate);
         await shown("kind=action_refused");
         await reads(main, `verified ${count} of ${count} entries`);
+    });
+
+    await t.test("says that it cannot verify without a secure context", async () => {
+        await page.evaluate(() => Object.defineProperty(crypto, "subtle", { value: undefined }));
+        await shown("kind=frozen");
+        await reads(main, "the page is not in a secure context");
+        assert.deepEqual(await marks(), ["Not verified"]);
     });
 
     await t.test("says what a gate in shadow mode would have done", async (t) => {
