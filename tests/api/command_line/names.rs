@@ -1,6 +1,6 @@
 //! Names of agents and people in place of their ids.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::json;
 use tempfile::TempDir;
@@ -50,20 +50,21 @@ fn a_name_is_accepted_wherever_an_id_is() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_name_that_recurs_on_a_later_page_is_ambiguous() {
-    let page = |id, next: Option<&str>| {
-        let agent = json!({
-            "id": id, "name": "bot", "role": "agent", "status": "active", "risk_tier": "standard",
+    let agent = |id: &str, role: &str| {
+        json!({
+            "id": id, "name": "bot", "role": role, "status": "active", "risk_tier": "standard",
             "allowed_policies": [], "allowed_destinations": [], "created_at": "",
-        });
-        (200, json!({ "agents": [agent], "count": 1, "next": next }))
+        })
     };
-    let is_first = AtomicBool::new(true);
-    let gate = http::serve(move |_| {
-        if is_first.swap(false, Ordering::Relaxed) {
-            page("agt_1", Some("agt_1"))
-        } else {
-            page("agt_2", None)
-        }
+    let page = move |id, next: Option<&str>| {
+        (200, json!({ "agents": [agent(id, "agent")], "count": 1, "next": next }))
+    };
+    let requests = AtomicUsize::new(0);
+    let gate = http::serve(move |_| match requests.fetch_add(1, Ordering::Relaxed) {
+        // The caller asks for its own role first.
+        0 => (200, agent("agt_0", "admin")),
+        1 => page("agt_1", Some("agt_1")),
+        _ => page("agt_2", None),
     })
     .await;
     let done = qgate().args(["agent", "revoke", "bot", "--endpoint", &gate]).output().unwrap();
