@@ -26,8 +26,8 @@ use crate::long_reads::{Reader, long_read_pool};
 use crate::meters::GateMeters;
 use crate::people::caller::{Caller, CommandReply, Queued, Receiver};
 use crate::people::callers::Callers;
+use crate::people::proposed_refusals::ProposedRefusals;
 use crate::people::queue::Queues;
-use crate::people::refused_actions::ProposedRefusals;
 use crate::pool::LargeTaskPool;
 use crate::seal::DataKey;
 

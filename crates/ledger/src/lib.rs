@@ -36,7 +36,7 @@ mod trial;
 mod write_hash;
 mod writes;
 
-pub use access::actions::{RecentActions, RefusedAction, RefusedPrincipal};
+pub use access::action_forms::{RecentActions, RefusedAction, RefusedPrincipal};
 pub use access::forms::{
     AccessEvent, ChangeAccess, LeafAccess, Logout, RefusalCause, RefusedSignIn,
 };
@@ -44,7 +44,7 @@ pub use admin::settings::Serving;
 pub use audit::LeafBody;
 pub use audit::leaf::{
     Leaf, LeafBreaker, LeafDetail, LeafFreeze, LeafLate, LeafLists, LeafReason, LeafRetention,
-    LeafRevision, LeafRows, LeafTree,
+    LeafRevision, LeafRows, LeafShadow, LeafTree,
 };
 pub use audit::namespace::LeafTemporary;
 pub use audit::restore::{LeafRestore, Lineage};
@@ -96,7 +96,7 @@ pub use intents::exclusions::Exclusions;
 pub use intents::involved::{Exclusion, Involved};
 pub use intents::origin::{Rejection, VoteChannel, VoteOrigin};
 pub use intents::preview::{PENDING as PREVIEW_PENDING, comes_first as needs_preview};
-pub use intents::submit::RULES_BESIDE_POLICY;
+pub use intents::submit::RULES_OUTSIDE_POLICY;
 pub use people::commands::{
     ChangeDelegation, ChangeGroup, ChangeStanding, DecideInSlack, DecideMany, NewDelegation,
     NewStanding, SaltedReason, Selected, SignIn,
@@ -154,8 +154,7 @@ pub use tlog::{
 };
 pub use transition::Transition;
 pub use trial::counters::{CounterSession, Counters, Occasion};
-pub use trial::shadow::{LeafShadow, ShadowJudged, ShadowVerdict};
-pub use trial::{Share, TrialVerdict};
+pub use trial::forms::{ShadowJudged, ShadowVerdict, Share, TrialVerdict};
 pub use types::levels::{
     CLAIM_LEVEL, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, LEAVER_KEYS_LEVEL, REVIEW_LEVEL,
 };

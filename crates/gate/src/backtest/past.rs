@@ -1,7 +1,7 @@
 //! What policy said about an intent at the time, according to the audit log.
 
 use ledger::{
-    Head, Leaf, LeafBody, LeafReason, PREVIEW_PENDING, RULES_BESIDE_POLICY, Read, TrialVerdict,
+    Head, Leaf, LeafBody, LeafReason, PREVIEW_PENDING, RULES_OUTSIDE_POLICY, Read, TrialVerdict,
     query,
 };
 use types::{NamespaceId, Outcome, RuleSource};
@@ -44,7 +44,7 @@ impl Past {
         stored: &[types::Reason],
     ) -> Result<Self, GateError> {
         let built_in = reasons.iter().filter(|reason| reason.source == RuleSource::System);
-        let beside = built_in.clone().filter(|one| RULES_BESIDE_POLICY.contains(&&*one.rule));
+        let outside = built_in.clone().filter(|one| RULES_OUTSIDE_POLICY.contains(&&*one.rule));
         let mut past = Self {
             outcome: reasons.iter().map(|reason| reason.outcome).max().unwrap_or(Outcome::Allow),
             cause: None,
@@ -54,7 +54,7 @@ impl Past {
                 .cloned()
                 .collect(),
             approvals: approvals.max(1),
-            at_least: beside.map(|reason| reason.outcome).max().unwrap_or(Outcome::Allow),
+            at_least: outside.map(|reason| reason.outcome).max().unwrap_or(Outcome::Allow),
             preview: Preview::NotNeeded,
         };
         if built_in.into_iter().any(|reason| reason.rule == PREVIEW_PENDING) {

@@ -1,4 +1,4 @@
-//! Replays audit leaves: submits are judged again, and later leaves update the candidate's counters.
+//! Replays audit leaves: submits are judged again, and later leaves update the counters.
 //!
 //! An intent counts as it really went on, with two exceptions. If the candidate refuses it, it
 //! counts for nothing, and if the candidate allows what was stopped, it counts from that moment.
@@ -55,7 +55,7 @@ struct Open {
     waiting: Option<Past>,
 }
 
-/// How an intent goes on under the candidate.
+/// How an intent continues under the candidate.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Course {
     AsRecorded,

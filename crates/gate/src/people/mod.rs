@@ -14,6 +14,7 @@ pub(crate) mod links;
 pub(crate) mod nonces;
 pub(crate) mod outdated;
 pub(crate) mod persons;
+pub(crate) mod proposed_refusals;
 pub(crate) mod queue;
 pub(crate) mod refused_actions;
 pub(crate) mod sessions;

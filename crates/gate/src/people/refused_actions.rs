@@ -4,16 +4,13 @@
 //! Invariant: however many requests are refused, a node proposes a bounded number of commands, and
 //! only the requests that cause one wait for the log.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::{
-    ChangeAccess, Command, Envelope, Read, RecentActions, RefusedAction, RefusedPrincipal,
-    encode_command, query,
+    ChangeAccess, Command, Envelope, Read, RefusedAction, RefusedPrincipal, encode_command, query,
 };
-use parking_lot::Mutex;
-use types::limits::{REFUSED_ACTION_REPEAT_MS, REFUSED_ACTION_WAIT_MS_MAX};
+use types::limits::REFUSED_ACTION_WAIT_MS_MAX;
 use types::{Digest, ExecutionId, IntentId, KeyId, LegalHoldId, LogTime, NamespaceId};
 
 use crate::errors::{ErrorCode, GateError};
@@ -60,11 +57,6 @@ pub enum RequestSubject {
     Order(ExecutionId),
 }
 
-/// What this node has proposed lately, for each namespace and for known and unknown callers. The
-/// state shows a refusal only once it is applied here, and many equal ones may arrive before that.
-#[derive(Default)]
-pub(crate) struct ProposedRefusals(Mutex<HashMap<(NamespaceId, bool), RecentActions>>);
-
 impl Gate {
     /// Records a refused request in the namespace of its caller, or else in `default`. It waits
     /// briefly for the entry, so that a caller who was refused usually finds it.
@@ -109,15 +101,6 @@ impl Gate {
             request_key: None,
             command: Command::ChangeAccess(Box::new(ChangeAccess::ActionRefused(action))),
         }))
-    }
-}
-
-impl ProposedRefusals {
-    fn admit(&self, namespace: NamespaceId, action: &RefusedAction, now: LogTime) -> bool {
-        let mut all = self.0.lock();
-        let recent = all.entry((namespace, action.caller.is_some())).or_default();
-        recent.renew(now, REFUSED_ACTION_REPEAT_MS);
-        recent.admit(action)
     }
 }
 

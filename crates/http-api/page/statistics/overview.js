@@ -13,7 +13,7 @@ import {
 } from "./period.js";
 
 const RULES_SHOWN = 6, BUDGETS_SHOWN = 6;
-const STOPS = { held: "Held", blocked: "Blocked", duplicates: "Refused" };
+const STOPS = { held: "Held", blocked: "Blocked", duplicates: "Duplicate" };
 const REQUESTS = "intent_submitted,duplicate_refused";
 /** A budget is listed once this share of it is used. */
 const NEAR_LIMIT = 0.5;

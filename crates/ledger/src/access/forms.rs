@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{AgentId, AgentStatus, Digest, KeyId, LogTime, Salt};
 
-use crate::access::actions::{RecentActions, RefusedAction};
+use crate::access::action_forms::{RecentActions, RefusedAction};
 use crate::audit::LeafBody;
 use crate::people::commands::SaltedReason;
 use crate::people::rows::Identity;

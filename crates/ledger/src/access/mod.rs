@@ -1,6 +1,7 @@
 //! How access ends: suspensions, refused sign-ins, and logouts by the identity provider. All of it
 //! needs feature level 11. Refused actions are recorded here too.
 
+pub(crate) mod action_forms;
 pub(crate) mod actions;
 pub(crate) mod forms;
 pub(crate) mod logout;

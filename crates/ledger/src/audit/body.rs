@@ -12,9 +12,7 @@ use types::{
 
 use super::leaf::{LeafBreaker, LeafFreeze, LeafLate, LeafLists, LeafReason, LeafRetention};
 use super::{leaf::LeafRows, leaf::LeafTree, restore::LeafRestore};
-use crate::{
-    command::cluster::ClusterChange, rows::freeze::Running, rows::outward::DeliveryStatus,
-};
+use crate::rows::{freeze::Running, outward::DeliveryStatus};
 
 /// What happened, by kind.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -392,7 +390,7 @@ pub enum LeafBody {
     ClusterChangeRequested {
         /// What was asked for.
         #[n(0)]
-        change: ClusterChange,
+        change: crate::command::cluster::ClusterChange,
         /// Of which node.
         #[n(1)]
         node: Option<NodeId>,
@@ -498,5 +496,5 @@ pub enum LeafBody {
     Evidence(#[n(0)] Box<crate::rules::events::LeafEvidence>),
     /// A gate in shadow mode would have stopped the intent; from feature level 13 on.
     #[n(66)]
-    Shadow(#[n(0)] Box<crate::trial::shadow::LeafShadow>),
+    Shadow(#[n(0)] Box<super::leaf::LeafShadow>),
 }

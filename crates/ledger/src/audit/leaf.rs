@@ -81,6 +81,17 @@ pub struct LeafReason {
     pub place: SourceLocation,
 }
 
+/// The audit leaf of an objection that was not enforced.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct LeafShadow {
+    /// The most severe result.
+    #[n(0)]
+    pub outcome: Outcome,
+    /// The rules that objected, most severe first, as far as one leaf has room for them.
+    #[n(1)]
+    pub reasons: Vec<LeafReason>,
+}
+
 /// A revision by a person: both payloads, and the judgement of the new one.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LeafRevision {

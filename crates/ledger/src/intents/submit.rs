@@ -48,7 +48,7 @@ const DESTINATION_NOT_ALLOWED: &str = "destination_not_allowed";
 const POLICY_NOT_ALLOWED: &str = "policy_not_allowed";
 
 /// The built-in rules that stop a submit whatever the policy says.
-pub const RULES_BESIDE_POLICY: [&str; 3] =
+pub const RULES_OUTSIDE_POLICY: [&str; 3] =
     [DESTINATION_NOT_ALLOWED, POLICY_NOT_ALLOWED, UNKNOWN_WINDOWS];
 
 /// Judges and accepts an intent.

@@ -7,7 +7,7 @@ use minicbor::{Decode, Encode};
 use types::{Digest, IntentId, LookupAnswer};
 
 use crate::rules::grounds::Grounds;
-use crate::trial::shadow::ShadowJudged;
+use crate::trial::forms::ShadowJudged;
 
 /// See [`crate::Event::Rules`].
 #[derive(Debug, Clone, PartialEq)]

@@ -19,7 +19,7 @@ use crate::reply::Reply;
 use crate::rows::{Head, PolicyHead};
 use crate::table;
 use crate::transition::Stop;
-use crate::trial::{Share, TrialVerdict};
+use crate::trial::forms::{Share, TrialVerdict};
 
 /// The counters belong to one policy set, so one namespace is enough.
 const NAMESPACE: NamespaceId = NamespaceId::DEFAULT;

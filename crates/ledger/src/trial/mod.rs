@@ -6,13 +6,12 @@
 //! it. So an intent that they would only have held counts as if people had approved it.
 
 pub(crate) mod counters;
+pub(crate) mod forms;
 pub(crate) mod shadow;
 
-use alloc::boxed::Box;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
-use minicbor::{Decode, Encode};
 use policy::Facts;
 use types::{AgentId, Digest, LogTime, NamespaceId, Outcome, Phase, Reason};
 
@@ -24,39 +23,7 @@ use crate::read::{Fault, Read};
 use crate::record::Recorder;
 use crate::reply::Refusal;
 use crate::rows::Head;
-use crate::rules::grounds::Grounds;
-
-/// What rules on trial say about an intent.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TrialVerdict {
-    /// The most severe result.
-    pub outcome: Outcome,
-    /// The results that would stop the intent, most severe first.
-    pub reasons: Vec<Reason>,
-    /// How many people would have to approve it if it were held.
-    pub approvals: u32,
-    /// What it adds to the counters if it goes ahead.
-    pub share: Share,
-    /// The scopes whose rate limits count it.
-    pub counted_in: Vec<Digest>,
-}
-
-/// An intent's share in the budgets, order rules and dedup windows of rules on trial.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Share {
-    /// What it asks of budgets, and the marks that it leaves for order rules.
-    #[n(0)]
-    pub grounds: Option<Box<Grounds>>,
-    /// The dedup windows that it holds, with their lengths in milliseconds.
-    #[n(1)]
-    pub windows: Vec<(Digest, u64)>,
-    /// When it was booked; `None` before that, and once it is given back.
-    #[n(2)]
-    pub booked_at: Option<LogTime>,
-    /// Whether the intent is a rollback.
-    #[n(3)]
-    pub is_rollback: bool,
-}
+use crate::trial::forms::{Share, TrialVerdict};
 
 impl TrialVerdict {
     /// A request that the ledger would refuse without storing it counts as blocked.
@@ -89,14 +56,6 @@ impl TrialVerdict {
             share,
             counted_in: if is_rollback { Vec::new() } else { counted_in },
         }
-    }
-}
-
-impl Share {
-    /// Whether no counter depends on what becomes of the intent.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.grounds.is_none() && self.windows.is_empty()
     }
 }
 

@@ -6,15 +6,11 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use minicbor::{Decode, Encode};
 use types::codec::decode;
-use types::{
-    AgentId, IntentId, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Reason, RuleSource,
-    Stamp,
-};
+use types::{AgentId, IntentId, LogTime, NamespaceId, Outcome, Phase, RuleSource, Stamp};
 
 use crate::audit::LeafBody;
-use crate::audit::leaf::{LeafDetail, LeafLists, LeafReason};
+use crate::audit::leaf::{LeafDetail, LeafLists, LeafReason, LeafShadow};
 use crate::command::Submit;
 use crate::event::Event;
 use crate::intents::judge::{LedgerWorld, PolicyInForce, judge_again, run};
@@ -24,41 +20,7 @@ use crate::record::Recorder;
 use crate::rows::Head;
 use crate::rules::events::RulesEvent;
 use crate::table::{self, Table};
-use crate::trial::{Share, TrialVerdict};
-
-/// What the gates in shadow mode said about an intent. Redaction deletes it.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct ShadowVerdict {
-    /// The most severe result.
-    #[n(0)]
-    pub outcome: Outcome,
-    /// The results that would have stopped the intent, most severe first.
-    #[n(1)]
-    pub reasons: Vec<Reason>,
-    /// The look-ups that these gates used.
-    #[n(2)]
-    pub answers: Vec<LookupAnswer>,
-}
-
-/// The audit leaf of an objection that was not enforced.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct LeafShadow {
-    /// The most severe result.
-    #[n(0)]
-    pub outcome: Outcome,
-    /// The rules that objected, most severe first, as far as one leaf has room for them.
-    #[n(1)]
-    pub reasons: Vec<LeafReason>,
-}
-
-/// See [`RulesEvent::ShadowJudged`].
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ShadowJudged {
-    intent: IntentId,
-    verdict: TrialVerdict,
-    /// The look-ups; `None` if no gate matched, and the intent only leaves marks for order rules.
-    answers: Option<Vec<LookupAnswer>>,
-}
+use crate::trial::forms::{ShadowJudged, ShadowVerdict, Share, TrialVerdict};
 
 /// What the gates in shadow mode said about an intent, if any matched it.
 ///

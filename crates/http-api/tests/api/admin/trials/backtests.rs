@@ -148,7 +148,9 @@ async fn it_uses_recorded_lookups_and_counts_what_it_cannot_judge() {
     let reads = crm.reads.load(Ordering::SeqCst);
     let found = backtest(&api, json!({ "policies": { "l": LOOKUP, "r": with_limit(2) } })).await;
     assert_eq!((&found["judged"], &found["changed"]), (&json!(4), &json!(2)));
-    let not_judged = json!({ "redacted": 1, "missing_lookup": 1, "missing_preview": 0, "incomplete_counters": 0 });
+    let not_judged = json!({
+        "redacted": 1, "missing_lookup": 1, "missing_preview": 0, "incomplete_counters": 0,
+    });
     assert_eq!((&found["not_judged"], crm.reads.load(Ordering::SeqCst)), (&not_judged, reads));
 }
 
