@@ -33,16 +33,18 @@ export function ruleTable(label, rules, view) {
             counts || (rule.can_stop && view.found?.rules.length === view.found?.rules_total);
         const figures = !view.found || !isKnown ? [null, null, null]
             : isShadow ? shadowCells(counts?.shadow) : enforcedCells(rule, counts, view.found);
+        const sharesLine = rule.file && rules.some((other) =>
+            other !== rule && other.file === rule.file && other.line === rule.line);
         return {
             id: `rule-${rule.id}`, tone: rule.id === linked && "linked-to",
-            cells: [aboutRule(rule, counts, view), ...figures],
+            cells: [aboutRule(rule, counts, { ...view, sharesLine }), ...figures],
         };
     }));
     node.querySelector(".linked-to")?.setAttribute("tabindex", "-1");
     return node;
 }
 
-function aboutRule(rule, counts, { isShadow, isUnlisted, period, linked, set }) {
+function aboutRule(rule, counts, { isShadow, isUnlisted, period, linked, set, sharesLine }) {
     // The notice about an earlier version may be far above the rule.
     const isActive = set.version === set.active_version;
     const mark = isActive ? "Linked rule" : "Linked rule, earlier version";
@@ -54,6 +56,7 @@ function aboutRule(rule, counts, { isShadow, isUnlisted, period, linked, set }) 
             ? el("a", { href: statisticsAddress(counts, period) }, place,
                 ` in version ${counts.policy_version}`)
             : place,
+        sharesLine && el("code", null, rule.key),
         rule.environment && ["only in ", el("bdi", null, rule.environment)],
         inShadow > 0 && `would have stopped ${count(inShadow)} in shadow mode`,
         counts && examples(isShadow ? counts.shadow.examples : counts.examples),
