@@ -71,7 +71,7 @@ fn a_lineage_that_is_not_true_is_4() {
         (never_released, "in doubt after a restore, but not allowed"),
     ] {
         let all = bytes(&leaves(&steps));
-        let said = run(&export(&all, 0, &NEW.sign(&all)), &keys(), None);
+        let said = run(export(&all, 0, &NEW.sign(&all)), &keys(), None);
         assert_eq!(said.code, Some(4), "{says}: {}", said.text);
         assert!(said.text.contains(says), "{says}: {}", said.text);
     }

@@ -35,7 +35,7 @@ fn how_a_file_was_saved_makes_no_difference() {
 fn other_encodings_are_named() {
     let all = bytes(&leaves(&sound()));
     let wide: String = keys().chars().flat_map(|letter| [letter, '\0']).collect();
-    let said = run(&export(&all, 0, &NODE.sign(&all)), &wide, None);
+    let said = run(export(&all, 0, &NODE.sign(&all)), &wide, None);
     assert_eq!(said.code, Some(5), "{}", said.text);
     assert!(said.text.contains("keys.txt: saved as UTF-16; save it as UTF-8"), "{}", said.text);
 }
