@@ -6,7 +6,7 @@ from collections.abc import Hashable
 from pathlib import Path
 
 import pytest
-from gates import LINES, Gate
+from gates import EVENTS, LINES, Gate
 from jsonschema import ValidationError  # type: ignore[import-untyped]
 
 
@@ -29,6 +29,9 @@ def test_recorded_answers_match_the_document(shared_gate: Gate) -> None:
             checked.add(case)
             media_type = content_type.partition(";")[0]
             parts = body if media_type == LINES else [] if body is None else [body]
+            if media_type == EVENTS and body is not None:
+                data = (line for line in body.split("\n") if line.startswith("data:"))
+                parts = [json.loads(line.removeprefix("data:")) for line in data]
             try:
                 document.check_answer(route, status, media_type, parts)
             except ValidationError as error:
