@@ -107,7 +107,7 @@ def test_rules_on_previews_are_judged_with_the_recorded_rows(target, directory):
 def test_it_runs_on_a_follower_although_the_leader_is_named_first(directory):
     with DevGate(POLICY, nodes=3) as gate:
         # An admin of another namespace may not read the status of the cluster.
-        key = gate.admin.request("POST", "/v1/namespaces", {"name": "shop"})["apiKey"]
+        key = gate.admin.request("POST", "/v1/namespaces", {"name": "shop"})["admin"]["apiKey"]
         leader = gate.leader()
         endpoints = sorted(gate.endpoints, key=lambda one: one != gate.endpoints[leader - 1])
         env = {"QGATE_ENDPOINT": ",".join(endpoints), "QGATE_API_KEY": key}
