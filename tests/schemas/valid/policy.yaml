@@ -11,6 +11,7 @@ gates:
     when: {if: payload.amount > 5, message: Ask first.}
     title: Refund {{amount}}
     key_fields: [amount]
+    mode: enforce
     records: refunds
     policies: [block_if_pii, require_approval_if_clears, require_approval_if_template_error]
   - {name: one, resource: one, one_record: true, policies: {require_approval_over: 5}}
