@@ -105,14 +105,16 @@ impl Node {
     /// With an admin and the three gates.
     fn new(gates: &[u8]) -> Result<Self, String> {
         let dir = tempfile::tempdir_in(".").map_err(|error| error.to_string())?;
-        let state = StateStore::open(dir.path()).map_err(|error| error.to_string())?;
+        let state = StateStore::open(dir.path(), &store::MasterKey::new([7; 32]))
+            .map_err(|error| error.to_string())?;
         let source = || policy::SourceFile { name: "gates.yaml".into(), bytes: gates.to_vec() };
         let compiled = compile(&[source()]).map_err(|_| "the three gates do not compile")?.set;
         let engine = Engine::new(Arc::new(compiled.clone()), 1);
         let mut node = Self { _dir: dir, state, engine, index: 0, submits: 0 };
         let admin =
             FirstKey { agent: AgentId(1), name: "a".into(), key: KEY, key_hash: Digest::of(b"a") };
-        let first = Bootstrap { cluster_id: "c".repeat(32), admin, node: None, level: None };
+        let level = Some(ledger::FEATURE_LEVEL);
+        let first = Bootstrap { cluster_id: "c".repeat(32), admin, node: None, level };
         node.apply(&[node.envelope(None, Command::Bootstrap(first))])?;
         let sources = vec![SourceFile { name: source().name, bytes: source().bytes }];
         let policies =

@@ -21,8 +21,8 @@ data_dir: /var/lib/quorum-gate/data
 # are none.
 backup_dir: /var/lib/quorum-gate/backups
 
-# Decrypts what is sealed in the ledger; the same file on all nodes. Never store it in data_dir, and
-# never lose it.
+# Decrypts the stored data and the backups; the same file on all nodes. Never store it in data_dir,
+# and never lose it.
 data_key_file: /etc/quorum-gate/data.key
 
 # Where the first admin's key is written when the cluster is created; move it to a safe place. Only

@@ -4,6 +4,7 @@
 mod audited;
 mod budgets;
 mod effects;
+mod encrypted;
 mod failover;
 mod followed;
 mod kill;

@@ -16,7 +16,6 @@ use client::{Client, Error, Request, Verdict};
 use ledger::table;
 use ledger::{Direction, Read, Writes};
 use serde_json::{Value, json};
-use store::state::StateStore;
 use tempfile::TempDir;
 use types::{Digest, NamespaceId};
 
@@ -270,7 +269,7 @@ async fn call(client: &Client, key: &str) -> (String, Verdict) {
 
 /// Deletes every dedup window from the state of a node that is stopped.
 fn forget_windows(data_dir: &Path) {
-    let state = StateStore::open(data_dir).expect("its state");
+    let state = crate::support::stored::state(data_dir);
     let mut writes = Writes::new();
     let [from, to] =
         [0, u8::MAX].map(|byte| table::window(NamespaceId::DEFAULT, &Digest([byte; 32])));
@@ -335,7 +334,7 @@ async fn a_node_with_a_damaged_leaf_tells_nobody_of_it_and_is_replaced() {
 
 /// Flips a bit in a leaf of a stopped node, through the store, so that its checksums are right.
 fn damage_leaf(data_dir: &Path) {
-    let state = StateStore::open(data_dir).expect("its state");
+    let state = crate::support::stored::state(data_dir);
     let leaf = state.with_live(|rows| rows.get(&table::leaf(LEAF)));
     let mut leaf = leaf.expect("read").expect("it is there");
     leaf[9] ^= 1;

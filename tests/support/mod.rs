@@ -18,6 +18,7 @@ pub mod operator;
 pub mod ports;
 pub mod postgres;
 pub mod regions;
+pub mod stored;
 pub mod target;
 pub mod turns;
 

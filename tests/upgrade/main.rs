@@ -3,6 +3,7 @@
 
 mod commands;
 mod dev;
+mod encryption;
 mod mixed;
 mod rolling;
 mod samples;

@@ -24,8 +24,8 @@ pub(crate) struct Release {
 
 /// The Makefile builds the first before the tests.
 static RELEASES: [Release; 2] = [
-    Release { commit: "a23f655", feature_level: 7, refusal: "this build knows 7; run a newer one" },
-    Release { commit: "ec99861", feature_level: 1, refusal: "not of format 9" },
+    Release { commit: "a23f655", feature_level: 7, refusal: "a newer version wrote it" },
+    Release { commit: "ec99861", feature_level: 1, refusal: "a newer version wrote it" },
 ];
 
 /// The release that `QGATE_UPGRADE_FROM` names, or else the first.

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use client::{Client, Decision, Endpoint, Error, Request, Settings, Verdict};
+use gate::seal::DataKey;
 use replica::{ReplayError, ReplayVerdict};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -66,7 +67,8 @@ fn a_log_replays_to_the_state_that_the_released_build_stored() {
     for archive in archives() {
         let sample = Sample::unpack(&archive, "{id: 1}", "data");
         let scratch = TempDir::new().unwrap();
-        let report = match replica::replay(&sample.home.path().join("data"), scratch.path()) {
+        let key = DataKey::from_hex(&"0".repeat(64)).unwrap();
+        let report = match replica::replay(&sample.home.path().join("data"), scratch.path(), &key) {
             // The oldest samples lack the start of their logs.
             Err(ReplayError::Purged(_)) => continue,
             report => report.unwrap(),

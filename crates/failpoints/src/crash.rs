@@ -39,6 +39,12 @@ pub const CRASH_POINTS: &[&str] = &[
     "install.reopened",
     "install.published",
     "install.cleared",
+    "rewrite.step",
+    "rewrite.ended",
+    "erasure.tables",
+    "erasure.log",
+    "erasure.no_snapshot",
+    "erasure.snapshots",
 ];
 
 /// Aborts the process if this point is armed and its turn has come.

@@ -29,8 +29,9 @@ impl IdSource {
         let (ms, counter) = *last;
         *last = if now > ms {
             // A random start in the lower half avoids collisions with ids from before a restart, if
-            // the clock was set back.
-            (now, u64::from(u16::from_be_bytes(random::<2>()) >> 3))
+            // the clock was set back. It is a multiple of 16, because 16 such ids share a page of
+            // the state.
+            (now, u64::from(u16::from_be_bytes(random::<2>()) >> 7) << 4)
         } else if counter + 1 < 1 << ID_COUNTER_BITS {
             (ms, counter + 1)
         } else {

@@ -57,7 +57,8 @@ pub use command::audit::{EndorseKey, KeepCheckpoint};
 pub use command::breaker::SwitchBreaker;
 pub use command::cluster::{ChangeCluster, ClusterChange, NewNode};
 pub use command::codec::{
-    BatchHeader, BatchWork, batch_work, decode_batch, encode_batch, level_needed, sender_of,
+    BatchHeader, BatchWork, batch_level, batch_work, decode_batch, encode_batch, level_needed,
+    sender_of,
 };
 pub use command::freeze::Settled;
 pub use command::freeze::{Freeze, SettleFreezes, Unfreeze};
@@ -159,4 +160,4 @@ pub use types::levels::{
     CLAIM_LEVEL, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, LEAVER_KEYS_LEVEL, REVIEW_LEVEL,
 };
 pub use write_hash::WriteHash;
-pub use writes::Writes;
+pub use writes::{Chores, Writes};

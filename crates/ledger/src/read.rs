@@ -19,7 +19,7 @@ use types::{Channel, Destination, NamespaceId};
 
 use crate::table;
 use crate::write_hash::Hashing;
-use crate::writes::Writes;
+use crate::writes::{Chores, Writes};
 
 /// What is reserved for writes: the rows of a submit, those of the entry itself, and the bytes of a
 /// row beyond those that came with its command.
@@ -200,6 +200,11 @@ impl<R: Read> Overlay<R> {
             hashing.write(key, None);
         }
         self.writes.insert(key, None);
+    }
+
+    /// What the node has to do once the writes are stored.
+    pub(crate) fn chores(&mut self) -> &mut Chores {
+        &mut self.writes.chores
     }
 
     /// All writes so far.

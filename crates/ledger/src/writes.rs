@@ -15,9 +15,20 @@ use hashbrown::{DefaultHashBuilder, HashTable};
 /// Bytes of a key that say which table it is of: namespace and table.
 const PREFIX_BYTES: usize = 5;
 
+/// Work on its files that a node owes once some writes are stored. It changes no row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Chores {
+    /// Data was erased from rows. The log, older table files and snapshots still contain it.
+    pub erasure: bool,
+    /// All data is to be encrypted with new keys: on request, or since encryption has begun.
+    pub rotation: bool,
+}
+
 /// Row writes; of a row that is written again the last write counts. `None` deletes.
 #[derive(Clone, Default)]
 pub struct Writes {
+    /// What the node has to do afterwards.
+    pub chores: Chores,
     bytes: Vec<u8>,
     /// In the order in which they were first written.
     rows: Vec<Row>,

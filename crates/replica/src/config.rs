@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use gate::seal::DataKey;
 use openraft::SnapshotPolicy;
+use store::MasterKey;
 use store::log::LogOptions;
 use tls::Identity;
 use types::NodeId;
@@ -24,6 +25,10 @@ pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// The default of [`Config::behind_after`].
 const BEHIND_AFTER: Duration = Duration::from_secs(10);
+
+/// The default and the limit of [`Config::erasure_delay`]. It leaves half of the promised 24 hours
+/// for the work itself.
+pub const ERASURE_DELAY_MAX: Duration = Duration::from_secs(12 * 60 * 60);
 
 /// Time-out for sending and installing a snapshot.
 const INSTALL_SNAPSHOT_MS: u64 = 60_000;
@@ -105,7 +110,7 @@ pub struct Config {
     /// Nodes that are asked before this one creates a cluster, by id, with their addresses for
     /// peers: it creates none if one of them answers.
     pub ask_first: BTreeMap<u64, String>,
-    /// Signs and verifies join tokens; the same on every node.
+    /// Protects the storage keys, and signs join tokens; the same on every node.
     pub data_key: DataKey,
     /// Its certificate for other nodes; without one they use plain text.
     pub identity: Option<Arc<Identity>>,
@@ -133,6 +138,8 @@ pub struct Config {
     pub log_kept_entries: u64,
     /// Bytes of log beyond which it keeps fewer entries than that.
     pub log_kept_bytes: u64,
+    /// How long after a redaction it begins to erase the data from its files.
+    pub erasure_delay: Duration,
     /// Limits of its disk.
     pub disk: DiskLimits,
     /// Where it writes backups on request.
@@ -166,12 +173,18 @@ impl Config {
             snapshot_bytes: SNAPSHOT_BYTES,
             log_kept_entries: LOG_KEPT_ENTRIES,
             log_kept_bytes: LOG_KEPT_BYTES,
+            erasure_delay: ERASURE_DELAY_MAX,
             // The operator decides whether a node has a ballast.
             disk: DiskLimits { ballast_bytes: Some(0), ..DiskLimits::default() },
             backup_dir: None,
             log: LogOptions::default(),
             time: Arc::new(MachineTime),
         }
+    }
+
+    /// The key under which the stores keep their own keys.
+    pub(crate) fn master_key(&self) -> MasterKey {
+        master_key(&self.data_key)
     }
 
     /// The lease: how long a leader may assume that a voter which answered it votes for no other
@@ -215,6 +228,12 @@ impl Config {
         }
         .validate()
     }
+}
+
+/// The key under which the stores of a cluster with this data key keep their own keys.
+#[must_use]
+pub fn master_key(data_key: &DataKey) -> MasterKey {
+    MasterKey::new(data_key.derived("storage keys v1"))
 }
 
 #[cfg(test)]

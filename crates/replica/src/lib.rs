@@ -28,7 +28,7 @@ mod snapshots;
 mod status;
 
 pub use config::JoinPlan;
-pub use config::{Begin, Config, Profile};
+pub use config::{Begin, Config, ERASURE_DELAY_MAX, Profile, master_key};
 pub use health::disk::DiskLimits;
 pub use membership::begin::StartError;
 pub use membership::restore::{
@@ -39,3 +39,4 @@ pub use raft::ahead::Ahead;
 pub use raft::log_store::RaftLog;
 pub use raft::state_machine::{Listeners, SnapshotBuilder, SnapshotDir, StateMachine};
 pub use replay::{ReplayError, ReplayReport, ReplayVerdict, replay};
+pub use store::StoreError;

@@ -12,6 +12,7 @@ use telemetry::{Counter, Gauge, Histogram, number};
 
 use crate::health::unfit::StateFault;
 use crate::shared::Core;
+use crate::snapshots::erasure;
 
 /// Metrics of the only writer of the state.
 pub(crate) struct ApplyMeters {
@@ -59,6 +60,9 @@ pub(crate) struct ReplicaMeters {
     damages: Counter,
     scrub_rounds: Counter,
     scrubbed_leaves: Gauge,
+    is_encrypted: Gauge,
+    is_rewriting: Gauge,
+    erasure_pending: Gauge,
 }
 
 impl Default for ReplicaMeters {
@@ -85,6 +89,9 @@ impl Default for ReplicaMeters {
             damages: telemetry::STATE_DAMAGED.counter(&[]),
             scrub_rounds: telemetry::SCRUB_ROUNDS.counter(&[]),
             scrubbed_leaves: telemetry::SCRUBBED_LEAVES.gauge(&[]),
+            is_encrypted: telemetry::STORAGE_ENCRYPTED.gauge(&[]),
+            is_rewriting: telemetry::STORAGE_REWRITING.gauge(&[]),
+            erasure_pending: telemetry::ERASURE_PENDING_SECONDS.gauge(&[]),
         }
     }
 }
@@ -146,6 +153,10 @@ impl ReplicaMeters {
         let ahead = core.leader_time().map(|time| seconds(time.0) - seconds(wall_us / 1_000));
         self.clock_offset.set(ahead.unwrap_or(f64::NAN));
         self.clock_median_offset.set(self::seconds(core.look.offset_us()));
+        self.is_encrypted.set(u8::from(core.state.is_encrypted()));
+        self.is_rewriting.set(u8::from(core.state.is_rewriting()));
+        let pending = core.state.unerased().map(|unerased| erasure::age(core, unerased));
+        self.erasure_pending.set(pending.unwrap_or_default().as_secs_f64());
     }
 }
 

@@ -53,6 +53,7 @@ use crate::raft::state_machine::{Listeners, StateMachine};
 use crate::reads;
 use crate::route::{Route, Routes};
 use crate::shared::Core;
+use crate::snapshots::erasure;
 use crate::snapshots::send::Pace;
 use crate::snapshots::upkeep;
 
@@ -91,8 +92,8 @@ impl Replica {
         if disk.is_at_end() {
             return Err(StartError::DiskFull(disk.end_of(&config.data_dir)));
         }
-        let log = Arc::new(LogStore::open(&config.data_dir, &config.log)?);
-        let state = Arc::new(StateStore::open(&config.data_dir)?);
+        let log = Arc::new(LogStore::open(&config.data_dir, &config.log, &config.master_key())?);
+        let state = Arc::new(StateStore::open(&config.data_dir, &config.master_key())?);
         check_state(&log, &state)?;
         if log.last().is_none() && log.purged().is_none() && config.begin == Begin::Cluster {
             must_be_first(&config).await?;
@@ -194,6 +195,7 @@ impl Replica {
             tokio::spawn(propose::run(core.clone())),
             tokio::spawn(reads::run(core.clone(), asks)),
             tokio::spawn(upkeep::run(core.clone())),
+            tokio::spawn(erasure::run(core.clone())),
             tokio::spawn(scrub::run(core.clone())),
             tokio::spawn(members::run(core.clone())),
             tokio::spawn(probe::run(core.clone())),

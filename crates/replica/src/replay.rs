@@ -8,6 +8,7 @@ use std::fs::{File, OpenOptions};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use gate::seal::DataKey;
 use ledger::{Read, query};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use store::StoreError;
@@ -16,6 +17,7 @@ use store::state::StateStore;
 use types::limits::REPLICATION_BYTES_MAX;
 use types::{Digest, LogIndex};
 
+use crate::config::master_key;
 use crate::raft::apply;
 use crate::raft::apply::{Applied, ApplyError, Chunk};
 use crate::raft::codec;
@@ -99,16 +101,20 @@ impl From<ApplyError> for ReplayError {
 ///
 /// # Errors
 /// [`ReplayError`] says why it cannot be done; a difference is not an error but a result.
-pub fn replay(data_dir: &Path, scratch: &Path) -> Result<ReplayReport, ReplayError> {
-    let copy = scratch.join("copy");
+pub fn replay(
+    data_dir: &Path,
+    scratch: &Path,
+    data_key: &DataKey,
+) -> Result<ReplayReport, ReplayError> {
+    let (copy, master) = (scratch.join("copy"), master_key(data_key));
     let _lock = copied(data_dir, &copy)?;
     let has_state = has_state(data_dir)?;
-    let log = LogStore::open(&copy, &LogOptions::default())?;
+    let log = LogStore::open(&copy, &LogOptions::default(), &master)?;
     if let Some(purged) = log.purged() {
         return Err(ReplayError::Purged(purged));
     }
-    let stored = StateStore::open(&copy)?;
-    let replayed = StateStore::open(&scratch.join("replayed"))?;
+    let stored = StateStore::open(&copy, &master)?;
+    let replayed = StateStore::open(&scratch.join("replayed"), &master)?;
     let applied = stored.applied().map(|applied| applied.index);
     // The committed index is written with a later entry, so the state may be ahead of it.
     let committed = committed(&log)?.max(applied);

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Instant;
 
 use gate::log::ProposeError;
-use ledger::{FIRST_FEATURE_LEVEL, query};
+use ledger::query;
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::{Raft, RaftMetrics, ServerState};
@@ -15,6 +15,7 @@ use store::log::LogStore;
 use store::state::StateStore;
 use tokio::sync::{mpsc, oneshot, watch};
 use types::LogTime;
+use types::levels::{ENCRYPTION_LEVEL, FIRST_FEATURE_LEVEL};
 
 use crate::clock::LeaderClock;
 use crate::config::Config;
@@ -102,7 +103,9 @@ impl Core {
     /// The feature level that entries are marked with. It may be slightly out of date: the entry
     /// that raises it has its own.
     pub(crate) fn feature_level(&self) -> u32 {
-        self.level.load(Ordering::Relaxed).max(FIRST_FEATURE_LEVEL)
+        // Nodes that join learn from this mark that they have to encrypt an entry.
+        let least = if self.state.is_encrypted() { ENCRYPTION_LEVEL } else { FIRST_FEATURE_LEVEL };
+        self.level.load(Ordering::Relaxed).max(least)
     }
 
     /// Reads the active feature level.

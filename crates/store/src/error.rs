@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use ledger::Fault;
+use types::codec::CodecError;
 
 use crate::engine::{Error, ErrorKind};
 
@@ -63,6 +64,23 @@ pub enum StoreError {
         /// The newest that this build knows.
         known: u32,
     },
+    /// The storage keys cannot be decrypted.
+    #[error(
+        "the data key differs from the one that the stored data is encrypted with; use the \
+         data.key of the cluster that wrote the data"
+    )]
+    OtherDataKey,
+    /// The disk has no space for a second copy of the state.
+    #[error("rewriting the state needs {needed} bytes and the disk has {free}; free space")]
+    NoRoomToRewrite {
+        /// Bytes that must be free.
+        needed: u64,
+        /// Bytes that are free.
+        free: u64,
+    },
+    /// A compaction has not replaced all files, for example because the node is stopping.
+    #[error("the database has not rewritten {0}")]
+    NotRewritten(String),
     /// Entries must be consecutive.
     #[error("log entry {found} cannot follow: {expected} is next")]
     Hole {
@@ -152,6 +170,12 @@ impl<T> Context<T> for Result<T, Error> {
             }
             StoreError::Database { action, source }
         })
+    }
+}
+
+impl From<CodecError> for StoreError {
+    fn from(error: CodecError) -> Self {
+        Self::damaged(error.to_string())
     }
 }
 

@@ -10,6 +10,7 @@ pub mod disk;
 mod engine;
 mod error;
 mod files;
+mod keyring;
 pub mod log;
 mod meters;
 pub mod state;
@@ -17,3 +18,4 @@ pub mod state;
 #[cfg(feature = "simulated")]
 pub use engine::simulated::disk as simulated;
 pub use error::{NO_SPACE, StoreError};
+pub use keyring::MasterKey;

@@ -5,6 +5,7 @@
 //! Invariant: the log is one run of consecutive indexes; one thread syncs, in the order of the
 //! writes; after a failed write every operation fails.
 
+mod encryption;
 mod entry;
 mod mark;
 mod queue;
@@ -31,8 +32,10 @@ use crate::engine::{
     self, ColumnFamily, DB, Direction, IteratorMode, ReadOptions, WriteBatch, family,
 };
 use crate::error::{Context as _, StoreError};
+use crate::keyring::{Keyring, MasterKey};
 use crate::meters::{Caches, LogMeters};
 
+pub use encryption::KeyChange;
 pub use queue::BeforeSync;
 #[cfg(feature = "simulated")]
 pub use queue::SyncDelay;
@@ -109,6 +112,8 @@ struct Window {
     tail: Tail,
     /// Values that a crash may lose; they are written with the next write.
     lazy: Vec<(MetaKind, Vec<u8>)>,
+    /// New entries are encrypted.
+    is_encrypted: bool,
 }
 
 impl Window {
@@ -123,6 +128,7 @@ impl Window {
 /// The log of one node, open in one process.
 pub struct LogStore {
     db: Arc<DB>,
+    keys: Keyring,
     window: RwLock<Window>,
     queue: Arc<Queue>,
     worker: Option<Worker>,
@@ -134,14 +140,19 @@ impl LogStore {
     ///
     /// # Errors
     /// [`StoreError::InUse`] for a second process, [`StoreError::LostSyncedRecords`] if the disk
-    /// returned less than was synced, [`StoreError::Damaged`] for anything invalid.
-    pub fn open(data_dir: &Path, options: &LogOptions) -> Result<Self, StoreError> {
-        let (db, window, marks) = recover::open(data_dir, options)?;
+    /// returned less than was synced, [`StoreError::OtherDataKey`] if the log is encrypted under
+    /// another master key, [`StoreError::Damaged`] for anything invalid.
+    pub fn open(
+        data_dir: &Path,
+        options: &LogOptions,
+        master: &MasterKey,
+    ) -> Result<Self, StoreError> {
+        let (db, window, marks, keys) = recover::open(data_dir, options, master)?;
         let db = Arc::new(db);
         let queue = Arc::new(Queue::new(marks, options));
         let worker = Worker::start(&db, &queue)?;
         let (window, meters) = (RwLock::new(window), LogMeters::default());
-        Ok(Self { db, window, queue, worker: Some(worker), meters })
+        Ok(Self { db, keys, window, queue, worker: Some(worker), meters })
     }
 
     /// Appends entries with consecutive indexes. They can be read at return; `done` is called when
@@ -164,11 +175,11 @@ impl LogStore {
         let mut framed = Vec::with_capacity(entries.len());
         let log = family(&self.db, LOG);
         let first = next;
-        for (index, payload) in entries {
+        for &(index, ref payload) in &entries {
             if index != next {
                 return Err(StoreError::Hole { expected: next, found: index });
             }
-            framed.push(entry::encode(index, &payload));
+            framed.push(entry::encode(index, payload, window.is_encrypted.then_some(&self.keys)));
             next += 1;
         }
         let Some(last) = next.checked_sub(1).filter(|_| !framed.is_empty()) else {
@@ -176,7 +187,7 @@ impl LogStore {
             return Ok(());
         };
         crash_point("log.append.before");
-        self.write(|batch| {
+        self.write_with_keys(|batch| {
             window.put_lazy(batch, family(&self.db, META));
             for (index, value) in (first..).zip(&framed) {
                 batch.put_cf(log, index.to_be_bytes(), value);
@@ -184,14 +195,14 @@ impl LogStore {
         })?;
         window.lazy.clear();
         crash_point("log.append.after");
-        let bytes = framed.iter().map(Bytes::len).sum();
+        let bytes = framed.iter().map(Vec::len).sum();
         self.queue.counters.appended(framed.len(), bytes);
         if window.first == window.next {
             window.first = first;
         }
         window.next = next;
-        for (index, value) in (first..).zip(framed) {
-            window.tail.push(index, value);
+        for (index, payload) in entries {
+            window.tail.push(index, payload.into());
         }
         let durable = Durable::Appended { last, bytes: bytes as u64 };
         self.queue.push(Operation { durable, done });
@@ -343,9 +354,9 @@ impl LogStore {
         let mut found = EntryBuffer { entries: Vec::new(), bytes: 0, bytes_max };
         let mut at = range.start;
         while at < range.end
-            && let Some(value) = window.tail.get(at)
+            && let Some(payload) = window.tail.get(at)
         {
-            if !found.take(at, value)? {
+            if !found.take(at, payload.clone()) {
                 return Ok(found.entries);
             }
             at += 1;
@@ -365,7 +376,7 @@ impl LogStore {
             if *key != at.to_be_bytes() {
                 break;
             }
-            if !found.take(at, &value.into_vec().into())? {
+            if !found.take(at, entry::decode(at, &value, &self.keys)?) {
                 return Ok(found.entries);
             }
             at += 1;
@@ -454,14 +465,13 @@ struct EntryBuffer {
 
 impl EntryBuffer {
     /// Adds an entry; returns whether there is room for more.
-    fn take(&mut self, index: u64, value: &Bytes) -> Result<bool, StoreError> {
-        let payload = entry::decode(index, value)?;
+    fn take(&mut self, index: u64, payload: Bytes) -> bool {
         if !self.entries.is_empty() && self.bytes + payload.len() > self.bytes_max {
-            return Ok(false);
+            return false;
         }
         self.bytes += payload.len();
         self.entries.push((index, payload));
-        Ok(true)
+        true
     }
 }
 

@@ -6,13 +6,19 @@
 //! only up to [`StateStore::flushed_index`].
 
 mod backup;
+mod changes;
 mod damage;
+mod erasure;
 mod generation;
 mod hot;
 mod incoming;
 mod install;
+mod layout;
+mod page;
 mod reader;
+mod rewrite;
 mod row_map;
+mod scan;
 mod snapshot;
 mod versions;
 
@@ -22,32 +28,32 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use failpoints::{Bug, crash_point};
-use ledger::table::Table;
+use ledger::table::{self, Meta, Table};
 use ledger::{Direction, Read, Writes};
 use parking_lot::{Mutex, RwLock};
 use sha2::{Digest as _, Sha256};
 use types::Digest;
 
-use crate::engine::{self, WriteBatch, family};
-use crate::error::{Context as _, StoreError};
+use crate::error::StoreError;
 use crate::files;
+use crate::keyring::MasterKey;
 use crate::meters::{Caches, StateMeters, Timer};
 
 pub use backup::{Backup, BackupManifest};
+use changes::Changes;
 pub use damage::Damage;
-use generation::{Generation, ROW_FAMILIES, family_of};
+use erasure::Erasure;
+pub use erasure::Unerased;
+use generation::Generation;
 pub use incoming::{Incoming, MissingFile};
 use reader::Reader;
+use rewrite::Pass;
 pub use snapshot::{Held, Manifest, Snapshot, SnapshotFile};
 
 /// Bytes of unflushed writes after which the state needs a flush.
 pub const FLUSH_BYTES: u64 = 64 * 1024 * 1024;
 /// Unflushed entries after which the state needs a flush.
 pub const FLUSH_ENTRIES: u64 = 50_000;
-
-/// The most bytes that a batch has around a row under 16 KiB, and for the applied position.
-const ROW_FRAME_BYTES: usize = 5;
-const APPLIED_BYTES: usize = 64;
 
 /// The applied position: this node's own data next to the rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,11 +71,24 @@ struct Written {
     applied: Option<AppliedMeta>,
     unflushed_bytes: u64,
     flushed: Option<u64>,
+    pass: Option<Pass>,
+    erasure: Erasure,
+}
+
+impl Written {
+    /// Of a generation that has just been opened.
+    fn of(generation: &Generation, erasure: Erasure) -> Result<Self, StoreError> {
+        let applied = generation.applied()?;
+        let flushed = applied.as_ref().map(|applied| applied.index);
+        let pass = Pass::resumed(generation)?;
+        Ok(Self { applied, unflushed_bytes: 0, flushed, pass, erasure })
+    }
 }
 
 /// The state of one node, open in one process.
 pub struct StateStore {
     data_dir: PathBuf,
+    master: MasterKey,
     live: RwLock<Arc<Generation>>,
     written: Mutex<Written>,
     /// Held while a snapshot is published or installed: one at a time.
@@ -85,18 +104,18 @@ impl StateStore {
     /// interrupted is finished or undone.
     ///
     /// # Errors
-    /// [`StoreError::Damaged`] if the directory is invalid, or an error of the disk.
-    pub fn open(data_dir: &Path) -> Result<Self, StoreError> {
+    /// [`StoreError::Damaged`] if the directory is invalid, [`StoreError::OtherDataKey`] if the
+    /// state is encrypted under another master key, or an error of the disk.
+    pub fn open(data_dir: &Path, master: &MasterKey) -> Result<Self, StoreError> {
         files::create_dir(&data_dir.join("state"))?;
         files::create_dir(&data_dir.join("snap"))?;
         let number = install::recover(data_dir)?;
         let damage = Damage::default();
-        let generation = Generation::open(data_dir, number, damage.clone())?;
-        let applied = generation.applied()?;
-        let flushed = applied.as_ref().map(|applied| applied.index);
-        let written = Written { applied, unflushed_bytes: 0, flushed };
+        let generation = Generation::open(data_dir, number, master, damage.clone())?;
+        let written = Written::of(&generation, Erasure::of(&generation)?)?;
         Ok(Self {
             data_dir: data_dir.to_owned(),
+            master: master.clone(),
             live: RwLock::new(Arc::new(generation)),
             written: Mutex::new(written),
             publishing: Mutex::new(()),
@@ -113,44 +132,44 @@ impl StateStore {
     pub fn write(&self, writes: &Writes, applied: &AppliedMeta) -> Result<(), StoreError> {
         let mut written = self.written.lock();
         let generation = self.generation();
-        let db = generation.db();
         let mut rows = writes.sorted();
         if Bug::LeafDropped.is_planted() {
             rows.retain(|(key, _)| !is_dropped(key, &self.data_dir));
         }
-        let bytes = rows.iter().map(|(key, value)| key.len() + value.map_or(0, <[u8]>::len));
-        let bytes = bytes.map(|bytes| bytes + ROW_FRAME_BYTES).sum::<usize>() + APPLIED_BYTES;
         let mut hot_rows: Vec<_> =
             rows.iter().filter(|(key, _)| hot::is_hot(key)).copied().collect();
-        let families = ROW_FAMILIES.map(|name| family(db, name));
-        let level_key = ledger::table::meta(ledger::table::Meta::FeatureLevel);
-        let batch = || {
-            let mut batch = WriteBatch::with_capacity_bytes(bytes);
-            generation::put_applied(&mut batch, db, applied, written.applied.as_ref());
-            if let Some(Some(level)) = writes.get(&level_key) {
-                generation::put_format_of(&mut batch, db, level);
-            }
-            for (key, value) in &rows {
-                match value {
-                    Some(value) => batch.put_cf(families[family_of(key)], key, value),
-                    None => batch.delete_cf(families[family_of(key)], key),
-                }
-            }
-            batch
-        };
-        crash_point("state.write.before");
         let writing = Timer::begin(&self.meters.write_seconds);
+        let mut changes = Changes::default();
+        generation::add_applied(&mut changes, applied, written.applied.as_ref());
+        let level = writes.get(&table::meta(Meta::FeatureLevel)).flatten();
+        let begins = level.is_some_and(|level| generation.add_format_of(&mut changes, level));
+        if begins && !rewrite::finds_plain_row(&generation)? {
+            generation.forget_plain_rows();
+        }
+        let rotates = writes.chores.rotation && generation.is_encrypted();
+        if rotates || (begins && generation.has_plain_rows()) {
+            written.pass = Some(Pass::begin(&generation, &mut changes));
+        }
+        written.erasure.note(writes, applied.index, &mut changes);
+        changes.add_rows(&generation, &rows)?;
+        crash_point("state.write.before");
         generation.hot.writing();
-        engine::write(db, batch, false).context("write the state")?;
+        let bytes = generation.store(changes)?;
         writing.done();
         if Bug::HotRowsStale.is_planted() {
             hot_rows.clear();
         }
         generation.hot.written(&hot_rows, applied.index);
         crash_point("state.write.after");
-        written.unflushed_bytes += bytes as u64;
+        written.unflushed_bytes += bytes;
         written.applied = Some(applied.clone());
         Ok(())
+    }
+
+    /// Whether new rows are encrypted, which they are from feature level 15 on.
+    #[must_use]
+    pub fn is_encrypted(&self) -> bool {
+        self.live.read().is_encrypted()
     }
 
     /// The applied position, flushed or not.

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::mpsc;
 
+use common::MASTER;
 use store::log::{LogOptions, LogStore, MetaKind};
 use store::state::{Snapshot, StateStore};
 
@@ -32,7 +33,7 @@ fn append(log: &LogStore, index: u64) {
 
 /// Log: appends, votes, a truncate, a purge that drops files.
 fn work_on_log(dir: &Path) {
-    let log = LogStore::open(dir, &LogOptions::default()).expect("open");
+    let log = LogStore::open(dir, &LogOptions::default(), &MASTER).expect("open");
     let (sender, receiver) = mpsc::channel();
     let entries = (0..5_000).map(|index| (index, format!("entry {index}").into_bytes())).collect();
     log.append(entries, Box::new(move |result| _ = sender.send(result))).expect("append");
@@ -53,7 +54,7 @@ fn work_on_log(dir: &Path) {
 
 /// State: writes, a flush, a checkpoint, writes.
 fn work_on_state(dir: &Path) {
-    let state = StateStore::open(dir).expect("open");
+    let state = StateStore::open(dir, &MASTER).expect("open");
     for index in 0..20 {
         common::write(&state, index);
         if index == 9 {
@@ -71,13 +72,13 @@ fn work_on_state(dir: &Path) {
 
 /// State: a snapshot of entry 100 replaces entry 5.
 fn work_on_install(dir: &Path) {
-    let source = StateStore::open(&dir.join("source")).expect("open");
+    let source = StateStore::open(&dir.join("source"), &MASTER).expect("open");
     (0..=100).for_each(|index| common::write(&source, index));
     // Checkpoint points belong to the other work: this one arms install points only.
     let snapshot = source.checkpoint().expect("checkpoint");
     let target = dir.join("target");
     std::fs::create_dir_all(&target).expect("create");
-    let state = StateStore::open(&target).expect("open");
+    let state = StateStore::open(&target, &MASTER).expect("open");
     (0..=5).for_each(|index| common::write(&state, index));
     state.flush().expect("flush");
     promise("flushed 5");
@@ -85,6 +86,30 @@ fn work_on_install(dir: &Path) {
     common::copy_dir(&snapshot.dir, &staged);
     state.install(&staged).expect("install");
     promise("installed 100");
+}
+
+/// State and log: the level is raised, and both are rewritten and erased as a node does it.
+fn work_on_erasure(dir: &Path) {
+    let state = StateStore::open(dir, &MASTER).expect("open");
+    let log = LogStore::open(dir, &LogOptions::default(), &MASTER).expect("open");
+    for index in 0..20 {
+        append(&log, index);
+        common::write(&state, index);
+    }
+    state.write(&common::raise_level(), &common::applied(19)).expect("write");
+    state.checkpoint().expect("checkpoint");
+    log.purge_through(18, b"purged").expect("purge");
+    append(&log, 20);
+    erase(&state, &log);
+}
+
+fn erase(state: &StateStore, log: &LogStore) {
+    while state.rewrite_some().expect("a step") {
+        state.flush().expect("flush");
+    }
+    state.erase_from_tables().expect("tables");
+    log.erase_purged(None).expect("log");
+    state.finish_erasure().expect("snapshots");
 }
 
 /// Not a test: the body of the child process.
@@ -96,6 +121,7 @@ fn child() {
     match work {
         "log" => work_on_log(&dir),
         "state" => work_on_state(&dir),
+        "erasure" => work_on_erasure(&dir),
         _ => work_on_install(&dir),
     }
 }
@@ -125,7 +151,7 @@ fn last_promise(promises: &[String], what: &str) -> Option<u64> {
 }
 
 fn check_log(dir: &Path, promises: &[String], point: &str) {
-    let log = LogStore::open(dir, &LogOptions::default())
+    let log = LogStore::open(dir, &LogOptions::default(), &MASTER)
         .unwrap_or_else(|error| panic!("{point}: {error}"));
     let last = log.last().map_or(0, |last| last);
     if let Some(promised) = last_promise(promises, "last") {
@@ -160,7 +186,7 @@ fn check_prefix(state: &StateStore, point: &str) -> Option<u64> {
 }
 
 fn check_state(dir: &Path, promises: &[String], point: &str) {
-    let state = StateStore::open(dir).unwrap_or_else(|error| panic!("{point}: {error}"));
+    let state = StateStore::open(dir, &MASTER).unwrap_or_else(|error| panic!("{point}: {error}"));
     let index = check_prefix(&state, point);
     assert!(index >= last_promise(promises, "flushed"), "{point}: {index:?}");
     let snapshot = state.latest_snapshot().expect("latest");
@@ -176,8 +202,8 @@ fn check_state(dir: &Path, promises: &[String], point: &str) {
 }
 
 fn check_install(dir: &Path, promises: &[String], point: &str) {
-    let state =
-        StateStore::open(&dir.join("target")).unwrap_or_else(|error| panic!("{point}: {error}"));
+    let state = StateStore::open(&dir.join("target"), &MASTER)
+        .unwrap_or_else(|error| panic!("{point}: {error}"));
     let index = check_prefix(&state, point);
     let switched = ["install.switched", "install.reopened", "install.published", "install.cleared"];
     let done = switched.contains(&point) || last_promise(promises, "installed").is_some();
@@ -192,17 +218,31 @@ fn check_install(dir: &Path, promises: &[String], point: &str) {
     assert_eq!(check_prefix(&state, point), Some(100), "{point}");
 }
 
+/// Nothing is lost, the work is still known to be unfinished, and it can be finished.
+fn check_erasure(dir: &Path, has_crashed: bool, point: &str) {
+    let state = StateStore::open(dir, &MASTER).unwrap_or_else(|error| panic!("{point}: {error}"));
+    let log = LogStore::open(dir, &LogOptions::default(), &MASTER).expect("the log");
+    assert_eq!(state.is_rewriting(), has_crashed, "{point}");
+    assert_eq!(check_prefix(&state, point), Some(19), "{point}");
+    erase(&state, &log);
+    assert_eq!(check_prefix(&state, point), Some(19), "{point}");
+    assert_eq!(log.read(0..u64::MAX, usize::MAX).expect("entries").len(), 2, "{point}");
+    assert!(!common::is_in_files(dir, b"value 11"), "{point}");
+    assert!(!common::is_in_files(dir, b"entry 11"), "{point}");
+}
+
 #[test]
 fn every_crash_leaves_a_prefix_with_all_that_was_promised() {
     let mut reached = BTreeSet::new();
     for point in failpoints::CRASH_POINTS {
         let turns: &[u32] = if point.starts_with("install") { &[1] } else { &[1, 2, 4] };
-        for (work, turn) in ["log", "state", "install"]
+        for (work, turn) in ["log", "state", "install", "erasure"]
             .into_iter()
             .flat_map(|work| turns.iter().map(move |turn| (work, turn)))
         {
             let is_install = point.starts_with("install");
-            if is_install != (work == "install") {
+            let is_erasure = point.starts_with("rewrite") || point.starts_with("erasure");
+            if is_install != (work == "install") || is_erasure != (work == "erasure") {
                 continue;
             }
             let dir = tempfile::tempdir().expect("dir");
@@ -213,6 +253,7 @@ fn every_crash_leaves_a_prefix_with_all_that_was_promised() {
             match work {
                 "log" => check_log(dir.path(), &promises, point),
                 "state" => check_state(dir.path(), &promises, point),
+                "erasure" => check_erasure(dir.path(), crashed, point),
                 _ => check_install(dir.path(), &promises, point),
             }
         }

@@ -24,7 +24,8 @@ fn every_durable_entry_is_counted_once() {
     let recorder = PrometheusBuilder::new().build_recorder();
     let handle = recorder.handle();
     let log = metrics::with_local_recorder(&recorder, || {
-        LogStore::open(dir.path(), &LogOptions::default()).expect("open")
+        LogStore::open(dir.path(), &LogOptions::default(), &store::MasterKey::new([7; 32]))
+            .expect("open")
     });
     let append = |range: std::ops::Range<u64>| {
         let (sender, receiver) = mpsc::channel();
@@ -52,7 +53,7 @@ fn writes_flushes_and_snapshots_are_timed_and_the_database_is_asked() {
     let dir = tempfile::tempdir().expect("dir");
     let recorder = PrometheusBuilder::new().build_recorder();
     let handle = recorder.handle();
-    let open = || StateStore::open(dir.path()).expect("open");
+    let open = || StateStore::open(dir.path(), &store::MasterKey::new([7; 32])).expect("open");
     let store = metrics::with_local_recorder(&recorder, open);
     store.sample();
     assert_eq!(value(&handle, "gate_snapshot_bytes"), 0.0);

@@ -309,6 +309,14 @@ table! {
     /// Reports the total size of the newest snapshot's files. The value is 0 until the first
     /// snapshot exists.
     SNAPSHOT_BYTES: Gauge in Bytes, "gate_snapshot_bytes" [];
+    /// Is 1 if the node encrypts the data that it stores, which it does from feature level 15 on.
+    STORAGE_ENCRYPTED: Gauge in Count, "gate_storage_encrypted" [];
+    /// Is 1 while the node encrypts its older data with a new key. It returns to 0 once no file
+    /// contains unencrypted data or an older key.
+    STORAGE_REWRITING: Gauge in Count, "gate_storage_rewriting" [];
+    /// Reports how long ago the oldest redaction was whose data is still in the node's files. The
+    /// value is 0 if there is none.
+    ERASURE_PENDING_SECONDS: Gauge in Seconds, "gate_erasure_pending_seconds" [];
     /// Reports RocksDB's estimate of the number of keys in the database.
     ROCKSDB_KEYS: Gauge in Count, "gate_rocksdb_keys" ["database"];
     /// Reports the total size of RocksDB's data files (SST files).

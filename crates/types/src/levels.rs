@@ -4,7 +4,7 @@
 //! Invariant: a released number never changes, because old logs must replay to the same state.
 
 /// The newest feature level that this build knows.
-pub const FEATURE_LEVEL: u32 = 14;
+pub const FEATURE_LEVEL: u32 = 15;
 
 /// The level of a cluster whose first command names none, as older builds knew no other.
 pub const FIRST_FEATURE_LEVEL: u32 = 1;
@@ -54,3 +54,5 @@ pub const HISTORY_LEVEL: u32 = 13;
 pub const TRACES_LEVEL: u32 = 14;
 /// Permitted agents can mark `on_behalf_of` as verified, and expressions have the variable `user`.
 pub const VERIFIED_USERS_LEVEL: u32 = 14;
+/// Nodes encrypt their log and their state, which has format 11, and their keys can be rotated.
+pub const ENCRYPTION_LEVEL: u32 = 15;

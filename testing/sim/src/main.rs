@@ -19,6 +19,7 @@ mod moves;
 mod node;
 mod notes;
 mod refunds;
+mod rotations;
 mod shorten;
 mod trace;
 mod workload;
@@ -109,7 +110,7 @@ fn main() -> ExitCode {
         sim.host(format!("n{id}"), move || node::run(id, cluster.clone()));
     }
     let has_guarded_calls = guarded::are_in_run(args.seed);
-    workload::start(&mut sim, &cluster, has_guarded_calls);
+    workload::start(&mut sim, &cluster, args.seed);
     let lasts = Duration::from_secs(args.minutes * 60);
     let most = args.faults.unwrap_or(u64::MAX);
     let outcome = faults::drive(&mut sim, &cluster, &mut plan, lasts, most);

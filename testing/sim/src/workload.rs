@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 pub(crate) use crate::cluster::now;
 use crate::cluster::{Cluster, NODES, TARGET, TARGET_PORT};
 use crate::http::{self, SimResponse};
-use crate::{changes, freezing, guarded, jobs, judge, notes, refunds};
+use crate::{changes, freezing, guarded, jobs, judge, notes, refunds, rotations};
 
 /// The host of all clients.
 pub(crate) const CLIENTS: &str = "clients";
@@ -36,7 +36,7 @@ pub(crate) const AGAIN: Duration = Duration::from_millis(50);
 
 /// Starts all clients, and the target. All clients are on one host: the network between them is not
 /// a part of the run.
-pub(crate) fn start(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, has_guarded_calls: bool) {
+pub(crate) fn start(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, seed: u64) {
     let target = cluster.target.clone();
     sim.host(TARGET, move || {
         let target = target.clone();
@@ -46,11 +46,11 @@ pub(crate) fn start(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, has_guard
             Ok(())
         }
     });
-    sim.client(CLIENTS, run_clients(cluster.clone(), has_guarded_calls));
+    sim.client(CLIENTS, run_clients(cluster.clone(), seed));
 }
 
 /// Prepares the cluster, runs all clients to their end, and checks the result.
-async fn run_clients(cluster: Rc<Cluster>, has_guarded_calls: bool) -> turmoil::Result {
+async fn run_clients(cluster: Rc<Cluster>, seed: u64) -> turmoil::Result {
     let keys = judge::prepare(&cluster).await;
     let mut asking = Vec::new();
     let mut numbers = cluster.numbers();
@@ -94,7 +94,11 @@ async fn run_clients(cluster: Rc<Cluster>, has_guarded_calls: bool) -> turmoil::
             read(&cluster, &key, node, rest).await;
         }));
     }
-    if has_guarded_calls {
+    if rotations::are_in_run(seed) {
+        let cluster = cluster.clone();
+        asking.push(tokio::task::spawn_local(async move { rotations::ask(&cluster).await }));
+    }
+    if guarded::are_in_run(seed) {
         let (cluster, keys) = (cluster.clone(), keys.clone());
         asking.push(tokio::task::spawn_local(async move { guarded::run(&cluster, &keys).await }));
     }

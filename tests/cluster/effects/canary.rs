@@ -3,23 +3,20 @@
 //!
 //! The table lists these places, each with a control word that the same search must find there.
 //! Encodings that would hide the value are undone first. Leaves of the audit log are decoded from
-//! base64. Tables of the state are compressed with LZ4 as they age, so its rows are read through
-//! the store, which decompresses them: the search depends neither on which tables are compressed
-//! nor on what compression leaves readable. Files are searched as they are, too, for what no row
-//! shows any more.
+//! base64. The log and the state are encrypted, so they are read through the store. Files are
+//! searched as they are, too, for what no row shows any more.
 
 use std::fs;
-use std::ops::ControlFlow;
-use std::path::Path;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ledger::{Direction, Read};
 use serde_json::json;
+use store::log::{LogOptions, LogStore};
 use store::state::StateStore;
 use tempfile::TempDir;
 
 use crate::support::node::{LOOPBACK, Node};
+use crate::support::stored::{holds, look_below, master_key, rows, state};
 use crate::support::target::Target;
 use crate::support::turns;
 
@@ -40,6 +37,8 @@ enum Surface {
     Metrics,
     /// Files of the node, as they are once it has stopped.
     Files(&'static str),
+    /// The entries of its Raft log.
+    Log,
     /// The rows of its state.
     State,
     /// The rows of another node after it has installed a snapshot.
@@ -61,8 +60,8 @@ static PLACES: [(Surface, &str); 16] = [
     (Surface::Export("audit export --out"),                 "phone.calls"),
     (Surface::Metrics,                                      "gate_executions_total"),
     (Surface::Files("serve-1.log"),                         "execution in doubt"),
-    (Surface::Files("data/raft"),                           MARKER),
-    (Surface::Files("data/state"),                          "phone.calls"),
+    (Surface::Log,                                          MARKER),
+    (Surface::Files("data"),                                "rocksdb"),
     (Surface::State,                                        MARKER),
     (Surface::Snapshot,                                     MARKER),
 ];
@@ -100,7 +99,7 @@ async fn the_value_of_a_secret_is_nowhere_but_at_its_target() {
 impl Surface {
     /// Whether it can be read only while the node is stopped.
     fn is_kept(&self) -> bool {
-        matches!(self, Self::Files(_) | Self::State | Self::Snapshot)
+        matches!(self, Self::Files(_) | Self::Log | Self::State | Self::Snapshot)
     }
 }
 
@@ -165,16 +164,27 @@ impl Scene {
                 }
             }
             Surface::Metrics => look("metrics", self.node.metrics().as_bytes()),
-            Surface::Files(path) => look_below(&home.join(path), &mut look),
+            Surface::Files(path) => {
+                look_below(&home.join(path), &mut |file, bytes| {
+                    look(&file.to_string_lossy(), bytes);
+                });
+            }
+            Surface::Log => {
+                let options = LogOptions::default();
+                let log = LogStore::open(&home.join("data"), &options, &master_key(home)).unwrap();
+                for (_, entry) in log.read(0..u64::MAX, usize::MAX).unwrap() {
+                    look("the log", &entry);
+                }
+            }
             Surface::State => {
-                look("the state", &rows(&StateStore::open(&home.join("data")).unwrap()));
+                look("the state", &rows(&state(&home.join("data"))));
             }
             Surface::Snapshot => {
-                let state = StateStore::open(&home.join("data")).unwrap();
+                let state = state(&home.join("data"));
                 // A snapshot as Raft creates and installs it.
                 let snapshot = state.checkpoint().unwrap();
                 let other = TempDir::new().unwrap();
-                let receiver = StateStore::open(other.path()).unwrap();
+                let receiver = StateStore::open(other.path(), &master_key(home)).unwrap();
                 receiver.install(&snapshot.dir).unwrap();
                 look("a snapshot", &rows(&receiver));
             }
@@ -193,10 +203,6 @@ impl Scene {
     }
 }
 
-fn holds(bytes: &[u8], text: &str) -> bool {
-    bytes.windows(text.len()).any(|window| window == text.as_bytes())
-}
-
 /// A text, followed by those of its words that are base64, decoded.
 fn decoded(text: &str) -> Vec<u8> {
     let mut bytes = text.as_bytes().to_vec();
@@ -205,27 +211,4 @@ fn decoded(text: &str) -> Vec<u8> {
         bytes.extend(BASE64_STANDARD.decode(word).unwrap_or_default());
     }
     bytes
-}
-
-/// Keys and values of all rows.
-fn rows(state: &StateStore) -> Vec<u8> {
-    let mut all = Vec::new();
-    let mut row = |key: &[u8], value: &[u8]| {
-        all.extend_from_slice(key);
-        all.extend_from_slice(value);
-        ControlFlow::Continue(())
-    };
-    let scan = |view: &dyn Read, _| view.scan(&[], &[u8::MAX; 64], Direction::Ascending, &mut row);
-    state.with_view(scan).expect("a view").expect("its rows");
-    all
-}
-
-/// Searches a file, or all files of a folder, one after the other.
-fn look_below(path: &Path, look: &mut dyn FnMut(&str, &[u8])) {
-    if path.is_file() {
-        return look(&path.display().to_string(), &fs::read(path).unwrap());
-    }
-    for entry in fs::read_dir(path).unwrap() {
-        look_below(&entry.unwrap().path(), look);
-    }
 }

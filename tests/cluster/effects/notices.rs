@@ -209,26 +209,3 @@ async fn why_nothing_was_delivered_shows_no_file_and_no_name_of_a_secret() {
     node.stop();
     sink.nothing_more().await;
 }
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_webhook_that_another_data_key_sealed_is_not_told_unsigned() {
-    let _turn = turns::together();
-    let home = TempDir::new().unwrap();
-    let mut sink = Target::start().await;
-    let mut node = Node::start(home.path(), LOOPBACK).await;
-    let id = node.submit("crm.contacts", json!({ "id": 1 })).await;
-    register(&node, &id, &sink.url("/hook"), SECRET.into()).await;
-    node.stop();
-    std::fs::write(home.path().join("data.key"), "7".repeat(64)).unwrap();
-    node.start_again().await;
-    node.reviewer.approve(&id, &because("checked")).await.unwrap();
-    let failed = node.trail(&id, "webhook_attempt_failed").await;
-    let why = failed[0]["metadata"]["error"].as_str().unwrap();
-    assert!(why.contains("secret cannot be opened") && why.contains("register it again"), "{why}");
-    register(&node, &id, &sink.url("/hook"), SECRET.into()).await;
-    let told = sink.next().await;
-    signed_at(&told, SECRET);
-    told.answer(200, "").await;
-    node.stop();
-    sink.nothing_more().await;
-}

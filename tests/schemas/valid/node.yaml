@@ -5,6 +5,7 @@ data_key_file: data.key
 admin_key_file: admin.key
 backup_dir: backups
 executor_drain_seconds: 60
+erasure_delay_seconds: 3600
 disk_reserve_bytes: 1000000
 disk_quota_bytes: 1000000000
 disk_stop_bytes: 0

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use ledger::{ChangeCluster, Command, NewNode, Reply, RequestKey, query};
+use types::levels::ENCRYPTION_LEVEL;
 use types::limits::{BACKUP_MS_MAX, CLUSTER_CHANGE_MS_MAX};
 use types::{LogIndex, LogTime, NodeId};
 
@@ -104,6 +105,20 @@ impl Gate {
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
         self.command(caller, request_key, Command::RaiseFeatureLevel(level)).await
+    }
+
+    /// Makes every node encrypt its data with new keys, in the background.
+    ///
+    /// # Errors
+    /// [`GateError`]; refusals of the ledger are answers.
+    pub async fn rotate_storage_keys(
+        &self,
+        caller: &Caller,
+        request_key: Option<RequestKey>,
+    ) -> Result<CommandReply, GateError> {
+        self.need_level(ENCRYPTION_LEVEL, "rotating the storage keys")?;
+        let command = Command::ChangeCluster(ChangeCluster::RotateStorageKeys);
+        self.command(caller, request_key, command).await
     }
 
     /// Records a backup, and has this node write it. The backup includes that record.

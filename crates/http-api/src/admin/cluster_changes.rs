@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use api::{Field, JoinTokenRequest, NodeRequest, RaiseLevelRequest, TransferLeaderRequest, field};
 use axum::extract::State;
-use gate::ErrorCode;
 use gate::log::{Change, ReadPoint};
+use gate::{ChangedCluster, ErrorCode};
 use ledger::{Reply, RequestKey};
 use types::limits::{JOIN_TOKEN_MS_DEFAULT, JOIN_TOKEN_MS_MAX};
 use types::{NamespaceId, NodeId, Role};
@@ -122,6 +122,18 @@ pub(crate) async fn raise_level(
     }
 }
 
+/// `POST /v1/cluster/rotate-storage-keys`.
+pub(crate) async fn rotate_storage_keys(
+    State(app): State<App>,
+    call: Authed,
+    body: JsonBody,
+) -> Result<Success, Problem> {
+    let (call, key, fields) = opened(call, body).await?;
+    fields.nothing_else(&[])?;
+    let answer = app.gate.rotate_storage_keys(&call.caller, key).await?;
+    changed(&app, "rotate_storage_keys", None, &ChangedCluster { index: answer.index, answer })
+}
+
 /// `POST /v1/cluster/join-token`.
 pub(crate) async fn join_token(
     State(app): State<App>,
@@ -214,7 +226,15 @@ async fn made(
     change: Change,
     key: Option<RequestKey>,
 ) -> Result<Success, Problem> {
-    let made = app.gate.change_cluster(&call.caller, change, key).await?;
+    changed(app, word, node, &app.gate.change_cluster(&call.caller, change, key).await?)
+}
+
+fn changed(
+    app: &App,
+    word: &str,
+    node: Option<NodeId>,
+    made: &ChangedCluster,
+) -> Result<Success, Problem> {
     let (reply, replayed) = made.answer.unwrapped();
     match reply {
         Reply::Done => {

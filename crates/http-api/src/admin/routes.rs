@@ -289,6 +289,15 @@ pub(crate) fn cluster_routes() -> Vec<Route> {
             .body::<api::Empty>()
             .answer::<api::Backup>(200)
             .who(operator),
+        post(
+            "/v1/cluster/rotate-storage-keys",
+            cluster_changes::rotate_storage_keys,
+            "Make every node encrypt its data with new keys",
+        )
+        .id("rotateStorageKeys")
+        .body::<api::Empty>()
+        .who(operator)
+        .answer::<api::ClusterChanged>(200),
         post("/v1/cluster/join-token", cluster_changes::join_token, "Issue a join token")
             .id("createJoinToken")
             .body::<api::JoinTokenRequest>()

@@ -6,7 +6,6 @@ use api::{RequiredReason, field};
 use axum::extract::State;
 use ledger::{Redacted, Reply};
 use types::Role;
-use types::limits::{LOG_KEPT_ENTRIES, SNAPSHOT_ENTRIES};
 
 use crate::intents::read::intent_id;
 use crate::request::body::JsonBody;
@@ -56,21 +55,11 @@ pub(crate) async fn redact(
 fn still_in(found: &Redacted) -> Vec<api::RemainingCopy> {
     let (first, last) = (found.since.0, found.redaction.index.0);
     let log = format!("entries {first} to {last} of the replicated log, on each node");
-    let purged = format!(
-        "the node has purged them, by default after some {} further entries, and has overwritten \
-         their files",
-        SNAPSHOT_ENTRIES + LOG_KEPT_ENTRIES
-    );
-    let again =
-        format!("the node has taken another one, by default {SNAPSHOT_ENTRIES} entries after it");
+    let erased = "the node has rewritten its files, within 24 hours if it is running";
     let mut places = vec![
-        place("log", &log, &purged),
-        place(
-            "state",
-            "table files of the ledger, on each node",
-            "the database has compacted them: about 30 days while the node runs",
-        ),
-        place("snapshots", "the newest snapshot of each node", &again),
+        place("log", &log, erased),
+        place("state", "table files of the ledger, on each node", erased),
+        place("snapshots", "the snapshots of each node", erased),
         place(
             "backups",
             "every earlier copy of a node's data",

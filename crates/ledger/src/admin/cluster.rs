@@ -38,6 +38,7 @@ pub(crate) fn change(
         ChangeCluster::Demote(node) => asked(ClusterChange::Demote, Some(node)),
         ChangeCluster::TransferLeader(node) => asked(ClusterChange::TransferLeader, node),
         ChangeCluster::BackUp(node) => asked(ClusterChange::BackUp, Some(node)),
+        ChangeCluster::RotateStorageKeys => asked(ClusterChange::RotateStorageKeys, None),
         ChangeCluster::Remove(node) => {
             let by = by()?;
             if row(ledger, node)?.is_some_and(|row| row.removed_at.is_some()) {

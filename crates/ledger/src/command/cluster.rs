@@ -31,6 +31,9 @@ pub enum ChangeCluster {
     /// Makes a node write a backup: a complete copy.
     #[n(6)]
     BackUp(#[n(0)] NodeId),
+    /// Makes every node encrypt its data with new keys; from feature level 15 on.
+    #[n(7)]
+    RotateStorageKeys,
 }
 
 /// A joining node, and the data directory that it will keep.
@@ -60,6 +63,9 @@ pub enum ClusterChange {
     /// Makes a node write a backup.
     #[n(3)]
     BackUp,
+    /// Makes every node encrypt its data with new keys.
+    #[n(4)]
+    RotateStorageKeys,
 }
 
 impl ClusterChange {
@@ -71,6 +77,7 @@ impl ClusterChange {
             Self::Demote => "demote",
             Self::TransferLeader => "transfer_leader",
             Self::BackUp => "back_up",
+            Self::RotateStorageKeys => "rotate_storage_keys",
         }
     }
 }

@@ -111,6 +111,14 @@ pub fn level_needed(command: &[u8], in_force: u32) -> u32 {
     raised().map_or(in_force, |level| level.max(in_force))
 }
 
+/// The feature level that a batch is marked with, if it has a header.
+#[must_use]
+pub fn batch_level(batch: &[u8]) -> Option<u32> {
+    let mut decoder = Decoder::new(batch.strip_prefix(&[FORMAT])?);
+    decoder.array().ok()?;
+    decoder.u32().ok()
+}
+
 /// The API key that sent an encoded command, if one did.
 #[must_use]
 pub fn sender_of(command: &[u8]) -> Option<KeyId> {

@@ -6,7 +6,7 @@ use types::{NamespaceId, Stamp};
 use crate::admin::cluster;
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
-use crate::command::cluster::NewNode;
+use crate::command::cluster::{ClusterChange, NewNode};
 use crate::event::Event;
 use crate::read::{Fault, Read};
 use crate::record::Recorder;
@@ -40,6 +40,7 @@ impl<R: Read> Recorder<R> {
                 (Some(*by), LeafBody::NodeRemoved(*node))
             }
             Event::ClusterChangeRequested { change, node, by } => {
+                self.ledger.chores().rotation |= *change == ClusterChange::RotateStorageKeys;
                 (Some(*by), LeafBody::ClusterChangeRequested { change: *change, node: *node })
             }
             Event::JoinTokenIssued { expires_at, by } => {

@@ -23,7 +23,7 @@ use alloc::vec::Vec;
 
 use tlog::Edge;
 use types::codec::{decode, encode};
-use types::levels::APPROVER_CHECKS_LEVEL;
+use types::levels::{APPROVER_CHECKS_LEVEL, ENCRYPTION_LEVEL};
 use types::limits::LEAF_BYTES_MAX;
 use types::{AgentId, Digest, IntentId, LogIndex, NamespaceId, Phase, Stamp};
 
@@ -201,6 +201,8 @@ impl<R: Read> Recorder<R> {
                 }
             }
             Event::FeatureLevelRaised { level, by } => {
+                let before = state::feature_level(&self.ledger)?;
+                self.ledger.chores().rotation |= (before + 1..=*level).contains(&ENCRYPTION_LEVEL);
                 self.ledger.put(table::meta(Meta::FeatureLevel), encode(level));
                 let body = LeafBody::FeatureLevelRaised(*level);
                 self.leaf(stamp, namespace, Some(*by), None, body, &LeafDetail::default())?;
@@ -383,8 +385,9 @@ impl<R: Read> Recorder<R> {
         let detail = with_preview.as_ref().unwrap_or(detail);
         match content.redacted {
             None => self.append(stamp, namespace, by, body, detail),
-            // Texts that arrive after a redaction are not stored at all.
+            // Texts that arrive after a redaction get into no row, but they are in the log.
             Some(redaction) => {
+                self.ledger.chores().erasure = true;
                 self.append(stamp, namespace, by, body, &detail.without_words(redaction))
             }
         }

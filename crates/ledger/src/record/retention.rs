@@ -173,6 +173,7 @@ impl<R: Read> Recorder<R> {
         steps: usize,
         redaction: Redaction,
     ) -> Result<(), Fault> {
+        self.ledger.chores().erasure = true;
         if outward::webhook(&self.ledger, namespace, intent)?.is_some() {
             self.ledger.delete(table::webhook(namespace, intent));
         }

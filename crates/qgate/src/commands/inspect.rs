@@ -3,9 +3,11 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use replica::{ReplayError, ReplayVerdict};
+use gate::seal::DataKey;
+use replica::{ReplayError, ReplayVerdict, StoreError};
 use serde_json::{Value, json};
 
+use crate::keys::data_key;
 use crate::terminal::failure::{Exit, Failure, Outcome};
 use crate::terminal::output::{Column, Output, cell};
 
@@ -27,6 +29,10 @@ pub(crate) struct InspectArgs {
     /// The node's data directory, e.g. .qgate/dev/node-1/data
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
+    /// The cluster's data key, which decrypts the data, e.g. /etc/quorum-gate/data.key. The default
+    /// is a file `data.key` one or two directories above the data, or else in /etc/quorum-gate
+    #[arg(long, value_name = "FILE")]
+    data_key_file: Option<PathBuf>,
     /// Directory for temporary files, instead of the system's, e.g. ./scratch. The files take less
     /// space if this directory is on the same file system as the data
     #[arg(long, value_name = "DIR")]
@@ -56,7 +62,8 @@ pub(crate) fn run(output: Output, args: &InspectArgs) -> Outcome {
         Failure::refused(format!("cannot create a scratch directory: {error}"))
             .next("name a directory with free space with --scratch")
     })?;
-    let report = replica::replay(&args.data, scratch.path()).map_err(|error| failed(&error))?;
+    let report = replica::replay(&args.data, scratch.path(), &key_for(args)?);
+    let report = report.map_err(|error| failed(&error))?;
     let (word, failure) = told(report.verdict);
     let body = json!({
         "applied_index": report.applied_index.0,
@@ -70,6 +77,19 @@ pub(crate) fn run(output: Output, args: &InspectArgs) -> Outcome {
     });
     output.fields(&body, &body, REPLAY);
     failure.map_or(Ok(Exit::Done), Err)
+}
+
+/// The data key. Without one, only data from before feature level 15 can be read.
+fn key_for(args: &InspectArgs) -> Result<DataKey, Failure> {
+    let usual = [args.data.join(".."), args.data.join("../.."), PathBuf::from("/etc/quorum-gate")];
+    let mut usual = usual.into_iter().map(|dir| dir.join("data.key"));
+    match &args.data_key_file {
+        Some(file) => data_key::load(file, false),
+        None => {
+            let found = usual.find_map(|file| data_key::load(&file, false).ok());
+            Ok(found.unwrap_or_else(DataKey::draw))
+        }
+    }
 }
 
 /// The name of a verdict, and its failure for people.
@@ -108,6 +128,9 @@ fn failed(error: &ReplayError) -> Failure {
             failure.next("name the node's data_dir, e.g. .qgate/dev/node-1/data")
         }
         ReplayError::Copy { .. } => failure.next("name a directory with free space with --scratch"),
+        ReplayError::Store(StoreError::OtherDataKey) => {
+            failure.next("name the cluster's data.key with --data-key-file")
+        }
         _ => failure,
     }
 }

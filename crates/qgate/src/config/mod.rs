@@ -64,7 +64,7 @@ pub(crate) struct Config {
     pub(crate) audit: Audit,
     #[serde(default)]
     pub(crate) log: Log,
-    /// The key that seals tokens in the ledger; the same on every node of a cluster. Relative to
+    /// The key that protects the stored data; the same on every node of a cluster. Relative to
     /// the configuration file, created on the first start.
     #[serde(default = "data_key_file")]
     pub(crate) data_key_file: PathBuf,
@@ -80,6 +80,8 @@ pub(crate) struct Config {
     /// How long calls in flight may continue when the node is told to stop, in seconds.
     #[serde(default = "executor_drain_seconds")]
     pub(crate) executor_drain_seconds: u64,
+    /// How long after a redaction the node begins to erase the data from its files, in seconds.
+    pub(crate) erasure_delay_seconds: Option<u64>,
     /// Free bytes of the data directory's file system below which nothing new is accepted; by
     /// default a share of the file system.
     pub(crate) disk_reserve_bytes: Option<u64>,
@@ -430,6 +432,10 @@ impl Config {
         if self.executor_drain_seconds > drain_max {
             let found = self.executor_drain_seconds;
             return Err(format!("executor_drain_seconds is {found}; at most {drain_max}"));
+        }
+        let delay_max = replica::ERASURE_DELAY_MAX.as_secs();
+        if let Some(found) = self.erasure_delay_seconds.filter(|delay| *delay > delay_max) {
+            return Err(format!("erasure_delay_seconds is {found}; at most {delay_max}"));
         }
         disk_limits::check(self)?;
         sign_in::check(self)?;

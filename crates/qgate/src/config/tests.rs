@@ -24,6 +24,8 @@ fn faults_are_named_with_their_line() {
         ("audit: {publik: true}\n",                       "4:9: unknown field `publik`"),
         ("cluster: {snapshot_entries: 99}\n",             " cluster.snapshot_entries is 99;"),
         ("cluster: {log_kept_entries: 10000001}\n",       " cluster.log_kept_entries is 10000001"),
+        ("erasure_delay_seconds: 43200\n",                "ok"),
+        ("erasure_delay_seconds: 43201\n",                " erasure_delay_seconds is 43201"),
         ("executor_drain_seconds: 600\n",                 "ok"),
         ("executor_drain_seconds: 601\n",                 " executor_drain_seconds is 601"),
         ("disk_reserve_bytes: a lot\n",                   "4:21"),

@@ -239,6 +239,7 @@ impl Ports {
             sinks: Sinks::default(),
             // Ctrl-C should not wait for a target that holds a call.
             executor_drain_seconds: DRAIN_MS_MAX / 1_000,
+            erasure_delay_seconds: None,
             disk_reserve_bytes: None,
             disk_quota_bytes: None,
             disk_stop_bytes: None,

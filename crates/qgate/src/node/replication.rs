@@ -51,6 +51,9 @@ pub(crate) fn replica_config(
     replica.identity = identity;
     replica.disk = disk_limits::of(config);
     replica.backup_dir.clone_from(&config.backup_dir);
+    if let Some(seconds) = config.erasure_delay_seconds {
+        replica.erasure_delay = std::time::Duration::from_secs(seconds);
+    }
     replica.ask_first.clone_from(&config.cluster.ask_first);
     if let Some(bytes) = config.cluster.snapshot_bytes_per_second {
         replica.snapshot_bytes_per_second = bytes;

@@ -187,7 +187,9 @@ pub fn is_unfinished(data_dir: &Path) -> bool {
 
 fn begun(config: &Config, from: &Source, words: &RestoreReason) -> Result<Restored, RestoreError> {
     let (state, copy_of) = match from {
-        Source::Backup(dir) => (Backup::open(dir)?.unpack(&config.data_dir)?, CopyOf::Backup),
+        Source::Backup(dir) => {
+            (Backup::open(dir)?.unpack(&config.data_dir, &config.master_key())?, CopyOf::Backup)
+        }
         Source::Node(dir) => (state_of(dir, config)?, CopyOf::Node),
     };
     let identity = begin::first_of_a_cluster(config)?;
@@ -262,21 +264,21 @@ fn state_of(dir: &Path, config: &Config) -> Result<StateStore, RestoreError> {
         return Err(StartError::Unfinished(dir.to_owned()).into());
     }
     let failed = |source| RestoreError::File { path: config.data_dir.clone(), source };
-    let copy = config.data_dir.join("copy");
+    let (copy, master) = (config.data_dir.join("copy"), config.master_key());
     let snapshot = {
         let _lock = replay::copied(dir, &copy)?;
-        let log = LogStore::open(&copy, &config.log)?;
+        let log = LogStore::open(&copy, &config.log, &master)?;
         if let Some((_, why)) = service::remembered(&log)? {
             return Err(RestoreError::Untrusted(why));
         }
-        let state = StateStore::open(&copy)?;
+        let state = StateStore::open(&copy, &master)?;
         check_state(&log, &state)?;
         replay::finish(&log, &state)?;
         // Unreadable data is found now, and not by the new cluster.
         state.state_hash()?;
         state.checkpoint()?
     };
-    let state = StateStore::open(&config.data_dir)?;
+    let state = StateStore::open(&config.data_dir, &master)?;
     state.install(&snapshot.dir)?;
     fs::remove_dir_all(&copy).map_err(failed)?;
     Ok(state)
@@ -284,7 +286,7 @@ fn state_of(dir: &Path, config: &Config) -> Result<StateStore, RestoreError> {
 
 /// The log of the new cluster: empty, and starting after all entries of the state.
 fn own(config: &Config, identity: &Identity, last: LogId) -> Result<(), RestoreError> {
-    let log = LogStore::open(&config.data_dir, &config.log)?;
+    let log = LogStore::open(&config.data_dir, &config.log, &config.master_key())?;
     log.purge_through(last.index, &codec::encode_log_id(&last))?;
     let vote = Vote { leader_id: last.leader_id, committed: true };
     log.save_meta_wait(MetaKind::Vote, &codec::encode_vote(&vote))?;

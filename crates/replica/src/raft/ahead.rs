@@ -287,7 +287,9 @@ mod tests {
         /// With the first entry applied.
         fn new() -> Self {
             let dir = tempfile::tempdir().expect("dir");
-            let state = Arc::new(StateStore::open(dir.path()).expect("state"));
+            let state = Arc::new(
+                StateStore::open(dir.path(), &store::MasterKey::new([7; 32])).expect("state"),
+            );
             let mut applied = Applied::default();
             apply::apply(&state, &mut applied, chunk(&[entry(1, 1, 1)])).expect("applied");
             let ahead = Ahead::of(NodeId(1));

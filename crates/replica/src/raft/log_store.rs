@@ -15,12 +15,13 @@ use store::log::{LogStore, MetaKind};
 use store::state::StateStore;
 use tokio::sync::oneshot;
 use types::codec::CodecError;
+use types::levels::ENCRYPTION_LEVEL;
 use types::limits::REPLICATION_BYTES_MAX;
 
 use crate::raft::ahead::Ahead;
 use crate::raft::codec;
 use crate::raft::turns::LogEnds;
-use crate::raft::types::{Entry, LogId, TypeConfig};
+use crate::raft::types::{Entry, LogId, Payload, TypeConfig};
 
 /// The log in the form that Raft needs. Clones share it.
 #[derive(Clone)]
@@ -54,6 +55,13 @@ impl RaftLog {
             .map(|(index, bytes)| codec::decode_entry(index, &bytes).map_err(io::Error::other))
             .collect()
     }
+}
+
+/// Whether an entry is of a cluster that encrypts its data. A node that catches up stores such
+/// entries long before its own state has that feature level.
+fn is_secret(entry: &Entry) -> bool {
+    let Payload::Normal(batch) = &entry.payload else { return false };
+    ledger::batch_level(&batch.0) >= Some(ENCRYPTION_LEVEL)
 }
 
 fn half_open(range: &impl RangeBounds<u64>) -> Range<u64> {
@@ -175,6 +183,10 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
         I::IntoIter: OptionalSend,
     {
         let entries = entries.into_iter().collect::<Vec<_>>();
+        if !self.log.is_encrypted() && (self.state.is_encrypted() || entries.iter().any(is_secret))
+        {
+            self.log.begin_encryption();
+        }
         let encoded =
             entries.iter().map(|entry| (entry.log_id.index, codec::encode_entry(entry))).collect();
         let done = Box::new(move |result| callback.io_completed(result));

@@ -236,7 +236,7 @@ mod tests {
             let dirs = [tempfile::tempdir().expect("dir"), tempfile::tempdir().expect("dir")];
             let [own, other] = [dirs[0].path(), dirs[1].path()];
             let snapshot = {
-                let state = StateStore::open(own).expect("state");
+                let state = StateStore::open(own, &store::MasterKey::new([7; 32])).expect("state");
                 let mut chunk = Chunk::default();
                 let leader_id = LeaderId { term: 9, node_id: 2 };
                 let log_id = LogId { leader_id, index: INDEX };

@@ -106,7 +106,7 @@ pub async fn sign_head(replica: &Replica) {
 
 /// Flips a bit of leaf 1 of a stopped node, so that the disk's own checksums match.
 pub fn damage_leaf(dir: &Path) {
-    let state = StateStore::open(dir).expect("its state");
+    let state = StateStore::open(dir, &store::MasterKey::new([7; 32])).expect("its state");
     let leaf = state.with_live(|rows| rows.get(&table::leaf(1)));
     let mut leaf = leaf.expect("read").expect("it is there");
     leaf[5] ^= 1;

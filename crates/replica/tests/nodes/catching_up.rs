@@ -41,8 +41,12 @@ async fn a_node_joins_a_leader_whose_log_was_purged_past_its_snapshot() {
     // Raft does this at its start if a crash has left the state ahead of the log.
     {
         let dir = cluster.places[&1].dir.path();
-        let applied = StateStore::open(dir).expect("state").applied().expect("applied");
-        let log = LogStore::open(dir, &LogOptions::default()).expect("log");
+        let applied = StateStore::open(dir, &store::MasterKey::new([7; 32]))
+            .expect("state")
+            .applied()
+            .expect("applied");
+        let log = LogStore::open(dir, &LogOptions::default(), &store::MasterKey::new([7; 32]))
+            .expect("log");
         log.purge_through(applied.index, &applied.applied).expect("purged");
     }
     let listener = TcpListener::bind(&cluster.places[&1].peer).await.expect("its port");

@@ -140,7 +140,8 @@ async fn a_replay_of_the_log_gives_the_same_state() {
     assert_eq!(replay(dir.path()).expect("again"), report);
     assert_eq!(listing(dir.path()), before, "the node's files are only read");
 
-    let state = store::state::StateStore::open(dir.path()).expect("open");
+    let state =
+        store::state::StateStore::open(dir.path(), &store::MasterKey::new([7; 32])).expect("open");
     let applied = state.applied().expect("applied");
     let forged = ledger::Writes::from([(vec![0, 0, 0, 9, 30, 1], Some(vec![1]))]);
     state.write(&forged, &applied).expect("write");
@@ -187,7 +188,7 @@ async fn a_replay_says_when_the_state_is_behind_its_log_or_not_there() {
 /// A replay with a scratch directory of its own.
 fn replay(data_dir: &Path) -> Result<ReplayReport, ReplayError> {
     let scratch = tempfile::tempdir().expect("dir");
-    replica::replay(data_dir, scratch.path())
+    replica::replay(data_dir, scratch.path(), &DataKey::draw())
 }
 
 /// Every file below a directory with its bytes.

@@ -17,8 +17,11 @@ struct Directories;
 impl StoreBuilder<TypeConfig, RaftLog, StateMachine, TempDir> for Directories {
     async fn build(&self) -> Result<(TempDir, RaftLog, StateMachine), StorageError<TypeConfig>> {
         let dir = tempfile::tempdir().expect("dir");
-        let log = LogStore::open(dir.path(), &LogOptions::default()).expect("log");
-        let state = Arc::new(StateStore::open(dir.path()).expect("state"));
+        let log =
+            LogStore::open(dir.path(), &LogOptions::default(), &store::MasterKey::new([7; 32]))
+                .expect("log");
+        let state =
+            Arc::new(StateStore::open(dir.path(), &store::MasterKey::new([7; 32])).expect("state"));
         let ahead = Ahead::of(types::NodeId(1));
         let machine = StateMachine::open(state.clone(), ahead.clone(), Listeners::default());
         Ok((dir, RaftLog::new(Arc::new(log), state, ahead), machine.expect("machine")))

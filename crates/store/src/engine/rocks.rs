@@ -1,19 +1,21 @@
 //! RocksDB, and the options of the two databases.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
 use platform::OpenFiles;
 use rocksdb::{
-    BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, DBRecoveryMode, LogLevel,
-    Options, WriteOptions,
+    BlockBasedIndexType, BlockBasedOptions, BottommostLevelCompaction, Cache,
+    ColumnFamilyDescriptor, CompactOptions, DBCompressionType, DBRecoveryMode, LogLevel, Options,
+    WriteOptions,
 };
 pub(crate) use rocksdb::{
     ColumnFamily, DB, DBRawIterator, Direction, Error, ErrorKind, FlushOptions, IteratorMode,
     ReadOptions, SnapshotWithThreadMode, WriteBatch, checkpoint, properties,
 };
 
-use super::LOG_FAMILIES;
+use super::{LOG_FAMILIES, family};
 use crate::error::{Context as _, StoreError};
 
 /// Bytes of the database's own diagnostic log file before it rolls.
@@ -43,6 +45,11 @@ const MEMTABLE_BLOOM_RATIO: f64 = 0.004;
 const FILES_TO_COMPACT: i32 = 8;
 const BLOCK_CACHE_BYTES: usize = 256 * 1024 * 1024;
 const BLOOM_BITS_PER_KEY: f64 = 10.0;
+
+/// Table files that [`rewrite_tables`] compacts at a time. That cannot be interrupted.
+const FILES_TO_REWRITE: usize = 4;
+/// How often it looks whether older reads have ended.
+const READER_POLL: Duration = Duration::from_millis(10);
 
 /// Opens or creates the log's database; its WAL files have space for this many bytes of entries.
 pub(crate) fn open_log(dir: &Path, memtable_bytes: usize) -> Result<DB, StoreError> {
@@ -116,6 +123,44 @@ pub(crate) fn write(db: &DB, batch: impl Fn() -> WriteBatch, has_wal: bool) -> R
         std::thread::sleep(STALL_POLL);
     }
     db.write_opt(batch(), &options)
+}
+
+/// Compacts all table files of some families, so that no file keeps a value that was deleted or
+/// overwritten before the call. The caller has flushed them.
+pub(crate) fn rewrite_tables(
+    db: &DB,
+    families: &[&'static str],
+    goes_on: impl Fn() -> bool,
+) -> Result<(), StoreError> {
+    const ACTION: &str = "rewrite the table files";
+    // A compaction keeps what an older snapshot can see. The value is 0 if there is none.
+    let latest = db.latest_sequence_number();
+    let oldest = || db.property_int_value("rocksdb.oldest-snapshot-sequence").context(ACTION);
+    while goes_on() && oldest()?.is_some_and(|oldest| (1..latest).contains(&oldest)) {
+        std::thread::sleep(READER_POLL);
+    }
+    let mut options = CompactOptions::default();
+    options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
+    let before = db.live_files().context(ACTION)?;
+    for name in families {
+        let tables = before.iter().filter(|table| table.column_family_name == *name);
+        let mut starts: Vec<_> = tables.filter_map(|table| table.start_key.as_deref()).collect();
+        starts.sort_unstable();
+        let ends = starts.into_iter().step_by(FILES_TO_REWRITE).skip(1).map(Some).chain([None]);
+        let mut from = None;
+        for to in ends {
+            if !goes_on() {
+                return Err(StoreError::NotRewritten("all files, since the node stops".into()));
+            }
+            db.compact_range_cf_opt(family(db, name), from, to, &options);
+            from = to;
+        }
+    }
+    // The binding drops the result of a compaction.
+    let before: BTreeSet<_> = before.into_iter().map(|table| table.name).collect();
+    let after = db.live_files().context(ACTION)?.into_iter();
+    let mut kept = after.filter(|table| before.contains(&table.name));
+    kept.next().map_or(Ok(()), |table| Err(StoreError::NotRewritten(table.name)))
 }
 
 /// Opens a database with its column families; a second process gets [`StoreError::InUse`].
@@ -195,6 +240,14 @@ fn state_families(
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(&cache);
     table.set_bloom_filter(BLOOM_BITS_PER_KEY, false);
+    // Indexes and filters grow with the stored rows, so they are cached like data, in small parts.
+    // Only those of the newest files and a short index of the parts stay in memory.
+    table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
+    table.set_partition_filters(true);
+    table.set_cache_index_and_filter_blocks(true);
+    table.set_cache_index_and_filter_blocks_with_high_priority(true);
+    table.set_pin_top_level_index_and_filter(true);
+    table.set_pin_l0_filter_and_index_blocks_in_cache(true);
     let mut options = Options::default();
     options.set_block_based_table_factory(&table);
     // New files are rewritten soon: compressing them costs more than it saves.

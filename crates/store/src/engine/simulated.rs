@@ -309,6 +309,15 @@ pub(crate) fn write(db: &DB, batch: impl Fn() -> WriteBatch, has_wal: bool) -> R
     Ok(())
 }
 
+/// A flush has already rewritten the only file.
+pub(crate) fn rewrite_tables(
+    _db: &DB,
+    _families: &[&'static str],
+    _goes_on: impl Fn() -> bool,
+) -> Result<(), StoreError> {
+    Ok(())
+}
+
 /// Options of a flush.
 #[derive(Default)]
 pub(crate) struct FlushOptions {

@@ -7,31 +7,37 @@ use bytes::Bytes;
 use crate::engine::{self, DB, IteratorMode, ReadOptions, WriteBatch, family};
 use crate::error::{Context as _, StoreError};
 use crate::files;
+use crate::keyring::{Keyring, MasterKey};
 
+use super::encryption::META_KEYS;
 use super::mark::{Mark, MarkFile};
 use super::queue::Marks;
 use super::tail::Tail;
 use super::{LOG, LogOptions, META, META_PURGED, META_VOTES, Window, entry};
 
 const META_FORMAT: u8 = 0xf2;
-/// The format of this database.
+/// The format of this database. Each entry has its own.
 const FORMAT: u8 = 1;
 
 /// Opens the database and the mark, and compares them.
 pub(super) fn open(
     data_dir: &Path,
     options: &LogOptions,
-) -> Result<(DB, Window, Marks), StoreError> {
+    master: &MasterKey,
+) -> Result<(DB, Window, Marks, Keyring), StoreError> {
     let dir = data_dir.join("raft");
     files::create_dir(&dir)?;
     let db = engine::open_log(&dir, options.memtable_bytes)?;
     check_format(&db)?;
-    let mut window = recover(&db, options.tail_bytes)?;
+    let stored_keys = read_meta(&db, META_KEYS)?;
+    let is_encrypted = stored_keys.is_some();
+    let keys = Keyring::load(master, stored_keys.as_deref())?;
+    let mut window = Window { is_encrypted, ..recover(&db, &keys, options.tail_bytes)? };
     let marks = open_marks(&data_dir.join("hwm"), &mut window, &db)?;
     #[cfg(not(feature = "simulated"))]
     super::spares::fill(&db, &dir, options.memtable_bytes)?;
     files::sync(&dir)?;
-    Ok((db, window, marks))
+    Ok((db, window, marks, keys))
 }
 
 fn check_format(db: &DB) -> Result<(), StoreError> {
@@ -59,7 +65,7 @@ fn read_number(db: &DB, key: u8) -> Result<Option<u64>, StoreError> {
 }
 
 /// Determines which entries recovery left.
-fn recover(db: &DB, tail_bytes: usize) -> Result<Window, StoreError> {
+fn recover(db: &DB, keys: &Keyring, tail_bytes: usize) -> Result<Window, StoreError> {
     let purged = read_number(db, META_PURGED)?;
     let votes = read_number(db, META_VOTES)?.unwrap_or(0);
     let start = purged.map_or(0, |purged| purged + 1);
@@ -70,6 +76,7 @@ fn recover(db: &DB, tail_bytes: usize) -> Result<Window, StoreError> {
         votes,
         tail: Tail::new(tail_bytes),
         lazy: Vec::new(),
+        is_encrypted: false,
     };
     if let Some((first, _)) = end_of_log(db, start, IteratorMode::Start)? {
         if purged.is_some() && first != start {
@@ -78,7 +85,7 @@ fn recover(db: &DB, tail_bytes: usize) -> Result<Window, StoreError> {
         window.first = first;
     }
     if let Some((last, value)) = end_of_log(db, start, IteratorMode::End)? {
-        entry::decode(last, &value)?;
+        entry::decode(last, &value, keys)?;
         window.next = last + 1;
     }
     Ok(window)

@@ -1,12 +1,12 @@
 //! Cache of the newest entries: apply and near followers read what was just appended.
 //!
-//! Invariant: the entries are consecutive and equal to what the database holds.
+//! Invariant: the entries are consecutive, and equal to what the database holds once decrypted.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 
-/// Framed entries with consecutive indexes, up to a number of bytes.
+/// Payloads of entries with consecutive indexes, up to a number of bytes.
 pub(crate) struct Tail {
     entries: VecDeque<Bytes>,
     first: u64,
@@ -35,7 +35,7 @@ impl Tail {
         }
     }
 
-    /// The framed entry, if it is still cached.
+    /// The payload of an entry, if it is still cached.
     pub(crate) fn get(&self, index: u64) -> Option<&Bytes> {
         let at = index.checked_sub(self.first)?;
         self.entries.get(usize::try_from(at).ok()?)

@@ -9,6 +9,8 @@ use crate::engine;
 
 use super::*;
 
+const MASTER: MasterKey = MasterKey::new([7; 32]);
+
 fn append(store: &LogStore, range: Range<u64>) -> mpsc::Receiver<io::Result<()>> {
     let (sender, receiver) = mpsc::channel();
     let entries = range.map(|index| (index, format!("entry {index}").into_bytes())).collect();
@@ -19,7 +21,7 @@ fn append(store: &LogStore, range: Range<u64>) -> mpsc::Receiver<io::Result<()>>
 #[test]
 fn a_failed_sync_is_final() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = LogStore::open(dir.path(), &LogOptions::default()).expect("open");
+    let store = LogStore::open(dir.path(), &LogOptions::default(), &MASTER).expect("open");
     append(&store, 0..3).recv().expect("called").expect("durable");
     store.queue.fail_syncs.store(true, Ordering::SeqCst);
     append(&store, 3..4).recv().expect("called").expect_err("not durable");
@@ -46,7 +48,7 @@ fn a_failed_sync_is_final() {
 #[test]
 fn what_waits_behind_a_failed_sync_fails_too() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = LogStore::open(dir.path(), &LogOptions::default()).expect("open");
+    let store = LogStore::open(dir.path(), &LogOptions::default(), &MASTER).expect("open");
     store.queue.fail_syncs.store(true, Ordering::SeqCst);
     let calls: Vec<_> = [0..1, 1..2]
         .map(|range| {
@@ -65,8 +67,9 @@ fn what_waits_behind_a_failed_sync_fails_too() {
 #[test]
 fn a_rotten_entry_is_never_served() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = LogStore::open(dir.path(), &LogOptions { tail_bytes: 0, ..LogOptions::default() })
-        .expect("open");
+    let store =
+        LogStore::open(dir.path(), &LogOptions { tail_bytes: 0, ..LogOptions::default() }, &MASTER)
+            .expect("open");
     append(&store, 0..9).recv().expect("called").expect("durable");
     assert_eq!(store.read(0..9, usize::MAX).expect("whole").len(), 9);
     let log = family(&store.db, LOG);
@@ -90,7 +93,7 @@ fn keys_on_disk(store: &LogStore) -> Vec<u64> {
 #[test]
 fn a_truncate_leaves_nothing_on_the_disk_and_a_purge_no_whole_file() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = LogStore::open(dir.path(), &LogOptions::default()).expect("open");
+    let store = LogStore::open(dir.path(), &LogOptions::default(), &MASTER).expect("open");
     let log = family(&store.db, LOG);
     for first in [0, 100, 200] {
         append(&store, first..first + 100).recv().expect("called").expect("durable");
@@ -103,7 +106,7 @@ fn a_truncate_leaves_nothing_on_the_disk_and_a_purge_no_whole_file() {
     store.purge_through(149, b"149").expect("purge");
     append(&store, 290..291).recv().expect("called").expect("durable");
     drop(store);
-    let store = LogStore::open(dir.path(), &LogOptions::default()).expect("open");
+    let store = LogStore::open(dir.path(), &LogOptions::default(), &MASTER).expect("open");
     assert_eq!(keys_on_disk(&store), (100..291).collect::<Vec<_>>(), "one file of three went");
     assert_eq!((store.first(), store.last()), (Some(150), Some(290)));
     let read = store.read(0..u64::MAX, usize::MAX).expect("read");
@@ -113,7 +116,7 @@ fn a_truncate_leaves_nothing_on_the_disk_and_a_purge_no_whole_file() {
 #[test]
 fn what_lies_behind_a_hole_in_the_unsynced_tail_is_given_up() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = LogStore::open(dir.path(), &LogOptions::default()).expect("open");
+    let store = LogStore::open(dir.path(), &LogOptions::default(), &MASTER).expect("open");
     append(&store, 0..20).recv().expect("called").expect("durable");
     drop(store);
     let lower = |next| {
@@ -121,7 +124,7 @@ fn what_lies_behind_a_hole_in_the_unsynced_tail_is_given_up() {
         file.store(mark::Mark { next, votes: 0 }).expect("store");
     };
     let hole = |index: u64| {
-        let store = LogStore::open(dir.path(), &LogOptions::default()).expect("open");
+        let store = LogStore::open(dir.path(), &LogOptions::default(), &MASTER).expect("open");
         store.db.delete_cf(family(&store.db, LOG), index.to_be_bytes()).expect("delete");
         engine::sync_wal(&store.db).expect("sync");
         let last = store.last();
@@ -132,7 +135,7 @@ fn what_lies_behind_a_hole_in_the_unsynced_tail_is_given_up() {
     lower(12);
     assert_eq!(hole(5), Some(11), "nothing behind entry 12 was durable");
     lower(9);
-    let store = LogStore::open(dir.path(), &LogOptions::default()).expect("open");
+    let store = LogStore::open(dir.path(), &LogOptions::default(), &MASTER).expect("open");
     assert_eq!(store.last(), Some(11));
     let read = store.read(0..12, usize::MAX);
     assert!(matches!(read, Err(StoreError::Damaged(_))), "a hole in what was durable is damage");

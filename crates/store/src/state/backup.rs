@@ -12,6 +12,7 @@ use types::codec::{decode, encode};
 
 use crate::error::StoreError;
 use crate::files;
+use crate::keyring::MasterKey;
 
 use super::StateStore;
 use super::snapshot::Snapshot;
@@ -99,9 +100,10 @@ impl Backup {
     /// Creates its state in an empty data directory, and compares that with the manifest.
     ///
     /// # Errors
-    /// [`StoreError::NotWhole`] if the state differs, or an error of the disk.
-    pub fn unpack(&self, data_dir: &Path) -> Result<StateStore, StoreError> {
-        let state = unpacked(&self.snapshot, data_dir);
+    /// [`StoreError::NotWhole`] if the state differs, [`StoreError::OtherDataKey`], or an error of
+    /// the disk.
+    pub fn unpack(&self, data_dir: &Path, master: &MasterKey) -> Result<StateStore, StoreError> {
+        let state = unpacked(&self.snapshot, data_dir, master);
         let state = state.map_err(|error| not_whole(&self.dir, error))?;
         if BackupManifest::of(&state)? != self.manifest {
             let other = StoreError::damaged("its state differs from its manifest");
@@ -128,7 +130,7 @@ impl StateStore {
         }
         // An incomplete one that a crash leaves has this name and can be deleted.
         let unfinished = to.join(format!("{name}.unfinished"));
-        let made = written(&snapshot, &unfinished).and_then(|made| {
+        let made = written(&snapshot, &unfinished, &self.master).and_then(|made| {
             files::rename(&unfinished, &dir)?;
             Ok(made)
         });
@@ -139,13 +141,17 @@ impl StateStore {
 }
 
 /// Copies a snapshot, and verifies the copy: what cannot be opened and read is not a backup.
-fn written(snapshot: &Snapshot, dir: &Path) -> Result<(Snapshot, BackupManifest), StoreError> {
+fn written(
+    snapshot: &Snapshot,
+    dir: &Path,
+    master: &MasterKey,
+) -> Result<(Snapshot, BackupManifest), StoreError> {
     files::remove(dir)?;
     // It contains every payload, and is outside of the directory that protects those from others.
     files::create_private_dir(dir)?;
     let copy = snapshot.copy_to(dir.join(STATE))?;
     let scratch = dir.join("scratch");
-    let manifest = BackupManifest::of(&unpacked(&copy, &scratch)?)?;
+    let manifest = BackupManifest::of(&unpacked(&copy, &scratch, master)?)?;
     files::remove(&scratch)?;
     files::write_atomic(&dir.join(MANIFEST), &encode(&manifest))?;
     Ok((copy, manifest))
@@ -159,8 +165,12 @@ fn told(view: &dyn Read) -> Result<LedgerSummary, Fault> {
 }
 
 /// The state of a snapshot in a directory of its own.
-fn unpacked(snapshot: &Snapshot, data_dir: &Path) -> Result<StateStore, StoreError> {
-    let state = StateStore::open(data_dir)?;
+fn unpacked(
+    snapshot: &Snapshot,
+    data_dir: &Path,
+    master: &MasterKey,
+) -> Result<StateStore, StoreError> {
+    let state = StateStore::open(data_dir, master)?;
     state.install(&snapshot.dir)?;
     Ok(state)
 }

@@ -14,17 +14,21 @@ use ledger::{FEATURE_LEVEL, PolicySet};
 use minicbor::{Decode, Encode};
 use parking_lot::Mutex;
 use types::codec::{CodecError, decode, encode};
-use types::levels::STATE_GUARD_LEVEL;
+use types::levels::{ENCRYPTION_LEVEL, STATE_GUARD_LEVEL};
 use types::{Channel, Destination, NamespaceId};
 
 use crate::engine::{self, DB, FlushOptions, ReadOptions, WriteBatch, family};
 use crate::error::{Context as _, StoreError};
 use crate::files;
+use crate::keyring::{Keyring, MasterKey};
 
 use super::AppliedMeta;
 use super::Damage;
 use super::SnapshotFile;
+use super::changes::Changes;
 use super::hot::Hot;
+use super::layout;
+use super::rewrite::Rewrite;
 use super::versions::Versions;
 
 /// Column families of rows, in the order of [`family_of`].
@@ -35,16 +39,19 @@ pub(super) const ROW_FAMILIES: [&str; 7] = [
 const PAYLOADS: &str = "payloads";
 /// Where a submit looks for its windows and keys, its id and its reply.
 const PROBED: [&str; 3] = ["rows", "intents", "replies"];
-/// Column family of this node's own data: the applied entry and the membership.
+/// Column family of this node's own data, such as the applied entry and the membership.
 pub(super) const META: &str = "meta";
 const META_APPLIED: &[u8] = b"applied";
 const META_MEMBERSHIP: &[u8] = b"membership";
 const META_FORMAT: &[u8] = b"format";
+const META_KEYS: &[u8] = b"keys";
 /// The format of the tables and their rows. A database without one has format 1.
 pub(super) const FORMAT: u64 = 9;
 /// The same rows from [`STATE_GUARD_LEVEL`] on. Builds that know only [`FORMAT`] do not
 /// look at the level of a state, and would go on with it by their older rules.
 const GUARDED_FORMAT: u64 = 10;
+/// Rows in the forms of [`super::layout`], from [`ENCRYPTION_LEVEL`] on.
+const ENCRYPTED_FORMAT: u64 = 11;
 
 /// The column family of a row. Stored replies are few, and every command looks for one that does
 /// not exist: in a small family that is fast. Tables that make up most of the bytes and grow at
@@ -116,6 +123,13 @@ struct StoredApplied {
 pub(super) struct Generation {
     db: Option<DB>,
     pub(super) number: Number,
+    pub(super) keys: Keyring,
+    /// The options of reads without a snapshot.
+    pub(super) current: ReadOptions,
+    /// Set before the first encrypted row is written, and never cleared.
+    is_encrypted: AtomicBool,
+    /// Cleared after the last row of an encrypted table has lost its plain form, and never set.
+    has_plain_rows: AtomicBool,
     pub(super) hot: Hot,
     pub(super) policies: Versions<PolicySet>,
     pub(super) destinations: Versions<Vec<Destination>>,
@@ -131,6 +145,7 @@ impl Generation {
     pub(super) fn open(
         data_dir: &Path,
         number: Number,
+        master: &MasterKey,
         damage: Damage,
     ) -> Result<Self, StoreError> {
         let dir = number.dir(data_dir);
@@ -138,9 +153,16 @@ impl Generation {
         // Payloads are the large rows.
         let db = engine::open_state(&dir, &families(), &[PAYLOADS], &PROBED)?;
         files::sync(&dir)?;
+        let is_encrypted = own_value(&db, META_FORMAT)? == Some(ENCRYPTED_FORMAT);
+        let keys = db.get_cf(family(&db, META), META_KEYS).context("read the storage keys")?;
+        let has_plain_rows = Rewrite::stored(&db)?.is_some_and(|rewrite| rewrite.has_plain_rows);
         Ok(Self {
             db: Some(db),
             number,
+            keys: Keyring::load(master, keys.as_deref())?,
+            current: ReadOptions::default(),
+            is_encrypted: AtomicBool::new(is_encrypted),
+            has_plain_rows: AtomicBool::new(has_plain_rows || !is_encrypted),
             hot: Hot::default(),
             policies: Versions::default(),
             destinations: Versions::default(),
@@ -156,12 +178,50 @@ impl Generation {
         self.db.as_ref().expect("the database is closed only by drop")
     }
 
+    /// Whether rows are written in the forms of [`super::layout`].
+    pub(super) fn is_encrypted(&self) -> bool {
+        self.is_encrypted.load(Ordering::SeqCst)
+    }
+
+    /// Whether rows of encrypted tables may still be plain.
+    pub(super) fn has_plain_rows(&self) -> bool {
+        self.has_plain_rows.load(Ordering::SeqCst)
+    }
+
+    /// Reads need not look for plain rows in encrypted tables any more.
+    pub(super) fn forget_plain_rows(&self) {
+        self.has_plain_rows.store(false, Ordering::SeqCst);
+    }
+
+    /// Adds the format that a new feature level needs, after [`add_applied`]. Returns whether
+    /// encryption begins with this write.
+    pub(super) fn add_format_of(&self, changes: &mut Changes<'_>, level: &[u8]) -> bool {
+        let format = match decode::<u32>(level, "feature level") {
+            Ok(level) if level >= ENCRYPTION_LEVEL => ENCRYPTED_FORMAT,
+            Ok(level) if level >= STATE_GUARD_LEVEL => GUARDED_FORMAT,
+            _ => return false,
+        };
+        changes.add_meta(META_FORMAT, Some(encode(&format)));
+        format == ENCRYPTED_FORMAT && !self.is_encrypted.swap(true, Ordering::SeqCst)
+    }
+
+    /// Stores changes atomically, with any key that is new. Returns about how many bytes they are.
+    pub(super) fn store(&self, mut changes: Changes<'_>) -> Result<u64, StoreError> {
+        if let Some(keys) = self.keys.take_changed() {
+            changes.add_meta(META_KEYS, Some(keys));
+        }
+        engine::write(self.db(), || changes.batch(self.db()), false).context("write the state")?;
+        Ok(changes.bytes() as u64)
+    }
+
     /// Deletes the rows of a table, of the first namespace. For a planted bug in the simulation.
     pub(super) fn lose(&self, table: Table) -> Result<(), StoreError> {
         let from = table::prefix(NamespaceId::DEFAULT, table);
         let mut batch = WriteBatch::default();
         let rows = family(self.db(), ROW_FAMILIES[family_of(&from)]);
-        batch.delete_range_cf(rows, from.as_slice(), table::end_of(&from).as_slice());
+        for from in [layout::within(layout::SINGLES, &from), from] {
+            batch.delete_range_cf(rows, from.as_slice(), table::end_of(&from).as_slice());
+        }
         self.db().write(batch).context("lose rows")
     }
 
@@ -185,30 +245,26 @@ impl Drop for Generation {
     }
 }
 
-/// Adds the applied entry, the membership if it is new, and the first time the format to a batch.
-pub(super) fn put_applied(
-    batch: &mut WriteBatch,
-    db: &DB,
-    new: &AppliedMeta,
-    old: Option<&AppliedMeta>,
-) {
-    let meta = family(db, META);
+/// Adds the applied entry, the membership if it is new, and the first time the format.
+pub(super) fn add_applied(changes: &mut Changes<'_>, new: &AppliedMeta, old: Option<&AppliedMeta>) {
     let stored = StoredApplied { index: new.index, applied: new.applied.clone() };
-    batch.put_cf(meta, META_APPLIED, encode(&stored));
+    changes.add_meta(META_APPLIED, Some(encode(&stored)));
     if old.is_none() {
-        batch.put_cf(meta, META_FORMAT, encode(&FORMAT));
+        changes.add_meta(META_FORMAT, Some(encode(&FORMAT)));
     }
     let is_new = old.is_none_or(|old| old.membership != new.membership);
     if is_new && !Bug::SnapshotWithoutMembership.is_planted() {
-        batch.put_cf(meta, META_MEMBERSHIP, &new.membership);
+        changes.add_meta(META_MEMBERSHIP, Some(new.membership.clone()));
     }
 }
 
-/// Adds the format that a new feature level needs to a batch, after [`put_applied`].
-pub(super) fn put_format_of(batch: &mut WriteBatch, db: &DB, level: &[u8]) {
-    if decode::<u32>(level, "feature level").is_ok_and(|level| level >= STATE_GUARD_LEVEL) {
-        batch.put_cf(family(db, META), META_FORMAT, encode(&GUARDED_FORMAT));
-    }
+/// Reads and decodes one of this node's own values.
+pub(super) fn own_value<T: for<'b> Decode<'b, ()>>(
+    db: &DB,
+    key: &[u8],
+) -> Result<Option<T>, StoreError> {
+    let bytes = db.get_cf(family(db, META), key).context("read the node's own data")?;
+    Ok(bytes.map(|bytes| decode(&bytes, "node's own data")).transpose()?)
 }
 
 pub(super) fn applied(db: &DB, options: &ReadOptions) -> Result<Option<AppliedMeta>, StoreError> {
@@ -217,7 +273,7 @@ pub(super) fn applied(db: &DB, options: &ReadOptions) -> Result<Option<AppliedMe
     let Some(bytes) = read(META_APPLIED)? else { return Ok(None) };
     let damaged = |error: CodecError| StoreError::damaged(error.to_string());
     let format = read(META_FORMAT)?.map(|bytes| decode(&bytes, "format").map_err(damaged));
-    if !matches!(format.transpose()?, Some(FORMAT | GUARDED_FORMAT)) {
+    if !matches!(format.transpose()?, Some(FORMAT | GUARDED_FORMAT | ENCRYPTED_FORMAT)) {
         return Err(StoreError::Format { known: FORMAT });
     }
     let key = table::meta(Meta::FeatureLevel);

@@ -53,7 +53,7 @@ impl StateStore {
                 return Err(StoreError::damaged(what));
             }
         }
-        let dir = self.data_dir.join("snap").join("tmp-incoming");
+        let dir = dir(&self.data_dir);
         let is_same = files::read_if_there(&dir.join(MANIFEST))?.as_deref() == Some(manifest);
         if !is_same {
             keep_only(&dir, &known)?;
@@ -70,6 +70,11 @@ impl StateStore {
         }
         Ok(incoming)
     }
+}
+
+/// Where a snapshot is received.
+pub(super) fn dir(data_dir: &Path) -> PathBuf {
+    data_dir.join("snap").join("tmp-incoming")
 }
 
 /// Keeps the files of an earlier incomplete snapshot that this one has too: tables do not change,

@@ -18,7 +18,7 @@ use crate::meters::Timer;
 
 use super::generation::{self, Generation, Number};
 use super::snapshot::{self, Snapshot};
-use super::{AppliedMeta, StateStore, Written};
+use super::{StateStore, Written};
 
 /// An install in progress: the old and the new generation.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -59,11 +59,13 @@ impl StateStore {
         crash_point("install.marked");
         snapshot::unpack(&snapshot, &marker.to.dir(&self.data_dir))?;
         crash_point("install.copied");
+        let new = Generation::open(&self.data_dir, marker.to, &self.master, self.damage.clone())?;
         let mut written = self.written.lock();
         must_be_newer(&snapshot, &written)?;
+        let erasure = written.erasure.after_install((&old, written.applied.as_ref()), &new)?;
+        let next = Written::of(&new, erasure)?;
         generation::switch(&self.data_dir, marker.to)?;
         crash_point("install.switched");
-        let new = Generation::open(&self.data_dir, marker.to, self.damage.clone())?;
         for (bug, table) in [
             (Bug::SnapshotWithoutWindows, Table::Windows),
             (Bug::SnapshotWithoutRequestKeys, Table::RequestKeys),
@@ -72,14 +74,11 @@ impl StateStore {
                 new.lose(table)?;
             }
         }
-        let applied: Option<AppliedMeta> = new.applied()?;
         if !Bug::SnapshotMarkAlone.is_planted() {
             *self.live.write() = Arc::new(new);
         }
         crash_point("install.reopened");
-        written.flushed = applied.as_ref().map(|applied| applied.index);
-        written.unflushed_bytes = 0;
-        written.applied = applied;
+        *written = next;
         drop(written);
         let snapshot = self.publish(snapshot)?;
         crash_point("install.published");

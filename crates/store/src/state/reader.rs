@@ -1,10 +1,10 @@
 //! [`Read`] on a generation: a consistent view ([`Reader::frozen`]), or the current rows
 //! ([`Reader::live`]).
 //!
-//! Invariant: rows come in key order over all column families; the caller does not see the
-//! families.
+//! Invariant: the caller sees neither column families nor the forms of rows. A row is looked for in
+//! its plain form first, so it is found even while a rewrite moves it to its encrypted form.
 
-use std::ops::ControlFlow;
+use std::cell::RefCell;
 use std::sync::Arc;
 
 use ledger::PolicySet;
@@ -17,41 +17,64 @@ use types::{Channel, Destination, NamespaceId};
 use crate::engine::{DB, DBRawIterator, ReadOptions, SnapshotWithThreadMode, family};
 use crate::error::{Context as _, StoreError};
 
+use super::changes::stored_page;
 use super::generation::{self, Generation, ROW_FAMILIES, family_of};
 use super::hot::{self, CachedRow, Moment};
+use super::layout::{self, Form, Paging, SINGLES};
+use super::page::{self, Page, Slot};
+use super::scan::{self, Kind, Span, Stream};
+
+/// A page with its key in the database.
+type LastPage = Option<Box<(Vec<u8>, Page)>>;
 
 /// Reads rows of one generation.
 pub(super) struct Reader<'g> {
     generation: &'g Generation,
     snapshot: Option<SnapshotWithThreadMode<'g, DB>>,
-    point: ReadOptions,
+    /// The options of look-ups in the snapshot.
+    point: Option<ReadOptions>,
     /// Whether reads fill the block cache.
     fills_cache: bool,
     /// That of the snapshot, if hot rows may come from their cache.
     moment: Option<Moment>,
+    /// Whether rows of encrypted tables may still be plain.
+    has_plain_rows: bool,
+    /// The page of each family that was read last. The next row is often in it too.
+    pages: RefCell<[LastPage; ROW_FAMILIES.len()]>,
 }
 
 impl<'g> Reader<'g> {
-    /// The current rows; for the only writer.
+    /// The current rows; for the only writer, between two of its writes.
     pub(super) fn live(generation: &'g Generation) -> Self {
-        let point = ReadOptions::default();
-        Self { generation, snapshot: None, point, fills_cache: true, moment: None }
+        Self {
+            generation,
+            snapshot: None,
+            point: None,
+            fills_cache: true,
+            moment: None,
+            has_plain_rows: generation.has_plain_rows(),
+            pages: RefCell::default(),
+        }
     }
 
     /// A consistent view, whatever is written later.
     pub(super) fn frozen(generation: &'g Generation) -> Self {
+        // Before the snapshot: once there are no plain rows, no later snapshot has any.
+        let live = Self::live(generation);
         let before = generation.hot.moment();
         let snapshot = generation.db().snapshot();
         let moment = generation.hot.moment().filter(|after| Some(*after) == before);
         let mut point = ReadOptions::default();
         point.set_snapshot(&snapshot);
-        Self { generation, snapshot: Some(snapshot), point, fills_cache: true, moment }
+        Self { snapshot: Some(snapshot), point: Some(point), moment, ..live }
     }
 
     /// The same for large scans.
     pub(super) fn passing(generation: &'g Generation) -> Self {
         let mut reader = Self::frozen(generation);
-        reader.point.fill_cache(false);
+        if let Some(point) = &mut reader.point {
+            point.fill_cache(false);
+        }
         (reader.fills_cache, reader.moment) = (false, None);
         reader
     }
@@ -60,7 +83,7 @@ impl<'g> Reader<'g> {
     pub(super) fn applied_index(&self) -> Result<Option<u64>, StoreError> {
         match self.moment.and_then(|moment| moment.applied) {
             Some(known) => Ok(Some(known)),
-            None => generation::applied_index(self.generation.db(), &self.point),
+            None => generation::applied_index(self.generation.db(), self.options()),
         }
     }
 
@@ -70,13 +93,11 @@ impl<'g> Reader<'g> {
         (self.snapshot.is_none() || after.is_some()).then(|| self.generation.hot.get(key, after))
     }
 
-    fn iterator(
-        &self,
-        at: usize,
-        from: &[u8],
-        to: &[u8],
-        direction: Direction,
-    ) -> DBRawIterator<'_> {
+    fn options(&self) -> &ReadOptions {
+        self.point.as_ref().unwrap_or(&self.generation.current)
+    }
+
+    fn iterator(&self, at: usize, (from, to): (Vec<u8>, Vec<u8>)) -> DBRawIterator<'_> {
         let mut options = ReadOptions::default();
         options.fill_cache(self.fills_cache);
         if let Some(snapshot) = &self.snapshot {
@@ -85,12 +106,7 @@ impl<'g> Reader<'g> {
         options.set_iterate_lower_bound(from);
         options.set_iterate_upper_bound(to);
         let db = self.generation.db();
-        let mut rows = db.raw_iterator_cf_opt(family(db, ROW_FAMILIES[at]), options);
-        match direction {
-            Direction::Ascending => rows.seek_to_first(),
-            Direction::Descending => rows.seek_to_last(),
-        }
-        rows
+        db.raw_iterator_cf_opt(family(db, ROW_FAMILIES[at]), options)
     }
 }
 
@@ -114,12 +130,13 @@ impl Read for Reader<'_> {
         direction: Direction,
         visit: &mut Visit<'_>,
     ) -> Result<(), Fault> {
+        let span = Span { from, to, direction };
         match if hot::is_usually_empty(from, to) { self.cached(from) } else { None } {
-            None => self.scan_stored(from, to, direction, visit),
+            None => Ok(self.scan_stored(span, visit)?),
             Some(CachedRow::Row(_)) => Ok(()),
             Some(CachedRow::Nothing { writes }) => {
                 let mut is_empty = true;
-                self.scan_stored(from, to, direction, &mut |key, value| {
+                self.scan_stored(span, &mut |key, value| {
                     is_empty = false;
                     visit(key, value)
                 })?;
@@ -155,51 +172,75 @@ impl Read for Reader<'_> {
 }
 
 impl Reader<'_> {
-    fn scan_stored(
-        &self,
-        from: &[u8],
-        to: &[u8],
-        direction: Direction,
-        visit: &mut Visit<'_>,
-    ) -> Result<(), Fault> {
-        if from >= to {
+    fn scan_stored(&self, span: Span<'_>, visit: &mut Visit<'_>) -> Result<(), StoreError> {
+        if span.from >= span.to {
             return Ok(());
         }
-        let mut streams: Vec<_> =
-            families_between(from, to).map(|at| self.iterator(at, from, to, direction)).collect();
-        loop {
-            for stream in &streams {
-                self.noted(stream.status().context("scan rows"))?;
-            }
-            let keys = streams.iter().enumerate().filter_map(|(at, rows)| Some((rows.key()?, at)));
-            let next = match direction {
-                Direction::Ascending => keys.min(),
-                Direction::Descending => keys.max(),
-            };
-            let Some((_, at)) = next else { return Ok(()) };
-            let Some(stream) = streams.get_mut(at) else { return Ok(()) };
-            if let Some((key, value)) = stream.item()
-                && visit(key, value) == ControlFlow::Break(())
-            {
-                return Ok(());
-            }
-            match direction {
-                Direction::Ascending => stream.next(),
-                Direction::Descending => stream.prev(),
+        let (places, keys) = (span.places(), &self.generation.keys);
+        let mut streams = Vec::new();
+        for (kind, is_needed) in [
+            (Kind::Plain, places.plain || self.has_plain_rows),
+            (Kind::Singles, places.singles),
+            (Kind::Pages, places.pages),
+        ] {
+            if is_needed && (kind == Kind::Plain || self.generation.is_encrypted()) {
+                for at in (0..ROW_FAMILIES.len()).filter(|at| places.families[*at]) {
+                    let stored = self.iterator(at, span.bounds(kind));
+                    streams.push(self.noted(Stream::begin(stored, kind, span, keys))?);
+                }
             }
         }
+        self.noted(scan::merge(&mut streams, span, keys, visit))
     }
 
     fn stored(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        let db = self.generation.db();
-        let rows = family(db, ROW_FAMILIES[family_of(key)]);
-        self.noted(db.get_cf_opt(rows, key, &self.point).context("read a row"))
+        let (form, at) = (layout::form_of(key), family_of(key));
+        if form == Form::Plain || self.has_plain_rows {
+            let db = self.generation.db();
+            let found = db.get_cf_opt(family(db, ROW_FAMILIES[at]), key, self.options());
+            let found = self.noted(found.context("read a row"))?;
+            if found.is_some() || !self.generation.is_encrypted() {
+                return Ok(found);
+            }
+        }
+        match form {
+            Form::Plain => Ok(None),
+            Form::Single => self.noted(self.single(key)),
+            Form::Paged(paging) => self.noted(self.paged(paging, key)),
+        }
     }
 
-    /// Returns what was read. A wrong checksum is recorded: the next caller need not find it again.
+    fn single(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        let (db, place) = (self.generation.db(), layout::within(SINGLES, key));
+        let rows = family(db, ROW_FAMILIES[family_of(key)]);
+        let found = db.get_pinned_cf_opt(rows, &place, self.options()).context("read a row")?;
+        found.map(|sealed| page::open(&self.generation.keys, &place, &sealed)).transpose()
+    }
+
+    fn paged(&self, paging: Paging, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        let at = family_of(key);
+        let mut pages = self.pages.borrow_mut();
+        // Without a snapshot, a plain row may have moved into the page since that was read.
+        let may_reuse = self.snapshot.is_some() || !self.has_plain_rows;
+        let last = match pages[at].take() {
+            Some(last) if may_reuse && paging.joins(key, &last.0[1..]) => last,
+            _ => {
+                let place = paging.page_of(key);
+                let page = stored_page(self.generation, at, &place, self.options())?;
+                Box::new((place, page))
+            }
+        };
+        match pages[at].insert(last).1.slot(paging.slot_of(key)) {
+            Slot::Empty => Ok(None),
+            Slot::Row(row) => Ok(Some(row.to_vec())),
+            Slot::Outside => self.single(key),
+        }
+    }
+
+    /// Returns what was read. Damage is recorded: the next caller need not find it again.
     fn noted<T>(&self, read: Result<T, StoreError>) -> Result<T, StoreError> {
         read.inspect_err(|error| {
-            if error.is_corruption() {
+            if error.is_corruption() || matches!(error, StoreError::Damaged(_)) {
                 self.generation.damage.note(error.to_string());
             }
         })
@@ -214,46 +255,5 @@ impl Reader<'_> {
         let bytes =
             self.get(key)?.ok_or_else(|| Fault(format!("a version of the {what} is missing")))?;
         Ok(decode(&bytes, what)?)
-    }
-}
-
-/// The families that can hold a key of the range; nearly always one.
-fn families_between(from: &[u8], to: &[u8]) -> impl Iterator<Item = usize> {
-    let mut wanted = [true; ROW_FAMILIES.len()];
-    if let (Some((namespace, [low, ..])), Some((same, [high, rest @ ..]))) =
-        (from.split_at_checked(4), to.split_at_checked(4))
-        && namespace == same
-    {
-        wanted = [false; ROW_FAMILIES.len()];
-        // A bound that ends with the table byte excludes the table.
-        let high = if rest.is_empty() { high.saturating_sub(1) } else { *high };
-        for table in *low..=high {
-            wanted[family_of(&[0, 0, 0, 0, table])] = true;
-        }
-    }
-    wanted.into_iter().enumerate().filter_map(|(at, wanted)| wanted.then_some(at))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    #[rustfmt::skip]
-    fn a_scan_opens_only_the_families_it_needs() {
-        let cases: [(&[u8], &[u8], &[usize]); 9] = [
-            (&[0, 0, 0, 1, 30], &[0, 0, 0, 1, 31], &[1]),
-            (&[0, 0, 0, 1, 32], &[0, 0, 0, 1, 33], &[3]),
-            (&[0, 0, 0, 0, 8, 5], &[0, 0, 0, 0, 8, 9], &[4]),
-            (&[0, 0, 0, 0, 7, 5], &[0, 0, 0, 0, 7, 9], &[5]),
-            (&[0, 0, 0, 1, 33], &[0, 0, 0, 1, 40, 1], &[0]),
-            (&[0, 0, 0, 1, 31], &[0, 0, 0, 1, 32, 1], &[2, 3]),
-            (&[0, 0, 0, 1], &[0, 0, 0, 2], &[0, 1, 2, 3, 4, 5, 6]),
-            (&[0, 0, 0, 1, 30], &[0, 0, 0, 2, 31], &[0, 1, 2, 3, 4, 5, 6]),
-            (&[], &[0xff; 16], &[0, 1, 2, 3, 4, 5, 6]),
-        ];
-        for (from, to, expected) in cases {
-            assert_eq!(families_between(from, to).collect::<Vec<_>>(), expected, "{from:?} {to:?}");
-        }
     }
 }

@@ -223,6 +223,33 @@ impl StateStore {
     pub fn checkpoint(&self) -> Result<Snapshot, StoreError> {
         let _one = self.publishing.lock();
         let building = Timer::begin(&self.meters.snapshot_seconds);
+        let snapshot = self.publish(self.stage()?)?;
+        crash_point("checkpoint.published");
+        building.done();
+        Ok(snapshot)
+    }
+
+    /// Publishes a snapshot, even if nothing was applied since the last one, and deletes all others.
+    pub(super) fn replace_snapshots(&self) -> Result<(), StoreError> {
+        let _one = self.publishing.lock();
+        let (staged, snapshots) = (self.stage()?, self.data_dir.join("snap"));
+        let name = name_of(&staged.manifest);
+        let (dir, replaced) = (snapshots.join(&name), self.staging_dir("replaced")?);
+        if dir.is_dir() {
+            // If a crash leaves no snapshot, the next start builds one.
+            files::rename(&dir, &replaced)?;
+            crash_point("erasure.no_snapshot");
+        }
+        files::rename(&staged.dir, &dir)?;
+        files::remove(&replaced)?;
+        for old in published(&snapshots)?.into_iter().filter(|other| *other != name) {
+            files::remove(&snapshots.join(old))?;
+        }
+        files::sync(&snapshots)
+    }
+
+    /// Builds a complete snapshot that has no name yet. The caller holds the lock.
+    fn stage(&self) -> Result<Snapshot, StoreError> {
         self.flush()?;
         let staging = self.staging_dir("checkpoint")?;
         crash_point("checkpoint.begin");
@@ -248,10 +275,7 @@ impl StateStore {
         }
         files::write_atomic(&staging.join(MANIFEST), &manifest.to_bytes())?;
         crash_point("checkpoint.manifest");
-        let snapshot = self.publish(Snapshot { dir: staging, manifest })?;
-        crash_point("checkpoint.published");
-        building.done();
-        Ok(snapshot)
+        Ok(Snapshot { dir: staging, manifest })
     }
 
     /// Lets a snapshot that is being built fail, and all later ones: its digests take time in
@@ -291,7 +315,7 @@ impl StateStore {
             }
             return Ok(newest);
         }
-        let dir = snapshots.join(format!("{:020}", snapshot.manifest.index));
+        let dir = snapshots.join(name_of(&snapshot.manifest));
         files::rename(&snapshot.dir, &dir)?;
         crash_point("checkpoint.renamed");
         let names = published(&snapshots)?;
@@ -312,6 +336,10 @@ pub(super) fn clear_staging(snapshots: &Path) -> Result<(), StoreError> {
         }
     }
     Ok(())
+}
+
+fn name_of(manifest: &Manifest) -> String {
+    format!("{:020}", manifest.index)
 }
 
 /// Names of published snapshots, oldest first.

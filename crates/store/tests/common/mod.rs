@@ -5,8 +5,11 @@ use std::fs;
 use std::path::Path;
 
 use ledger::Writes;
-use ledger::table::Table;
+use ledger::table::{self, Meta, Table};
+use store::MasterKey;
 use store::state::{AppliedMeta, StateStore};
+
+pub const MASTER: MasterKey = MasterKey::new([7; 32]);
 
 pub fn key(namespace: u32, table: Table, number: u64) -> Vec<u8> {
     let mut key = namespace.to_be_bytes().to_vec();
@@ -41,5 +44,28 @@ pub fn copy_dir(from: &Path, to: &Path) {
     for file in fs::read_dir(from).expect("list") {
         let path = file.expect("file").path();
         fs::copy(&path, to.join(path.file_name().expect("a name"))).expect("copy");
+    }
+}
+
+/// The write that raises the feature level to the one with encryption.
+pub fn raise_level() -> Writes {
+    let level = types::codec::encode(&types::levels::ENCRYPTION_LEVEL);
+    let mut writes = Writes::from([(table::meta(Meta::FeatureLevel), Some(level))]);
+    writes.chores.rotation = true;
+    writes
+}
+
+/// Rewrites and erases as a node does in the background.
+pub fn erase(store: &StateStore) {
+    while store.rewrite_some().expect("a step") {}
+    store.erase_from_tables().expect("the tables are rewritten");
+    store.finish_erasure().expect("the snapshots are replaced");
+}
+
+/// Whether some file below a directory contains these bytes.
+pub fn is_in_files(path: &Path, wanted: &[u8]) -> bool {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().any(|entry| is_in_files(&entry.path(), wanted)),
+        Err(_) => fs::read(path).is_ok_and(|bytes| memchr::memmem::find(&bytes, wanted).is_some()),
     }
 }

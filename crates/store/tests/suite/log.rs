@@ -9,8 +9,10 @@ use std::sync::mpsc::{self, Receiver};
 use store::StoreError;
 use store::log::{LogOptions, LogStore, MetaKind, SyncCallback};
 
+use crate::common::MASTER;
+
 fn open(dir: &Path) -> LogStore {
-    LogStore::open(dir, &LogOptions::default()).expect("open")
+    LogStore::open(dir, &LogOptions::default(), &MASTER).expect("open")
 }
 
 fn payload(index: u64) -> Vec<u8> {
@@ -45,14 +47,14 @@ fn entries_are_readable_at_return_and_come_back_after_a_restart() {
     for tail_bytes in [0, 40, 1 << 20] {
         let dir = tempfile::tempdir().expect("dir");
         let options = LogOptions { tail_bytes, ..LogOptions::default() };
-        let log = LogStore::open(dir.path(), &options).expect("open");
+        let log = LogStore::open(dir.path(), &options, &MASTER).expect("open");
         let (done, receiver) = signal();
         log.append(entries(0..10), done).expect("append");
         assert_eq!(indexes(&log, 0..100), (0..10).collect::<Vec<_>>());
         assert_eq!(indexes(&log, 3..6), [3, 4, 5]);
         receiver.recv().expect("called").expect("durable");
         drop(log);
-        let log = LogStore::open(dir.path(), &options).expect("open again");
+        let log = LogStore::open(dir.path(), &options, &MASTER).expect("open again");
         assert_eq!((log.first(), log.last()), (Some(0), Some(9)));
         assert_eq!(indexes(&log, 0..100), (0..10).collect::<Vec<_>>());
     }
@@ -169,7 +171,7 @@ fn a_waited_value_survives_and_a_second_process_is_told() {
     let log = open(dir.path());
     log.save_meta_wait(MetaKind::Node, b"7").expect("durable");
     log.save_meta_lazy(MetaKind::Committed, b"c").expect("lazy");
-    let second = LogStore::open(dir.path(), &LogOptions::default());
+    let second = LogStore::open(dir.path(), &LogOptions::default(), &MASTER);
     assert!(matches!(second.err(), Some(StoreError::InUse(_))));
     drop(log);
     assert_eq!(open(dir.path()).meta(MetaKind::Node).expect("meta").as_deref(), Some(&b"7"[..]));
@@ -218,12 +220,12 @@ fn a_tail_that_was_synced_and_is_gone_is_noticed() {
         let cut = frozen(dir.path());
         let (path, bytes) = newest_wal(cut.path());
         fs::write(path, &bytes[..keep]).expect("cut");
-        let result = LogStore::open(cut.path(), &LogOptions::default());
+        let result = LogStore::open(cut.path(), &LogOptions::default(), &MASTER);
         match result.err() {
             Some(StoreError::LostSyncedRecords { .. }) => noticed += 1,
             other => panic!("cut to {keep} of {} bytes: {other:?}", bytes.len()),
         }
-        let again = LogStore::open(cut.path(), &LogOptions::default());
+        let again = LogStore::open(cut.path(), &LogOptions::default(), &MASTER);
         assert!(matches!(again.err(), Some(StoreError::LostSyncedRecords { .. })), "permanently");
     }
     assert_eq!(noticed, 4);
@@ -240,7 +242,7 @@ fn a_flipped_bit_in_the_synced_tail_is_noticed() {
     let last = bytes.windows(8).rposition(|bytes| bytes == b"entry 49").expect("the last record");
     bytes[last / 2] ^= 1;
     fs::write(path, bytes).expect("write");
-    assert!(LogStore::open(copy.path(), &LogOptions::default()).is_err());
+    assert!(LogStore::open(copy.path(), &LogOptions::default(), &MASTER).is_err());
 }
 
 #[test]
@@ -263,7 +265,7 @@ fn a_lost_mark_next_to_a_used_log_is_refused() {
     append(&open(dir.path()), 0..3);
     fs::remove_file(dir.path().join("hwm")).expect("remove");
     for _ in 0..2 {
-        let result = LogStore::open(dir.path(), &LogOptions::default());
+        let result = LogStore::open(dir.path(), &LogOptions::default(), &MASTER);
         assert!(matches!(result.err(), Some(StoreError::Damaged(_))));
     }
 }

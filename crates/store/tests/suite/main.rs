@@ -4,6 +4,8 @@
 #[path = "../common/mod.rs"]
 mod common;
 mod compiler;
+mod encrypted;
+mod erasure;
 mod log;
 mod state;
 mod views;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::ops::ControlFlow;
 
-use common::{applied, key, row, write};
+use common::{MASTER, applied, key, row, write};
 use ledger::table::Table;
 use ledger::{Direction, MapState, Read, Writes};
 use store::StoreError;
@@ -36,7 +36,7 @@ const TABLES: [Table; 6] =
 #[test]
 fn scans_agree_with_an_ordered_map() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     let mut map = MapState::default();
     for index in 0..60u64 {
         let table = TABLES[usize::try_from(index).expect("small") % TABLES.len()];
@@ -76,7 +76,7 @@ fn scans_agree_with_an_ordered_map() {
 #[test]
 fn a_scan_ends_at_a_break() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     (0..9).for_each(|index| write(&store, index));
     let mut seen = 0;
     store
@@ -94,7 +94,7 @@ fn a_scan_ends_at_a_break() {
 #[test]
 fn a_view_keeps_its_moment() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     write(&store, 0);
     store
         .with_view(|view, index| {
@@ -111,7 +111,7 @@ fn a_view_keeps_its_moment() {
 #[test]
 fn a_restart_gives_back_rows_and_applied_entry() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     assert_eq!((store.applied(), store.flushed_index()), (None, None));
     (0..5).for_each(|index| write(&store, index));
     assert_eq!(store.flushed_index(), None);
@@ -119,7 +119,7 @@ fn a_restart_gives_back_rows_and_applied_entry() {
     assert_eq!(store.flushed_index(), Some(4));
     let hash = store.state_hash().expect("hash");
     drop(store);
-    let store = StateStore::open(dir.path()).expect("open again");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open again");
     assert_eq!(store.applied(), Some(applied(4)));
     assert_eq!(store.flushed_index(), Some(4));
     assert_eq!(store.state_hash().expect("hash"), hash);
@@ -131,7 +131,7 @@ fn a_restart_gives_back_rows_and_applied_entry() {
 fn a_state_of_a_newer_feature_level_is_not_opened() {
     for (level, opens) in [(ledger::FEATURE_LEVEL, true), (ledger::FEATURE_LEVEL + 1, false)] {
         let dir = tempfile::tempdir().expect("dir");
-        let store = StateStore::open(dir.path()).expect("open");
+        let store = StateStore::open(dir.path(), &MASTER).expect("open");
         let mut writes = Writes::new();
         let key = ledger::table::meta(ledger::table::Meta::FeatureLevel);
         writes.insert(&key, Some(&types::codec::encode(&level)));
@@ -139,7 +139,7 @@ fn a_state_of_a_newer_feature_level_is_not_opened() {
         store.write(&writes, &applied).expect("written");
         store.flush().expect("flush");
         drop(store);
-        let again = StateStore::open(dir.path()).map(drop);
+        let again = StateStore::open(dir.path(), &MASTER).map(drop);
         assert_eq!(again.is_ok(), opens, "{again:?}");
     }
 }
@@ -147,11 +147,11 @@ fn a_state_of_a_newer_feature_level_is_not_opened() {
 #[test]
 fn the_rows_of_another_build_are_not_read() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     write(&store, 1);
     store.flush().expect("flush");
     drop(store);
-    StateStore::open(dir.path()).expect("its own");
+    StateStore::open(dir.path(), &MASTER).expect("its own");
 
     let (path, options) = (dir.path().join("state/gen-1"), rocksdb::Options::default());
     let families = rocksdb::DB::list_cf(&options, &path).expect("a database");
@@ -159,7 +159,7 @@ fn the_rows_of_another_build_are_not_read() {
     let meta = database.cf_handle("meta").expect("there");
     database.delete_cf(meta, b"format").expect("as it was before there were formats");
     drop(database);
-    let refused = StateStore::open(dir.path()).err().expect("other rows");
+    let refused = StateStore::open(dir.path(), &MASTER).err().expect("other rows");
     assert!(matches!(refused, StoreError::Format { .. }), "{refused}");
 
     let families = rocksdb::DB::list_cf(&options, &path).expect("a database");
@@ -167,7 +167,7 @@ fn the_rows_of_another_build_are_not_read() {
     database.drop_cf("replies").expect("as it was before it had a family");
     drop(database);
     let families = rocksdb::DB::list_cf(&options, &path).expect("a database");
-    let refused = StateStore::open(dir.path()).err().expect("other families");
+    let refused = StateStore::open(dir.path(), &MASTER).err().expect("other families");
     assert!(matches!(refused, StoreError::Format { .. }), "{refused}");
     let after = rocksdb::DB::list_cf(&options, &path).expect("a database");
     assert_eq!(after, families, "the build that wrote it reads it still");
@@ -177,7 +177,7 @@ fn the_rows_of_another_build_are_not_read() {
 fn a_wrong_bit_of_a_table_is_told_to_nobody_and_kept_in_mind() {
     const WORDS: &[u8] = b"as it was written, bit by bit";
     let dir = tempfile::tempdir().expect("dir");
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     let leaf = key(0, Table::Leaves, 7);
     let writes = Writes::from([(leaf.clone(), Some(WORDS.to_vec()))]);
     store.write(&writes, &applied(1)).expect("write");
@@ -200,7 +200,7 @@ fn a_wrong_bit_of_a_table_is_told_to_nobody_and_kept_in_mind() {
         flipped += 1;
     }
     assert_eq!(flipped, 1, "one table has it");
-    let store = StateStore::open(dir.path()).expect("nothing of it is read yet");
+    let store = StateStore::open(dir.path(), &MASTER).expect("nothing of it is read yet");
     assert_eq!(store.damage().what(), None);
     read(&store).expect_err("it has another checksum");
     let what = store.damage().what().expect("it is kept in mind");
@@ -210,7 +210,7 @@ fn a_wrong_bit_of_a_table_is_told_to_nobody_and_kept_in_mind() {
 #[test]
 fn many_entries_or_many_bytes_want_a_flush() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     store.write(&Writes::new(), &applied(49_998)).expect("write");
     assert!(!store.needs_flush());
     store.write(&Writes::new(), &applied(49_999)).expect("write");
@@ -237,7 +237,7 @@ fn the_hash_tells_moved_bytes_apart() {
         .into_iter()
         .map(|(key, value)| {
             let dir = tempfile::tempdir().expect("dir");
-            let store = StateStore::open(dir.path()).expect("open");
+            let store = StateStore::open(dir.path(), &MASTER).expect("open");
             store.write(&Writes::from([(key, Some(value))]), &applied(1)).expect("write");
             store.state_hash().expect("hash").1
         })
@@ -248,7 +248,7 @@ fn the_hash_tells_moved_bytes_apart() {
 #[test]
 fn a_snapshot_moves_a_whole_state_to_another_node() {
     let (dir, other) = (tempfile::tempdir().expect("dir"), tempfile::tempdir().expect("dir"));
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     assert!(store.checkpoint().is_err(), "nothing is applied");
     (0..40).for_each(|index| write(&store, index));
     let hash = store.state_hash().expect("hash").1;
@@ -257,7 +257,7 @@ fn a_snapshot_moves_a_whole_state_to_another_node() {
     assert_eq!((snapshot.manifest.index, store.flushed_index()), (39, Some(39)));
     write(&store, 40);
 
-    let receiver = StateStore::open(other.path()).expect("open");
+    let receiver = StateStore::open(other.path(), &MASTER).expect("open");
     (0..7).for_each(|index| write(&receiver, index));
     let staged = receiver.staging_dir("received").expect("dir");
     common::copy_dir(&snapshot.dir, &staged);
@@ -277,7 +277,7 @@ fn a_snapshot_moves_a_whole_state_to_another_node() {
     write(&receiver, 40);
     assert_eq!(receiver.state_hash().expect("hash"), store.state_hash().expect("hash"));
     drop(receiver);
-    let receiver = StateStore::open(other.path()).expect("open again");
+    let receiver = StateStore::open(other.path(), &MASTER).expect("open again");
     assert_eq!(receiver.state_hash().expect("hash"), store.state_hash().expect("hash"));
     let generations = fs::read_dir(other.path().join("state")).expect("list").count();
     assert_eq!(generations, 1, "the old generation is gone");
@@ -286,7 +286,7 @@ fn a_snapshot_moves_a_whole_state_to_another_node() {
 #[test]
 fn an_older_snapshot_never_replaces_newer_state_or_snapshot() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     write(&store, 5);
     let old = store.checkpoint().expect("checkpoint");
     let kept = store.staging_dir("kept").expect("dir");
@@ -311,7 +311,7 @@ fn an_older_snapshot_never_replaces_newer_state_or_snapshot() {
 fn snapshot_and_receiver() -> ([TempDir; 2], StateStore, Snapshot, StateStore) {
     let dirs = [(); 2].map(|()| tempfile::tempdir().expect("dir"));
     let [store, receiver] =
-        [&dirs[0], &dirs[1]].map(|dir| StateStore::open(dir.path()).expect("open"));
+        [&dirs[0], &dirs[1]].map(|dir| StateStore::open(dir.path(), &MASTER).expect("open"));
     (0..9).for_each(|index| write(&store, index));
     let snapshot = store.checkpoint().expect("checkpoint");
     (dirs, store, snapshot, receiver)
@@ -356,19 +356,19 @@ fn a_damaged_snapshot_is_refused_and_changes_nothing() {
 #[test]
 fn a_state_without_its_pointer_is_refused() {
     let dir = tempfile::tempdir().expect("dir");
-    drop(StateStore::open(dir.path()).expect("open"));
+    drop(StateStore::open(dir.path(), &MASTER).expect("open"));
     fs::remove_file(dir.path().join("CURRENT")).expect("remove");
-    assert!(matches!(StateStore::open(dir.path()).err(), Some(StoreError::Damaged(_))));
+    assert!(matches!(StateStore::open(dir.path(), &MASTER).err(), Some(StoreError::Damaged(_))));
     fs::write(dir.path().join("CURRENT"), "gen-7\n").expect("write");
-    assert!(matches!(StateStore::open(dir.path()).err(), Some(StoreError::Damaged(_))));
+    assert!(matches!(StateStore::open(dir.path(), &MASTER).err(), Some(StoreError::Damaged(_))));
 }
 
 #[test]
 fn a_pointer_with_a_wrong_bit_costs_no_state() {
     let (dir, other) = (tempfile::tempdir().expect("dir"), tempfile::tempdir().expect("dir"));
-    let from = StateStore::open(other.path()).expect("open");
+    let from = StateStore::open(other.path(), &MASTER).expect("open");
     (0..9).for_each(|index| write(&from, index));
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     store.install(&from.checkpoint().expect("checkpoint").dir).expect("install");
     let applied = store.applied();
     drop(store);
@@ -379,14 +379,14 @@ fn a_pointer_with_a_wrong_bit_costs_no_state() {
         let mut bytes = good.clone();
         bytes[bit / 8] ^= 1 << (bit % 8);
         fs::write(&pointer, &bytes).expect("write");
-        match StateStore::open(dir.path()) {
+        match StateStore::open(dir.path(), &MASTER) {
             // Other white space at its end changes nothing.
             Ok(store) => assert_eq!((bit / 8, store.applied()), (5, applied.clone()), "{bytes:?}"),
             Err(StoreError::Damaged(_)) => {}
             Err(other) => panic!("{bytes:?}: {other}"),
         }
         fs::write(&pointer, &good).expect("write");
-        let store = StateStore::open(dir.path()).expect("all is there");
+        let store = StateStore::open(dir.path(), &MASTER).expect("all is there");
         assert_eq!(store.applied(), applied, "after {bytes:?}");
     }
 }
@@ -394,10 +394,10 @@ fn a_pointer_with_a_wrong_bit_costs_no_state() {
 #[test]
 fn a_snapshot_from_elsewhere_stays_where_it_is() {
     let (dir, other) = (tempfile::tempdir().expect("dir"), tempfile::tempdir().expect("dir"));
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     (0..9).for_each(|index| write(&store, index));
     let snapshot = store.checkpoint().expect("checkpoint");
-    let receiver = StateStore::open(other.path()).expect("open");
+    let receiver = StateStore::open(other.path(), &MASTER).expect("open");
     let installed = receiver.install(&snapshot.dir).expect("install");
     assert!(installed.dir.starts_with(other.path()));
     assert_eq!(installed.manifest, snapshot.manifest);
@@ -429,7 +429,7 @@ fn files_of_the_snapshot_before_are_not_wanted_again() {
 #[test]
 fn a_snapshot_that_is_held_stays_however_many_follow() {
     let dir = tempfile::tempdir().expect("dir");
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     write(&store, 0);
     let first = store.checkpoint().expect("checkpoint");
     let held = first.hold().expect("held");

@@ -4,7 +4,7 @@ use ledger::table::Table;
 use ledger::{Direction, Read, Writes};
 use store::state::StateStore;
 
-use crate::common::{applied, key};
+use crate::common::{MASTER, applied, key};
 use crate::state::scan;
 
 /// Views share a cache of some rows, and of the absence of freezes.
@@ -12,7 +12,7 @@ use crate::state::scan;
 fn views_see_whole_writes_while_they_share_cached_rows() {
     const WRITES: u64 = 20_000;
     let dir = tempfile::tempdir().expect("dir");
-    let store = StateStore::open(dir.path()).expect("open");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
     let [hot, cold, freeze] = [Table::Agents, Table::Intents, Table::Freezes].map(|t| key(1, t, 1));
     let (from, to) = (&freeze[..5], ledger::table::end_of(&freeze[..5]));
     let value = |index: u64| index.to_be_bytes().to_vec();

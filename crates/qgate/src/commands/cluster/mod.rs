@@ -105,6 +105,10 @@ pub(crate) enum ClusterCommand {
     /// node keeps running.
     #[command(after_help = "Example: qgate cluster backup --endpoint http://127.0.0.1:4010")]
     Backup,
+    /// Make every node encrypt its data with new storage keys, and destroy the old ones. The nodes
+    /// do this in the background. The file `data.key` does not change.
+    #[command(after_help = "Example: qgate cluster rotate-storage-keys")]
+    RotateStorageKeys,
     Restore(RestoreArgs),
     ForceNew(ForceNewArgs),
     Certificates(CertificatesArgs),
@@ -151,6 +155,11 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand) -> Outcome {
             Ok(Exit::Done)
         }
         ClusterCommand::Backup => restore::backup(global).await,
+        ClusterCommand::RotateStorageKeys => {
+            let exit = change(global, "rotate-storage-keys", &api::Empty {}).await?;
+            note("a node has finished when its metric gate_storage_rewriting is 0 again");
+            Ok(exit)
+        }
         ClusterCommand::Restore(args) => restore::restore(global.output(), args),
         ClusterCommand::ForceNew(args) => restore::force_new(global.output(), args),
         ClusterCommand::Token(args) => token(global, args.valid).await,

@@ -10,7 +10,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 use client::Request;
-use replica::{RestoreError, RestoreReason, Source, restore_cluster};
+use replica::{RestoreError, RestoreReason, Source, StoreError, restore_cluster};
 use serde_json::{Value, json};
 use types::limits::BACKUP_MS_MAX;
 
@@ -149,8 +149,8 @@ fn failed(error: &RestoreError) -> Failure {
         RestoreError::IdUsed { .. } => {
             failure.next("set another node.id, e.g. the highest plus one")
         }
-        RestoreError::OtherKey(_) => {
-            failure.next("copy the old data.key to data_key_file; it decrypts what is sealed")
+        RestoreError::OtherKey(_) | RestoreError::Store(StoreError::OtherDataKey) => {
+            failure.next("copy the old data.key to data_key_file; it decrypts the data")
         }
         RestoreError::SameCluster(_) => {
             failure.next("generate an id (`openssl rand -hex 16`) for `qgate cluster certificates`")

@@ -132,7 +132,7 @@ fn wait(append: impl FnOnce(SyncCallback) -> Result<(), StoreError>) {
 /// Opens an image after a power failure, checks it, appends to it, and opens it again.
 fn survives(image: &Image, expected: &Expected, ends: u64) {
     let dir = restore(image);
-    let store = LogStore::open(dir.path(), &OPTIONS).expect("opens");
+    let store = LogStore::open(dir.path(), &OPTIONS, &MASTER).expect("opens");
     expected.check(&store, ends);
     let next = store.last().map_or(expected.first, |last| last + 1);
     let mut longer = expected.clone();
@@ -143,12 +143,12 @@ fn survives(image: &Image, expected: &Expected, ends: u64) {
     longer.check(&store, next + 1);
     let cut_again = restore(&self::image(&store, dir.path()));
     drop(store);
-    longer.check(&LogStore::open(cut_again.path(), &OPTIONS).expect("again"), next + 1);
+    longer.check(&LogStore::open(cut_again.path(), &OPTIONS, &MASTER).expect("again"), next + 1);
 }
 
 fn run(steps: Vec<Step>, seed: u64) {
     let dir = tempfile::tempdir().expect("dir");
-    let mut store = LogStore::open(dir.path(), &OPTIONS).expect("open");
+    let mut store = LogStore::open(dir.path(), &OPTIONS, &MASTER).expect("open");
     let mut expected = Expected::default();
     for (position, step) in steps.into_iter().enumerate() {
         let before = image(&store, dir.path());
@@ -199,7 +199,7 @@ fn run(steps: Vec<Step>, seed: u64) {
             }
             Step::Restart => {
                 drop(store);
-                store = LogStore::open(dir.path(), &OPTIONS).expect("open again");
+                store = LogStore::open(dir.path(), &OPTIONS, &MASTER).expect("open again");
             }
         }
         // Whatever happened before, it is on the disk when the next append is.

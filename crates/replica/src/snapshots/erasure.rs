@@ -1,0 +1,116 @@
+//! Brings the files of a node in line with its rows: it finishes a change of the storage keys, and
+//! erases redacted data from the log, the table files and the snapshots.
+//!
+//! Promise: an erasure begins at most [`crate::Config::erasure_delay`] after a redaction, on every
+//! node for itself. It needs no leader, and adds nothing to the log.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use store::StoreError;
+use store::log::KeyChange;
+use store::state::{StateStore, Unerased};
+use tokio::time::{Instant, sleep};
+use types::LogTime;
+
+use crate::shared::Core;
+
+/// The polling interval.
+const INTERVAL: Duration = Duration::from_millis(500);
+
+/// The delay after an erasure has failed.
+const RETRY_AFTER: Duration = Duration::from_secs(60);
+
+/// Runs until it is aborted, or the state cannot be rewritten, which stops the node.
+pub(crate) async fn run(core: Arc<Core>) {
+    loop {
+        sleep(INTERVAL).await;
+        if let Err(error) = rewrite(&core).await {
+            tracing::error!(%error, "cannot encrypt the state with its new key, stopping");
+            return core.fail(error.to_string());
+        }
+        let Some(unerased) = core.state.unerased() else { continue };
+        if !unerased.is_urgent && age(&core, unerased) < core.config.erasure_delay {
+            continue;
+        }
+        // The files of a node that is out of service are evidence.
+        if !core.is_in_service() {
+            continue;
+        }
+        let began = Instant::now();
+        tracing::info!("erasing redacted data and old keys from the files of this node");
+        match erase(&core, unerased).await {
+            Ok(()) => tracing::info!(seconds = began.elapsed().as_secs(), "erasure complete"),
+            Err(error) => {
+                tracing::warn!(%error, "the erasure failed; it begins again in a minute");
+                sleep(RETRY_AFTER).await;
+            }
+        }
+    }
+}
+
+/// For how long data has waited for its erasure, by this node's clock.
+pub(crate) fn age(core: &Core, unerased: Unerased) -> Duration {
+    let now = LogTime(core.config.time.read().wall_us / 1_000);
+    Duration::from_millis(now.since_ms(unerased.since))
+}
+
+/// Takes the steps of a rewrite, and rests for as long as each took, so that commands have the
+/// state to themselves for at least half of the time.
+async fn rewrite(core: &Core) -> Result<(), StoreError> {
+    while core.state.is_rewriting() && core.is_in_service() {
+        // Rewritten rows take space until the old files are erased.
+        if !core.disk.has_room() {
+            return Ok(());
+        }
+        let began = Instant::now();
+        if !blocking(&core.state, StateStore::rewrite_some).await? {
+            break;
+        }
+        sleep(began.elapsed().max(Duration::from_millis(1))).await;
+    }
+    Ok(())
+}
+
+async fn erase(core: &Core, unerased: Unerased) -> Result<(), StoreError> {
+    let change = core.log.change_key();
+    let applied = blocking(&core.state, StateStore::erase_from_tables).await?;
+    // Entries that are not committed yet can keep an older key alive. Only a rotation waits for
+    // them, because a node without a majority must still erase.
+    let rotation = change.filter(|_| unerased.is_urgent);
+    purge(core, applied.unwrap_or(0), rotation).await;
+    blocking(&core.log, move |log| log.erase_purged(change)).await?;
+    let _none_arrives = core.receiving.lock().await;
+    blocking(&core.state, StateStore::finish_erasure).await
+}
+
+/// Has Raft purge the log up to an index, and all entries from before a change of the key.
+async fn purge(core: &Core, index: u64, change: Option<KeyChange>) {
+    let has_old_key = || change.is_some_and(|change| core.log.has_entries_before(change));
+    let last = change.map_or(index, |change| index.max(change.next_index.saturating_sub(1)));
+    while core.log.purged() < Some(index) || has_old_key() {
+        let (applied, snapshot) = core.applied_and_snapshot();
+        // These fail only if Raft has stopped, and then this task is aborted.
+        if snapshot < last.min(applied) {
+            _ = core.raft.trigger().snapshot().await;
+        } else if !core.peers.tallies.is_sending() {
+            // A node that receives a snapshot needs the entries after it.
+            _ = core.raft.trigger().purge_log(last).await;
+        }
+        sleep(INTERVAL).await;
+    }
+}
+
+/// Works on a store in another thread. A node that stops waits until the store is released.
+async fn blocking<S: Send + Sync + 'static, T: Send + 'static>(
+    store: &Arc<S>,
+    work: impl FnOnce(&S) -> T + Send + 'static,
+) -> T {
+    let store = store.clone();
+    match platform::blocking(move || work(&store)).await {
+        Ok(done) => done,
+        // The runtime is shutting down.
+        Err(error) if error.is_cancelled() => std::future::pending().await,
+        Err(error) => std::panic::resume_unwind(error.into_panic()),
+    }
+}
