@@ -1,11 +1,11 @@
 //! Log time as text. Output is ISO 8601 in UTC, with milliseconds.
 
 use std::fmt;
+use std::ops::Range;
 
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
-use jiff::fmt::temporal::DateTimePrinter;
-use jiff::tz::TimeZone;
+use jiff::tz::{Offset, TimeZone};
 use types::LogTime;
 
 /// Why a text is not a time.
@@ -47,7 +47,24 @@ impl std::error::Error for TimeError {}
 pub fn iso(time: LogTime) -> String {
     let ms = i64::try_from(time.0).unwrap_or(i64::MAX);
     let at = Timestamp::from_millisecond(ms).unwrap_or(Timestamp::MAX);
-    DateTimePrinter::new().precision(Some(3)).timestamp_to_string(&at)
+    let at = Offset::UTC.to_datetime(at);
+    // An answer has up to a dozen times, and jiff's general printer takes several times as long.
+    let mut text = *b"0000-00-00T00:00:00.000Z";
+    let mut put = |places: Range<usize>, number: i16| {
+        let mut rest = number.unsigned_abs();
+        for digit in text[places].iter_mut().rev() {
+            *digit = b"0123456789"[usize::from(rest % 10)];
+            rest /= 10;
+        }
+    };
+    put(0..4, at.year());
+    put(5..7, at.month().into());
+    put(8..10, at.day().into());
+    put(11..13, at.hour().into());
+    put(14..16, at.minute().into());
+    put(17..19, at.second().into());
+    put(20..23, at.millisecond());
+    str::from_utf8(&text).unwrap_or_default().to_owned()
 }
 
 /// Reads a time with its zone, or a date, which is its midnight in UTC. Returns Unix milliseconds.
@@ -123,6 +140,15 @@ mod tests {
         ];
         for (text, expected) in cases {
             assert_eq!(read_time(text), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn times_are_printed_as_jiff_prints_them() {
+        let printer = jiff::fmt::temporal::DateTimePrinter::new().precision(Some(3));
+        for ms in (0..250_000_000_000_000).step_by(9_999_999_937) {
+            let at = Timestamp::from_millisecond(ms).unwrap();
+            assert_eq!(iso(LogTime(ms.unsigned_abs())), printer.timestamp_to_string(&at));
         }
     }
 
