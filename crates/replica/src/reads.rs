@@ -169,6 +169,10 @@ pub(crate) async fn read_point(
     if Bug::ReadsUnapplied.is_planted() {
         wanted = 0;
     }
+    let index = core.listeners.progress.borrow().index;
+    if index.0 >= wanted {
+        return Ok(ReadPoint { index, term: core.term() });
+    }
     let mut progress = core.listeners.progress.subscribe();
     let applied = progress.wait_for(|progress| progress.index.0 >= wanted);
     let index = match tokio::time::timeout_at(ends, applied).await {
