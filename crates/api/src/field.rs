@@ -8,6 +8,9 @@ use std::marker::PhantomData;
 
 use serde_json::Value;
 
+/// A member of a larger object is found by its hash.
+const COMPARED_MEMBERS_MAX: usize = 16;
+
 /// Returns the [`Field`] for one field of a struct.
 ///
 /// ```
@@ -70,7 +73,12 @@ impl<T> Field<T> {
     /// Returns the member's value in an object, even if the value is null.
     #[must_use]
     pub fn value_in(self, object: &Value) -> Option<&Value> {
-        object.get(self.name)
+        let members = object.as_object()?;
+        // Comparing a few names takes less time than hashing one.
+        if members.len() > COMPARED_MEMBERS_MAX {
+            return members.get(self.name);
+        }
+        members.iter().find_map(|(name, value)| (name == self.name).then_some(value))
     }
 
     /// Returns the same field under another name.

@@ -216,6 +216,66 @@ pub struct Created {
     pub legacy: LegacyCreated,
 }
 
+/// The response to a submission with `Prefer: return=minimal`, if the intent is allowed.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct MinimalAnswer {
+    /// The status of the intent, such as `approved`. It is less specific than the phase.
+    pub status: String,
+    /// What a caller needs to know of an allowed intent.
+    #[serde(flatten)]
+    pub intent: AllowedIntent,
+    /// The execution order, if the request claimed the intent with the `Gate-Claim` header.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub order: Option<ClaimedOrder>,
+}
+
+/// The response to one line of a batch with `Prefer: return=minimal`, if the intent is allowed.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct MinimalLine {
+    /// Always 200.
+    pub status: u16,
+    /// Present if the line was a retry, and this is the stored response to the original request.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub idempotency_replayed: bool,
+    /// The index of the entry in the replicated log.
+    pub gate_index: u64,
+    /// The leader's Raft term.
+    pub gate_term: u64,
+    /// The `status` field that the response body would have if the line were sent as a single
+    /// request.
+    pub answer_status: String,
+    /// What a caller needs to know of an allowed intent.
+    #[serde(flatten)]
+    pub intent: AllowedIntent,
+}
+
+/// What a caller needs to know of an allowed intent.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct AllowedIntent {
+    /// The id of the intent.
+    pub intent_id: String,
+    /// The phase of the intent: `allowed`, or `claimed` if the request claimed it.
+    pub phase: String,
+    /// The revision of the payload. The agent's own payload is revision 1.
+    pub revision: u32,
+    /// The sequence number of the intent's first audit entry.
+    pub audit_leaf: u64,
+    /// The results of the policy rules, if there are any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reasons: Vec<Reason>,
+    /// Why the intent cannot run yet even if it is approved, such as `frozen`.
+    #[schema(required)]
+    pub held_back: Option<String>,
+    /// The id of the freeze that prevents the execution.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub frozen_by: Option<String>,
+    /// Problems that the gate found in the request, although it accepted the request.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<FieldWarning>,
+}
+
 /// What may affect the review of an intent that was just held.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct ReviewNotes {

@@ -54,6 +54,8 @@ pub struct Gate {
     pub(crate) ids: Arc<IdSource>,
     pub(crate) engines: Engines,
     pub(crate) lookup_reader: OnceLock<Arc<dyn LookupReader>>,
+    /// Set once the cluster is at the newest feature level of this build.
+    pub(crate) newest_level: OnceLock<u32>,
     callers: Callers,
     pub(crate) proposed_refusals: ProposedRefusals,
     pub(crate) waiters: Waiters,
@@ -79,6 +81,7 @@ impl Gate {
             ids: Arc::new(IdSource::new(node)),
             engines: Engines::default(),
             lookup_reader: OnceLock::new(),
+            newest_level: OnceLock::new(),
             callers: Callers::default(),
             proposed_refusals: ProposedRefusals::default(),
             waiters: Waiters::default(),

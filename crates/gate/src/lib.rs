@@ -58,7 +58,7 @@ pub use intents::lookups::{LookupReader, Lookups};
 pub use intents::previews::{Read, count_changes};
 pub use intents::revise::ReviseRequest;
 pub use intents::sameness::Sameness;
-pub use intents::submit::{DecideRequest, note_intent};
+pub use intents::submit::DecideRequest;
 pub use intents::watch::Until;
 pub use ledger::{SigningKey, WitnessKey};
 pub use long_reads::{Reader, long_read_threads};

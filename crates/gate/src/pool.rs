@@ -7,6 +7,7 @@
 use std::num::NonZero;
 use std::sync::Arc;
 
+use futures::future::{Either, ready};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use types::limits::INLINE_BYTES_MAX;
 
@@ -41,16 +42,21 @@ pub fn permits() -> usize {
 }
 
 impl LargeTaskPool {
-    /// Runs a task whose cost grows with `bytes`: inline if it is small, else on the pool.
+    /// Runs a task whose cost grows with `bytes`: at once if it is small, else on the pool.
     ///
     /// # Errors
     /// [`Panicked`].
-    pub async fn run<T: Send + 'static>(
+    pub fn run<T: Send + 'static>(
         &self,
         bytes: usize,
         work: impl FnOnce() -> T + Send + 'static,
-    ) -> Result<T, Panicked> {
-        if bytes <= INLINE_BYTES_MAX { Ok(work()) } else { self.large(work).await }
+    ) -> impl Future<Output = Result<T, Panicked>> + Send {
+        // An async function would keep several copies of `work` in the future of every caller.
+        if bytes <= INLINE_BYTES_MAX {
+            Either::Left(ready(Ok(work())))
+        } else {
+            Either::Right(Box::pin(self.large(work)))
+        }
     }
 
     /// Runs a large task on the pool.

@@ -48,18 +48,18 @@ impl HttpServer {
 
     /// All routes, which can also be called in process.
     pub fn routes(&self) -> axum::Router {
-        routes::table::router(self.0.clone())
+        routes::table::router(self.0.clone()).into_service()
     }
 
     /// Reads request bodies for another protocol's server, with the same checks and limits: the
     /// response to a request is its body.
     pub fn intake(&self) -> axum::Router {
-        server::intake::router(self.0.clone())
+        server::intake::router(self.0.clone()).into_service()
     }
 
     /// Answers requests on connections over a listener's limit: liveness probes as usual, and all
     /// others with 503.
     pub fn excess(&self) -> axum::Router {
-        server::excess::router(self.0.clone())
+        server::excess::router(self.0.clone()).into_service()
     }
 }

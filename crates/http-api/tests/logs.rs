@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
+use traces::logs::WithDeferredSpan;
 use tracing_subscriber::fmt::MakeWriter;
 
 use support::{BASIC, TestApi, basic};
@@ -139,8 +140,16 @@ async fn requests_are_found_by_their_id_and_secrets_never() {
         .with_max_level(tracing::Level::TRACE)
         .with_writer(captured.clone())
         .with_ansi(false)
+        .map_event_format(WithDeferredSpan)
         .finish();
     tracing::subscriber::set_global_default(subscriber).expect("this is the only test");
+    check_log(&captured).await;
+    captured.0.lock().clear();
+    traces::logs::defer_spans();
+    check_log(&captured).await;
+}
+
+async fn check_log(captured: &Captured) {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();

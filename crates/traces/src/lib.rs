@@ -5,6 +5,8 @@
 //! payload, metadata or other free text of agents, people or targets into a span.
 #![forbid(unsafe_code)]
 
+pub mod logs;
+
 use std::sync::OnceLock;
 use std::time::SystemTime;
 

@@ -188,7 +188,15 @@ impl Gate {
     /// # Errors
     /// [`GateError::Fault`].
     pub fn feature_level(&self) -> Result<u32, GateError> {
-        Ok(self.look(|state, _| Ok(query::feature_level(state)?))?.0)
+        // The level never falls, and cannot rise above the newest that this build knows.
+        if let Some(newest) = self.newest_level.get() {
+            return Ok(*newest);
+        }
+        let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
+        if level == ledger::FEATURE_LEVEL {
+            _ = self.newest_level.set(level);
+        }
+        Ok(level)
     }
 
     /// Refuses a feature that older nodes would not apply alike.

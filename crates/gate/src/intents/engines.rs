@@ -1,6 +1,6 @@
 //! A cache of each namespace's active policies and destinations, compiled for extracting facts.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use ledger::{Read, StandingBounds, query};
@@ -12,6 +12,7 @@ use types::{
 };
 
 use crate::errors::GateError;
+use crate::handle::Gate;
 use crate::ids::unix_ms;
 use crate::log::Log;
 
@@ -19,7 +20,7 @@ use crate::log::Log;
 /// version is cached.
 #[derive(Default)]
 pub(crate) struct Engines {
-    kept: Mutex<HashMap<NamespaceId, (LogIndex, InForce)>>,
+    kept: Mutex<BTreeMap<NamespaceId, (LogIndex, InForce)>>,
 }
 
 /// A set of destinations, and its version.
@@ -32,7 +33,7 @@ pub(crate) struct InForce {
     destinations: Option<Destinations>,
     has_freezes: bool,
     /// The standing approvals of each agent that had not ended when this was read.
-    standing: Arc<HashMap<AgentId, Vec<StandingCondition>>>,
+    standing: Arc<BTreeMap<AgentId, Vec<StandingCondition>>>,
 }
 
 /// What facts need to know of a standing approval.
@@ -154,6 +155,25 @@ fn order_key(destination: &Destination, subject: &Subject<'_>) -> Option<Digest>
     Some(Digest::of_parts(&[destination.name.as_bytes(), value.as_bytes()]))
 }
 
+impl Gate {
+    /// The compiled policies that are in force in a view of the state.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn engine_in_view(
+        &self,
+        state: &dyn Read,
+        namespace: NamespaceId,
+    ) -> Result<Arc<Engine>, GateError> {
+        let version = query::policy_head(state, namespace)?.map_or(0, |head| head.version);
+        let kept = self.engines.kept.lock().get(&namespace).map(|(_, kept)| kept.engine.clone());
+        match kept.filter(|engine| engine.version() == version) {
+            Some(engine) => Ok(engine),
+            None => Ok(self.engines.in_view(state, namespace)?.engine),
+        }
+    }
+}
+
 impl Engines {
     /// The policies and destinations of a view that is open already, to extract facts with.
     pub(crate) fn in_view(
@@ -205,7 +225,7 @@ fn look_up(
     let version = query::settings_head(state, namespace)?.destinations.map(|head| head.version);
     let destinations = destinations_of(state, namespace, version)?;
     let has_freezes = query::has_freezes(state, namespace)?;
-    let mut standing: HashMap<AgentId, Vec<StandingCondition>> = HashMap::new();
+    let mut standing: BTreeMap<AgentId, Vec<StandingCondition>> = BTreeMap::new();
     let now = query::log_time(state)?;
     for row in query::standing_approvals(state, namespace, None)? {
         if row.is_open(now) {

@@ -3,6 +3,7 @@
 
 use failpoints::Bug;
 use ledger::{Approve, Cancel, Command, Refusal, Reject, ReplayGuard, Reply, RequestKey};
+use traces::logs::note_intent;
 use types::levels::{CONTEXT_LEVEL, GUARDED_CALLS_LEVEL, TRACES_LEVEL};
 use types::{Digest, IntentId, TraceContext};
 
@@ -54,7 +55,7 @@ impl Gate {
         caller: &Caller,
         request: SubmitRequest,
     ) -> Result<CommandReply, GateError> {
-        self.submit_in_turn(caller, request, None).await
+        self.submit_in_turn(caller, Box::new(request), None).await
     }
 
     /// The same for a caller that has waited for its turn. The turn is given up while look-ups are
@@ -65,7 +66,7 @@ impl Gate {
     pub async fn submit_in_turn(
         &self,
         caller: &Caller,
-        mut request: SubmitRequest,
+        mut request: Box<SubmitRequest>,
         mut turn: Option<&mut turns::Turn>,
     ) -> Result<CommandReply, GateError> {
         if Bug::RequestKeyDropped.is_planted() {
@@ -75,7 +76,8 @@ impl Gate {
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
         let (id, from, bytes) = (IntentId(self.ids.next()), caller.clone(), request.body_bytes);
         let trace = self.trace_to_store()?;
-        let make = move || Box::new(Candidate::new(id, &from, request, &in_force, trace)).encoded();
+        let make =
+            move || Box::new(Candidate::new(id, &from, *request, &in_force, trace)).encoded();
         let (mut candidate, mut command) = self.pool().run(bytes, make).await?;
         for _ in 0..TRIES_MAX {
             note_intent(candidate.intent());
@@ -83,7 +85,9 @@ impl Gate {
             self.check_level(&candidate)?;
             if !candidate.wanted().is_empty() {
                 turn.iter_mut().for_each(|turn| turn.leave());
-                (candidate, command) = self.with_lookups(caller, (candidate, command)).await?;
+                // Boxed, so that the futures of submits without look-ups stay small.
+                (candidate, command) =
+                    Box::pin(self.with_lookups(caller, (candidate, command))).await?;
                 if let Some(turn) = turn.as_deref_mut() {
                     *turn = self.turns().single(caller.who(), bytes).await;
                 }
@@ -251,9 +255,4 @@ impl Gate {
         let command = Command::Cancel(Cancel { intent, reason, guard, withdraws });
         self.command(caller, request_key, command).await
     }
-}
-
-/// Records the intent in the span of the current request, whose field `intent` is reserved for it.
-pub fn note_intent(intent: IntentId) {
-    tracing::Span::current().record("intent", tracing::field::display(intent));
 }

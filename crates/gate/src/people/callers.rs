@@ -4,7 +4,7 @@
 //! and its key's expiry is checked each time. It is only a filter: the ledger checks key, status
 //! and role again at apply, and reads check them in their own view.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ledger::query;
@@ -26,7 +26,7 @@ pub(crate) struct Callers {
 #[derive(Default)]
 struct CallerCache {
     changed: LogIndex,
-    by_hash: HashMap<Digest, CachedCaller>,
+    by_hash: BTreeMap<Digest, CachedCaller>,
 }
 
 #[derive(Clone)]

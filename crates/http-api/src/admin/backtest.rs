@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use api::{BacktestRequest, Field, field};
-use axum::Extension;
 use axum::extract::State;
 use axum::response::Response;
 use futures::{FutureExt as _, TryFutureExt as _, stream};
@@ -31,7 +30,6 @@ use crate::request::fields::Fields;
 use crate::response::events::{event_stream, write_event};
 use crate::response::problem::{Problem, places};
 use crate::response::times::{iso, read_time};
-use crate::server::finish::RequestId;
 use crate::server::state::App;
 
 const FORBIDDEN: &str = "a backtest needs a key of role auditor or admin";
@@ -41,11 +39,11 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(1);
 /// `POST /v1/policies/backtest`.
 pub(crate) async fn run(
     State(app): State<App>,
-    Extension(request_id): Extension<RequestId>,
     mut call: Authed,
     body: JsonBody,
 ) -> Result<Response, Problem> {
     call.need(may_backtest, FORBIDDEN).await?;
+    let request_id = call.attempt.request_id().clone();
     let mut fields = Fields::of(body.value);
     let policies = field!(BacktestRequest, policies);
     let files = documents(&mut fields, policies)?;

@@ -161,7 +161,7 @@ fn named_in_body(fields: &mut Fields, verb: Verb) -> Result<IntentId, Problem> {
         || Problem::invalid(PROPOSAL_ID, "name the intent").says(format!("{PROPOSAL_ID} required"));
     let unknown = |_| Problem::not_found(verb.unknown(), "no such intent");
     let id = named.ok_or_else(missing)?.parse().map_err(unknown)?;
-    gate::note_intent(id);
+    traces::logs::note_intent(id);
     Ok(id)
 }
 

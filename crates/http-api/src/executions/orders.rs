@@ -87,7 +87,7 @@ pub(crate) async fn order(State(app): State<App>, call: Authed) -> Result<Succes
         .read(|state, reader, _| {
             let unknown = || Problem::not_found(UNKNOWN, "no such order");
             let order = query::order(state, namespace, id)?.ok_or_else(unknown)?;
-            gate::note_intent(order.intent);
+            traces::logs::note_intent(order.intent);
             let head = head_of(state, namespace, &order)?;
             let may_report = order.belongs_to(reader, &head);
             if !may_report && reader.id != head.agent && !reader.role.may_read_all() {
@@ -113,7 +113,7 @@ pub(crate) async fn order(State(app): State<App>, call: Authed) -> Result<Succes
 /// The authenticated reporter, determined before the body is read.
 pub(crate) enum Reporter {
     /// The order's token, which matches the order in this node's state.
-    Token { call: Call, token: String },
+    Token { call: Box<Call>, token: String },
     /// An API key.
     Key(Authed),
 }
@@ -130,7 +130,7 @@ impl FromRequestParts<App> for Reporter {
         let id = execution_id(&call)?;
         let hash = gate::keys::hash(&bearer);
         if app.gate.is_token_of_submit(id, hash)? {
-            return Ok(Self::Token { call, token: bearer });
+            return Ok(Self::Token { call: Box::new(call), token: bearer });
         }
         let fresh = gate::Freshness::default();
         let (fits, _) = bounded(app.gate.read(fresh, |state, _| {
@@ -139,7 +139,7 @@ impl FromRequestParts<App> for Reporter {
         }))
         .await?;
         match fits {
-            Some(true) => Ok(Self::Token { call, token: bearer }),
+            Some(true) => Ok(Self::Token { call: Box::new(call), token: bearer }),
             Some(false) => Err(unauthorized()),
             None => Err(Problem::not_found(UNKNOWN, "no such order")),
         }
@@ -285,7 +285,7 @@ async fn reported(app: &App, answer: &gate::CommandReply) -> Result<Success, Pro
         Reply::Refused(refusal) => return Err(refused(refusal).committed(answer)),
         reply => return Err(unexpected(reply)),
     };
-    gate::note_intent(order.intent);
+    traces::logs::note_intent(order.intent);
     let fresh =
         gate::Freshness { consistency: gate::log::Consistency::Stale, min_index: answer.index };
     let (found, _) = app

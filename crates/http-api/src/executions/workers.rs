@@ -57,7 +57,7 @@ pub(crate) async fn claim(
         Reply::Refused(refusal) => return Err(refused(refusal).committed(&issued.answer)),
         reply => return Err(unexpected(reply)),
     };
-    gate::note_intent(order.intent);
+    traces::logs::note_intent(order.intent);
     let (namespace, key) = (call.namespace(), EvidenceKey::of(&app.gate));
     let fresh = gate::Freshness { consistency: Consistency::Stale, min_index: issued.answer.index };
     let (work, _) = call

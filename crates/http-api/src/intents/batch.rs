@@ -20,19 +20,20 @@ use gate::{Charge, Gate, NotJudged, Piece, SubmitRequest};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tracing::{Instrument, Span};
 use types::limits::{INLINE_BYTES_MAX, INTENT_BATCH_LINES_MAX, INTENT_PIECE_LINES_MAX};
 use types::{NamespaceId, Role};
 
 use crate::intents::submit::{NEEDS, Spelling, keeps_context, read_named, told, warning};
+use crate::intents::submitted::AnswerForm;
 use crate::request::admission::charge;
 use crate::request::attempt::{Attempt, is_refusal};
 use crate::request::body::{JsonBody, LinesBody, NDJSON, malformed, plain};
 use crate::request::call::Authed;
 use crate::request::request_key::KeyScope;
 use crate::request::trace;
+use crate::response::json;
 use crate::response::problem::Problem;
-use crate::server::finish::{RequestId, Streaming};
+use crate::server::finish::Streaming;
 use crate::server::state::App;
 
 type Judged = gate::Judged<Problem>;
@@ -51,14 +52,14 @@ struct Lines {
 pub(crate) async fn batch(
     State(app): State<App>,
     mut call: Authed,
-    body: LinesBody,
+    form: AnswerForm,
+    LinesBody(bytes): LinesBody,
 ) -> Result<Response, Problem> {
     call.need(Role::may_submit, NEEDS).await?;
     if call.idempotency_key.is_some() {
         let message = "not supported for a batch; give each item a `request_key`";
         return Err(Problem::field("Idempotency-Key", message));
     }
-    let LinesBody { bytes, room, request_id } = body;
     let length = bytes.len();
     let together = app.gate.turns().piece_lines(call.caller.who());
     let pieces = app.gate.pool().run(length, move || cut(&bytes, together)).await??;
@@ -73,30 +74,19 @@ pub(crate) async fn batch(
     let mut task = JoinSet::new();
     let warnings = Warnings::default();
     let noted = warnings.clone();
-    let mut traced = trace::begin("gate.submit_batch", &call.caller, call.trace);
+    let mut traced = trace::begin("gate.submit_batch", &call.caller, attempt.parent_trace());
     traced.set_number("gate.batch.lines", lines as u64);
     let work = async move {
         let read = move |lines| read(scope, &lines, keeps_context, &noted);
         let submitting = app.gate.submit_batch(&call.caller, pieces, read, &out);
         traces::scope(traced.context(), submitting).await;
         // Releases buffer space and in-flight slots once all is judged, however slow the client.
-        drop((room, call));
+        drop(call);
     };
-    task.spawn(work.in_current_span());
-    let (buffer, next, span) = (VecDeque::new(), 1, Span::current());
-    let answers = Answers {
-        gate,
-        namespace,
-        judged,
-        buffer,
-        next,
-        lines,
-        task,
-        request_id,
-        span,
-        warnings,
-        attempt,
-    };
+    task.spawn(attempt.scope(work));
+    let (buffer, next) = (VecDeque::new(), 1);
+    let answers =
+        Answers { gate, namespace, judged, buffer, next, lines, task, form, warnings, attempt };
     let body = Body::from_stream(stream::unfold(answers, Answers::step));
     let mut response = (StatusCode::OK, body).into_response();
     let headers = response.headers_mut();
@@ -125,7 +115,7 @@ fn cut(body: &Bytes, together: usize) -> Result<Vec<Piece<Lines>>, Problem> {
     }
     let mut pieces = Vec::new();
     let (mut start, mut items, mut lines, mut end) = (0, 0, 0, 0);
-    for line in text.split(|byte| *byte == b'\n') {
+    for line in lines_of(text) {
         lines += 1;
         if lines > INTENT_BATCH_LINES_MAX {
             let message = format!("more than {INTENT_BATCH_LINES_MAX} lines; nothing was done");
@@ -141,6 +131,13 @@ fn cut(body: &Bytes, together: usize) -> Result<Vec<Piece<Lines>>, Problem> {
     }
     pieces.push(piece(body.slice(start..text.len()), items, lines + 1 - items));
     Ok(pieces)
+}
+
+/// What is before, between and after the line feeds of a text.
+fn lines_of(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let mut start = 0;
+    let ends = memchr::memchr_iter(b'\n', text).chain([text.len()]);
+    ends.map(move |end| &text[std::mem::replace(&mut start, end + 1)..end])
 }
 
 /// Whether the lines are one JSON list. A single line that is a list is refused alone.
@@ -164,7 +161,7 @@ fn read(
     noted: &Warnings,
 ) -> Vec<Result<SubmitRequest, Problem>> {
     let text = lines.bytes.strip_suffix(b"\n").unwrap_or(&lines.bytes);
-    let numbered = text.split(|byte| *byte == b'\n').zip(lines.first..);
+    let numbered = lines_of(text).zip(lines.first..);
     numbered.map(|(line, number)| read_line(scope, (line, number), keeps_context, noted)).collect()
 }
 
@@ -202,8 +199,7 @@ struct Answers {
     lines: usize,
     /// Aborted when this is dropped.
     task: JoinSet<()>,
-    request_id: RequestId,
-    span: Span,
+    form: AnswerForm,
     warnings: Warnings,
     attempt: Attempt,
 }
@@ -227,7 +223,7 @@ impl Answers {
         if is_whole && self.task.join_next().await.is_none_or(|ended| ended.is_ok()) {
             return None;
         }
-        self.span.in_scope(|| tracing::error!(line = self.next, "a batch was aborted"));
+        self.attempt.sync_scope(|| tracing::error!(line = self.next, "a batch was aborted"));
         // The stream ends if it is polled after the error.
         self.next = self.lines + 1;
         self.task = JoinSet::new();
@@ -236,29 +232,32 @@ impl Answers {
 
     /// The next lines, and one of each kind of refusal among them.
     fn print(&mut self) -> (Bytes, Vec<Problem>) {
-        let (mut text, mut refusals) = (Vec::new(), Vec::<Problem>::new());
+        let line_bytes = match self.form {
+            AnswerForm::Full => 1_200,
+            AnswerForm::Minimal => 256,
+        };
+        let mut text = Vec::with_capacity(self.buffer.len() * line_bytes);
+        let mut refusals = Vec::<Problem>::new();
         while text.len() < INLINE_BYTES_MAX
             && let Some(judged) = self.buffer.pop_front()
         {
             let warning = self.warnings.lock().remove(&self.next);
-            let line = match judged {
-                Ok(answer) => told(&self.gate, self.namespace, &answer)
-                    .map(|outcome| outcome.with_warning(warning).into_line(&answer)),
+            let printed = match judged {
+                Ok(answer) => told(&self.gate, self.namespace, &answer, self.form)
+                    .map(|outcome| outcome.with_warning(warning).append_line(&answer, &mut text)),
                 Err(NotJudged::Unread(problem)) => Err(problem),
                 Err(NotJudged::Failed(error)) => Err(error.into()),
             };
-            let line = line.unwrap_or_else(|problem| {
+            if let Err(problem) = printed {
                 if let Some(cause) = problem.cause() {
                     let line = self.next;
-                    self.span.in_scope(|| tracing::error!(cause, line, "a line failed"));
+                    self.attempt.sync_scope(|| tracing::error!(cause, line, "a line failed"));
                 }
                 if is_refusal(&problem) && refusals.iter().all(|one| one.code() != problem.code()) {
                     refusals.push(problem.clone());
                 }
-                problem.line(self.request_id.text(), self.next)
-            });
-            // Wire types have string keys only and cannot fail otherwise.
-            let _ = serde_json::to_writer(&mut text, &line);
+                json::append(&mut text, &problem.line(self.attempt.request_id().text(), self.next));
+            }
             text.push(b'\n');
             self.next += 1;
         }

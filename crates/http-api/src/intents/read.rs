@@ -51,13 +51,29 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
         Some("commitments") => View::Commitments,
         Some(_) => return Err(Problem::field("view", "expected full, status or commitments")),
     };
-    if wait == 0 {
-        return show(&call, id, view, freshness).await;
+    // The rarer paths are boxed, so that the future of a plain read stays small.
+    let freshness = match wait {
+        0 => freshness,
+        _ => Box::pin(wait_for(&call, id, (until, wait), freshness)).await?,
+    };
+    match view {
+        View::Full => full(&call, id, freshness).await,
+        View::Status => Box::pin(status(&call, id, freshness)).await,
+        View::Commitments => Box::pin(commitments(&call, id, freshness)).await,
     }
+}
+
+/// The long poll. Returns the freshness that includes the state which ended it.
+async fn wait_for(
+    call: &Authed,
+    id: IntentId,
+    (until, wait_ms): (Until, u64),
+    freshness: Freshness,
+) -> Result<Freshness, Problem> {
     let namespace = call.namespace();
     call.read_at(freshness, |state, reader, _| visible(state, namespace, reader, id).map(|_| ()))
         .await?;
-    let span = Duration::from_millis(wait);
+    let span = Duration::from_millis(wait_ms);
     let waiting = call.app.gate.wait_for(namespace, id, until, span, freshness);
     let (_, point) = tokio::select! {
         found = waiting => found.map_err(read_problem)?,
@@ -66,8 +82,7 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
         }
     };
     // The state that ended the wait is applied here, so a local read includes it.
-    let consistency = Consistency::Stale;
-    show(&call, id, view, Freshness { consistency, min_index: point.index }).await
+    Ok(Freshness { consistency: Consistency::Stale, min_index: point.index })
 }
 
 /// The time limit of a long poll, in milliseconds.
@@ -76,24 +91,13 @@ pub(crate) fn wait_of(call: &Authed) -> Result<u64, Problem> {
     call.query("wait")?.map_or(Ok(0), |text| wait_ms(text).ok_or_else(problem))
 }
 
-async fn show(
-    call: &Authed,
-    id: IntentId,
-    view: View,
-    freshness: Freshness,
-) -> Result<Success, Problem> {
-    match view {
-        View::Full => full(call, id, freshness).await,
-        View::Commitments => commitments(call, id, freshness).await,
-        View::Status => {
-            let namespace = call.namespace();
-            let read = call.read_at(freshness, |state, reader, progress| {
-                let head = visible(state, namespace, reader, id)?;
-                read_status(state, namespace, &head, progress.time)
-            });
-            read.await.map(|(status, point)| Success::ok(&status).at(point))
-        }
-    }
+async fn status(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Success, Problem> {
+    let namespace = call.namespace();
+    let read = call.read_at(freshness, |state, reader, progress| {
+        let head = visible(state, namespace, reader, id)?;
+        read_status(state, namespace, &head, progress.time)
+    });
+    read.await.map(|(status, point)| Success::ok(&status).at(point))
 }
 
 /// What an auditor needs to compute the commitments in the intent's leaves.
@@ -149,7 +153,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
             let decider = decider_by_link(state, namespace, &head)?;
             let (at, reads_all) = ((namespace, now.max(progress.time)), reader.role.may_read_all());
             let grounds = reads_all.then(|| GroundsRows::read(state, at, about, &trail));
-            Ok(Rows {
+            Ok(Box::new(Rows {
                 shows_context: reads_all || reader.id == head.agent,
                 grounds: grounds.transpose()?,
                 approval,
@@ -181,7 +185,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Succe
                 too_few,
                 holdup,
                 carried_out_by,
-            })
+            }))
         })
         .await?;
     let bytes = rows.bytes();
@@ -205,7 +209,7 @@ fn decider_by_link(
 pub(crate) fn intent_id(call: &Authed, unknown: &'static str) -> Result<IntentId, Problem> {
     let problem = |_| Problem::not_found(unknown, "no such intent");
     let id = call.path("id").parse().map_err(problem)?;
-    gate::note_intent(id);
+    traces::logs::note_intent(id);
     Ok(id)
 }
 

@@ -14,8 +14,7 @@ use gate::ids::unix_ms;
 use gate::{SubmitRequest, agent_view};
 use ledger::{AgentRow, Grounds, Read, Refusal, query};
 use policy::{
-    Context, Engine, Facts, Inputs, LedgerView, OpenWindow, PolicySet, Problem as PolicyProblem,
-    Subject,
+    Context, Engine, Facts, Inputs, LedgerView, OpenWindow, Problem as PolicyProblem, Subject,
 };
 use serde_json::Value;
 use types::{Digest, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Role};
@@ -54,7 +53,7 @@ struct Trial {
 
 /// The policies that a simulation judges with.
 struct Rules {
-    engine: Engine,
+    engine: Arc<Engine>,
     /// `None` for the caller's own documents.
     version: Option<u64>,
     warnings: Vec<PolicyProblem>,
@@ -67,7 +66,7 @@ pub(crate) async fn simulate(
     body: Unparsed,
 ) -> Result<Success, Problem> {
     let _turn = app.gate.turns().single(call.caller.who(), body.bytes.len()).await;
-    let body = body.parse(&app).await?;
+    let body = body.without_digest().parse(&app).await?;
     let may_simulate = |role: Role| role.may_submit() || role.may_read_all();
     call.need(may_simulate, "simulating needs a key that may submit or read all").await?;
     let (body, candidate) = split(body)?;
@@ -80,14 +79,9 @@ pub(crate) async fn simulate(
     let request = reading.await??;
     let namespace = call.namespace();
     let resource = request.proposal.destination.clone();
-    let ((version, set, environment, carried_out), point) = call
-        .read(|state, _, _| {
-            let head = query::policy_head(state, namespace)?;
-            let version = head.map_or(0, |head| head.version);
-            let set = match version {
-                0 => Arc::new(PolicySet::empty()),
-                version => state.compiled(namespace, version)?,
-            };
+    let ((engine, environment, carried_out, applied), point) = call
+        .read(|state, _, progress| {
+            let engine = app.gate.engine_in_view(state, namespace)?;
             let serving = query::serving(state, namespace, &resource)?;
             let carried_out = serving.as_ref().map(|found| {
                 let execute = found.has_connector().then(|| found.execute.name());
@@ -97,25 +91,32 @@ pub(crate) async fn simulate(
                 }
             });
             let environment = serving.and_then(|found| found.environment.clone());
-            Ok((version, set, environment, carried_out))
+            Ok((engine, environment, carried_out, progress.time))
         })
         .await?;
     let (agent, now) = (call.caller.agent.clone(), LogTime(unix_ms()));
     let trial = Trial { namespace, agent, now, request, environment, carried_out };
-    // Documents and payloads come from the caller and may be large.
-    let prepare = move || Ok::<_, Problem>((described(trial), rules(candidate, version, set)?));
-    let both = Arc::new(app.gate.pool().large(prepare).await??);
+    // The policies in force cost what they cost a submit. The caller's own may cost anything.
+    let cost = if candidate.is_some() { usize::MAX } else { bytes };
+    let prepare = move || Ok::<_, Problem>(Arc::new((described(trial), rules(candidate, engine)?)));
+    let both = app.gate.pool().run(cost, prepare).await??;
     let mut lookups = app.gate.lookups(namespace)?;
     let facts = loop {
         let (own, answers) = (both.clone(), lookups.answers());
-        let facts = app.gate.pool().large(move || facts(&own.0, &own.1, &answers)).await?;
+        let extract = move || Box::new(facts(&own.0, &own.1, &answers));
+        let facts = app.gate.pool().run(cost.saturating_add(lookups.bytes()), extract).await?;
         if both.1.version.is_none() || !lookups.read(facts.wanted()).await {
             break facts;
         }
     };
-    let now = clock(&app.gate);
+    let now = clock(&app.gate).max(applied);
+    let Some(grounds) = Grounds::from_facts(&facts) else {
+        let judge =
+            move || judged(None, now, (&both.0, &both.1), &facts).map(|one| Success::ok(&one));
+        return Ok(app.gate.pool().run(cost, judge).await??.at(point));
+    };
     let judged = app.gate.read_aside(call.caller.reader(), move |_, state, progress| {
-        Ok(judged(state, now.max(progress.time), (&both.0, &both.1), &facts))
+        Ok(judged(Some((state, grounds)), now.max(progress.time), (&both.0, &both.1), &facts))
     });
     Ok(Success::ok(&judged.await??).at(point))
 }
@@ -142,17 +143,15 @@ fn split(mut body: JsonBody) -> Result<(JsonBody, Option<Vec<policy::SourceFile>
 /// The caller's documents if it sent some, and otherwise the policies in force.
 fn rules(
     candidate: Option<Vec<policy::SourceFile>>,
-    version: u64,
-    set: Arc<PolicySet>,
+    in_force: Arc<Engine>,
 ) -> Result<Rules, Problem> {
-    let (set, version, warnings) = match candidate {
-        None => (set, Some(version), Vec::new()),
-        Some(files) => {
-            let compiled = policy::compile(&files).map_err(gate::GateError::InvalidPolicy)?;
-            (Arc::new(compiled.set), None, compiled.warnings)
-        }
+    let Some(files) = candidate else {
+        let version = Some(in_force.version());
+        return Ok(Rules { engine: in_force, version, warnings: Vec::new() });
     };
-    Ok(Rules { engine: Engine::new(set, version.unwrap_or(0)), version, warnings })
+    let compiled = policy::compile(&files).map_err(gate::GateError::InvalidPolicy)?;
+    let engine = Arc::new(Engine::new(Arc::new(compiled.set), 0));
+    Ok(Rules { engine, version: None, warnings: compiled.warnings })
 }
 
 /// Sets the fields of the proposal that describe its payload and its metadata.
@@ -180,8 +179,9 @@ fn facts(trial: &Trial, rules: &Rules, answers: &[LookupAnswer]) -> Facts {
 }
 
 /// The answer: what the rules say of the facts, with budgets and order rules as they are now.
+/// Only an intent that has grounds in `accounts` needs the state.
 fn judged(
-    state: &dyn Read,
+    accounts: Option<(&dyn Read, Box<Grounds>)>,
     now: LogTime,
     (trial, rules): (&Trial, &Rules),
     facts: &Facts,
@@ -191,7 +191,7 @@ fn judged(
     }
     let (set, context) = (rules.engine.set(), Context { now, agent: trial.agent.id });
     let Ok(mut judgement) = policy::judge(facts, set, &context, &Nothing);
-    if let Some(mut grounds) = Grounds::from_facts(facts) {
+    if let Some((state, mut grounds)) = accounts {
         let verdict = (&mut judgement.outcome, &mut judgement.reasons);
         query::check_accounts(state, (trial.namespace, now), set, &mut grounds, verdict)?;
     }

@@ -4,7 +4,7 @@
 
 use api::legacy::aliases::{DESTINATION, EXPIRES_IN, RECORD_COUNT, RUN_ID};
 use api::{Field, IntentFields, field};
-use axum::extract::State;
+use axum::http::HeaderValue;
 use gate::{Gate, SubmitRequest};
 use ledger::Reply;
 use ledger::query::Holdup;
@@ -20,8 +20,11 @@ use crate::audit::proofs::proof_of;
 use crate::compat::approval_asks::refuse_unmet;
 use crate::compat::spellings::{refuse_misspelled, respell};
 use crate::executions::submit_claim::ClaimHeaders;
+use crate::executions::work::Work;
 use crate::intents::equals::notes_at;
-use crate::intents::submitted::{SubmitOutcome, accepted, duplicate, joined, twins_open};
+use crate::intents::submitted::{
+    AnswerForm, SubmitOutcome, accepted, duplicate, joined, twins_open,
+};
 use crate::request::admission::delayed;
 use crate::request::body::{JsonBody, Unparsed};
 use crate::request::call::Authed;
@@ -33,7 +36,6 @@ use crate::request::trace;
 use crate::response::answer::Success;
 use crate::response::problem::{Problem, uncovered};
 use crate::response::refusals::{refused, unexpected};
-use crate::server::state::App;
 
 /// The error for callers that may not submit.
 pub(crate) const NEEDS: &str = "submitting needs a key of role agent or admin";
@@ -58,48 +60,82 @@ impl Spelling {
 }
 
 /// `POST /v1/intents`.
-pub(crate) async fn intents(
-    State(app): State<App>,
+pub(crate) fn intents(
     call: Authed,
     headers: ClaimHeaders,
+    form: AnswerForm,
     body: Unparsed,
-) -> Result<Success, Problem> {
-    traced(app, call, headers, body, Spelling::Intents).await
+) -> impl Future<Output = Result<Success, Problem>> {
+    traced(call, (headers, body), (Spelling::Intents, form))
 }
 
 /// `POST /v1/propose`.
-pub(crate) async fn propose(
-    State(app): State<App>,
+pub(crate) fn propose(
     call: Authed,
     headers: ClaimHeaders,
     body: Unparsed,
-) -> Result<Success, Problem> {
-    traced(app, call, headers, body, Spelling::Propose).await
+) -> impl Future<Output = Result<Success, Problem>> {
+    traced(call, (headers, body), (Spelling::Propose, AnswerForm::Full))
 }
 
 async fn traced(
-    app: App,
-    call: Authed,
-    headers: ClaimHeaders,
-    body: Unparsed,
-    spelling: Spelling,
+    mut call: Authed,
+    (headers, body): (ClaimHeaders, Unparsed),
+    forms: (Spelling, AnswerForm),
 ) -> Result<Success, Problem> {
-    let mut span = trace::begin("gate.submit", &call.caller, call.trace);
+    let mut span = trace::begin("gate.submit", &call.caller, call.attempt.parent_trace());
     let context = span.context();
-    let submitting = submit(app, call, (headers, body), spelling, &mut span);
-    traces::scope(context, submitting).await.inspect_err(|problem| span.fail(problem.code().name()))
+    let answer =
+        traces::scope(context, submit(&mut call, (&headers, body), forms, &mut span)).await;
+    answer.inspect_err(|problem| span.fail(problem.code().name()))
 }
 
 async fn submit(
-    app: App,
-    mut call: Authed,
-    (headers, body): (ClaimHeaders, Unparsed),
-    spelling: Spelling,
+    call: &mut Authed,
+    (headers, body): (&ClaimHeaders, Unparsed),
+    (spelling, form): (Spelling, AnswerForm),
     span: &mut traces::Span,
 ) -> Result<Success, Problem> {
+    let mut turn = call.app.gate.turns().single(call.caller.who(), body.bytes.len()).await;
+    let (mut request, asked) = read_request(call, body, spelling).await?;
+    span.set(traces::RESOURCE, || request.proposal.destination.clone());
+    request.claim = headers.claim(&call.app)?;
+    let answer = match call.app.gate.submit_in_turn(&call.caller, request, Some(&mut turn)).await {
+        Ok(answer) => answer,
+        Err(error) => {
+            drop(turn);
+            return Err(delayed(error).await);
+        }
+    };
+    turn.answered();
+    trace::describe_reply(span, answer.unwrapped().0);
+    let form = if asked.wants_proof { AnswerForm::Full } else { form };
+    let outcome =
+        told(&call.app.gate, call.namespace(), &answer, form)?.with_warning(asked.warning);
+    let work = headers.work(&call.app, call.namespace(), answer.unwrapped().0)?;
+    let is_held = matches!(&answer.reply, Reply::Submitted(head, _) if head.phase == Phase::Held);
+    if work.is_none() && !is_held && !asked.wants_proof {
+        return Ok(outcome.response(&answer));
+    }
+    // Boxed, so that the future of a submit stays small.
+    Box::pin(with_extras(call, answer, outcome, (work, asked.wants_proof))).await
+}
+
+/// What a request adds to its answer.
+struct Asked {
+    wants_proof: bool,
+    warning: Option<api::FieldWarning>,
+}
+
+/// Checks the body, the query and the caller's role.
+async fn read_request(
+    call: &mut Authed,
+    body: Unparsed,
+    spelling: Spelling,
+) -> Result<(Box<SubmitRequest>, Asked), Problem> {
     let bytes = body.bytes.len();
-    let mut turn = app.gate.turns().single(call.caller.who(), bytes).await;
-    let body = body.parse(&app).await?;
+    // The request key of a submit has a digest of its own.
+    let body = body.without_digest().parse(&call.app).await?;
     let wants_proof = match call.query("proof")? {
         None | Some("" | "0") => false,
         Some("1") => true,
@@ -111,47 +147,41 @@ async fn submit(
         Some(_) => return Err(Problem::field("twins", "expected refuse")),
     };
     call.need(Role::may_submit, NEEDS).await?;
-    let (scope, header) = (KeyScope::of(&call), call.idempotency_key.clone());
+    let (scope, header) = (KeyScope::of(call), call.idempotency_key.clone());
     if let Some(header) = &header {
         check(header.as_bytes(), "Idempotency-Key")?;
     }
-    let header = header.map(|header| header.as_bytes().to_vec());
-    let keeps_context = CONTEXT.value_in(&body.value).is_some() && keeps_context(&app.gate)?;
-    let warning = warning(&body.value);
-    let reading = move || read_named((scope, header.as_deref()), body, spelling, keeps_context);
-    let request = app.gate.pool().run(bytes, reading).await??;
-    span.set(traces::RESOURCE, || request.proposal.destination.clone());
-    let request = SubmitRequest { claim: headers.claim(&app)?, refuses_twins, ..request };
-    let answer = match app.gate.submit_in_turn(&call.caller, request, Some(&mut turn)).await {
-        Ok(answer) => answer,
-        Err(error) => {
-            drop(turn);
-            return Err(delayed(error).await);
-        }
+    let keeps_context = CONTEXT.value_in(&body.value).is_some() && keeps_context(&call.app.gate)?;
+    let asked = Asked { wants_proof, warning: warning(&body.value) };
+    let reading = move || {
+        let header = header.as_ref().map(HeaderValue::as_bytes);
+        let request = read_named((scope, header), body, spelling, keeps_context)?;
+        Ok::<_, Problem>(Box::new(SubmitRequest { refuses_twins, ..request }))
     };
-    turn.answered();
-    let (namespace, (reply, replayed)) = (call.namespace(), answer.unwrapped());
-    trace::describe_reply(span, reply);
-    // Boxed, so that the future of a submit stays small.
-    let mut outcome = Box::new(told(&app.gate, namespace, &answer)?.with_warning(warning));
-    let work = headers.work(&app, namespace, reply)?;
-    if let (SubmitOutcome::Intent(body), Reply::Submitted(head, content)) = (&mut *outcome, reply) {
+    Ok((call.app.gate.pool().run(bytes, reading).await??, asked))
+}
+
+/// The response with the notes of a held intent, a proof, or an order.
+async fn with_extras(
+    call: &Authed,
+    answer: gate::CommandReply,
+    mut outcome: SubmitOutcome,
+    (work, wants_proof): (Option<Box<Work>>, bool),
+) -> Result<Success, Problem> {
+    let (gate, (reply, replayed)) = (&call.app.gate, answer.unwrapped());
+    if let (SubmitOutcome::Intent(body), Reply::Submitted(head, content)) = (&mut outcome, reply) {
         if !replayed {
-            body.notes = notes_at(&app.gate, namespace, head, content, answer.index).await;
+            body.notes = notes_at(gate, call.namespace(), head, content, answer.index).await;
         }
         if wants_proof {
-            body.audit_proof = Some(proof_of(&call, head.first_leaf).await);
+            body.audit_proof = Some(Box::pin(proof_of(call, head.first_leaf)).await);
         }
     }
     let Some(work) = work else { return Ok(outcome.response(&answer)) };
     // The order has the payload, which may be too large to print on this thread.
-    let printed = app.gate.pool().run(work.bytes(), move || {
-        if let SubmitOutcome::Intent(body) = &mut *outcome {
-            body.order = Some(work.into_view());
-        }
-        outcome.response(&answer)
-    });
-    Ok(printed.await?)
+    let bytes = work.bytes();
+    let print = move || outcome.with_order(work.into_view()).response(&answer);
+    Ok(gate.pool().run(bytes, print).await?)
 }
 
 /// The ledger's answer to a submit.
@@ -162,15 +192,17 @@ pub(crate) fn told(
     gate: &Gate,
     namespace: NamespaceId,
     answer: &gate::CommandReply,
+    form: AnswerForm,
 ) -> Result<SubmitOutcome, Problem> {
     let (reply, replayed) = answer.unwrapped();
     Ok(match reply {
         Reply::Submitted(head, content) => {
             let was_allowed = replayed && head.phase == Phase::Allowed;
-            with_holdup(accepted(head, content), gate, (namespace, head.id), was_allowed)
+            let holdup = holdup(gate, (namespace, head.id), was_allowed);
+            accepted(head, content, form).with_holdup(&holdup)
         }
-        Reply::Duplicate(found) => SubmitOutcome::Duplicate(duplicate(found)),
-        Reply::Joined(open) => with_holdup(joined(open), gate, (namespace, open.id), false),
+        Reply::Duplicate(found) => SubmitOutcome::Duplicate(Box::new(duplicate(found))),
+        Reply::Joined(open) => joined(open).with_holdup(&holdup(gate, (namespace, open.id), false)),
         Reply::Twins { twins, is_complete } => {
             return Err(twins_open(twins, *is_complete).committed(answer));
         }
@@ -187,21 +219,13 @@ pub(crate) fn warning(body: &Value) -> Option<api::FieldWarning> {
     Some(api::FieldWarning { field: field.path(), message: message.into() })
 }
 
-/// Adds `held_back` as it is now, also to a replay. The intent is stored, so a failed read is no
+/// What holds an intent back now, also for a replay. The intent is stored, so a failed read is no
 /// error; but it must not say that nothing holds it back.
-fn with_holdup(
-    mut body: api::SubmitAnswer,
-    gate: &Gate,
-    (namespace, id): (NamespaceId, IntentId),
-    was_allowed: bool,
-) -> SubmitOutcome {
-    let holdup = gate.holdup_of_submit(namespace, id, was_allowed).unwrap_or_else(|error| {
+fn holdup(gate: &Gate, (namespace, id): (NamespaceId, IntentId), was_allowed: bool) -> Holdup {
+    gate.holdup_of_submit(namespace, id, was_allowed).unwrap_or_else(|error| {
         tracing::warn!(%error, intent = %id, "cannot read whether an intent is held back");
         Holdup { reason: Some("unknown"), frozen_by: None }
-    });
-    body.intent.held_back = holdup.reason.map(Into::into);
-    body.intent.frozen_by = holdup.frozen_by.map(|id| id.to_string());
-    SubmitOutcome::Intent(body)
+    })
 }
 
 /// Whether the cluster stores a `context`. Older nodes ignore that member, so until all are
@@ -333,7 +357,7 @@ fn read_target(fields: &mut Fields, aliases: bool) -> Result<Target, Problem> {
     let peer_spelling = resource.is_none() && trigger.is_none();
     let mut destination = named.or(resource);
     if let (None, Some(action), true) = (&destination, &action, aliases) {
-        check_name(action, fields.path(field!(IntentFields, action)))?;
+        check_name(action, || fields.path(field!(IntentFields, action)))?;
         destination = Some(action.clone());
     }
     let destination = destination.ok_or_else(|| {

@@ -2,9 +2,14 @@
 //!
 //! Invariant: built from the state at which the intent was accepted, so that a replay is identical.
 
+use std::convert::Infallible;
+
 use api::legacy::{LegacyCreated, LegacyDuplicate, LegacyIds};
-use axum::http::StatusCode;
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use axum::http::{HeaderName, StatusCode};
 use gate::ErrorCode;
+use ledger::query::Holdup;
 use ledger::{Content, Duplicate, Head, OpenIntent};
 use types::{IntentId, Phase, Proposal};
 
@@ -13,24 +18,76 @@ use crate::intents::view::{
     approval_interaction_id, explanation, legacy_verdict, message_id, profile_metadata,
     reason_code, reason_views, score,
 };
-use crate::response::answer::Success;
+use crate::response::answer::{Success, json_bytes};
+use crate::response::json;
 use crate::response::problem::Problem;
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
+use crate::server::state::App;
+
+const PREFER: HeaderName = HeaderName::from_static("prefer");
+
+/// Room for a minimal answer without an order.
+const MINIMAL_BYTES: usize = 256;
+
+/// How much the answer says about an allowed intent. Other answers always have all their members.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AnswerForm {
+    Full,
+    /// The request has `Prefer: return=minimal`. It is a header because older gates ignore it.
+    Minimal,
+}
+
+impl FromRequestParts<App> for AnswerForm {
+    type Rejection = Infallible;
+
+    /// As RFC 7240 says, the first `return` counts, and unknown preferences are ignored.
+    async fn from_request_parts(parts: &mut Parts, _: &App) -> Result<Self, Infallible> {
+        let lists = parts.headers.get_all(PREFER).into_iter().filter_map(|list| list.to_str().ok());
+        let preferred = lists.flat_map(|list| list.split(',')).find_map(|preference| {
+            let (name, value) = preference.split(';').next()?.split_once('=')?;
+            name.trim().eq_ignore_ascii_case("return").then(|| value.trim().trim_matches('"'))
+        });
+        Ok(if preferred == Some("minimal") { Self::Minimal } else { Self::Full })
+    }
+}
 
 /// The answer to a submit, before it becomes a response or a line of a batch.
-#[expect(clippy::large_enum_variant, reason = "the large variant is the usual one")]
 pub(crate) enum SubmitOutcome {
-    Intent(api::SubmitAnswer),
-    Duplicate(api::DuplicateAnswer),
+    Intent(Box<api::SubmitAnswer>),
+    Minimal(Box<api::MinimalAnswer>),
+    Duplicate(Box<api::DuplicateAnswer>),
 }
 
 impl SubmitOutcome {
     /// Adds a warning about the request.
     pub(crate) fn with_warning(mut self, warning: Option<api::FieldWarning>) -> Self {
+        let Some(warning) = warning else { return self };
         match &mut self {
-            Self::Intent(body) => body.intent.warnings.extend(warning),
-            Self::Duplicate(body) => body.duplicate.warnings.extend(warning),
+            Self::Intent(body) => body.intent.warnings.push(warning),
+            Self::Minimal(body) => body.intent.warnings.push(warning),
+            Self::Duplicate(body) => body.duplicate.warnings.push(warning),
+        }
+        self
+    }
+
+    /// Adds what holds the intent back.
+    pub(crate) fn with_holdup(mut self, holdup: &Holdup) -> Self {
+        let shown = (holdup.reason.map(Into::into), holdup.frozen_by.map(|id| id.to_string()));
+        match &mut self {
+            Self::Intent(body) => (body.intent.held_back, body.intent.frozen_by) = shown,
+            Self::Minimal(body) => (body.intent.held_back, body.intent.frozen_by) = shown,
+            Self::Duplicate(_) => {}
+        }
+        self
+    }
+
+    /// Adds the order that the request has claimed.
+    pub(crate) fn with_order(mut self, order: api::ClaimedOrder) -> Self {
+        match &mut self {
+            Self::Intent(body) => body.order = Some(order),
+            Self::Minimal(body) => body.order = Some(order),
+            Self::Duplicate(_) => {}
         }
         self
     }
@@ -39,22 +96,35 @@ impl SubmitOutcome {
     pub(crate) fn response(&self, answer: &gate::CommandReply) -> Success {
         let response = match self {
             Self::Intent(body) => Success::ok(body),
+            Self::Minimal(body) => Success::bytes(StatusCode::OK, json_bytes(body, MINIMAL_BYTES)),
             Self::Duplicate(body) => Success::new(StatusCode::CONFLICT, body),
         };
         response.committed(answer).replayed(answer.unwrapped().1)
     }
 
-    /// As a line of a batch's response, with its status and headers as members.
-    pub(crate) fn into_line(self, answer: &gate::CommandReply) -> api::BatchLine {
+    /// Appends it as a line of a batch's response, with its status and headers as members.
+    pub(crate) fn append_line(self, answer: &gate::CommandReply, text: &mut Vec<u8>) {
+        let idempotency_replayed = answer.unwrapped().1;
         let (status, answer_status, intent, duplicate) = match self {
             Self::Intent(body) => (StatusCode::OK, body.status, Some(body.intent), None),
             Self::Duplicate(body) => {
                 (StatusCode::CONFLICT, body.status, None, Some(body.duplicate))
             }
+            Self::Minimal(body) => {
+                let line = api::MinimalLine {
+                    status: StatusCode::OK.as_u16(),
+                    idempotency_replayed,
+                    gate_index: answer.index.0,
+                    gate_term: answer.term,
+                    answer_status: body.status,
+                    intent: body.intent,
+                };
+                return json::append(text, &line);
+            }
         };
-        api::BatchLine {
+        let line = api::BatchLine {
             status: status.as_u16(),
-            idempotency_replayed: answer.unwrapped().1,
+            idempotency_replayed,
             retry_after: None,
             gate_index: Some(answer.index.0),
             gate_term: Some(answer.term),
@@ -62,12 +132,31 @@ impl SubmitOutcome {
             intent,
             duplicate,
             problem: None,
-        }
+        };
+        json::append(text, &line);
     }
 }
 
 /// 200: the intent was created, whatever was decided.
-pub(crate) fn accepted(head: &Head, content: &Content) -> api::SubmitAnswer {
+pub(crate) fn accepted(head: &Head, content: &Content, form: AnswerForm) -> SubmitOutcome {
+    if form == AnswerForm::Full || !matches!(head.phase, Phase::Allowed | Phase::Claimed) {
+        return SubmitOutcome::Intent(full_answer(head, content));
+    }
+    let intent = api::AllowedIntent {
+        intent_id: head.id.to_string(),
+        phase: head.phase.name().into(),
+        revision: head.revision,
+        audit_leaf: head.first_leaf,
+        reasons: reason_views(&content.decision.reasons),
+        held_back: None,
+        frozen_by: None,
+        warnings: Vec::new(),
+    };
+    let status = head.phase.status().into();
+    SubmitOutcome::Minimal(Box::new(api::MinimalAnswer { status, intent, order: None }))
+}
+
+fn full_answer(head: &Head, content: &Content) -> Box<api::SubmitAnswer> {
     let mut answer = answer_about(&OpenIntent {
         id: head.id,
         phase: head.phase,
@@ -144,12 +233,12 @@ pub(crate) fn duplicate(found: &Duplicate) -> api::DuplicateAnswer {
 }
 
 /// 200: no intent was created, since an equal one is open.
-pub(crate) fn joined(open: &OpenIntent) -> api::SubmitAnswer {
+pub(crate) fn joined(open: &OpenIntent) -> SubmitOutcome {
     let (id, phase, mut answer) = (open.id, open.phase.name(), answer_about(open));
     answer.intent.joined = true;
     answer.intent.message =
         Some(format!("joined the equal intent {id}, which is {phase}; no new one was created"));
-    answer
+    SubmitOutcome::Intent(answer)
 }
 
 /// 409: no intent was created, since the submit refuses twins and may have some.
@@ -167,9 +256,9 @@ pub(crate) fn twins_open(twins: &[IntentId], is_complete: bool) -> Problem {
 }
 
 /// The members that a created and a joined intent share.
-fn answer_about(open: &OpenIntent) -> api::SubmitAnswer {
+fn answer_about(open: &OpenIntent) -> Box<api::SubmitAnswer> {
     let id = open.id.to_string();
-    api::SubmitAnswer {
+    Box::new(api::SubmitAnswer {
         status: open.phase.status().into(),
         intent: api::Submitted {
             intent_id: id.clone(),
@@ -189,5 +278,5 @@ fn answer_about(open: &OpenIntent) -> api::SubmitAnswer {
         order: None,
         notes: api::ReviewNotes::default(),
         audit_proof: None,
-    }
+    })
 }

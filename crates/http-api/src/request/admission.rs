@@ -8,8 +8,8 @@ use axum::http::request::Parts;
 use gate::{Caller, Charge, GateError, Sent};
 use types::limits::BODY_BYTES_MAX;
 
+use crate::request::call::Authed;
 use crate::response::problem::Problem;
-use crate::server::bodies::BodyReservation;
 use crate::server::state::App;
 
 /// A refusal is delayed by so much, so that a loop that ignores `Retry-After` costs little.
@@ -20,7 +20,8 @@ const REFUSAL_DELAY: Duration = Duration::from_millis(100);
 /// # Errors
 /// 429; never for what finishes work that has started, which would end in doubt, nor for reading
 /// quotas.
-pub(crate) async fn admit(app: &App, caller: &Caller, parts: &Parts) -> Result<(), Problem> {
+pub(crate) async fn admit(call: &Authed, parts: &Parts) -> Result<(), Problem> {
+    let (app, caller) = (&call.app, &call.caller);
     let length = parts.headers.get(CONTENT_LENGTH);
     let length = length.and_then(|value| value.to_str().ok()?.parse::<u64>().ok());
     // A longer one is refused unread.
@@ -30,9 +31,7 @@ pub(crate) async fn admit(app: &App, caller: &Caller, parts: &Parts) -> Result<(
         app.gate.traffic().add(caller.who(), Sent { requests: 1, bytes, refused: 0 });
         return Ok(());
     }
-    if let Some(room) = parts.extensions.get::<BodyReservation>() {
-        room.charge_unannounced(length.is_none());
-    }
+    call.room.charge_unannounced(length.is_none());
     charge(app, caller, Charge::Request(bytes)).await
 }
 

@@ -1,14 +1,22 @@
-//! Who has attempted what, so that a refused request can be recorded in the audit log.
+//! Who has attempted what: for the lines of the node's log, and for the audit log if it is refused.
 //!
-//! Invariant: only ids, hashes and the template of the route are taken from a request.
+//! Invariant: only ids, hashes, the method and the template of the route are taken from a request;
+//! never another header, a query or a body.
 
 use std::sync::Arc;
 
+use axum::extract::Request;
 use axum::http::{Method, StatusCode};
 use gate::{Credentials, ErrorCode, Gate, RefusedRequest, RequestSubject};
 use parking_lot::Mutex;
+use traces::logs::{self, LoggedRequest};
+use tracing::field::{Empty, display};
+use tracing::{Instrument, Span};
+use types::{IntentId, TraceContext};
 
+use crate::request::trace;
 use crate::response::problem::Problem;
+use crate::server::finish::RequestId;
 
 /// A refusal on this route is recorded as a refused sign-in.
 const SIGN_IN: &str = "POST /v1/sessions";
@@ -18,8 +26,13 @@ const SIGN_IN: &str = "POST /v1/sessions";
 pub(crate) struct Attempt(Arc<Shared>);
 
 struct Shared {
+    id: RequestId,
     method: Method,
     route: &'static str,
+    /// The caller's trace context.
+    parent: Option<TraceContext>,
+    /// `None` if it is deferred until a line is logged.
+    span: Option<Span>,
     known: Mutex<Known>,
 }
 
@@ -29,11 +42,90 @@ struct Known {
     gate: Option<Arc<Gate>>,
     credentials: Credentials,
     subject: Option<RequestSubject>,
+    /// The intent and the trace that the log names.
+    intent: Option<IntentId>,
+    own_trace: Option<TraceContext>,
+}
+
+impl Shared {
+    fn new_span(&self) -> Span {
+        let Known { intent, own_trace, .. } = *self.known.lock();
+        let span = tracing::info_span!(
+            target: "http_api::server::finish",
+            "request",
+            request_id = self.id.text(),
+            method = %self.method,
+            route = self.route,
+            intent = Empty,
+            trace_id = self.parent.or(own_trace).map(|trace| trace.trace_id_hex()),
+        );
+        if let Some(intent) = intent {
+            span.record("intent", display(intent));
+        }
+        span
+    }
+}
+
+impl LoggedRequest for Shared {
+    fn note_intent(&self, intent: IntentId) {
+        match &self.span {
+            Some(span) => _ = span.record("intent", display(intent)),
+            None => self.known.lock().intent = Some(intent),
+        }
+    }
+
+    fn note_trace(&self, trace: TraceContext) {
+        match &self.span {
+            Some(span) => _ = span.record("trace_id", trace.trace_id_hex()),
+            None => self.known.lock().own_trace = Some(trace),
+        }
+    }
+
+    fn deferred_span(&self) -> Option<Span> {
+        self.span.is_none().then(|| self.new_span())
+    }
 }
 
 impl Attempt {
-    pub(crate) fn new(method: Method, route: &'static str) -> Self {
-        Self(Arc::new(Shared { method, route, known: Mutex::default() }))
+    /// A request to the route with this template.
+    pub(crate) fn new(request: &Request, route: &'static str) -> Self {
+        let mut shared = Shared {
+            id: RequestId::new(request.headers()),
+            method: request.method().clone(),
+            route,
+            parent: trace::parent(request.headers()),
+            span: None,
+            known: Mutex::default(),
+        };
+        shared.span = (!logs::spans_are_deferred()).then(|| shared.new_span());
+        Self(Arc::new(shared))
+    }
+
+    pub(crate) fn request_id(&self) -> &RequestId {
+        &self.0.id
+    }
+
+    /// The route's method, which is GET for a HEAD request, and its template.
+    pub(crate) fn route(&self) -> (&Method, &'static str) {
+        let method = if self.0.method == Method::HEAD { &Method::GET } else { &self.0.method };
+        (method, self.0.route)
+    }
+
+    /// The caller's trace context.
+    pub(crate) fn parent_trace(&self) -> Option<TraceContext> {
+        self.0.parent
+    }
+
+    /// Runs a future so that the lines that it logs name this request.
+    pub(crate) fn scope<F: Future>(&self, future: F) -> impl Future<Output = F::Output> + use<F> {
+        let span = self.0.span.clone().unwrap_or_else(Span::none);
+        logs::scope(self.0.clone(), future.instrument(span))
+    }
+
+    /// The same for a function.
+    pub(crate) fn sync_scope<T>(&self, run: impl FnOnce() -> T) -> T {
+        let _entered = self.0.span.as_ref().map(Span::enter);
+        logs::sync_scope(self.0.clone(), run)
     }
 
     /// Notes the gate that the request is for, and the id in its path.
@@ -57,9 +149,10 @@ impl Attempt {
         if !is_refusal(problem) {
             return;
         }
-        let Known { gate, credentials, subject } = self.0.known.lock().clone();
+        let Known { gate, credentials, subject, .. } = self.0.known.lock().clone();
         let Some(gate) = gate else { return };
-        let route = format!("{} {}", self.0.method, self.0.route);
+        let (method, route) = self.route();
+        let route = format!("{method} {route}");
         if route == SIGN_IN && problem.status() == StatusCode::FORBIDDEN {
             return;
         }

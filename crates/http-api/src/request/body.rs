@@ -11,7 +11,7 @@ use axum::extract::{FromRequest, Request};
 use axum::http::header::{CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use bytes::{Bytes, BytesMut};
-use futures::StreamExt;
+use futures::{StreamExt, TryFutureExt};
 use gate::{Charge, ErrorCode};
 use policy::json::JsonError;
 use serde_json::Value;
@@ -22,7 +22,7 @@ use types::text;
 use crate::request::admission::charge;
 use crate::response::problem::Problem;
 use crate::server::bodies::BodyReservation;
-use crate::server::finish::RequestId;
+use crate::server::finish::RequestContext;
 use crate::server::state::App;
 
 /// The header that requires the digest of the canonical body.
@@ -60,6 +60,7 @@ impl JsonBody {
 
     /// Removes a member, which changes the digest.
     pub(crate) fn take<T>(&mut self, field: Field<T>) -> Option<Value> {
+        field.value_in(&self.value)?;
         let found = self.value.as_object_mut()?.swap_remove(field.name())?;
         self.digest = None;
         Some(found)
@@ -71,14 +72,8 @@ impl JsonBody {
     }
 }
 
-/// Unparsed NDJSON, with the resources that it holds while it is processed.
-pub(crate) struct LinesBody {
-    pub(crate) bytes: Bytes,
-    /// The reserved buffer space.
-    pub(crate) room: BodyReservation,
-    /// The response's `X-Request-Id`.
-    pub(crate) request_id: RequestId,
-}
+/// Unparsed NDJSON.
+pub(crate) struct LinesBody(pub(crate) Bytes);
 
 /// Any bytes.
 pub(crate) struct RawBody(pub(crate) Bytes);
@@ -112,14 +107,19 @@ pub(crate) struct Unparsed {
 impl FromRequest<App> for Unparsed {
     type Rejection = Problem;
 
-    async fn from_request(request: Request, app: &App) -> Result<Self, Problem> {
+    fn from_request(request: Request, app: &App) -> impl Future<Output = Result<Self, Problem>> {
         let declared = request.headers().get(CONTENT_TYPE).cloned();
         let once = request.headers().contains_key(IDEMPOTENCY_KEY);
-        Ok(Self { bytes: read(request, app, BODY_BYTES_MAX).await?, declared, once })
+        read(request, app, BODY_BYTES_MAX).map_ok(move |bytes| Self { bytes, declared, once })
     }
 }
 
 impl Unparsed {
+    /// For a route that makes no use of [`JsonBody::digest`].
+    pub(crate) fn without_digest(self) -> Self {
+        Self { once: false, ..self }
+    }
+
     /// # Errors
     /// 400 and 415.
     pub(crate) async fn parse(self, app: &App) -> Result<JsonBody, Problem> {
@@ -152,10 +152,7 @@ impl FromRequest<App> for LinesBody {
             let message = "send NDJSON, with `Content-Type: application/x-ndjson` or none";
             return Err(unsupported("Content-Type", message));
         }
-        let room = request.extensions().get::<BodyReservation>().cloned().unwrap_or_default();
-        let request_id = request.extensions().get::<RequestId>().cloned().unwrap_or_default();
-        let bytes = read(request, app, INTENT_BATCH_BYTES_MAX).await?;
-        Ok(Self { bytes, room, request_id })
+        read(request, app, INTENT_BATCH_BYTES_MAX).await.map(Self)
     }
 }
 
@@ -193,26 +190,39 @@ pub(crate) fn malformed(error: &JsonError) -> Problem {
         .with(|body| &mut body.column, error.column)
 }
 
-async fn read(request: Request, app: &App, bytes_max: usize) -> Result<Bytes, Problem> {
+/// Checks the head at once, so that the future does not have to keep it.
+fn read(
+    request: Request,
+    app: &App,
+    bytes_max: usize,
+) -> impl Future<Output = Result<Bytes, Problem>> {
+    let room = reserve(&request, app, bytes_max);
+    let body = request.into_body();
+    async move {
+        let (room, limit) = (room?, Duration::from_millis(BODY_WAIT_MS_MAX));
+        let collected = tokio::time::timeout(limit, collect(body, app, &room, bytes_max)).await;
+        let bytes = collected.unwrap_or_else(|_| {
+            Err(Problem::new(ErrorCode::InvalidRequest, "the body did not arrive in time")
+                .with_status(StatusCode::REQUEST_TIMEOUT))
+        })?;
+        if let Some(caller) = room.uncharged() {
+            charge(app, &caller, Charge::Bytes(bytes.len() as u64)).await?;
+        }
+        Ok(bytes)
+    }
+}
+
+/// Refuses a body by its headers, or returns the reservation for it.
+fn reserve(request: &Request, app: &App, bytes_max: usize) -> Result<BodyReservation, Problem> {
     plainly_coded(request.headers())?;
     let declared = request.headers().get(CONTENT_LENGTH);
     let declared = declared.and_then(|value| value.to_str().ok()?.parse::<usize>().ok());
     if declared.is_some_and(|length| length > bytes_max) {
         return Err(too_large(bytes_max));
     }
-    let room = request.extensions().get::<BodyReservation>().cloned().unwrap_or_default();
-    app.bodies.expect(&room, declared.unwrap_or(0))?;
-    let limit = Duration::from_millis(BODY_WAIT_MS_MAX);
-    let collecting = collect(request.into_body(), app, &room, bytes_max);
-    let collected = tokio::time::timeout(limit, collecting).await;
-    let bytes = collected.unwrap_or_else(|_| {
-        Err(Problem::new(ErrorCode::InvalidRequest, "the body did not arrive in time")
-            .with_status(StatusCode::REQUEST_TIMEOUT))
-    })?;
-    if let Some(caller) = room.uncharged() {
-        charge(app, &caller, Charge::Bytes(bytes.len() as u64)).await?;
-    }
-    Ok(bytes)
+    let room = &RequestContext::from_extensions(request.extensions())?.room;
+    app.bodies.expect(room, declared.unwrap_or(0))?;
+    Ok(room.clone())
 }
 
 /// Reads the complete body, reserving buffer space as it arrives.

@@ -7,7 +7,7 @@ use std::ops::Deref;
 use std::str::FromStr;
 use std::time::Duration;
 
-use axum::extract::{FromRequestParts, Query, RawPathParams};
+use axum::extract::{FromRequestParts, Query};
 use axum::http::header::{AUTHORIZATION, IF_MATCH};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri};
@@ -20,9 +20,10 @@ use types::{AgentStatus, Digest, KeyId, LogIndex, NamespaceId, ParseIdError, Rol
 
 use crate::request::admission::admit;
 use crate::request::attempt::Attempt;
-use crate::request::trace;
 use crate::response::problem::Problem;
 use crate::server::bodies::BodyReservation;
+use crate::server::finish::RequestContext;
+use crate::server::router::PathParameters;
 use crate::server::state::{App, InFlight};
 use crate::sign_in::sessions::{caller_of_session, caller_of_token, session_of};
 
@@ -45,10 +46,9 @@ pub(crate) struct Call {
     pub(crate) if_match: Option<HeaderValue>,
     /// What the client says that it is; it is recorded with a decision and grants nothing.
     pub(crate) channel: ledger::VoteChannel,
-    pub(crate) trace: Option<types::TraceContext>,
-    room: BodyReservation,
+    pub(crate) room: BodyReservation,
     pub(crate) attempt: Attempt,
-    path: Vec<(String, String)>,
+    path: PathParameters,
     query: Vec<(String, String)>,
 }
 
@@ -56,9 +56,15 @@ impl FromRequestParts<App> for Call {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Problem> {
-        let params = RawPathParams::from_request_parts(parts, app).await;
-        let params = params.map_err(|_| Problem::field("path", "not percent-encoded UTF-8"))?;
-        let path = params.iter().map(|(name, value)| (name.to_owned(), value.to_owned()));
+        Self::new(parts, app)
+    }
+}
+
+impl Call {
+    fn new(parts: &Parts, app: &App) -> Result<Self, Problem> {
+        let RequestContext { attempt, room, path } =
+            RequestContext::from_extensions(&parts.extensions)?.clone();
+        let path = path.ok_or_else(|| Problem::field("path", "not percent-encoded UTF-8"))?;
         let query = match parts.uri.query() {
             None => Vec::new(),
             Some(_) => {
@@ -66,11 +72,9 @@ impl FromRequestParts<App> for Call {
                 parsed.map_err(|_| Problem::field("query", "not percent-encoded UTF-8"))?.0
             }
         };
-        app.queries.check(parts, &query)?;
+        app.queries.check(attempt.route(), &query)?;
         let authorization = parts.headers.get(AUTHORIZATION).cloned();
         let session = authorization.is_none().then(|| session_of(app, &parts.headers)).flatten();
-        let attempt = parts.extensions.get::<Attempt>().cloned();
-        let attempt = attempt.ok_or_else(|| Problem::internal().because(&"no outermost layer"))?;
         let call = Self {
             attempt,
             app: app.clone(),
@@ -85,20 +89,17 @@ impl FromRequestParts<App> for Call {
                 Some(b"cli") => ledger::VoteChannel::Cli,
                 _ => ledger::VoteChannel::Api,
             },
-            trace: trace::parent(&parts.headers),
-            room: parts.extensions.get().cloned().unwrap_or_default(),
-            path: path.collect(),
+            room,
+            path,
             query,
         };
         call.attempt.begin(&app.gate, call.path("id"));
         Ok(call)
     }
-}
 
-impl Call {
     /// A path parameter.
     pub(crate) fn path(&self, name: &str) -> &str {
-        let found = self.path.iter().find(|(known, _)| known == name);
+        let found = self.path.iter().find(|(known, _)| *known == name);
         found.map_or("", |(_, value)| value.as_str())
     }
 
@@ -228,7 +229,11 @@ impl Call {
     }
 
     /// Authenticates the caller.
-    pub(crate) async fn authenticate(self) -> Result<Authed, Problem> {
+    pub(crate) fn authenticate(self) -> impl Future<Output = Result<Authed, Problem>> {
+        Box::new(self).into_authed()
+    }
+
+    async fn into_authed(self: Box<Self>) -> Result<Authed, Problem> {
         // Boxed, so that the futures of requests with API keys stay small.
         let (key_hash, caller) = match (self.session, self.access_token()) {
             (Some(hash), _) => {
@@ -327,7 +332,8 @@ pub(crate) fn only_one(
 /// Catches up before a key is refused, since another node may just have created it.
 pub(crate) async fn catch_up(app: &App) -> Result<(), Problem> {
     let fresh = app.gate.log().read_point(Consistency::Linearizable, LogIndex(0));
-    bounded(async move { Ok(fresh.await?) }).await.map(|_| ())
+    // Boxed, so that the futures of requests that need not catch up stay small.
+    Box::pin(bounded(async move { Ok(fresh.await?) })).await.map(|_| ())
 }
 
 fn looks_like_a_key(text: &str) -> bool {
@@ -355,7 +361,8 @@ pub(crate) fn read_problem(error: GateError) -> Problem {
 
 /// The head of a request with a valid key.
 pub(crate) struct Authed {
-    call: Call,
+    /// Boxed, since futures move it several times.
+    call: Box<Call>,
     pub(super) key_hash: Digest,
     pub(crate) caller: Caller,
     place: InFlight,
@@ -373,8 +380,9 @@ impl FromRequestParts<App> for Authed {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Problem> {
-        let call = Call::from_request_parts(parts, app).await?.authenticate().await?;
-        admit(app, &call.caller, parts).await?;
+        let authenticating = Call::new(parts, app)?.authenticate();
+        let call = authenticating.await?;
+        admit(&call, parts).await?;
         Ok(call)
     }
 }

@@ -16,6 +16,8 @@ use crate::response::problem::Problem;
 /// The members of an object that are not read yet.
 pub(crate) struct Fields {
     members: Map<String, Value>,
+    /// The [`length_bit`] of each name that the members have had.
+    lengths: u64,
     /// Fields that were sent under an alias, with that alias.
     respelled: Vec<(&'static str, &'static str)>,
     /// Names that the route has read, present or not.
@@ -60,6 +62,7 @@ impl Fields {
             _ => Map::new(),
         };
         Self {
+            lengths: members.keys().fold(0, |lengths, name| lengths | length_bit(name)),
             members,
             respelled: Vec::new(),
             asked: Vec::with_capacity(NAMES),
@@ -67,10 +70,12 @@ impl Fields {
         }
     }
 
-    /// Most names are absent, which a look at the few members shows sooner than a hash.
+    /// Most names are absent, which their length or a look at the members shows sooner than a hash.
     fn take(&mut self, name: &str) -> Option<Value> {
-        let is_there = self.members.keys().any(|member| member == name);
-        is_there.then(|| self.members.swap_remove(name))?
+        if self.lengths & length_bit(name) == 0 || !self.members.keys().any(|one| one == name) {
+            return None;
+        }
+        self.members.swap_remove(name)
     }
 
     /// Accepts an alias for a field.
@@ -88,6 +93,7 @@ impl Fields {
         match self.members.get(known) {
             None | Some(Value::Null) => {
                 self.members.insert(known.to_owned(), value);
+                self.lengths |= length_bit(known);
                 self.respelled.push((known, other));
                 Ok(())
             }
@@ -150,7 +156,7 @@ impl Fields {
     pub(crate) fn name(&mut self, field: Field<impl Text>) -> Result<Option<String>, Problem> {
         let found = self.words(field)?;
         if let Some(found) = &found {
-            check_name(found, self.path(field))?;
+            check_name(found, || self.path(field))?;
         }
         Ok(found)
     }
@@ -159,7 +165,7 @@ impl Fields {
     pub(crate) fn names(&mut self, field: Field<impl TextList>) -> Result<Vec<String>, Problem> {
         let names = self.strings(field)?;
         for (index, found) in names.iter().enumerate() {
-            check_name(found, format!("{}[{index}]", self.path(field)))?;
+            check_name(found, || format!("{}[{index}]", self.path(field)))?;
         }
         Ok(names)
     }
@@ -286,13 +292,17 @@ impl Fields {
     }
 }
 
+fn length_bit(name: &str) -> u64 {
+    1 << (name.len() % 64)
+}
+
 /// Refuses an invalid name.
 ///
 /// # Errors
 /// 400 that shows the character.
-pub(crate) fn check_name(name: &str, place: impl Into<String>) -> Result<(), Problem> {
+pub(crate) fn check_name(name: &str, place: impl FnOnce() -> String) -> Result<(), Problem> {
     match name_fault(name) {
-        Some(fault) => Err(Problem::field(place, format!("the name has {fault}"))),
+        Some(fault) => Err(Problem::field(place(), format!("the name has {fault}"))),
         None => Ok(()),
     }
 }
@@ -314,7 +324,13 @@ pub(crate) fn path(name: &str) -> String {
 pub(crate) fn nearest<'k>(name: &str, known: impl Iterator<Item = &'k str>) -> Option<&'k str> {
     let edits_max = if name.chars().count() < LONG_CHARS_MIN { 1 } else { 2 };
     let bare = bare(name);
-    let (distance, known) = known.map(|known| (edits(&bare, known), known)).min()?;
+    // Each character that a known name lacks takes an edit, which rules out most of them cheaply.
+    let may_be_near = |known: &&str| {
+        let is_lacking = |one: &char| !known.chars().any(|own| own.eq_ignore_ascii_case(one));
+        !known.is_ascii() || bare.chars().filter(is_lacking).count() <= edits_max
+    };
+    let near = known.filter(may_be_near).map(|known| (edits(&bare, known), known));
+    let (distance, known) = near.min()?;
     (distance <= edits_max).then_some(known)
 }
 
@@ -360,4 +376,20 @@ fn wrong_type_at(path: String, expected: &str, found: &Value) -> Problem {
         Value::Object(_) => "an object",
     };
     Problem::field(path, format!("expected {expected}, found {found}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn nearest_skips_only_distant_names(name in "[a-dA_é]{0,11}", known in "[a-eB_É]{0,11}") {
+            let edits_max = if name.chars().count() < LONG_CHARS_MIN { 1 } else { 2 };
+            let is_near = edits(&bare(&name), &known) <= edits_max;
+            prop_assert_eq!(nearest(&name, [known.as_str()].into_iter()).is_some(), is_near);
+        }
+    }
 }

@@ -3,9 +3,7 @@
 
 use std::collections::HashMap;
 
-use axum::extract::MatchedPath;
 use axum::http::Method;
-use axum::http::request::Parts;
 
 use crate::request::fields;
 use crate::response::problem::Problem;
@@ -31,13 +29,15 @@ impl QueryNames {
     ///
     /// # Errors
     /// 400 that names the parameter, and the nearest valid one or all that the route accepts.
-    pub(crate) fn check(&self, parts: &Parts, query: &[(String, String)]) -> Result<(), Problem> {
-        let Some(path) = parts.extensions.get::<MatchedPath>().filter(|_| !query.is_empty()) else {
+    pub(crate) fn check(
+        &self,
+        (method, template): (&Method, &'static str),
+        query: &[(String, String)],
+    ) -> Result<(), Problem> {
+        if query.is_empty() {
             return Ok(());
-        };
-        let method = if parts.method == Method::HEAD { Method::GET } else { parts.method.clone() };
-        let route = self.0.iter().find(|((known, by), _)| *known == path.as_str() && *by == method);
-        let Some((_, valid)) = route else { return Ok(()) };
+        }
+        let Some(valid) = self.0.get(&(template, method.clone())) else { return Ok(()) };
         match query.iter().find(|(name, _)| !valid.contains(&name.as_str())) {
             None => Ok(()),
             Some((name, _)) => {

@@ -17,7 +17,7 @@ pub(crate) fn begin(name: &'static str, caller: &Caller, parent: Option<TraceCon
     let mut span = Span::request(name, parent);
     span.set(traces::PRINCIPAL_ID, || caller.agent.id.to_string());
     if let (None, Some(own)) = (parent, span.context()) {
-        tracing::Span::current().record("trace_id", own.trace_id_hex());
+        traces::logs::note_trace(own);
     }
     span
 }

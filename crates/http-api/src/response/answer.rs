@@ -1,11 +1,14 @@
 //! Success responses: a status, a JSON body, and the position in the log.
 
+use axum::body::Body;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use gate::log::ReadPoint;
 use serde::Serialize;
 use types::LogIndex;
+
+use crate::response::json;
 
 /// The header with the log index.
 pub(crate) const GATE_INDEX: HeaderName = HeaderName::from_static("gate-index");
@@ -15,12 +18,14 @@ const REPLAYED: HeaderName = HeaderName::from_static("idempotency-replayed");
 
 /// Room for the answer to a submit.
 const BODY_BYTES: usize = 1_536;
+/// Room for its headers, with those of the outermost layer.
+const HEADERS: usize = 6;
 
 /// Serializes into a buffer that has room for so many bytes from the start.
 pub(crate) fn json_bytes(value: &impl Serialize, room: usize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(room);
-    // Wire types have string keys only and cannot fail otherwise.
-    serde_json::to_writer(&mut bytes, value).map(|()| bytes).unwrap_or_default()
+    json::append(&mut bytes, value);
+    bytes
 }
 
 /// A success response.
@@ -74,10 +79,12 @@ impl Success {
 
 impl IntoResponse for Success {
     fn into_response(self) -> Response {
-        let mut response = (self.status, self.body).into_response();
+        let mut response = Response::new(Body::from(self.body));
+        *response.status_mut() = self.status;
         let headers = response.headers_mut();
-        headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-        headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        headers.reserve(HEADERS);
+        headers.insert(CONTENT_TYPE, const { HeaderValue::from_static("application/json") });
+        headers.insert(CACHE_CONTROL, const { HeaderValue::from_static("no-store") });
         if self.replayed {
             headers.insert(REPLAYED, HeaderValue::from_static("true"));
         }

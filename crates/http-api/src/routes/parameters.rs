@@ -255,6 +255,11 @@ fn headers(route: &Route) -> impl Iterator<Item = (&'static str, &'static str)> 
             "How long a `Gate-Claim` claim lasts without a heartbeat, from `5s` to `15m`.",
         ),
         (
+            matches!(route.id, "submitIntent" | "submitBatch"),
+            "Prefer",
+            "Send `return=minimal` to get a shorter response for an intent that is allowed.",
+        ),
+        (
             is_versioned,
             "If-Match",
             "Applies the change only if the set of documents is still at this version.",

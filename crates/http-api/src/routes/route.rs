@@ -1,11 +1,10 @@
 //! One route: authorization, parameters, responses and handler.
 
-use axum::handler::Handler;
 use axum::http::Method;
-use axum::routing::{MethodFilter, MethodRouter, on};
 use utoipa::ToSchema;
 
 use crate::routes::content::Content;
+use crate::server::router::{BoxedHandler, Handler, boxed};
 use crate::server::state::App;
 
 /// Query parameters of lists of intents.
@@ -52,7 +51,7 @@ pub(crate) struct Route {
     pub(crate) answers: Vec<(u16, Option<Content>)>,
     /// Names of query parameters.
     pub(crate) query: &'static [&'static str],
-    pub(crate) handler: MethodRouter<App>,
+    pub(crate) handler: BoxedHandler<App>,
 }
 
 impl Route {
@@ -61,8 +60,6 @@ impl Route {
         H: Handler<T, App>,
         T: 'static,
     {
-        // The table below uses no method that axum does not route.
-        let filter = MethodFilter::try_from(method.clone()).unwrap_or(MethodFilter::GET);
         Self {
             method,
             path,
@@ -74,7 +71,7 @@ impl Route {
             body: None,
             answers: Vec::new(),
             query: &[],
-            handler: on(filter, handler),
+            handler: boxed(handler),
         }
     }
 

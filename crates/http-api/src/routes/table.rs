@@ -4,10 +4,8 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::middleware::from_fn_with_state;
 use gate::Gate;
 
 use crate::routes::content::Content;
@@ -20,8 +18,8 @@ use crate::request::query_names::QueryNames;
 use crate::response::answer::Success;
 use crate::routes::route::{ADMIN, Access, DECIDER, LIST, OWN, READ, Route, TRAIL, get, post};
 use crate::routes::{discovery, openapi};
-use crate::server::finish::{finish, unknown_method, unknown_route};
 use crate::server::meters::Meters;
+use crate::server::router::{Router, Routes};
 use crate::server::state::App;
 use crate::server::{health, page};
 use crate::{HttpConfig, Outside, admin, audit, compat, people, sign_in, slack, statistics};
@@ -68,6 +66,7 @@ fn intent_routes() -> Vec<Route> {
             .id("submitIntent")
             .body::<api::SubmitRequest>()
             .answer::<api::SubmitAnswer>(200)
+            .answer::<api::MinimalAnswer>(200)
             .answer::<api::DuplicateAnswer>(409)
             .who(submit)
             .query(&["proof", "twins"]),
@@ -75,6 +74,7 @@ fn intent_routes() -> Vec<Route> {
             .id("submitBatch")
             .body_as(Content::lines::<api::SubmitRequest>())
             .answer_as(200, Content::lines::<api::BatchLine>())
+            .answer_as(200, Content::lines::<api::MinimalLine>())
             .who(submit),
         get("/v1/intents", listing::list, "List intents, newest first")
             .id("listIntents")
@@ -279,13 +279,9 @@ pub(crate) fn app(gate: Arc<Gate>, config: HttpConfig, outside: Outside) -> App 
 
 /// The router over the table.
 pub(crate) fn router(app: App) -> Router {
-    let mut router = Router::new();
+    let mut all = Routes::new(app.meters.clone(), app);
     for route in routes() {
-        router = router.route(route.path, route.handler);
+        all = all.route(route.method, route.path, route.handler);
     }
-    router
-        .fallback(unknown_route)
-        .method_not_allowed_fallback(unknown_method)
-        .layer(from_fn_with_state(app.meters.clone(), finish))
-        .with_state(app)
+    all.build()
 }

@@ -5,7 +5,7 @@
 //! have no other body here.
 //! Invariant: reserved space is released when its request ends, however it ends.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use gate::Caller;
@@ -25,7 +25,7 @@ pub(crate) struct Bodies {
 }
 
 /// How many bodies each key has here.
-type Held = Arc<Mutex<HashMap<KeyId, usize>>>;
+type Held = Arc<Mutex<BTreeMap<KeyId, usize>>>;
 
 /// The space that one request has reserved. The outermost layer holds it until the response is
 /// complete.

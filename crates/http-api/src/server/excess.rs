@@ -7,9 +7,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
-use axum::middleware::from_fn_with_state;
-use axum::routing::get;
+use axum::http::Method;
 use hyper::Request;
 use hyper::body::Incoming;
 use hyper::server::conn::{http1, http2};
@@ -23,9 +21,9 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::response::problem::Problem;
-use crate::server::finish::finish;
 use crate::server::health::{health, live};
 use crate::server::linger::lingering;
+use crate::server::router::{Router, Routes, boxed};
 use crate::server::state::App;
 
 /// The shortest time between two log lines about refused connections.
@@ -34,12 +32,11 @@ const LOG_EVERY: Duration = Duration::from_secs(60);
 /// The routes of an excess connection.
 pub(crate) fn router(app: App) -> Router {
     let logged_at = Arc::new(Mutex::new(None));
-    Router::new()
-        .route("/livez", get(live))
-        .route("/health", get(health))
-        .fallback(move || std::future::ready(refuse(&logged_at)))
-        .layer(from_fn_with_state(app.meters.clone(), finish))
-        .with_state(app)
+    Routes::new(app.meters.clone(), app)
+        .route(Method::GET, "/livez", boxed(live))
+        .route(Method::GET, "/health", boxed(health))
+        .fallback(boxed(move || std::future::ready(refuse(&logged_at))))
+        .build()
 }
 
 fn refuse(logged_at: &Mutex<Option<Instant>>) -> Problem {

@@ -7,13 +7,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Router;
 use axum::extract::State;
-use axum::http::HeaderValue;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
-use axum::middleware::from_fn_with_state;
+use axum::http::{HeaderValue, Method};
 use axum::response::{IntoResponse, Response};
-use axum::routing::get;
 use metrics_exporter_prometheus::{
     BuildError, Matcher, PrometheusBuilder, PrometheusHandle, PrometheusRecorder,
 };
@@ -23,8 +20,8 @@ use telemetry::Kind;
 use tokio::sync::Mutex;
 
 use crate::response::problem::Problem;
-use crate::server::finish::{finish, unknown_method, unknown_route};
 use crate::server::meters::Meters;
+use crate::server::router::{Router, Routes, boxed};
 use crate::server::serve;
 
 /// Updates metrics at each scrape.
@@ -83,16 +80,15 @@ impl Exporter {
         metrics::with_local_recorder(&self.recorder, make)
     }
 
-    /// `GET /metrics`, ready to be served or called in process.
-    pub fn router(&self, samplers: Samplers) -> Router {
+    /// `GET /metrics`, to be called in process.
+    pub fn router(&self, samplers: Samplers) -> axum::Router {
+        self.routes(samplers).into_service()
+    }
+
+    fn routes(&self, samplers: Samplers) -> Router {
         let samplers = Arc::new(samplers);
         let scrape = Scrape { handle: self.handle.clone(), samplers, one: Arc::default() };
-        Router::new()
-            .route("/metrics", get(show))
-            .fallback(unknown_route)
-            .method_not_allowed_fallback(unknown_method)
-            .layer(from_fn_with_state(Meters::silent([]), finish))
-            .with_state(scrape)
+        Routes::new(Meters::silent([]), scrape).route(Method::GET, "/metrics", boxed(show)).build()
     }
 
     /// Serves the router and does the recorder's upkeep until `shutdown` resolves.
@@ -113,7 +109,7 @@ impl Exporter {
         };
         let listener = LimitedListener::new(listener, OpenFiles::current().metrics_connections);
         // A scrape needs only one request, so it also succeeds on an excess connection.
-        let router = self.router(samplers);
+        let router = self.routes(samplers);
         let routers = serve::Routers { regular: router.clone(), excess: router };
         tokio::select! {
             () = serve::connections((listener, entrance), routers, shutdown, || {}) => {}

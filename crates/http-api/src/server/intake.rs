@@ -3,28 +3,23 @@
 //! Invariant: as for HTTP requests, a body is read only after the caller is authenticated, and
 //! within the limits for its size and for all buffered bodies.
 
-use axum::Router;
 use axum::extract::{FromRequest, Request};
 use axum::http::Method;
-use axum::middleware::from_fn_with_state;
-use axum::routing::post;
 use bytes::Bytes;
 
 use crate::request::body::RawBody;
 use crate::request::call::Call;
 use crate::response::problem::Problem;
-use crate::server::finish::finish;
 use crate::server::meters::Meters;
+use crate::server::router::{Router, Routes, boxed};
 use crate::server::state::App;
 
 const ROUTE: &str = "/{service}/{method}";
 
 /// Accepts a POST to any path of two segments. Not counted in metrics: the resulting request is.
 pub(crate) fn router(app: App) -> Router {
-    Router::new()
-        .route(ROUTE, post(take_in))
-        .layer(from_fn_with_state(Meters::silent([(Method::POST, ROUTE)]), finish))
-        .with_state(app)
+    let meters = Meters::silent([(Method::POST, ROUTE)]);
+    Routes::new(meters, app).route(Method::POST, ROUTE, boxed(take_in)).build()
 }
 
 /// Quotas are charged for the resulting request.

@@ -4,6 +4,7 @@
 //! lose the response. So the rest of the body is read and discarded first. Invariant: time and size
 //! of this are limited.
 
+use std::convert::Infallible;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -11,16 +12,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use axum::Router;
 use axum::body::{Body, Bytes, HttpBody};
 use axum::extract::Request;
+use axum::response::Response;
+use futures::FutureExt;
+use futures::future::{BoxFuture, Map};
 use hyper::body::{Frame, Incoming, SizeHint};
 use hyper::service::Service;
-use hyper_util::service::{TowerToHyperService, TowerToHyperServiceFuture};
 use tls::ClientName;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 use types::limits::{LINGER_BYTES_MAX, LINGER_MS_MAX};
+
+use crate::server::router::Router;
 
 /// Size of the buffer for discarded bytes.
 const PART: usize = 16 * 1024;
@@ -39,7 +43,7 @@ pub(crate) struct Lingering<S> {
 
 /// A router that records whether a body was left unread, and tells requests who their client is.
 pub(crate) struct TrackedService {
-    router: TowerToHyperService<Router>,
+    router: Router,
     is_unread: IsUnread,
     client: Option<ClientName>,
     was_called: Arc<AtomicBool>,
@@ -65,19 +69,15 @@ pub(crate) fn lingering<S>(
     client: Option<ClientName>,
 ) -> (Lingering<S>, TrackedService) {
     let is_unread = IsUnread::default();
-    let noting = TrackedService {
-        router: TowerToHyperService::new(router),
-        is_unread: is_unread.clone(),
-        client,
-        was_called: Arc::default(),
-    };
+    let noting =
+        TrackedService { router, is_unread: is_unread.clone(), client, was_called: Arc::default() };
     (Lingering { stream, is_unread, until: None, dropped: 0 }, noting)
 }
 
 impl Service<Request<Incoming>> for TrackedService {
-    type Response = axum::response::Response;
-    type Error = std::convert::Infallible;
-    type Future = TowerToHyperServiceFuture<Router, Request<Body>>;
+    type Response = Response;
+    type Error = Infallible;
+    type Future = Map<BoxFuture<'static, Response>, fn(Response) -> Result<Response, Infallible>>;
 
     fn call(&self, mut request: Request<Incoming>) -> Self::Future {
         if let Some(client) = &self.client {
@@ -86,7 +86,7 @@ impl Service<Request<Incoming>> for TrackedService {
         self.was_called.store(true, Ordering::Relaxed);
         self.is_unread.0.store(false, Ordering::Relaxed);
         let is_unread = self.is_unread.clone();
-        self.router.call(request.map(|body| Body::new(TrackedBody { body, is_unread })))
+        self.router.call(request.map(|body| Body::new(TrackedBody { body, is_unread }))).map(Ok)
     }
 }
 
@@ -200,6 +200,8 @@ mod tests {
     use tokio::sync::oneshot;
 
     use super::*;
+    use crate::server::meters::Meters;
+    use crate::server::router::{Routes, boxed};
 
     /// Sends the complete body before it reads the response, as Python and Node do.
     fn post(address: std::net::SocketAddr, body: usize) -> io::Result<String> {
@@ -219,12 +221,13 @@ mod tests {
     async fn a_caller_whose_body_is_not_read_gets_its_answer() {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
-        let router = Router::new().fallback(|| async { (StatusCode::PAYLOAD_TOO_LARGE, "no") });
+        let refuse = boxed(|| async { (StatusCode::PAYLOAD_TOO_LARGE, "no") });
+        let router = Routes::new(Meters::silent([]), ()).fallback(refuse).build();
         let (stop, stopped) = oneshot::channel::<()>();
         let told = async { stopped.await.unwrap_or_default() };
         let serving = tokio::spawn(crate::server::serve::connections(
             (platform::LimitedListener::new(listener, 1), tls::Entrance::plain("http")),
-            crate::server::serve::Routers { regular: router, excess: Router::new() },
+            crate::server::serve::Routers { regular: router.clone(), excess: router },
             told,
             || {},
         ));

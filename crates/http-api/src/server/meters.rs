@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use axum::body::Body;
-use axum::extract::{MatchedPath, Request};
 use axum::http::{Method, StatusCode};
 use futures::{StreamExt, stream};
 use telemetry::{Counter, Gauge, Histogram};
@@ -17,7 +16,7 @@ use telemetry::{Counter, Gauge, Histogram};
 const OTHER: &str = "other";
 
 /// Metrics of one route.
-struct RouteMeters {
+pub(crate) struct RouteMeters {
     path: &'static str,
     method: Method,
     succeeded: Counter,
@@ -95,27 +94,21 @@ impl Meters {
         metrics::with_local_recorder(&metrics::NoopRecorder, || Self::new(table))
     }
 
-    /// Starts to measure a request.
-    pub(crate) fn begin(self: &Arc<Self>, request: &Request) -> Watched {
+    /// Starts to measure a request to a route, or one without a route.
+    pub(crate) fn begin(self: &Arc<Self>, route: Option<&Arc<RouteMeters>>) -> Watched {
         self.in_flight.increment(1.0);
         Watched {
             meters: self.clone(),
-            route: self.route(request).clone(),
+            route: route.unwrap_or(&self.other).clone(),
             at: Instant::now(),
             is_answered: false,
         }
     }
 
-    fn route(&self, request: &Request) -> &Arc<RouteMeters> {
-        let path = request.extensions().get::<MatchedPath>();
-        let methods = path.and_then(|path| self.routes.get(path.as_str()));
-        // A HEAD is answered by the route of its GET.
-        let method = match request.method() {
-            &Method::HEAD => &Method::GET,
-            method => method,
-        };
-        let found = methods.and_then(|found| found.iter().find(|route| route.method == *method));
-        found.unwrap_or(&self.other)
+    /// The metrics of a route.
+    pub(crate) fn route(&self, method: &Method, template: &str) -> Arc<RouteMeters> {
+        let mut methods = self.routes.get(template).into_iter().flatten();
+        methods.find(|route| route.method == method).unwrap_or(&self.other).clone()
     }
 }
 
@@ -131,11 +124,6 @@ impl Watched {
     /// The route's template.
     pub(crate) fn route(&self) -> &'static str {
         self.route.path
-    }
-
-    /// The route's method, which is GET for a HEAD request.
-    pub(crate) fn method(&self) -> Method {
-        self.route.method.clone()
     }
 
     /// Records the response.

@@ -9,5 +9,6 @@ pub(crate) mod intake;
 pub(crate) mod linger;
 pub(crate) mod meters;
 pub(crate) mod page;
+pub(crate) mod router;
 pub(crate) mod serve;
 pub(crate) mod state;

@@ -17,8 +17,10 @@ use tokio::time::timeout;
 use types::limits::{CONNECTIONS_MAX, DRAIN_MS_MAX, GRPC_STREAMS_MAX, HEAD_WAIT_MS_MAX};
 
 use crate::HttpServer;
+use crate::routes::table;
 use crate::server::excess;
 use crate::server::linger::lingering;
+use crate::server::router::Router;
 
 /// Back-off after a failed accept, for example when no file descriptors are left.
 const ACCEPT_REST: Duration = Duration::from_millis(50);
@@ -40,7 +42,10 @@ impl HttpServer {
     ) -> std::io::Result<()> {
         let limit = OpenFiles::current().client_connections.min(CONNECTIONS_MAX);
         let listener = LimitedListener::new(listener, limit);
-        let routers = Routers { regular: self.routes(), excess: self.excess() };
+        let routers = Routers {
+            regular: table::router(self.0.clone()),
+            excess: excess::router(self.0.clone()),
+        };
         connections((listener, entrance), routers, shutdown, || self.0.stop()).await;
         Ok(())
     }
@@ -48,9 +53,9 @@ impl HttpServer {
 
 /// What answers the requests of a listener.
 pub(crate) struct Routers {
-    pub(crate) regular: axum::Router,
+    pub(crate) regular: Router,
     /// For connections over the listener's limit.
-    pub(crate) excess: axum::Router,
+    pub(crate) excess: Router,
 }
 
 /// Serves one listener; `stop` is called when no more connections are accepted.
@@ -103,7 +108,7 @@ pub(crate) async fn connections(
 /// What a connection is served with.
 struct Served {
     entrance: Entrance,
-    router: axum::Router,
+    router: Router,
 }
 
 impl Served {

@@ -2,7 +2,7 @@
 //!
 //! Invariant: an in-flight slot is released when its request ends, however it ends.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use gate::Gate;
@@ -53,7 +53,7 @@ pub(crate) struct Shared {
     pub(crate) first_uses: FirstUses,
     /// Held by the running backtest. Each can take much memory, so they run one at a time.
     pub(crate) backtest_turn: tokio::sync::Mutex<()>,
-    in_flight: Mutex<HashMap<KeyId, usize>>,
+    in_flight: Mutex<BTreeMap<KeyId, usize>>,
     stopping: watch::Sender<bool>,
 }
 

@@ -6,6 +6,7 @@
 use std::io;
 use std::io::IsTerminal;
 
+use traces::logs::WithDeferredSpan;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::{LevelFilter, ParseError};
 
@@ -21,13 +22,17 @@ pub(crate) fn start(log: &Log) -> Result<(), Failure> {
         Failure::usage(format!("log.filter `{}` is invalid: {error}", log.filter))
             .next("write it like `info` or `info,replica=debug`")
     })?;
+    // A directive such as `[request{route=…}]=debug` selects lines by a span that must exist.
+    if !log.filter.contains('[') {
+        traces::logs::defer_spans();
+    }
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(io::stderr)
         .with_ansi(io::stderr().is_terminal());
     let started = match log.format {
-        LogFormat::Text => builder.try_init(),
-        LogFormat::Json => builder.json().try_init(),
+        LogFormat::Text => builder.map_event_format(WithDeferredSpan).try_init(),
+        LogFormat::Json => builder.json().map_event_format(WithDeferredSpan).try_init(),
     };
     started.map_err(|error| Failure::refused(format!("logging cannot start: {error}")))
 }

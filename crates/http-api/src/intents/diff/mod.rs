@@ -24,6 +24,7 @@ use self::version::Version;
 pub(crate) use self::version::revision_of;
 use crate::intents::read::{intent_id, visible};
 use crate::intents::submit::told;
+use crate::intents::submitted::AnswerForm;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::Fields;
@@ -97,7 +98,7 @@ pub(crate) async fn roll_back(
     let reason = fields.words(field!(OptionalReason, reason))?;
     fields.nothing_else(&[])?;
     let answer = app.gate.roll_back(&call.caller, id, reason, request_key).await?;
-    Ok(told(&app.gate, call.namespace(), &answer)?.response(&answer))
+    Ok(told(&app.gate, call.namespace(), &answer, AnswerForm::Full)?.response(&answer))
 }
 
 /// `POST /v1/intents/{id}/preview`.

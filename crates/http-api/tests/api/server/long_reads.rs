@@ -4,8 +4,8 @@ use std::pin::pin;
 
 use axum::body::Body;
 use axum::http::Request;
-use futures::StreamExt as _;
 use futures::future::join_all;
+use futures::{FutureExt as _, StreamExt as _};
 use gate::long_read_threads;
 use gate::pool::permits;
 use serde_json::json;
@@ -85,6 +85,27 @@ async fn agents_and_reviewers_continue_while_long_reads_use_all_their_threads() 
     assert_eq!(intent.text("phase"), "allowed");
     let changes = api.get(&format!("/v1/changes?after={cursor}"), &api.agent).await.is(200);
     assert_eq!(changes.body["changes"][0]["intent_id"], id);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_simulation_of_a_draft_waits_for_a_thread() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    let _occupied = occupy(&api).await;
+    let for_submits = join_all((0..permits()).map(|_| api.gate.pool().permit())).await;
+    let simulate = |body| api.post("/v1/policies/simulate", &api.admin, body);
+    let got = simulate(basic(5)).now_or_never().expect("it needs no thread").is(200);
+    assert_eq!(got.text("outcome"), "allow");
+
+    let stricter = json!({ "policies": { "basic": "require_approval: always" } });
+    api.put("/v1/policies", &api.admin, stricter).await.is(200);
+    assert_eq!(simulate(basic(5)).await.is(200).text("outcome"), "hold");
+
+    let mut draft = basic(5);
+    draft["policies"] = json!({ "basic": BASIC });
+    let mut waiting = pin!(simulate(draft));
+    assert!(futures::poll!(&mut waiting).is_pending());
+    drop(for_submits);
+    assert_eq!(waiting.await.is(200).text("outcome"), "allow");
 }
 
 #[tokio::test(start_paused = true)]

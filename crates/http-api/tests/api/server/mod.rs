@@ -7,4 +7,5 @@ pub(crate) mod exposition;
 pub(crate) mod loads;
 pub(crate) mod long_reads;
 pub(crate) mod metrics;
+pub(crate) mod routing;
 pub(crate) mod serving;
