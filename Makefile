@@ -119,6 +119,10 @@ bench-guard: dist ## compare an allowed call of a guarded function with one subm
 bench-tracing: dist ## compare submits with and without tracing; BENCH='--ratio 1' changes a run
 	@$(STAGE) bench-tracing python3 benches/tracing.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
 
+.PHONY: bench-instructions
+bench-instructions: dist ## count instructions and allocations per request with valgrind; BENCH='--loads read' changes a run
+	@$(STAGE) bench-instructions python3 benches/instructions.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+
 .PHONY: bench-questions
 bench-questions: dist ## time an auditor's questions on 100,000 intents; BENCH='--intents 30000' changes a run
 	@$(STAGE) bench-questions python3 benches/questions.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)

@@ -68,6 +68,9 @@ pub(crate) struct Options {
     /// Intents of one batch
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..=1_000))]
     batch: u64,
+    /// Asks the gate for minimal answers to submits, as the SDKs do for guarded calls
+    #[arg(long)]
+    minimal: bool,
     /// The program etcd, version 3.5; `make bench-cluster` fetches it
     #[arg(long, value_name = "FILE")]
     etcd: Option<PathBuf>,

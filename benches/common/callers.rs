@@ -32,6 +32,11 @@ impl Submits {
         Ok(Self(HttpConnection::open(address, key, "application/json").await?))
     }
 
+    /// Asks for minimal answers from now on. Older gates ignore that.
+    pub(crate) fn prefer_minimal(&mut self) {
+        self.0.add_header("Prefer", "return=minimal");
+    }
+
     /// Submits the intent of a lead; status and body of the answer.
     pub(crate) async fn submit(&mut self, lead_id: &str) -> Result<(u16, &[u8])> {
         self.0.exchange("POST /v1/intents", &intent(lead_id)).await
@@ -42,7 +47,7 @@ impl Submits {
         let (status, body) = self.submit(&lead_id(number)).await?;
         let answer: Value = serde_json::from_slice(body)?;
         ensure!(status == 200 && answer["status"] == "approved", "not approved: {answer}");
-        Ok(answer["intentId"].as_str().context("an answer without an id")?.to_owned())
+        Ok(answer["intent_id"].as_str().context("an answer without an id")?.to_owned())
     }
 }
 
@@ -61,6 +66,11 @@ impl Batches {
     pub(crate) async fn open(address: SocketAddr, key: &str, items: u64) -> Result<Self> {
         let connection = HttpConnection::open(address, key, "application/x-ndjson").await?;
         Ok(Self { connection, items, body: String::new() })
+    }
+
+    /// Asks for minimal answers from now on. Older gates ignore that.
+    pub(crate) fn prefer_minimal(&mut self) {
+        self.connection.add_header("Prefer", "return=minimal");
     }
 }
 

@@ -40,6 +40,11 @@ impl HttpConnection {
         Ok(Self { stream, headers, request, received, body })
     }
 
+    /// Adds a header to every later request.
+    pub(crate) fn add_header(&mut self, name: &str, value: &str) {
+        self.headers = self.headers.replacen("\r\n", &format!("\r\n{name}: {value}\r\n"), 1);
+    }
+
     /// Sends a request, e.g. of `POST /v1/intents`, and returns the status and the body of its
     /// answer.
     pub(crate) async fn exchange(&mut self, what: &str, body: &str) -> Result<(u16, &[u8])> {

@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 
 use crate::Options;
+use crate::callers::{Batches, Submits};
 use crate::etcd::{Etcd, EtcdOperation};
 use crate::gates::Gates;
 use crate::load::{Numbers, Window};
@@ -147,10 +148,16 @@ impl Bench<'_> {
         match phase {
             Phase::Write(count) => {
                 let mut callers = gates.submits(leader, count).await?;
+                if self.options.minimal {
+                    callers.iter_mut().for_each(Submits::prefer_minimal);
+                }
                 meter.measure(&name, processes, &mut callers, None).await
             }
             Phase::Batch(count) => {
                 let mut callers = gates.batches(leader, count, self.options.batch).await?;
+                if self.options.minimal {
+                    callers.iter_mut().for_each(Batches::prefer_minimal);
+                }
                 meter.measure(&name, processes, &mut callers, None).await
             }
             Phase::ReadAtLeader(count) => {
