@@ -148,7 +148,7 @@ def intent_url(endpoint: str, intent_id: str) -> str:
 
 
 def read_intent(body: Any, endpoint: str) -> Intent:
-    intent_id = identifier(body, "intentId", "id")
+    intent_id = identifier(body, "intentId", "id", "intent_id")
     phase = member(body, "phase", str)
     if phase not in PHASES:
         raise Malformed("the answer has an unknown `phase`")

@@ -51,7 +51,12 @@ export async function submitAndClaim(client: Client, memory: Memory, call: AnyCa
       .digest("hex");
   const earlier = memory.unanswered.size > 0 ? takeNonce(memory, digest()) : undefined;
   const nonce = earlier ?? randomKey();
-  const headers = { "gate-claim": nonce, "gate-lease": duration(call.leaseMs) };
+  const headers = {
+    "gate-claim": nonce,
+    "gate-lease": duration(call.leaseMs),
+    // The caller of a guarded function never sees the intent, and so cannot miss a member.
+    prefer: "return=minimal",
+  };
   try {
     // An abort does not cut off a claim that is on its way, or that claim would become a doubt.
     const submitted = await submit(client, memory, call, {

@@ -41,7 +41,7 @@ export class Intent {
     const phase = member(body, "phase", "string");
     if (!PHASES.includes(phase)) throw new Malformed("the answer has an unknown `phase`");
     this.raw = body as RawIntent;
-    this.id = identifier(body, "intentId" in this.raw ? "intentId" : "id");
+    this.id = identifier(body, ["intentId", "intent_id"].find((name) => name in this.raw) ?? "id");
     this.phase = phase as Phase;
     this.url = intentUrl(endpoint, this.id);
     this.revision = member(body, "revision", "number");

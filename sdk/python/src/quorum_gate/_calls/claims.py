@@ -37,8 +37,10 @@ class Claim:
     order: Order | None = None
 
     def add_to(self, request: Request) -> Request:
-        """An older gate ignores these headers, and answers without an order."""
+        """An older gate ignores these headers, and answers in full and without an order."""
         headers = {"Gate-Claim": self.nonce, "Gate-Lease": duration(self.lease)}
+        # The caller of a guarded function never sees the intent, and so cannot miss a member.
+        headers["Prefer"] = "return=minimal"
         return changed(request, headers=headers, on_send=self._note_sent)
 
     def answered(self, intent: Intent, order: object) -> bool:
