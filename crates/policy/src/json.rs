@@ -80,9 +80,7 @@ fn write_value(text: &mut String, value: &Value) {
         Value::Null => text.push_str("null"),
         Value::Bool(true) => text.push_str("true"),
         Value::Bool(false) => text.push_str("false"),
-        Value::Number(number) => {
-            let _ = write!(text, "{number}");
-        }
+        Value::Number(number) => text.push_str(number.as_str()),
         Value::String(string) => write_string(text, string),
         Value::Array(items) => {
             text.push('[');
@@ -117,8 +115,10 @@ fn write_object(text: &mut String, members: &Map<String, Value>) {
 /// Quotes, backslashes and control characters are escaped, nothing else is.
 fn write_string(text: &mut String, string: &str) {
     let is_escaped = |byte: u8| matches!(byte, ..b' ' | b'"' | b'\\');
-    let (plain, rest) =
-        string.split_at(string.bytes().position(is_escaped).unwrap_or(string.len()));
+    // Without an early exit, many bytes are compared at once (SIMD).
+    let has_escapes = string.bytes().fold(false, |found, byte| found | is_escaped(byte));
+    let first = has_escapes.then(|| string.bytes().position(is_escaped)).flatten();
+    let (plain, rest) = string.split_at(first.unwrap_or(string.len()));
     text.push('"');
     text.push_str(plain);
     for character in rest.chars() {
@@ -137,4 +137,19 @@ fn write_string(text: &mut String, string: &str) {
         }
     }
     text.push('"');
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn strings_are_escaped_as_the_library_does(text in "([a-zé ]{0,40}[\0-\x20\"\\\\]?){0,3}") {
+            let value = Value::from(text);
+            prop_assert_eq!(canonical(&value), value.to_string());
+        }
+    }
 }

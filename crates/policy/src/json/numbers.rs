@@ -9,6 +9,7 @@ use std::{iter, mem};
 
 use types::Digest;
 
+use super::read::string_end;
 use crate::text::decimal::Decimal;
 
 /// The canonical spelling of a number: `5` for `5.0`, `77.5` for `77.50`, `100` for `1e2`. `None`
@@ -47,11 +48,9 @@ fn plain_pieces(text: &[u8]) -> Option<impl Iterator<Item = Cow<'_, [u8]>>> {
 /// The position and the canonical spelling of the next number that has another spelling. `at` must
 /// be outside of strings.
 fn next_respelled(text: &[u8], mut at: usize) -> Option<(Range<usize>, String)> {
-    let mut in_string = false;
     while let Some(byte) = text.get(at) {
-        if in_string || !matches!(byte, b'0'..=b'9' | b'-') {
-            at += if in_string && *byte == b'\\' { 2 } else { 1 };
-            in_string ^= *byte == b'"';
+        if !matches!(byte, b'0'..=b'9' | b'-') {
+            at = if *byte == b'"' { string_end(text, at + 1) } else { at + 1 };
             continue;
         }
         let end =
@@ -75,8 +74,29 @@ fn respelled(text: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
     use crate::json::{canonical, parse_str};
+
+    proptest! {
+        #[test]
+        fn strings_are_skipped_as_if_read_byte_by_byte(text in r#"("|\\|,5\.0,|a{1,40}){0,12}"#) {
+            let (mut expected, mut rest, mut in_string) = (String::new(), text.as_str(), false);
+            while !rest.is_empty() {
+                let (length, is_number) = match rest.as_bytes() {
+                    [b'\\', _, ..] if in_string => (2, false),
+                    [b'5', ..] if !in_string => (3, true),
+                    _ => (1, false),
+                };
+                in_string ^= rest.starts_with('"');
+                expected.push_str(if is_number { "5" } else { &rest[..length] });
+                rest = &rest[length..];
+            }
+            let found = text_with_plain_numbers(text.as_bytes());
+            prop_assert_eq!(found.as_deref().unwrap_or(text.as_bytes()), expected.as_bytes());
+        }
+    }
 
     #[test]
     fn only_the_numbers_of_a_text_are_respelled() {

@@ -196,17 +196,18 @@ fn wide(bytes: &[u8]) -> Option<&'static Encoding> {
 
 /// The standard and the URL-safe alphabet, with or without padding, in lines of any length.
 fn from_base64(digits: &[u8]) -> Option<Vec<u8>> {
-    let config = GeneralPurposeConfig::new()
+    const CONFIG: GeneralPurposeConfig = GeneralPurposeConfig::new()
         .with_decode_padding_mode(DecodePaddingMode::Indifferent)
         .with_decode_allow_trailing_bits(true);
+    static LENIENT: GeneralPurpose = GeneralPurpose::new(&STANDARD, CONFIG);
     let plain = |byte: &u8| match byte {
         b'-' => b'+',
         b'_' => b'/',
         other => *other,
     };
-    let dense: Vec<u8> =
-        digits.iter().filter(|byte| !byte.is_ascii_whitespace()).map(plain).collect();
-    GeneralPurpose::new(&STANDARD, config).decode(dense).ok()
+    let mut dense: Vec<u8> = digits.iter().map(plain).collect();
+    dense.retain(|byte| !byte.is_ascii_whitespace());
+    LENIENT.decode(dense).ok()
 }
 
 /// Bytes as text: by their byte-order mark, else as declared, else UTF-8, else Windows-1252.

@@ -27,9 +27,13 @@ pub(super) struct Entries {
 impl Entries {
     /// `None` unless the text has a long table or list.
     pub(super) fn find(text: &str) -> Option<Self> {
-        if text.len() <= 2 * SHORT_MAX {
+        if text.len() <= 2 * SHORT_MAX || is_plain_prose(text) {
             return None;
         }
+        Self::search(text)
+    }
+
+    fn search(text: &str) -> Option<Self> {
         // One pass rules out most texts: a long list repeats some byte between its entries.
         let mut occurrences = [0_usize; 256];
         text.bytes().for_each(|byte| occurrences[usize::from(byte)] += 1);
@@ -62,6 +66,17 @@ impl Entries {
         let is_table = elements == 0 && blocks <= alike + 2;
         Some(Self { count: count.max(elements), is_table }).filter(|it| it.count > SHORT_MAX)
     }
+}
+
+/// Whether a text has too few bytes other than letters and spaces to separate many entries.
+fn is_plain_prose(text: &str) -> bool {
+    let is_sign = |byte: &u8| u8::from(!byte.is_ascii_alphabetic() && *byte != b' ');
+    let mut signs = 0;
+    // The sum of a block fits into a byte, so its bytes are compared at once (SIMD).
+    text.as_bytes().chunks(128).all(|block| {
+        signs += usize::from(block.iter().map(is_sign).fold(0, u8::wrapping_add));
+        signs < SHORT_MAX
+    })
 }
 
 fn longest_run(continues: impl Iterator<Item = bool>) -> usize {
@@ -171,4 +186,23 @@ fn elements(text: &str) -> usize {
         }
     }
     longest
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn plain_prose_has_no_entries(
+            word in "[a-zA-Z ]{2,12}",
+            sign in "[,;|\t'~&^、，،\n\r{(0-9@<]|\\},\\{|<li>",
+            count in 15..25_usize,
+        ) {
+            let text = vec![word; count + 1].join(&sign);
+            prop_assert!(!is_plain_prose(&text) || Entries::search(&text).is_none());
+        }
+    }
 }

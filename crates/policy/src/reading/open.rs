@@ -72,6 +72,9 @@ impl Texts {
         };
         self.budget = budget;
         if let Cow::Borrowed(sent) = *payload {
+            if survey::stays_as_sent(sent, None, &self.budget) {
+                return;
+            }
             *payload = Cow::Owned(size.copy(sent));
         }
         self.open(payload.to_mut(), &Path::Root, 0);
@@ -141,7 +144,8 @@ impl Texts {
         if !self.budget.covers(text) {
             return self.note_unread(path, TOO_LARGE);
         }
-        let meaning = meaning_of(text, is_list);
+        let meaning =
+            if survey::is_identifier(text) { Meaning::Text } else { meaning_of(text, is_list) };
         self.has_calls |= matches!(meaning, Meaning::Calls(_));
         let (opened, is_lossy) = match meaning {
             Meaning::Text => return,
@@ -422,4 +426,45 @@ fn list(rows: Vec<Vec<&str>>) -> Value {
         row.into_iter().map(value).collect()
     };
     Value::Array(rows.into_iter().map(cells).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const WORDS: &str = "(select|update|with|use|--|0x|6964|aWQs|UEsDBA|[a-zA-Z0-9_+-]{1,9}){2,9}";
+    const OTHERS: &str = "Buffer|COLUMNS|id|Ann Lee|c1 c2|a=1&b=2|\\[1,2,3\\]|a@x.example";
+
+    fn payloads() -> impl Strategy<Value = Value> {
+        let name = "type|majorDimension|columns|ids|id|note";
+        let plain = prop_oneof![WORDS.prop_map(Value::from), OTHERS.prop_map(Value::from)];
+        plain.prop_recursive(3, 12, 3, move |inner| {
+            let members = prop::collection::vec((name, inner.clone()), 0..3);
+            let object = members.prop_map(|members| Value::Object(Map::from_iter(members)));
+            prop_oneof![prop::collection::vec(inner, 0..3).prop_map(Value::Array), object]
+        })
+    }
+
+    proptest! {
+        #[test]
+        fn identifiers_have_no_other_meaning(word in WORDS, sign in "[@.,= ]?", end in WORDS) {
+            for text in [format!("{word}{sign}{end}"), word] {
+                let is_text = matches!(meaning_of(&text, false), Meaning::Text);
+                prop_assert!(is_text || !survey::is_identifier(&text), "{}", text);
+            }
+        }
+
+        /// An owned payload is always opened, and a borrowed one only if it may change.
+        #[test]
+        fn skipping_the_copy_changes_nothing(payload in payloads()) {
+            let read = |mut value: Cow<'_, Value>| {
+                let mut texts = Texts::default();
+                texts.open_payload(&mut value);
+                (value.to_string(), texts.opened.len(), texts.unread.len(), texts.fault)
+            };
+            prop_assert_eq!(read(Cow::Borrowed(&payload)), read(Cow::Owned(payload.clone())));
+        }
+    }
 }

@@ -14,6 +14,9 @@ use crate::shell::{self, Command, Unreadable};
 
 const BULK: Selection = Selection::Unknown("a bulk shell command");
 
+/// Longer names are parsed, so that the limits of the parser apply to them.
+const BARE_NAME_BYTES_MAX: usize = 64;
+
 /// Verbs by which a command changes something.
 #[rustfmt::skip]
 const VERBS: [&str; 27] = [
@@ -70,6 +73,18 @@ fn is_cmdlet(text: &str) -> bool {
 
 /// What a command line asks for, where it is about more than one thing.
 pub(super) fn asked(text: &str) -> Option<Selection> {
+    if is_bare_name(text) { None } else { asked_when_parsed(text) }
+}
+
+/// `status`, `inbound-demo`: a program without arguments is about one thing at most.
+fn is_bare_name(text: &str) -> bool {
+    text.len() <= BARE_NAME_BYTES_MAX
+        && text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'))
+        // This is the only sign of bulk code that can be written with these characters.
+        && !text.contains("xargs")
+}
+
+fn asked_when_parsed(text: &str) -> Option<Selection> {
     let count = match shell::commands(&[text]) {
         Ok(commands) => commands.iter().map(things).sum(),
         Err(Unreadable::Syntax) => things_in_code(text),
@@ -171,7 +186,29 @@ fn changes(word: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
+
+    #[test]
+    fn known_names_alone_ask_for_nothing() {
+        let keywords =
+            "case coproc do done elif else esac fi function if in select then time until";
+        let wrappers = "bash env eval fd parallel source ssh trap - -- --all -r";
+        let others = keywords.split(' ').chain(wrappers.split(' '));
+        for name in VERBS.into_iter().chain(PROGRAMS).chain(INTERPRETERS).chain(others) {
+            assert_eq!(asked(name), asked_when_parsed(name), "{name}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn bare_names_need_no_parser(
+            text in "(rm|delete|xargs|for|sudo|all|Many|[a-z0-9-]{1,9}|-|[ _*;.]){0,5}",
+        ) {
+            prop_assert_eq!(asked(&text), asked_when_parsed(&text));
+        }
+    }
 
     #[test]
     fn commands_over_many_things_are_bulk_commands() {

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use crate::reading::encoded::DataUri;
+use crate::reading::budget::Budget;
+use crate::reading::encoded::{DataUri, in_base64, in_hexadecimal};
 use crate::reading::statements::{graphql, sql};
 use crate::reading::{embedded, frames, names};
 use crate::text::sensitive;
@@ -67,9 +68,41 @@ impl Survey {
     }
 }
 
+/// Whether opening a value would certainly change nothing and note nothing. Most payloads that a
+/// [`Survey`] does not rule out only have a long id. `name` is that of the value's member.
+pub(super) fn stays_as_sent(value: &Value, name: Option<&str>, budget: &Budget) -> bool {
+    match value {
+        Value::String(text) => {
+            let is_list = name.is_some_and(names::is_of_records) && !is_word(text);
+            !is_list
+                && !matches!(text.as_str(), "Buffer" | "COLUMNS")
+                && (!may_hold_data(text) || is_identifier(text) && budget.covers(text))
+        }
+        // Only lists of lists are turned into records.
+        Value::Array(items) => {
+            items.iter().all(|item| !item.is_array() && stays_as_sent(item, None, budget))
+        }
+        Value::Object(members) => {
+            members.iter().all(|(name, member)| stays_as_sent(member, Some(name), budget))
+        }
+        _ => true,
+    }
+}
+
+/// Whether a text is one word that encodes nothing, such as a UUID. Of the formats that are opened,
+/// only SQL, hexadecimal digits and base64 can be written with these characters.
+pub(super) fn is_identifier(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'))
+        && !sql::may_be(text)
+        && in_hexadecimal(text).is_none()
+        && in_base64(text).is_none()
+}
+
 /// One word or address, as most texts of records are.
 pub(super) fn is_word(text: &str) -> bool {
-    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.@+".contains(&byte))
+    text.bytes().all(|byte| {
+        byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.' | b'@' | b'+')
+    })
 }
 
 /// Whether a text may be in a format that is opened. This runs for every text of every payload.

@@ -158,6 +158,8 @@ pub(super) fn runs<'a>(program: &str, args: &'a [Word]) -> Vec<Runs<'a>> {
 /// What a row of [`WRAPPERS`] runs, or `None` if the command is another one.
 fn wrapped<'a>(row: &Wrapper, program: &str, args: &'a [Word]) -> Option<Vec<Runs<'a>>> {
     let (name, operands, rest, line_options, valued) = *row;
+    // The first letter rules out most rows.
+    name.bytes().next().filter(|first| program.as_bytes().first() == Some(first))?;
     let mut names = name.split(' ');
     names.next().filter(|name| *name == program)?;
     let takes_value = |option: &str| {
