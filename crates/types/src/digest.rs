@@ -6,6 +6,9 @@ use core::fmt;
 use minicbor::{Decode, Encode};
 use sha2::{Digest as _, Sha256};
 
+/// Bytes of parts that are joined before they are hashed.
+const JOINED_BYTES_MAX: usize = 512;
+
 /// A SHA-256 digest. Printed as 64 lower-case hex digits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 #[cbor(transparent)]
@@ -28,6 +31,19 @@ impl Digest {
     /// different lists of parts give the same input.
     #[must_use]
     pub fn of_parts(parts: &[&[u8]]) -> Self {
+        // One update of the hasher costs more than copying a short part.
+        let (mut joined, mut length) = ([0; JOINED_BYTES_MAX], 0);
+        for part in parts {
+            let end = length + 8 + part.len();
+            let Some(room) = joined.get_mut(length..end) else { return Self::of_long_parts(parts) };
+            room[..8].copy_from_slice(&(part.len() as u64).to_be_bytes());
+            room[8..].copy_from_slice(part);
+            length = end;
+        }
+        Self::of(&joined[..length])
+    }
+
+    fn of_long_parts(parts: &[&[u8]]) -> Self {
         let mut hasher = Sha256::new();
         for part in parts {
             hasher.update((part.len() as u64).to_be_bytes());
@@ -98,5 +114,19 @@ impl Salt {
 impl fmt::Debug for Salt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Salt(…)")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn joining_parts_does_not_change_their_digest() {
+        let bytes = [7; JOINED_BYTES_MAX + 8];
+        for length in 0..bytes.len() {
+            let parts: [&[u8]; 3] = [b"first", &bytes[..length], b""];
+            assert_eq!(Digest::of_parts(&parts), Digest::of_long_parts(&parts), "{length}");
+        }
     }
 }
