@@ -28,6 +28,7 @@ use crate::intents::link;
 use crate::intents::preview;
 use crate::intents::revise;
 use crate::intents::submit;
+use crate::intents::submit_reply::final_reply;
 use crate::people::{delegations, groups, many, sessions, standing};
 use crate::quota;
 use crate::read::{Fault, Read};
@@ -42,6 +43,17 @@ use crate::transition::{Stop, Transition};
 /// # Errors
 /// [`Fault`] if state cannot be read; refusals are replies.
 pub fn transition(
+    ledger: &impl Read,
+    stamp: Stamp,
+    envelope: &Envelope,
+) -> Result<Transition, Fault> {
+    let mut done = decide(ledger, stamp, envelope)?;
+    done.reply = final_reply(done.reply, done.events.first().cloned());
+    Ok(done)
+}
+
+/// The same, except that the reply is not final: see [`final_reply`].
+pub(crate) fn decide(
     ledger: &impl Read,
     stamp: Stamp,
     envelope: &Envelope,

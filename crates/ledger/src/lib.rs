@@ -13,6 +13,7 @@ mod admin;
 mod audit;
 mod command;
 mod credential;
+mod decoded;
 mod dispatch;
 mod event;
 mod execution;
@@ -83,6 +84,7 @@ pub use command::{
     RegisterAgent, Reject, ReportOrder, RequestKey, Resolve, RotateKey, SetAgentStatus, SetRole,
     Submit,
 };
+pub use decoded::DecodedRows;
 pub use dispatch::transition;
 pub use event::Event;
 pub use event::audit::SinkEvent;

@@ -4,6 +4,7 @@
 //! the running batch over either, so that a command sees what the one before it did.
 //! Invariant: a failed look-up is a [`Fault`] that stops the node, never "not found".
 
+use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -17,6 +18,7 @@ use policy::PolicySet;
 use types::codec::{CodecError, decode, encode_into};
 use types::{Channel, Destination, NamespaceId};
 
+use crate::decoded::DecodedRows;
 use crate::table;
 use crate::write_hash::Hashing;
 use crate::writes::{Chores, Writes};
@@ -64,6 +66,19 @@ pub trait Read {
     /// # Errors
     /// [`Fault`] if the store fails.
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault>;
+
+    /// The same without a copy, for an implementation that can lend the value.
+    ///
+    /// # Errors
+    /// [`Fault`] if the store fails.
+    fn get_borrowed(&self, key: &[u8]) -> Result<Option<Cow<'_, [u8]>>, Fault> {
+        Ok(self.get(key)?.map(Cow::Owned))
+    }
+
+    /// The cache of decoded rows. Only an [`Overlay`] has one, because it sees every write.
+    fn decoded_rows(&self) -> Option<&DecodedRows> {
+        None
+    }
 
     /// Visits the rows with `from <= key < to`.
     ///
@@ -126,6 +141,14 @@ impl<R: Read + ?Sized> Read for &R {
         (**self).get(key)
     }
 
+    fn get_borrowed(&self, key: &[u8]) -> Result<Option<Cow<'_, [u8]>>, Fault> {
+        (**self).get_borrowed(key)
+    }
+
+    fn decoded_rows(&self) -> Option<&DecodedRows> {
+        (**self).decoded_rows()
+    }
+
     fn scan(
         &self,
         from: &[u8],
@@ -157,6 +180,7 @@ impl<R: Read + ?Sized> Read for &R {
 pub struct Overlay<R> {
     base: R,
     writes: Writes,
+    decoded: DecodedRows,
     /// The buffer of [`Overlay::put_encoded`].
     encoded: Vec<u8>,
     /// Hashes the writes as they are made, where it is needed.
@@ -166,7 +190,8 @@ pub struct Overlay<R> {
 impl<R: Read> Overlay<R> {
     /// Nothing written yet.
     pub fn new(base: R) -> Self {
-        Self { base, writes: Writes::new(), encoded: Vec::with_capacity(1_024), hashing: None }
+        let (writes, decoded) = (Writes::new(), DecodedRows::default());
+        Self { base, writes, decoded, encoded: Vec::with_capacity(1_024), hashing: None }
     }
 
     /// Makes room for what an entry of this many commands and bytes usually writes.
@@ -186,20 +211,20 @@ impl<R: Read> Overlay<R> {
 
     /// Writes a row.
     pub fn put(&mut self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) {
-        let (key, value) = (key.as_ref(), value.as_ref());
-        if let Some(hashing) = &mut self.hashing {
-            hashing.write(key, Some(value));
-        }
-        self.writes.insert(key, Some(value));
+        self.write(key.as_ref(), Some(value.as_ref()));
     }
 
     /// Deletes a row.
     pub fn delete(&mut self, key: impl AsRef<[u8]>) {
-        let key = key.as_ref();
+        self.write(key.as_ref(), None);
+    }
+
+    fn write(&mut self, key: &[u8], value: Option<&[u8]>) {
+        self.decoded.invalidate(key);
         if let Some(hashing) = &mut self.hashing {
-            hashing.write(key, None);
+            hashing.write(key, value);
         }
-        self.writes.insert(key, None);
+        self.writes.insert(key, value);
     }
 
     /// What the node has to do once the writes are stored.
@@ -215,10 +240,18 @@ impl<R: Read> Overlay<R> {
 
 impl<R: Read> Read for Overlay<R> {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
+        Ok(self.get_borrowed(key)?.map(Cow::into_owned))
+    }
+
+    fn get_borrowed(&self, key: &[u8]) -> Result<Option<Cow<'_, [u8]>>, Fault> {
         match self.writes.get(key) {
-            Some(written) => Ok(written.map(<[u8]>::to_vec)),
-            None => self.base.get(key),
+            Some(written) => Ok(written.map(Cow::Borrowed)),
+            None => self.base.get_borrowed(key),
         }
+    }
+
+    fn decoded_rows(&self) -> Option<&DecodedRows> {
+        Some(&self.decoded)
     }
 
     fn scan(

@@ -12,17 +12,18 @@ use types::{LogIndex, LogTime, NamespaceId, Stamp, limits};
 use crate::command::codec::{decode_command, open_batch};
 use crate::command::properties::KeepsReply;
 use crate::command::{Command, Envelope, RequestKey};
-use crate::credential::principal;
-use crate::dispatch::transition;
+use crate::credential::shared_principal;
+use crate::dispatch::decide;
 use crate::event::parts::namespace_of;
 use crate::execution::submit_claim::after_submit;
-use crate::intents::{request_keys, submit};
+use crate::intents::request_keys;
+use crate::intents::submit_reply::{filled_in, final_reply};
 use crate::query::state;
 use crate::read::{Fault, Overlay, Read};
 use crate::record::Recorder;
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::{ReplyRow, RequestKeyRow, StoredAnswer};
-use crate::table;
+use crate::table::inline;
 use crate::table::{DueKind, Meta};
 use crate::transition::{Stop, Transition};
 use crate::write_hash::{Hashing, WriteHash};
@@ -41,17 +42,17 @@ impl<R: Read> Session<R> {
     /// # Errors
     /// [`Fault`] if the base cannot be read.
     pub fn open(base: R) -> Result<Self, Fault> {
-        let time = match base.get(&table::meta(Meta::LogTime))? {
+        let time = match base.get(&inline::meta(Meta::LogTime))? {
             Some(bytes) => decode(&bytes, "log time")?,
             None => LogTime::default(),
         };
-        let edge = match base.get(&table::meta(Meta::TreeEdge))? {
+        let edge = match base.get(&inline::meta(Meta::TreeEdge))? {
             Some(bytes) => {
                 Edge::decode(&bytes).map_err(|error| Fault(alloc::format!("tree edge: {error}")))?
             }
             None => Edge::new(),
         };
-        let last = match base.get(&table::meta(Meta::WriteHash))? {
+        let last = match base.get(&inline::meta(Meta::WriteHash))? {
             Some(bytes) => decode(&bytes, "write hash")?,
             None => WriteHash::default(),
         };
@@ -119,10 +120,10 @@ impl<R: Read> Session<R> {
         let (mut overlay, edge) = self.recorder.into_parts();
         // The following rows depend on the position in the log, and are written once per session.
         if let Some(hashing) = overlay.hashing.take() {
-            overlay.put(table::meta(Meta::WriteHash), encode(&hashing.last()));
+            overlay.put_encoded(inline::meta(Meta::WriteHash), &hashing.last());
         }
-        overlay.put(table::meta(Meta::LogTime), encode(&self.time));
-        overlay.put(table::meta(Meta::TreeEdge), edge.encode());
+        overlay.put_encoded(inline::meta(Meta::LogTime), &self.time);
+        overlay.put(inline::meta(Meta::TreeEdge), edge.encode());
         Ok(overlay.into_writes())
     }
 
@@ -130,13 +131,14 @@ impl<R: Read> Session<R> {
         if let Some(first) = self.remembered(stamp, envelope)? {
             return Ok(first);
         }
-        let done = transition(&self.recorder.ledger, stamp, envelope)?;
+        let done = decide(&self.recorder.ledger, stamp, envelope)?;
         let first_leaf = self.recorder.next_leaf();
         self.record(stamp, envelope.namespace, &done)?;
         if let Some(claim) = after_submit(&self.recorder.ledger, stamp, envelope, &done.events)? {
             self.record(stamp, envelope.namespace, &claim)?;
         }
-        let reply = submit::filled_in(done.reply, stamp, first_leaf);
+        let reply = final_reply(done.reply, done.events.into_iter().next());
+        let reply = filled_in(reply, stamp, first_leaf);
         self.remember(stamp, envelope, &reply)?;
         Ok(reply)
     }
@@ -159,7 +161,7 @@ impl<R: Read> Session<R> {
     fn remembered(&self, stamp: Stamp, envelope: &Envelope) -> Result<Option<Reply>, Fault> {
         let ledger = &self.recorder.ledger;
         if !matches!(envelope.command, Command::Tick | Command::Bootstrap(_))
-            && let Some(bytes) = ledger.get(&table::reply(&envelope.request))?
+            && let Some(bytes) = ledger.get(&inline::reply(&envelope.request))?
         {
             let row: ReplyRow = decode(&bytes, "kept reply")?;
             return Ok(Some(decode(&row.reply, "reply")?));
@@ -178,12 +180,12 @@ impl<R: Read> Session<R> {
         key: &RequestKey,
     ) -> Result<Option<Reply>, Fault> {
         let ledger = &self.recorder.ledger;
-        match principal(ledger, envelope, stamp.time) {
+        match shared_principal(ledger, envelope, stamp.time) {
             Ok(_) => {}
             Err(Stop::Refused(refusal)) => return Ok(Some(Reply::Refused(refusal))),
             Err(Stop::Fault(fault)) => return Err(fault),
         }
-        let found = ledger.get(&table::request_key(envelope.namespace, &key.digest))?;
+        let found = ledger.get(&inline::request_key(envelope.namespace, &key.digest))?;
         let Some(bytes) = found else {
             let full = self.request_keys()? >= limits::REQUEST_KEYS_MAX;
             return Ok(full.then_some(Reply::Refused(Refusal::RequestKeysFull)));
@@ -209,7 +211,7 @@ impl<R: Read> Session<R> {
     }
 
     fn request_keys(&self) -> Result<u64, Fault> {
-        match self.recorder.ledger.get(&table::meta(Meta::RequestKeyCount))? {
+        match self.recorder.ledger.get_borrowed(&inline::meta(Meta::RequestKeyCount))? {
             Some(bytes) => Ok(decode(&bytes, "request key count")?),
             None => Ok(0),
         }
@@ -222,8 +224,8 @@ impl<R: Read> Session<R> {
         if keeps_reply(envelope, reply) {
             let kept_until = stamp.time.plus_ms(limits::REPLY_KEPT_MS);
             let row = ReplyRow { kept_until, reply: encode(reply) };
-            let key = table::reply(&envelope.request);
-            self.recorder.ledger.put(&key, encode(&row));
+            let key = inline::reply(&envelope.request);
+            self.recorder.ledger.put(key, encode(&row));
             self.recorder.list_reply(reply, &key);
             let (cluster, kind) = (NamespaceId::CLUSTER, DueKind::Reply);
             self.recorder.schedule.add(kept_until, cluster, kind, &envelope.request);
@@ -235,14 +237,14 @@ impl<R: Read> Session<R> {
         };
         let kept_until = stamp.time.plus_ms(limits::REQUEST_KEY_KEPT_MS);
         let row = RequestKeyRow { body: key.body, kept_until, answer };
-        let key_row = table::request_key(envelope.namespace, &key.digest);
+        let key_row = inline::request_key(envelope.namespace, &key.digest);
         if self.recorder.ledger.get(&key_row)?.is_none() {
             let count = self.request_keys()?.saturating_add(1);
-            self.recorder.ledger.put(table::meta(Meta::RequestKeyCount), encode(&count));
+            self.recorder.ledger.put_encoded(inline::meta(Meta::RequestKeyCount), &count);
         } else {
             self.recorder.unlist_reply(&key_row)?;
         }
-        self.recorder.ledger.put(&key_row, encode(&row));
+        self.recorder.ledger.put_encoded(key_row, &row);
         self.recorder.list_reply(reply, &key_row);
         let (namespace, kind) = (envelope.namespace, DueKind::RequestKey);
         self.recorder.schedule.add(kept_until, namespace, kind, &key.digest.0);

@@ -8,6 +8,7 @@ use crate::event::Event;
 use crate::people::refusals::PeopleRefusal;
 use crate::read::Fault;
 use crate::reply::{Effect, Refusal, Reply};
+use crate::rows::Head;
 
 /// All results of one command.
 #[derive(Debug, Clone, PartialEq)]
@@ -24,6 +25,14 @@ impl Transition {
     /// A reply that changes nothing.
     pub(crate) fn reply(reply: Reply) -> Self {
         Self { reply, events: Vec::new(), effects: Vec::new() }
+    }
+
+    /// The head of the intent that the command has accepted, if it has accepted one.
+    pub(crate) fn accepted(&self) -> Option<&Head> {
+        match self.events.first()? {
+            Event::Submitted { head, .. } => Some(head),
+            _ => None,
+        }
     }
 }
 

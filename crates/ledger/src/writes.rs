@@ -6,9 +6,9 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use core::fmt;
-use core::hash::BuildHasher;
+use core::hash::{BuildHasher, Hasher};
 use core::ops::{Bound, Range};
+use core::{fmt, iter};
 
 use hashbrown::{DefaultHashBuilder, HashTable};
 
@@ -34,14 +34,16 @@ pub struct Writes {
     rows: Vec<Row>,
     by_key: HashTable<usize>,
     hasher: DefaultHashBuilder,
-    /// Rows of each table, for scans.
-    by_table: BTreeMap<[u8; PREFIX_BYTES], Vec<usize>>,
+    /// The newest row of each table, for scans.
+    by_table: BTreeMap<u64, usize>,
 }
 
 #[derive(Clone)]
 struct Row {
     key: Range<usize>,
     value: Option<Range<usize>>,
+    /// The row of the same table that was added before it.
+    previous: Option<usize>,
 }
 
 impl Writes {
@@ -56,13 +58,13 @@ impl Writes {
         let Self { bytes, rows, by_key, hasher, .. } = self;
         bytes.reserve(more_bytes);
         rows.reserve(more_rows);
-        by_key.reserve(more_rows, |at| hasher.hash_one(key_of(bytes, rows, *at)));
+        by_key.reserve(more_rows, |at| hash_of(hasher, key_of(bytes, rows, *at)));
     }
 
     /// Writes a row, or deletes it.
     pub fn insert(&mut self, key: &[u8], value: Option<&[u8]>) {
         let value = value.map(|value| self.keep(value));
-        let hash = self.hasher.hash_one(key);
+        let hash = hash_of(&self.hasher, key);
         if let Some(at) = self.find(hash, key) {
             if let Some(row) = self.rows.get_mut(at) {
                 row.value = value;
@@ -70,17 +72,17 @@ impl Writes {
             return;
         }
         let (at, kept) = (self.rows.len(), self.keep(key));
-        self.rows.push(Row { key: kept, value });
+        let previous = self.by_table.insert(prefix_of(key), at);
+        self.rows.push(Row { key: kept, value, previous });
         let Self { bytes, rows, by_key, hasher, .. } = self;
-        let rehash = |at: &usize| hasher.hash_one(key_of(bytes, rows, *at));
+        let rehash = |at: &usize| hash_of(hasher, key_of(bytes, rows, *at));
         by_key.insert_unique(hash, at, rehash);
-        self.by_table.entry(prefix_of(key)).or_default().push(at);
     }
 
     /// What was written under a key: a value, or its deletion.
     #[must_use]
     pub fn get(&self, key: &[u8]) -> Option<Option<&[u8]>> {
-        let row = self.rows.get(self.find(self.hasher.hash_one(key), key)?)?;
+        let row = self.rows.get(self.find(hash_of(&self.hasher, key), key)?)?;
         Some(row.value.clone().and_then(|value| self.bytes.get(value)))
     }
 
@@ -88,10 +90,10 @@ impl Writes {
     #[must_use]
     pub fn sorted(&self) -> Vec<(&[u8], Option<&[u8]>)> {
         let mut found = Vec::with_capacity(self.rows.len());
-        for rows in self.by_table.values() {
+        for newest in self.by_table.values() {
             let from = found.len();
-            found.extend(rows.iter().filter_map(|at| self.rows.get(*at)).map(|row| self.show(row)));
-            // Rows of a table that grows at its end are in order already.
+            found.extend(self.table(*newest));
+            // Rows of a table that grows at its end are in reverse order, which sorts fast.
             if let Some(table) = found.get_mut(from..) {
                 table.sort_unstable_by_key(|(key, _)| *key);
             }
@@ -106,19 +108,26 @@ impl Writes {
         }
         let (low, high) = (prefix_of(from), prefix_of(to));
         let tables = self.by_table.range((Bound::Included(low), Bound::Included(high)));
-        let rows = tables.flat_map(|(_, rows)| rows).filter_map(|at| self.rows.get(*at));
-        let shown = rows.map(|row| self.show(row));
+        let shown = tables.flat_map(|(_, newest)| self.table(*newest));
         let mut found: Vec<_> = shown.filter(|(key, _)| from <= *key && *key < to).collect();
         found.sort_unstable_by_key(|(key, _)| *key);
         found
     }
 
+    /// The rows of a table, newest first.
+    fn table(&self, newest: usize) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
+        let rows = iter::successors(self.rows.get(newest), |row| self.rows.get(row.previous?));
+        rows.map(|row| self.show(row))
+    }
+
+    #[inline]
     fn keep(&mut self, bytes: &[u8]) -> Range<usize> {
         let from = self.bytes.len();
         self.bytes.extend_from_slice(bytes);
         from..self.bytes.len()
     }
 
+    #[inline]
     fn find(&self, hash: u64, key: &[u8]) -> Option<usize> {
         self.by_key.find(hash, |at| key_of(&self.bytes, &self.rows, *at) == key).copied()
     }
@@ -153,18 +162,23 @@ impl fmt::Debug for Writes {
     }
 }
 
+/// Unlike `hash_one`, this does not hash the key's length in a step of its own.
+#[inline]
+fn hash_of(builder: &DefaultHashBuilder, key: &[u8]) -> u64 {
+    let mut hasher = builder.build_hasher();
+    hasher.write(key);
+    hasher.finish()
+}
+
+#[inline]
 fn key_of<'b>(bytes: &'b [u8], rows: &[Row], at: usize) -> &'b [u8] {
     rows.get(at).and_then(|row| bytes.get(row.key.clone())).unwrap_or_default()
 }
 
 /// The start of a key; a shorter key, which belongs to no table, is padded with zeros. Keys in
 /// order have their starts in order.
-fn prefix_of(key: &[u8]) -> [u8; PREFIX_BYTES] {
-    let mut prefix = [0; PREFIX_BYTES];
-    for (to, from) in prefix.iter_mut().zip(key) {
-        *to = *from;
-    }
-    prefix
+fn prefix_of(key: &[u8]) -> u64 {
+    (0..PREFIX_BYTES).fold(0, |prefix, at| prefix << 8 | u64::from(*key.get(at).unwrap_or(&0)))
 }
 
 #[cfg(test)]

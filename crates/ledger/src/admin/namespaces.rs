@@ -13,6 +13,7 @@ use crate::access::forms::ChangeAccess;
 use crate::admin::agents::{first_agent, first_is_taken, first_key};
 use crate::admin::bootstrap::cluster_admin;
 use crate::command::{Command, Envelope, FirstKey};
+use crate::decoded;
 use crate::event::Event;
 use crate::event::namespace::NamespaceEvent;
 use crate::query::state;
@@ -20,6 +21,7 @@ use crate::read::{Fault, Read};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::NamespaceRow;
 use crate::table::DueKind;
+use crate::table::inline;
 use crate::transition::{Stop, Transition};
 
 /// Creates a namespace with its first admin; with a lifetime, a temporary one.
@@ -100,7 +102,8 @@ pub(crate) fn objection(ledger: &impl Read, envelope: &Envelope) -> Result<Optio
     if id == NamespaceId::DEFAULT || id == NamespaceId::CLUSTER {
         return Ok(None);
     }
-    let Some(row) = state::namespace(ledger, id)? else {
+    let row = decoded::row::<NamespaceRow>(ledger, &inline::namespace(id), "namespace")?;
+    let Some(row) = row.filter(|row| row.removal.is_none()) else {
         return Ok(state::is_removed(ledger, id)?.then_some(Refusal::InvalidKey));
     };
     let is_refused = row.expires_at.is_some() && !stays_inside(&envelope.command);

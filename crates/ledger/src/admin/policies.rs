@@ -10,7 +10,7 @@ use types::Stamp;
 use crate::admin::agents::admin;
 use crate::command::{ApplyPolicies, Envelope};
 use crate::event::Event;
-use crate::intents::judge::policy_head;
+use crate::query::state::policy_head;
 use crate::read::Read;
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::PolicyHead;

@@ -5,10 +5,13 @@ use types::levels::RESTORE_WORDING_LEVEL;
 use types::limits::{PRUNING_REST_MS, WINDOW_MS_MAX};
 use types::{LogTime, Outcome};
 
+use crate::decoded;
 use crate::intents::judge::Judged;
 use crate::intents::preview;
 use crate::query::state;
 use crate::read::{Fault, Read};
+use crate::rows::ClusterRow;
+use crate::table::{Meta, inline};
 
 /// Why an intent is held that may repeat an action from the lost time.
 pub(crate) const UNKNOWN_WINDOWS: &str = "unknown_windows";
@@ -27,7 +30,8 @@ pub(crate) fn mind_unknown_windows(
     set: &PolicySet,
     judged: &mut Judged,
 ) -> Result<(), Fault> {
-    let Some(until) = state::cluster(ledger)?.and_then(|row| row.unknown_until) else {
+    let cluster = decoded::row::<ClusterRow>(ledger, &inline::meta(Meta::Cluster), "cluster")?;
+    let Some(until) = cluster.and_then(|row| row.unknown_until) else {
         return Ok(());
     };
     // Most restored clusters were restored long ago.

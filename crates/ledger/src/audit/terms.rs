@@ -6,6 +6,7 @@
 //! each entry's leaves come after those of the entry before.
 
 use alloc::collections::BTreeMap;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::{AgentId, Digest, NamespaceId, Phase, RuleSource};
@@ -19,6 +20,9 @@ const LEAVES_MAX: usize = 256;
 
 /// Bytes of the value of a term.
 const VALUE_BYTES: usize = 16;
+
+/// Names whose terms are remembered at most.
+const NAMES_MAX: usize = 16;
 
 /// The field that a term is about. The byte never changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,7 +38,7 @@ enum Facet {
 
 /// One search term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Term(Facet, [u8; VALUE_BYTES]);
+pub struct Term(Facet, u128);
 
 impl Term {
     /// About an intent of this agent.
@@ -74,36 +78,59 @@ impl Term {
     }
 
     fn number(facet: Facet, number: u64) -> Self {
-        let mut value = [0; VALUE_BYTES];
-        value[VALUE_BYTES - 8..].copy_from_slice(&number.to_be_bytes());
-        Self(facet, value)
+        Self(facet, number.into())
     }
 
     /// Half a digest: collisions of two names are practically impossible.
     fn name(facet: Facet, name: &str) -> Self {
         let mut value = [0; VALUE_BYTES];
         value.copy_from_slice(&Digest::of(name.as_bytes()).0[..VALUE_BYTES]);
-        Self(facet, value)
+        Self(facet, u128::from_be_bytes(value))
     }
 
     /// Its form in the key of its rows.
     pub(crate) fn bytes(&self) -> impl Iterator<Item = u8> + '_ {
-        core::iter::once(self.0 as u8).chain(self.1.iter().copied())
+        core::iter::once(self.0 as u8).chain(self.1.to_be_bytes())
     }
 }
 
-/// The terms of every leaf about an intent.
-pub(crate) fn of_intent(head: &Head, content: &Content) -> Vec<Term> {
-    let mut terms =
-        alloc::vec![Term::agent(head.agent), Term::resource(&content.proposal.destination)];
-    for reason in &content.decision.reasons {
-        let (RuleSource::Gate(name) | RuleSource::Policy(name)) = &reason.source else { continue };
-        let term = Term::gate(name);
-        if !terms.contains(&term) {
-            terms.push(term);
-        }
+/// The terms of the first names that a session sees. Its leaves have few different ones, and each
+/// costs a digest.
+#[derive(Default)]
+pub(crate) struct NamedTerms(Vec<(String, Term)>);
+
+impl NamedTerms {
+    /// The same as [`Term::kind`].
+    pub(crate) fn kind(&mut self, kind: &str) -> Term {
+        self.term(Facet::Kind, kind)
     }
-    terms
+
+    /// The terms of every leaf about an intent.
+    pub(crate) fn of_intent(&mut self, head: &Head, content: &Content) -> Vec<Term> {
+        let resource = self.term(Facet::Resource, &content.proposal.destination);
+        let mut terms = alloc::vec![Term::agent(head.agent), resource];
+        for reason in &content.decision.reasons {
+            if let RuleSource::Gate(name) | RuleSource::Policy(name) = &reason.source {
+                let term = self.term(Facet::Gate, name);
+                if !terms.contains(&term) {
+                    terms.push(term);
+                }
+            }
+        }
+        terms
+    }
+
+    fn term(&mut self, facet: Facet, name: &str) -> Term {
+        let found = self.0.iter().find(|(known, term)| term.0 == facet && known == name);
+        if let Some((_, term)) = found {
+            return *term;
+        }
+        let term = Term::name(facet, name);
+        if self.0.len() < NAMES_MAX {
+            self.0.push((name.into(), term));
+        }
+        term
+    }
 }
 
 /// The search terms of the leaves of one entry.

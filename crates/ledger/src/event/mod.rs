@@ -54,6 +54,8 @@ pub enum Event {
         head: Box<Head>,
         /// The proposal and the decision.
         content: Box<Content>,
+        /// The encoding of that proposal, which the row and the audit leaf reuse.
+        encoded_proposal: Vec<u8>,
         /// Its payload.
         payload: Option<Vec<u8>>,
         /// Dedup windows that it opens.
@@ -76,8 +78,7 @@ pub enum Event {
         /// Under which name.
         name: String,
     },
-    /// The target is to be read again: a person requested it, or it is another target. The latter
-    /// has no leaf of its own.
+    /// The target is to be read again: on request, or (without a leaf) because it is another one.
     RowsWanted {
         /// For which intent.
         intent: IntentId,
@@ -245,8 +246,7 @@ pub enum Event {
         /// With the account.
         order: Box<OrderRow>,
     },
-    /// A late report on an attempt in doubt, without which the intent has continued: it changes
-    /// nothing.
+    /// A late report on an attempt in doubt, after its intent has continued: it changes nothing.
     ReportedLate {
         /// The order, with the time of the report.
         order: Box<OrderRow>,

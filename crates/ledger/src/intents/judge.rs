@@ -1,6 +1,7 @@
 //! Judgement inside the ledger: the facts came with the command, windows and rates are read here.
 
 use alloc::boxed::Box;
+use alloc::rc::Rc;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -10,6 +11,7 @@ use policy::{
 use types::codec::{decode, encode};
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
+use crate::decoded;
 use crate::intents::windows;
 use crate::query::intents;
 use crate::quota::rates::Counted;
@@ -17,7 +19,7 @@ use crate::read::{Fault, Read};
 use crate::rows::{AgentRow, Content, Decided, Decision, Head, PolicyHead, WindowRow};
 use crate::rules::check::check_accounts;
 use crate::rules::grounds::Grounds;
-use crate::table;
+use crate::table::inline;
 
 /// The policies that commands are judged by now.
 pub(crate) struct PolicyInForce {
@@ -63,30 +65,19 @@ impl Judged {
     }
 }
 
-/// The head row of the policies of a namespace.
-pub(crate) fn policy_head(
-    ledger: &(impl Read + ?Sized),
-    namespace: NamespaceId,
-) -> Result<Option<PolicyHead>, Fault> {
-    match ledger.get(&table::policy_head(namespace))? {
-        Some(bytes) => Ok(Some(decode(&bytes, "policy head")?)),
-        None => Ok(None),
-    }
-}
-
 /// The policies in force, an empty set under version 0 if there are none.
 pub(crate) fn policy_in_force(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
-) -> Result<PolicyInForce, Fault> {
-    match policy_head(ledger, namespace)? {
-        Some(head) => Ok(PolicyInForce {
-            version: head.version,
-            digest: Some(head.digest),
-            set: ledger.compiled(namespace, head.version)?,
-        }),
-        None => Ok(PolicyInForce { version: 0, digest: None, set: Arc::new(PolicySet::empty()) }),
-    }
+) -> Result<Rc<PolicyInForce>, Fault> {
+    let in_force = decoded::derived(ledger, &inline::policy_head(namespace), |bytes| {
+        let PolicyHead { version, digest, .. } = decode(bytes, "policy head")?;
+        let set = ledger.compiled(namespace, version)?;
+        Ok(PolicyInForce { version, digest: Some(digest), set })
+    })?;
+    Ok(in_force.unwrap_or_else(|| {
+        Rc::new(PolicyInForce { version: 0, digest: None, set: Arc::new(PolicySet::empty()) })
+    }))
 }
 
 /// The set in force; an empty one if there is none.
@@ -97,7 +88,7 @@ pub fn policy_set(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
 ) -> Result<Arc<PolicySet>, Fault> {
-    Ok(policy_in_force(ledger, namespace)?.set)
+    Ok(policy_in_force(ledger, namespace)?.set.clone())
 }
 
 /// Judges a new submit, with the present windows and rates.
@@ -183,7 +174,7 @@ impl<R: Read> LedgerView for LedgerWorld<'_, R> {
     }
 
     fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Fault> {
-        let Some(bytes) = self.ledger.get(&table::window(self.namespace, fingerprint))? else {
+        let Some(bytes) = self.ledger.get(&inline::window(self.namespace, fingerprint))? else {
             return Ok(None);
         };
         let row: WindowRow = decode(&bytes, "window")?;
@@ -237,7 +228,17 @@ pub(crate) fn approval_digest(
     content: &Content,
     decision: &Decision,
 ) -> Digest {
-    let (proposal, rule) = (encode(&content.proposal), encode(&head.approval.rule));
+    approval_digest_with(namespace, head, (content, &encode(&content.proposal)), decision)
+}
+
+/// The same for a caller that has encoded the content's proposal already.
+pub(crate) fn approval_digest_with(
+    namespace: NamespaceId,
+    head: &Head,
+    (content, proposal): (&Content, &[u8]),
+    decision: &Decision,
+) -> Digest {
+    let rule = encode(&head.approval.rule);
     let numbers = [head.id.0.to_be_bytes(), decision.policy_version.to_be_bytes()];
     let (namespace, revision) = (namespace.0.to_be_bytes(), head.revision.to_be_bytes());
     let (agent, expires_at) = (head.agent.0.to_be_bytes(), head.expires_at.0.to_be_bytes());
@@ -247,7 +248,7 @@ pub(crate) fn approval_digest(
         &namespace,
         &numbers[0],
         &revision,
-        &proposal,
+        proposal,
         &decision.rules_digest.0,
         &numbers[1],
         &rule,

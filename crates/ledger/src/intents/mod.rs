@@ -17,6 +17,7 @@ pub(crate) mod request_keys;
 pub(crate) mod revise;
 pub(crate) mod rollback;
 pub(crate) mod submit;
+pub(crate) mod submit_reply;
 pub(crate) mod turn;
 pub(crate) mod twins;
 pub(crate) mod windows;

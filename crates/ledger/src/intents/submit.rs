@@ -9,7 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use policy::{ApprovalRule, Facts};
-use types::codec::decode;
+use types::codec::{decode, encode};
 use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL};
 use types::{
     AgentId, Destination, Digest, NamespaceId, Outcome, Phase, Proposal, Reason, Role, RuleSource,
@@ -19,12 +19,12 @@ use types::{
 use crate::admin::settings;
 use crate::admin::unknown_time::{UNKNOWN_WINDOWS, mind_unknown_windows};
 use crate::command::{Envelope, Submit};
-use crate::credential::principal_who;
+use crate::credential::{require_role, shared_principal};
 use crate::event::Event;
 use crate::event::parts::RefusedBy;
 use crate::intents::join::join;
 use crate::intents::judge::{
-    Judged, PolicyInForce, approval_digest, by_policy, judge, judge_again, policy_in_force,
+    Judged, PolicyInForce, approval_digest_with, by_policy, judge, judge_again, policy_in_force,
 };
 use crate::intents::preview;
 use crate::intents::rollback;
@@ -70,7 +70,8 @@ pub(crate) fn submit(
         None => (Role::may_submit, "agent or admin"),
         Some(_) => (rollback::may_ask, "agent, reviewer or admin"),
     };
-    let (agent, key) = principal_who(ledger, envelope, stamp.time, allows, needed)?;
+    let (agent, key) = shared_principal(ledger, envelope, stamp.time)?;
+    require_role(&agent, allows, needed)?;
     if command.proposal.on_behalf_of_verified.is_some() && agent.verifies_users.is_none() {
         let needed = "an agent that verifies users".into();
         return Err(Refusal::Role { role: agent.role, needed }.into());
@@ -84,7 +85,7 @@ pub(crate) fn submit(
         return Err(Refusal::Quota(Box::new(exhausted)).into());
     }
     twins::unless_refused(ledger, stamp.time, (namespace, agent.id), command, || {
-        let mut done = admitted(ledger, stamp, (envelope, command), (agent, key), &policy)?;
+        let mut done = admitted(ledger, stamp, (envelope, command), (&agent, &key), &policy)?;
         quota::set::charge(&mut done, quotas, command);
         Ok(done)
     })
@@ -95,7 +96,7 @@ fn admitted(
     ledger: &impl Read,
     stamp: Stamp,
     (envelope, command): (&Envelope, &Submit),
-    (agent, key): (AgentRow, KeyRow),
+    (agent, key): (&AgentRow, &KeyRow),
     policy: &PolicyInForce,
 ) -> Result<Transition, Stop> {
     let (namespace, proposal) = (envelope.namespace, &command.proposal);
@@ -119,24 +120,23 @@ fn admitted(
     }
     let bound_key = bound_key_digest(agent.id, proposal);
     if let Some(digest) = bound_key
-        && let Some(done) = key_used(ledger, stamp, envelope, command, &agent, digest)?
+        && let Some(done) = key_used(ledger, stamp, envelope, command, agent, digest)?
     {
         return Ok(done);
     }
     let facts = &command.facts;
-    let mut judged = judgement(ledger, stamp, namespace, (command, &agent), policy)?;
+    let mut judged = judgement(ledger, stamp, namespace, (command, agent), policy)?;
     if judged.outcome == Outcome::Duplicate
-        && let Some(done) = window_open(ledger, namespace, command, &agent, &judged)?
+        && let Some(done) = window_open(ledger, namespace, command, agent, &judged)?
     {
         return Ok(done);
     }
-    let serving = settings::serving(ledger, namespace, &command.proposal.destination)?;
+    let serving = settings::serving_in(ledger, namespace, destinations, &proposal.destination)?;
     if judged.rate_limit_ends_at.is_some() && state::feature_level(ledger)? < QUOTAS_LEVEL {
         judged.rate_limit_ends_at = None;
     }
     let scopes = core::mem::take(&mut judged.counted_in);
     let is_counted = !scopes.is_empty() && judged.outcome != Outcome::Block;
-    let by = (&agent, &key);
     let (mut content, reads_rows) = content(stamp, command, &mut judged, serving.as_deref());
     if content.decision.outcome == Outcome::Hold {
         content.by_value = rejections::by_value(ledger, facts)?;
@@ -155,7 +155,7 @@ fn admitted(
     let runs_by = serving.filter(|found| found.runs_on_approval()).map(|found| found.digest);
     let standing = used.as_ref().map(|used| used.row.id);
     let new = NewIntent { content, reads_rows, bound_key, runs_by, standing };
-    let mut done = accepted(stamp, namespace, command, by, judged, new);
+    let mut done = accepted(stamp, namespace, command, (agent, key), judged, new);
     done.events.extend(evidence(command));
     done.events.extend(used.map(|used| used.event(command.intent)));
     done.events.extend(shadow::judged(ledger, (namespace, stamp.time), agent.id, command, policy)?);
@@ -163,7 +163,7 @@ fn admitted(
         done.events.push(Event::Quota(Box::new(QuotaEvent::Counted(agent.id, scopes))));
     }
     if let Some(first) = undoes {
-        let (by, name) = (agent.id, agent.name);
+        let (by, name) = (agent.id, agent.name.clone());
         let rollback = command.intent;
         done.events.push(Event::RollbackBegan { intent: first, rollback, by, name });
     }
@@ -178,9 +178,9 @@ pub(super) fn how_counted(ledger: &impl Read, facts: &Facts) -> Result<Option<St
 
 /// The event that commits to the look-ups and the context of a submit, if it has any.
 fn evidence(command: &Submit) -> Option<Event> {
-    let (intent, answers) = (command.intent, command.facts.answers().to_vec());
-    let has_any = !answers.is_empty() || command.context.is_some();
-    has_any.then(|| Event::Rules(Box::new(RulesEvent::EvidenceRecorded { intent, answers })))
+    let (intent, answers) = (command.intent, command.facts.answers());
+    let recorded = || RulesEvent::EvidenceRecorded { intent, answers: answers.to_vec() };
+    (!answers.is_empty() || command.context.is_some()).then(|| Event::Rules(Box::new(recorded())))
 }
 
 /// What policy and the agent's own row say of it.
@@ -207,7 +207,9 @@ fn judgement(
         mind_unknown_windows(ledger, stamp.time, &policy.set, &mut judged)?;
     }
     judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
-    judged.reasons.splice(0..0, scope_reasons(agent, command));
+    for (at, reason) in scope_reasons(agent, command).into_iter().enumerate() {
+        judged.reasons.insert(at, reason);
+    }
     if judged.reasons.iter().any(|reason| reason.outcome == Outcome::Block) {
         judged.outcome = Outcome::Block;
     }
@@ -395,7 +397,7 @@ fn accepted(
     command: &Submit,
     (agent, key): (&AgentRow, &KeyRow),
     judged: Judged,
-    NewIntent { mut content, reads_rows, bound_key, runs_by, standing }: NewIntent,
+    NewIntent { content, reads_rows, bound_key, runs_by, standing }: NewIntent,
 ) -> Transition {
     let phase = match content.decision.outcome {
         Outcome::Allow => Phase::Allowed,
@@ -409,18 +411,18 @@ fn accepted(
     let first = first_head(stamp, command, (agent, key), phase, judged.approvals);
     let order_key = judged.order_key;
     let mut head = Head { expires_at, runs_by, has_windows, order_key, standing, ..first };
-    head.approval.digest = approval_digest(namespace, &head, &content, &content.decision);
+    let proposal = encode(&content.proposal);
+    head.approval.digest =
+        approval_digest_with(namespace, &head, (&content, &proposal), &content.decision);
     let windows = if head.has_windows { judged.windows } else { Vec::new() };
-    // No answer shows the grounds, and another thread would have to free their copy.
-    let grounds = content.decision.grounds.take();
-    let reply = Reply::Submitted(Box::new(head.clone()), Box::new(content.clone()));
-    content.decision.grounds = grounds;
     Transition {
-        reply,
+        // `final_reply` replaces it.
+        reply: Reply::Done,
         effects: alloc::vec![Effect::PhaseChanged(head.id)],
         events: alloc::vec![Event::Submitted {
             head: Box::new(head),
             content: Box::new(content),
+            encoded_proposal: proposal,
             payload: command.payload.clone(),
             windows,
             bound_key,
@@ -477,18 +479,5 @@ fn first_head(
         rejected_through: None,
         booked_at: None,
         counts_in_shadow: None,
-    }
-}
-
-/// Puts the sequence of the submit's leaf, the first of its command, into the reply.
-pub(crate) fn filled_in(reply: Reply, stamp: Stamp, first_leaf: u64) -> Reply {
-    match reply {
-        Reply::Submitted(mut head, content)
-            if head.changed_index == stamp.index && head.first_leaf == 0 =>
-        {
-            head.first_leaf = first_leaf;
-            Reply::Submitted(head, content)
-        }
-        reply => reply,
     }
 }

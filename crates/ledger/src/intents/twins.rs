@@ -8,11 +8,12 @@
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::codec::{decode, encode};
+use types::codec::encode;
 use types::limits::{TWINS_INDEXED_MAX, TWINS_LISTED_MAX};
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Proposal};
 
 use crate::command::Submit;
+use crate::decoded;
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
 use crate::intents::join::joinable;
@@ -20,6 +21,7 @@ use crate::query::outward::keys;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::reply::Reply;
+use crate::table::inline::InlineKey;
 use crate::table::{self, Table};
 use crate::transition::{Stop, Transition};
 
@@ -40,7 +42,7 @@ pub(crate) fn unless_refused(
     command: &Submit,
     submit: impl FnOnce() -> Result<Transition, Stop>,
 ) -> Result<Transition, Stop> {
-    let stored = ledger.get(&index_key(namespace))?;
+    let stored = decoded::row::<IndexRow>(ledger, &index_key(namespace), "index of twins")?;
     let refuses = command.refuses_twins == Some(true);
     if stored.is_none() && !refuses {
         return submit();
@@ -53,7 +55,7 @@ pub(crate) fn unless_refused(
         let wanted: Vec<Digest> = [own].into_iter().chain(as_sent).collect();
         let (mut twins, mut is_complete) = (indexed(ledger, namespace, &wanted)?, true);
         let from = match stored {
-            Some(bytes) => decode::<IndexRow>(&bytes, "index of twins")?.next,
+            Some(row) => row.next.clone(),
             None => Some(table::prefix(namespace, Table::Joinable)),
         };
         if let Some(from) = from {
@@ -78,15 +80,15 @@ pub(crate) fn unless_refused(
     }
     let mut done = submit()?;
     done.events.append(&mut events);
-    if let Reply::Submitted(head, _) = &done.reply {
-        done.events.push(Event::Open(OpenEvent::TwinIndexed { intent: head.id, digest: own }));
+    if let Some(intent) = done.accepted().map(|head| head.id) {
+        done.events.push(Event::Open(OpenEvent::TwinIndexed { intent, digest: own }));
     }
     Ok(done)
 }
 
 /// The key of a namespace's [`IndexRow`].
-pub(crate) fn index_key(namespace: NamespaceId) -> Vec<u8> {
-    table::prefix(namespace, Table::TwinIndex)
+pub(crate) fn index_key(namespace: NamespaceId) -> InlineKey {
+    InlineKey::new(namespace, Table::TwinIndex)
 }
 
 /// The key of an intent in the index.

@@ -14,6 +14,7 @@ use crate::read::{Direction, Fault, Read, missing};
 use crate::rows::{AgentSubmit, Head};
 use crate::table;
 use crate::table::Table;
+use crate::table::inline;
 
 /// Which intents a list shows, newest first.
 #[derive(Debug, Clone, Copy, Default)]
@@ -134,7 +135,7 @@ pub(crate) fn submits(
     namespace: NamespaceId,
     agent: AgentId,
 ) -> Result<u64, Fault> {
-    let key = table::submit_counter(namespace, agent);
+    let key = inline::submit_counter(namespace, agent);
     Ok(row(ledger, &key, |bytes| decode(bytes, "submit counter"))?.unwrap_or_default())
 }
 

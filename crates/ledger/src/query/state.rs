@@ -5,9 +5,10 @@ use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
 use tlog::Edge;
-use types::codec::{CodecError, decode, encode};
+use types::codec::{CodecError, decode};
 use types::{AgentId, Digest, ExecutionId, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
+use crate::decoded;
 use crate::read::{Direction, Fault, Read, missing};
 use crate::reply::Reply;
 use crate::rows::order::OrderRow;
@@ -17,6 +18,7 @@ use crate::rows::{
     PayloadRow, PolicyHead, PolicySourceRow,
 };
 use crate::table;
+use crate::table::inline;
 use crate::table::{Meta, Table};
 
 pub(crate) fn row<T>(
@@ -24,7 +26,7 @@ pub(crate) fn row<T>(
     key: &[u8],
     read: impl Fn(&[u8]) -> Result<T, CodecError>,
 ) -> Result<Option<T>, Fault> {
-    match ledger.get(key)? {
+    match ledger.get_borrowed(key)? {
         Some(bytes) => Ok(Some(read(&bytes)?)),
         None => Ok(None),
     }
@@ -35,7 +37,7 @@ pub(crate) fn row<T>(
 /// # Errors
 /// [`Fault`] if state cannot be read; so for every function here.
 pub fn cluster(ledger: &(impl Read + ?Sized)) -> Result<Option<ClusterRow>, Fault> {
-    row(ledger, &table::meta(Meta::Cluster), |bytes| decode(bytes, "cluster"))
+    row(ledger, &inline::meta(Meta::Cluster), |bytes| decode(bytes, "cluster"))
 }
 
 /// The log time of the last applied entry.
@@ -43,7 +45,7 @@ pub fn cluster(ledger: &(impl Read + ?Sized)) -> Result<Option<ClusterRow>, Faul
 /// # Errors
 /// See [`cluster`].
 pub fn log_time(ledger: &(impl Read + ?Sized)) -> Result<LogTime, Fault> {
-    let time = row(ledger, &table::meta(Meta::LogTime), |bytes| decode(bytes, "log time"))?;
+    let time = row(ledger, &inline::meta(Meta::LogTime), |bytes| decode(bytes, "log time"))?;
     Ok(time.unwrap_or_default())
 }
 
@@ -52,8 +54,8 @@ pub fn log_time(ledger: &(impl Read + ?Sized)) -> Result<LogTime, Fault> {
 /// # Errors
 /// See [`cluster`].
 pub fn feature_level(ledger: &(impl Read + ?Sized)) -> Result<u32, Fault> {
-    let level = row(ledger, &table::meta(Meta::FeatureLevel), |b| decode(b, "feature level"))?;
-    Ok(level.unwrap_or(types::levels::FIRST_FEATURE_LEVEL))
+    let level = decoded::row(ledger, &inline::meta(Meta::FeatureLevel), "feature level")?;
+    Ok(level.map_or(types::levels::FIRST_FEATURE_LEVEL, |level| *level))
 }
 
 /// Size and root of the audit tree.
@@ -74,7 +76,7 @@ pub fn tree_size(ledger: &(impl Read + ?Sized)) -> Result<u64, Fault> {
 }
 
 fn edge(ledger: &(impl Read + ?Sized)) -> Result<Edge, Fault> {
-    match ledger.get(&table::meta(Meta::TreeEdge))? {
+    match ledger.get(&inline::meta(Meta::TreeEdge))? {
         Some(bytes) => Edge::decode(&bytes).map_err(|e| Fault(alloc::format!("tree edge: {e}"))),
         None => Ok(Edge::new()),
     }
@@ -123,7 +125,7 @@ pub(crate) fn stored_namespace(
 
 /// The highest number that a namespace ever had.
 pub(crate) fn last_namespace(ledger: &(impl Read + ?Sized)) -> Result<u32, Fault> {
-    let key = table::meta(Meta::NamespaceCount);
+    let key = inline::meta(Meta::NamespaceCount);
     Ok(row(ledger, &key, |bytes| decode(bytes, "namespace count"))?.unwrap_or(0))
 }
 
@@ -211,7 +213,7 @@ pub fn head(
     namespace: NamespaceId,
     id: IntentId,
 ) -> Result<Option<Head>, Fault> {
-    row(ledger, &table::intent(namespace, id), |bytes| decode(bytes, "intent"))
+    row(ledger, &inline::intent(namespace, id), |bytes| decode(bytes, "intent"))
 }
 
 /// The head of an intent that another row names.
@@ -242,7 +244,7 @@ pub(crate) fn content_row(
     id: IntentId,
     revision: u32,
 ) -> Result<ContentRow, Fault> {
-    row(ledger, &table::content(namespace, id, revision), |bytes| decode(bytes, "content"))?
+    row(ledger, &inline::content(namespace, id, revision), |bytes| decode(bytes, "content"))?
         .ok_or_else(|| missing("an intent's content"))
 }
 
@@ -334,7 +336,8 @@ pub fn find_order(
 
 /// The byte of a phase in keys: its number in the durable form.
 pub(crate) fn phase_byte(phase: Phase) -> u8 {
-    encode(&phase).first().copied().unwrap_or_default()
+    let mut byte = [0];
+    minicbor::encode(phase, byte.as_mut_slice()).map_or(0, |()| byte[0])
 }
 
 /// The number of intents in each phase.
@@ -403,7 +406,7 @@ pub fn policy_source(
 
 /// Everything due before this time was processed, and nothing is scheduled before it any more.
 pub(crate) fn swept_to(ledger: &(impl Read + ?Sized)) -> Result<LogTime, Fault> {
-    let time = row(ledger, &table::meta(Meta::SweptTo), |bytes| decode(bytes, "swept to"))?;
+    let time = row(ledger, &inline::meta(Meta::SweptTo), |bytes| decode(bytes, "swept to"))?;
     Ok(time.unwrap_or_default())
 }
 
@@ -429,10 +432,8 @@ pub fn settings_head(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
 ) -> Result<SettingsHead, Fault> {
-    match ledger.get(&table::settings_head(namespace))? {
-        Some(bytes) => Ok(decode(&bytes, "settings head")?),
-        None => Ok(SettingsHead::default()),
-    }
+    let head = decoded::row(ledger, &inline::settings_head(namespace), "settings head")?;
+    Ok(head.map_or_else(SettingsHead::default, |head| *head))
 }
 
 fn collect<T>(

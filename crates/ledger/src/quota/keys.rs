@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use types::{Digest, NamespaceId, QuotaSubject};
 
+use crate::table::inline::InlineKey;
 use crate::table::{Table, prefix};
 
 pub(super) fn quota_key(namespace: NamespaceId, subject: &QuotaSubject) -> Vec<u8> {
@@ -15,8 +16,8 @@ pub(super) fn use_key(namespace: NamespaceId, subject: &QuotaSubject) -> Vec<u8>
 }
 
 /// The row of [`Table::QuotaUse`] without a subject has the number of quotas.
-pub(super) fn count_key(namespace: NamespaceId) -> Vec<u8> {
-    prefix(namespace, Table::QuotaUse)
+pub(super) fn count_key(namespace: NamespaceId) -> InlineKey {
+    InlineKey::new(namespace, Table::QuotaUse)
 }
 
 fn with_subject(mut key: Vec<u8>, subject: &QuotaSubject) -> Vec<u8> {

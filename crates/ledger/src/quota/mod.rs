@@ -16,6 +16,7 @@ use policy::PolicySet;
 use types::codec::decode;
 use types::{LogTime, NamespaceId, Quota, QuotaSubject, Role};
 
+use crate::decoded;
 use crate::query::state;
 use crate::quota::forms::{DailyUse, Exhausted, QuotaRow};
 use crate::quota::keys::{count_key, quota_key, use_key};
@@ -144,7 +145,6 @@ fn set_for(
 
 /// How many quotas operators have set.
 fn count(ledger: &(impl Read + ?Sized), namespace: NamespaceId) -> Result<usize, Fault> {
-    let key = count_key(namespace);
-    let count: Option<u64> = state::row(ledger, &key, |bytes| decode(bytes, "quota count"))?;
-    Ok(count.map_or(0, |count| usize::try_from(count).unwrap_or(usize::MAX)))
+    let count = decoded::row::<u64>(ledger, &count_key(namespace), "quota count")?;
+    Ok(count.map_or(0, |count| usize::try_from(*count).unwrap_or(usize::MAX)))
 }

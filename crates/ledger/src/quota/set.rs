@@ -66,7 +66,7 @@ pub(crate) fn charge(done: &mut Transition, quotas: Vec<(QuotaSubject, Quota)>, 
     }
     let payload = submit.payload.as_ref().map_or(0, Vec::len);
     let metadata = submit.proposal.metadata.as_ref().map_or(0, alloc::string::String::len);
-    let is_stored = matches!(done.reply, Reply::Submitted(..));
+    let is_stored = done.accepted().is_some();
     let bytes = if is_stored { payload.saturating_add(metadata) } else { 0 };
     let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
     done.events.push(Event::Quota(Box::new(QuotaEvent::Used(subjects, bytes))));

@@ -1,32 +1,24 @@
-//! Recording events of intents: head, content, payload, lists, windows, schedule, leaf.
+//! Recording decisions on intents and changes of their phase: head, lists, windows, leaf.
 
-use alloc::boxed::Box;
-use alloc::vec::Vec;
-
-use types::codec::{decode, encode};
-use types::limits::IDEMPOTENCY_KEY_KEPT_MS;
+use types::codec::decode;
 use types::{Digest, LogTime, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
-use crate::audit::leaf::{LeafDetail, LeafLists, LeafReason};
-use crate::audit::terms;
+use crate::audit::leaf::LeafDetail;
 use crate::event::Event;
 use crate::event::parts::RefusedBy;
 use crate::execution::deliveries::Attribution;
 use crate::intents::windows;
 use crate::intents::windows::Change;
-use crate::query::intents;
 use crate::query::state;
 use crate::query::state::phase_byte;
 use crate::query::windows as open_windows;
 use crate::read::{Fault, Read};
-use crate::record::{About, Recorder, commit_reason, detail_of, mark};
-use crate::rows::{
-    AgentSubmit, Content, Head, IdempotencyKeyRow, NewContentRow, PAYLOAD_WITH_CONTENT_MAX,
-    PayloadRow, WINDOWS_WITH_CONTENT_MAX, WindowRow,
-};
+use crate::record::{Recorder, commit_reason, detail_of, mark};
+use crate::rows::{Content, Head, WINDOWS_WITH_CONTENT_MAX, WindowRow};
 use crate::table;
 use crate::table::DueKind;
+use crate::table::inline;
 
 impl<R: Read> Recorder<R> {
     pub(crate) fn record_intent(
@@ -44,7 +36,7 @@ impl<R: Read> Recorder<R> {
                 head.approval.votes.retain(|other| other != vote);
                 let phase = head.phase;
                 mark(&mut head, stamp, phase);
-                self.ledger.put_encoded(table::intent(namespace, head.id), &head);
+                self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
                 let body = LeafBody::ApprovalVoided(vote.agent);
                 let detail = LeafDetail {
                     voters: head.approval.votes.iter().map(|v| v.shown_name().into()).collect(),
@@ -73,7 +65,7 @@ impl<R: Read> Recorder<R> {
         head.approval.votes.push(vote.clone());
         let phase = head.phase;
         mark(&mut head, stamp, phase);
-        self.ledger.put_encoded(table::intent(namespace, head.id), &head);
+        self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
         let body = LeafBody::Approved {
             digest: *digest,
             votes: *votes,
@@ -149,7 +141,7 @@ impl<R: Read> Recorder<R> {
         self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(&row.content))?;
         if head.phase == Phase::Held {
             mark(&mut head, stamp, Phase::Held);
-            self.ledger.put_encoded(table::intent(namespace, head.id), &head);
+            self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
         } else {
             self.schedule_reminder(stamp.time, namespace, &head)?;
             head.decided = None;
@@ -167,90 +159,6 @@ impl<R: Read> Recorder<R> {
 
     pub(crate) fn content(&self, namespace: NamespaceId, head: &Head) -> Result<Content, Fault> {
         state::content(&self.ledger, namespace, head.id, head.revision)
-    }
-
-    fn submitted(
-        &mut self,
-        stamp: Stamp,
-        namespace: NamespaceId,
-        event: &Event,
-    ) -> Result<(), Fault> {
-        let Event::Submitted { head, content, payload, windows, bound_key, is_joinable, rows } =
-            event
-        else {
-            return Ok(());
-        };
-        let mut head = head.as_ref().clone();
-        head.first_leaf = self.next_leaf();
-        let id = head.id;
-        let opened: Vec<(Digest, u64)> =
-            windows.iter().map(|window| (window.fingerprint, window.window_ms)).collect();
-        head.number = self.count_submit(stamp.time, namespace, &head)?;
-        if head.phase == Phase::Held || (*is_joinable && head.phase == Phase::Allowed) {
-            self.list_joinable(namespace, &mut head, content)?;
-        }
-        if head.phase == Phase::Allowed {
-            self.book(stamp.time, namespace, &mut head, content.decision.grounds.as_deref())?;
-        }
-        self.put_content(namespace, &head, content, (payload.as_deref(), &opened));
-        self.ledger.put(table::intent_by_phase(namespace, phase_byte(head.phase), id), []);
-        self.count_phase(namespace, head.phase, 1)?;
-        match rows {
-            // People are asked once they can see what it would change.
-            Some(wanted) => self.want_rows(namespace, id, *wanted, None)?,
-            None if head.phase == Phase::Held => {
-                self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(content))?;
-            }
-            None => {}
-        }
-        self.list_runnable(namespace, &head, head.phase);
-        self.change_turn(namespace, &head, head.phase)?;
-        if !head.phase.is_terminal() {
-            let subject = id.0.to_be_bytes();
-            self.schedule.add(head.expires_at, namespace, DueKind::IntentExpiry, &subject);
-        }
-        if head.phase == Phase::Held {
-            self.schedule_reminder(stamp.time, namespace, &head)?;
-            self.schedule_escalations(stamp.time, namespace, &head);
-        }
-        if let Some(digest) = bound_key {
-            let bound_until = stamp.time.plus_ms(IDEMPOTENCY_KEY_KEPT_MS);
-            let row = IdempotencyKeyRow { first: id, bound_until };
-            self.ledger.put_encoded(table::idempotency_key(namespace, digest), &row);
-            self.schedule.add(bound_until, namespace, DueKind::IdempotencyKey, &digest.0);
-        }
-        for window in windows {
-            let runs_out = head.phase == Phase::Allowed && head.runs_by.is_none();
-            let ends_at = runs_out.then(|| stamp.time.plus_ms(window.window_ms));
-            let row =
-                WindowRow { first: id, window_ms: window.window_ms, since: stamp.time, ends_at };
-            self.put_window(stamp.time, namespace, &window.fingerprint, &row);
-        }
-        self.ledger.put_encoded(table::intent(namespace, id), &head);
-        self.submitted_leaves(stamp, namespace, &head, content, &opened)
-    }
-
-    /// One leaf, and more after it where that has no room for all rules and windows.
-    fn submitted_leaves(
-        &mut self,
-        stamp: Stamp,
-        namespace: NamespaceId,
-        head: &Head,
-        content: &Content,
-        windows: &[(Digest, u64)],
-    ) -> Result<(), Fault> {
-        let (own, behind) = lists(content, windows).divided();
-        let behind = behind.into_iter().map(|lists| LeafBody::SubmissionContinued(Box::new(lists)));
-        let (mut previous, terms) = (None, terms::of_intent(head, content));
-        for body in core::iter::once(submitted_leaf(head, content, own)).chain(behind) {
-            let about =
-                About { intent: head.id, agent: head.agent, previous, terms: terms.clone() };
-            previous = Some(self.next_leaf());
-            // The agent's own row has its name.
-            let detail = LeafDetail::default();
-            self.append(stamp, namespace, (Some(head.agent), Some(about)), body, &detail)?;
-        }
-        Ok(())
     }
 
     fn duplicate_refused(
@@ -292,8 +200,8 @@ impl<R: Read> Recorder<R> {
         phase: Phase,
     ) -> Result<(), Fault> {
         let id = head.id;
-        self.ledger.delete(table::intent_by_phase(namespace, phase_byte(head.phase), id));
-        self.ledger.put(table::intent_by_phase(namespace, phase_byte(phase), id), []);
+        self.ledger.delete(inline::intent_by_phase(namespace, phase_byte(head.phase), id));
+        self.ledger.put(inline::intent_by_phase(namespace, phase_byte(phase), id), []);
         self.count_phase(namespace, head.phase, -1)?;
         self.count_phase(namespace, phase, 1)?;
         self.list_runnable(namespace, &head, phase);
@@ -315,7 +223,7 @@ impl<R: Read> Recorder<R> {
             }
         }
         mark(&mut head, stamp, phase);
-        self.ledger.put_encoded(table::intent(namespace, id), &head);
+        self.ledger.put_encoded(inline::intent(namespace, id), &head);
         Ok(())
     }
 
@@ -344,7 +252,7 @@ impl<R: Read> Recorder<R> {
         change: Change,
     ) -> Result<(), Fault> {
         for (fingerprint, window_ms) in held.iter().copied() {
-            let key = table::window(namespace, &fingerprint);
+            let key = inline::window(namespace, &fingerprint);
             let row: Option<WindowRow> = match self.ledger.get(&key)? {
                 Some(bytes) => Some(decode(&bytes, "window")?),
                 None => None,
@@ -378,7 +286,7 @@ impl<R: Read> Recorder<R> {
         fingerprint: &Digest,
         row: &WindowRow,
     ) {
-        self.ledger.put_encoded(table::window(namespace, fingerprint), row);
+        self.ledger.put_encoded(inline::window(namespace, fingerprint), row);
         if let Some(ends_at) = row.ends_at {
             // Never before the time up to which the schedule was processed.
             let at = ends_at.max(now);
@@ -386,17 +294,17 @@ impl<R: Read> Recorder<R> {
         }
     }
 
-    fn count_phase(
+    pub(super) fn count_phase(
         &mut self,
         namespace: NamespaceId,
         phase: Phase,
         change: i64,
     ) -> Result<(), Fault> {
-        self.count(table::phase_count(namespace, phase_byte(phase)), change)
+        self.count(inline::phase_count(namespace, phase_byte(phase)), change)
     }
 
-    pub(crate) fn count(&mut self, key: Vec<u8>, change: i64) -> Result<(), Fault> {
-        let count: u64 = match self.ledger.get(&key)? {
+    pub(crate) fn count(&mut self, key: impl AsRef<[u8]>, change: i64) -> Result<(), Fault> {
+        let count: u64 = match self.ledger.get_borrowed(key.as_ref())? {
             Some(bytes) => decode(&bytes, "count")?,
             None => 0,
         };
@@ -410,74 +318,5 @@ impl<R: Read> Recorder<R> {
         waits.sum_ms = waits.sum_ms.saturating_add(ms);
         self.ledger.put_encoded(table::approval_waits(namespace), &waits);
         Ok(())
-    }
-
-    /// Counts the agent's submits, and returns the number of this one.
-    fn count_submit(
-        &mut self,
-        now: LogTime,
-        namespace: NamespaceId,
-        head: &Head,
-    ) -> Result<u64, Fault> {
-        let key = table::submit_counter(namespace, head.agent);
-        let number = intents::submits(&self.ledger, namespace, head.agent)?;
-        self.ledger.put_encoded(key, &number.saturating_add(1));
-        let row = AgentSubmit { intent: head.id, at: now };
-        self.ledger.put_encoded(table::intent_by_agent(namespace, head.agent, number), &row);
-        Ok(number)
-    }
-
-    /// Writes proposal and decision, with the payload and the windows it opened: small ones in the
-    /// same row, large ones in rows of their own.
-    pub(crate) fn put_content(
-        &mut self,
-        namespace: NamespaceId,
-        head: &Head,
-        content: &Content,
-        (payload, windows): (Option<&[u8]>, &[(Digest, u64)]),
-    ) {
-        let (id, revision) = (head.id, head.revision);
-        let (small, large) = match payload {
-            Some(bytes) if bytes.len() > PAYLOAD_WITH_CONTENT_MAX => (None, Some(bytes)),
-            other => (other, None),
-        };
-        if let Some(bytes) = large {
-            let row = PayloadRow { bytes: bytes.to_vec() };
-            self.ledger.put_encoded(table::payload(namespace, id, revision), &row);
-        }
-        let few = windows.len() <= WINDOWS_WITH_CONTENT_MAX;
-        if !few {
-            self.ledger.put_encoded(table::intent_windows(namespace, id), &windows);
-        }
-        let (payload, windows) = (small.map(Into::into), if few { windows } else { &[] });
-        let row = NewContentRow { content, payload, windows };
-        self.ledger.put_encoded(table::content(namespace, id, revision), &row);
-    }
-}
-
-pub(crate) fn lists(content: &Content, windows: &[(Digest, u64)]) -> LeafLists {
-    let reasons = content.decision.reasons.iter().map(LeafReason::from);
-    let windows = windows.iter().map(|(fingerprint, _)| content.salt.commit(&fingerprint.0));
-    LeafLists { reasons: reasons.collect(), windows: windows.collect() }
-}
-
-fn submitted_leaf(head: &Head, content: &Content, lists: LeafLists) -> LeafBody {
-    let salt = &content.salt;
-    let decision = &content.decision;
-    LeafBody::Submitted {
-        phase: head.phase,
-        destination: content.proposal.destination.clone(),
-        policy: content.proposal.policy.clone(),
-        payload: content.proposal.payload_digest.map(|digest| salt.commit(&digest.0)),
-        proposal: salt.commit(&encode(&content.proposal)),
-        policy_version: decision.policy_version,
-        policy_digest: decision.policy_digest,
-        rules_digest: decision.rules_digest,
-        reasons: lists.reasons,
-        approval_digest: salt.commit(&head.approval.digest.0),
-        approvals_needed: head.approval.rule.count,
-        windows: lists.windows,
-        expires_at: head.expires_at,
-        credential: head.credential,
     }
 }

@@ -16,21 +16,21 @@ pub(crate) mod outward;
 pub(crate) mod preview;
 pub(crate) mod restore;
 pub(crate) mod retention;
+pub(crate) mod submit;
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use tlog::Edge;
-use types::codec::{decode, encode};
+use types::codec::{decode, encode, encode_into};
 use types::levels::{APPROVER_CHECKS_LEVEL, ENCRYPTION_LEVEL};
 use types::limits::LEAF_BYTES_MAX;
 use types::{AgentId, Digest, IntentId, LogIndex, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LEAF_VERSION, Leaf, LeafDetail};
-use crate::audit::terms;
-use crate::audit::terms::{Postings, Term};
+use crate::audit::terms::{NamedTerms, Postings, Term};
 use crate::event::Event;
 use crate::query::leaves::last_of_intent;
 use crate::query::state;
@@ -39,7 +39,11 @@ use crate::reply::Effect;
 use crate::rows::{AgentRow, ClusterRow, Decided, Head, KeyRow, NamespaceRow, PolicySourceRow};
 use crate::table;
 use crate::table::due::Schedule;
+use crate::table::inline;
 use crate::table::{DueKind, Meta};
+
+/// Room for the leaf of a usual submit.
+const LEAF_BYTES_USUAL: usize = 512;
 
 /// Writes events into an overlay and the audit tree.
 pub(crate) struct Recorder<R> {
@@ -48,6 +52,7 @@ pub(crate) struct Recorder<R> {
     pub(crate) schedule: Schedule,
     /// The search terms of the running entry.
     postings: Postings,
+    terms: NamedTerms,
     edge: Edge,
     /// Hints that follow from rows that were written.
     pub(crate) effects: Vec<Effect>,
@@ -61,6 +66,7 @@ impl<R: Read> Recorder<R> {
             ledger,
             schedule: Schedule::default(),
             postings: Postings::default(),
+            terms: NamedTerms::default(),
             edge,
             effects: Vec::new(),
             deliveries: (0, 0),
@@ -377,7 +383,7 @@ impl<R: Read> Recorder<R> {
         let head = state::expect_head(&self.ledger, namespace, id)?;
         let content = state::content(&self.ledger, namespace, id, head.revision)?;
         let previous = last_of_intent(&self.ledger, namespace, id)?;
-        let terms = terms::of_intent(&head, &content);
+        let terms = self.terms.of_intent(&head, &content);
         let about = About { intent: id, agent: head.agent, previous, terms };
         let by = (actor, Some(about));
         let preview = self.mark_preview_in_view(namespace, id, &body)?;
@@ -403,12 +409,11 @@ impl<R: Read> Recorder<R> {
         detail: &LeafDetail,
     ) -> Result<(), Fault> {
         let sequence = self.edge.size();
-        let of_body = [Some(Term::kind(body.kind())), body.phase().map(Term::phase)];
-        let by = actor.map(Term::actor);
-        let of_intent = about.iter().flat_map(|about| about.terms.iter().copied());
-        for term in of_body.into_iter().flatten().chain(by).chain(of_intent) {
-            self.postings.add(namespace, term, sequence);
-        }
+        let mut add = |term| self.postings.add(namespace, term, sequence);
+        add(self.terms.kind(body.kind()));
+        body.phase().map(Term::phase).into_iter().for_each(&mut add);
+        actor.map(Term::actor).into_iter().for_each(&mut add);
+        about.iter().flat_map(|about| about.terms.iter().copied()).for_each(add);
         if let Some(about) = about.as_ref().filter(|_| body.phase().is_some()) {
             self.effects.push(Effect::FeedGrew(about.agent));
         }
@@ -426,7 +431,8 @@ impl<R: Read> Recorder<R> {
             body,
             previous,
         };
-        let bytes = encode(&leaf);
+        let mut bytes = Vec::with_capacity(LEAF_BYTES_USUAL);
+        encode_into(&mut bytes, &leaf);
         if bytes.len() > LEAF_BYTES_MAX {
             // No command causes this: lists continue in further leaves, and names that are too long
             // are refused.
@@ -442,7 +448,7 @@ impl<R: Read> Recorder<R> {
                 ledger.put(table::tree_node(node.level, node.index), hash);
             }
         });
-        ledger.put(table::leaf(sequence), bytes);
+        ledger.put(inline::leaf(sequence), bytes);
         // An intent's head names its first leaf.
         if let Some(intent) = intent.filter(|_| previous.is_some()) {
             ledger.put(table::intent_leaf(namespace, intent, sequence), []);

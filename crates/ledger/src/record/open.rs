@@ -16,7 +16,7 @@ use crate::intents::twins::{IndexRow, index_key, twin_key};
 use crate::intents::windows;
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::record::intent::lists;
+use crate::record::submit::lists;
 use crate::record::{Recorder, commit_reason, mark};
 use crate::rows::preview::RowsWanted;
 use crate::rows::{Content, Head, WindowRow};
@@ -124,7 +124,8 @@ impl<R: Read> Recorder<R> {
         self.schedule_escalations(stamp.time, namespace, &head);
         let opened: Vec<(Digest, u64)> =
             revision.windows.iter().map(|window| (window.fingerprint, window.window_ms)).collect();
-        self.put_content(namespace, &head, content, (payload.as_deref(), &opened));
+        let proposal = encode(&content.proposal);
+        self.put_content(namespace, &head, (content, &proposal), (payload.as_deref(), &opened));
         for (fingerprint, window_ms) in &opened {
             let row =
                 WindowRow { first: id, window_ms: *window_ms, since: stamp.time, ends_at: None };

@@ -137,14 +137,14 @@ impl<R: Read> Recorder<R> {
 
     /// Maintains the executor's list: what a connector will run while it is allowed.
     pub(crate) fn list_runnable(&mut self, namespace: NamespaceId, head: &Head, phase: Phase) {
-        let key = table::runnable(namespace, head.id);
+        let key = || table::runnable(namespace, head.id);
         if phase == Phase::Allowed && head.runs_by.is_some() {
-            self.ledger.put(key, []);
+            self.ledger.put(key(), []);
             self.effects.push(Effect::Runnable);
         } else if (head.phase == Phase::Allowed && head.runs_by.is_some())
             || head.phase == Phase::InDoubt
         {
-            self.ledger.delete(key);
+            self.ledger.delete(key());
         }
         if phase == Phase::Allowed && head.runs_by.is_none() {
             self.effects.push(Effect::Offered(head.id));

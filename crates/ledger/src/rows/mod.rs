@@ -8,6 +8,7 @@ pub(crate) mod freeze;
 mod key;
 pub(crate) mod link;
 pub(crate) mod namespace;
+pub(crate) mod new_content;
 pub(crate) mod order;
 pub(crate) mod outward;
 pub(crate) mod preview;
@@ -18,7 +19,6 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use minicbor::bytes::ByteSlice;
 use minicbor::{Decode, Encode};
 use types::ids::ExecutionId;
 use types::{
@@ -347,17 +347,6 @@ pub struct ContentRow {
     /// changed, but not the payload.
     #[n(3)]
     pub payload_of: Option<u32>,
-}
-
-/// The same, for writing.
-#[derive(Encode)]
-pub(crate) struct NewContentRow<'c> {
-    #[n(0)]
-    pub(crate) content: &'c Content,
-    #[n(1)]
-    pub(crate) payload: Option<&'c ByteSlice>,
-    #[n(2)]
-    pub(crate) windows: &'c [(Digest, u64)],
 }
 
 /// Payload bytes up to which the payload is in the row of the content; it is read with that.

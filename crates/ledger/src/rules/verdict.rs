@@ -13,7 +13,7 @@ use types::{IntentId, NamespaceId, Outcome, Reason, Stamp};
 
 use crate::event::Event;
 use crate::intents::involved::Involved;
-use crate::intents::judge::{Judged, approval_digest, policy_head};
+use crate::intents::judge::{Judged, approval_digest};
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::reply::{Effect, Refusal, Reply};
@@ -48,7 +48,7 @@ pub(crate) fn at_last_vote(
 ) -> Result<LastVote, Stop> {
     let content = state::content(ledger, namespace, head.id, head.revision)?;
     let shown = content.decision.grounds.as_deref();
-    let version = policy_head(ledger, namespace)?.map_or(0, |head| head.version);
+    let version = state::policy_head(ledger, namespace)?.map_or(0, |head| head.version);
     let grounds = match facts.filter(|facts| facts.policy_version == version) {
         Some(facts) => Grounds::from_facts(facts).map(|mut grounds| {
             // People voted with the earlier answers and objections in view.

@@ -4,6 +4,7 @@
 //! Invariant: a table's byte and its parts never change; a new shape is a new table.
 
 pub(crate) mod due;
+pub(crate) mod inline;
 mod kinds;
 pub(crate) mod outward;
 pub(crate) mod retention;
@@ -82,17 +83,13 @@ fn with_revision(namespace: NamespaceId, table: Table, id: IntentId, revision: u
 /// Key of a [`Meta`] row.
 #[must_use]
 pub fn meta(row: Meta) -> Vec<u8> {
-    let mut key = prefix(NamespaceId::CLUSTER, Table::Meta);
-    key.push(row as u8);
-    key
+    inline::meta(row).to_vec()
 }
 
 /// Key of a namespace.
 #[must_use]
 pub fn namespace(id: NamespaceId) -> Vec<u8> {
-    let mut key = prefix(NamespaceId::CLUSTER, Table::Namespaces);
-    key.extend_from_slice(&id.0.to_be_bytes());
-    key
+    inline::namespace(id).to_vec()
 }
 
 /// Key of a namespace's name.
@@ -106,7 +103,7 @@ pub fn namespace_name(name: &str) -> Vec<u8> {
 /// Key of an API key's row.
 #[must_use]
 pub fn key(id: KeyId) -> Vec<u8> {
-    with_u64(NamespaceId::CLUSTER, Table::Keys, id.0)
+    inline::key(id).to_vec()
 }
 
 /// Key of an API key's hash.
@@ -118,15 +115,13 @@ pub fn key_hash(hash: &Digest) -> Vec<u8> {
 /// Key of a reply.
 #[must_use]
 pub fn reply(request: &[u8; 16]) -> Vec<u8> {
-    let mut key = prefix(NamespaceId::CLUSTER, Table::Replies);
-    key.extend_from_slice(request);
-    key
+    inline::reply(request).to_vec()
 }
 
 /// Key of an audit leaf.
 #[must_use]
 pub fn leaf(sequence: u64) -> Vec<u8> {
-    with_u64(NamespaceId::CLUSTER, Table::Leaves, sequence)
+    inline::leaf(sequence).to_vec()
 }
 
 /// Key of a node of the audit tree.
@@ -141,7 +136,7 @@ pub fn tree_node(level: u8, index: u64) -> Vec<u8> {
 /// Key of a principal.
 #[must_use]
 pub fn agent(namespace: NamespaceId, id: AgentId) -> Vec<u8> {
-    with_u64(namespace, Table::Agents, id.0)
+    inline::agent(namespace, id).to_vec()
 }
 
 /// Key of the number of active admins.
@@ -153,13 +148,13 @@ pub fn admin_count(namespace: NamespaceId) -> Vec<u8> {
 /// Key of an agent's submit counter.
 #[must_use]
 pub fn submit_counter(namespace: NamespaceId, agent: AgentId) -> Vec<u8> {
-    with_u64(namespace, Table::SubmitCounters, agent.0)
+    inline::submit_counter(namespace, agent).to_vec()
 }
 
 /// Key of the policy version in force.
 #[must_use]
 pub fn policy_head(namespace: NamespaceId) -> Vec<u8> {
-    prefix(namespace, Table::PolicyHead)
+    inline::policy_head(namespace).to_vec()
 }
 
 /// Key of compiled policies.
@@ -177,13 +172,13 @@ pub fn policy_source(namespace: NamespaceId, version: u64) -> Vec<u8> {
 /// Key of an intent's head.
 #[must_use]
 pub fn intent(namespace: NamespaceId, id: IntentId) -> Vec<u8> {
-    with_u64(namespace, Table::Intents, id.0)
+    inline::intent(namespace, id).to_vec()
 }
 
 /// Key of an intent's content.
 #[must_use]
 pub fn content(namespace: NamespaceId, id: IntentId, revision: u32) -> Vec<u8> {
-    with_revision(namespace, Table::Contents, id, revision)
+    inline::content(namespace, id, revision).to_vec()
 }
 
 /// Key of the first reply to an intent's submit.
@@ -207,13 +202,13 @@ pub fn intent_windows(namespace: NamespaceId, id: IntentId) -> Vec<u8> {
 /// Key of a dedup window.
 #[must_use]
 pub fn window(namespace: NamespaceId, fingerprint: &Digest) -> Vec<u8> {
-    with_digest(namespace, Table::Windows, fingerprint)
+    inline::window(namespace, fingerprint).to_vec()
 }
 
 /// Key of a remembered `Idempotency-Key` header.
 #[must_use]
 pub fn request_key(namespace: NamespaceId, digest: &Digest) -> Vec<u8> {
-    with_digest(namespace, Table::RequestKeys, digest)
+    inline::request_key(namespace, digest).to_vec()
 }
 
 /// Key of a bound `idempotency_key`.
@@ -231,26 +226,19 @@ pub fn used_nonce(digest: &Digest) -> Vec<u8> {
 /// Key of an agent's n-th submit, from 0.
 #[must_use]
 pub fn intent_by_agent(namespace: NamespaceId, agent: AgentId, number: u64) -> Vec<u8> {
-    let mut key = with_u64(namespace, Table::IntentsByAgent, agent.0);
-    key.extend_from_slice(&number.to_be_bytes());
-    key
+    inline::intent_by_agent(namespace, agent, number).to_vec()
 }
 
 /// Key of an intent in its phase's list; `phase` is the CBOR number of the phase.
 #[must_use]
 pub fn intent_by_phase(namespace: NamespaceId, phase: u8, id: IntentId) -> Vec<u8> {
-    let mut key = prefix(namespace, Table::IntentsByPhase);
-    key.push(phase);
-    key.extend_from_slice(&id.0.to_be_bytes());
-    key
+    inline::intent_by_phase(namespace, phase, id).to_vec()
 }
 
 /// Key of the count of a phase.
 #[must_use]
 pub fn phase_count(namespace: NamespaceId, phase: u8) -> Vec<u8> {
-    let mut key = prefix(namespace, Table::PhaseCounts);
-    key.push(phase);
-    key
+    inline::phase_count(namespace, phase).to_vec()
 }
 
 /// Key of the count of refused duplicates.
@@ -308,7 +296,7 @@ pub fn order_namespace(id: ExecutionId) -> Vec<u8> {
 /// Key of the versions of destinations, channels and sinks in force.
 #[must_use]
 pub fn settings_head(namespace: NamespaceId) -> Vec<u8> {
-    prefix(namespace, Table::SettingsHead)
+    inline::settings_head(namespace).to_vec()
 }
 
 /// Key of a set of destinations.
