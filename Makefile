@@ -107,6 +107,11 @@ bench-cluster: dist ## compare three nodes with three members of etcd; BENCH='--
 	@$(STAGE) bench-cluster cargo bench --workspace $(CARGO_FLAGS) --bench three_nodes -- \
 		--gate $(abspath $(TARGET))/dist/qgate --etcd $(abspath $(TARGET))/etcd/etcd $(BENCH)
 
+.PHONY: bench-cost
+bench-cost: dist ## compare the processor time of an intent with that of the older binary in BEFORE
+	@$(STAGE) bench-cost cargo bench --workspace $(CARGO_FLAGS) --bench three_nodes -- \
+		--gate $(abspath $(TARGET))/dist/qgate --before $(abspath $(BEFORE)) --rounds 5 $(BENCH)
+
 .PHONY: bench-memory
 bench-memory: dist ## measure how far one request raises a node's peak memory; BENCH='--only csv' changes a run
 	@$(STAGE) bench-memory python3 benches/memory.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)

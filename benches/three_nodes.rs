@@ -25,6 +25,8 @@ mod machine;
 mod measure;
 #[path = "common/numbers.rs"]
 mod numbers;
+#[path = "three_nodes/pairs.rs"]
+mod pairs;
 #[path = "three_nodes/phases.rs"]
 mod phases;
 #[path = "common/process.rs"]
@@ -74,6 +76,13 @@ pub(crate) struct Options {
     /// The program etcd, version 3.5; `make bench-cluster` fetches it
     #[arg(long, value_name = "FILE")]
     etcd: Option<PathBuf>,
+    /// An older gate of the same build profile. Compares the processor time and the disk space of
+    /// an intent with it, and measures nothing else
+    #[arg(long, value_name = "FILE", conflicts_with = "etcd")]
+    before: Option<PathBuf>,
+    /// Intents of each measurement with --before
+    #[arg(long, default_value_t = 100_000, requires = "before")]
+    intents: u64,
     #[command(flatten)]
     place: run::CommonArgs,
 }
@@ -89,6 +98,9 @@ async fn run(options: &Options) -> Result<()> {
     println!("three nodes on this machine; the results hold for no other one");
     println!("machine      {machine}");
     println!("build        {}", options.place.build()?);
+    if let Some(before) = &options.before {
+        return pairs::run(options, before).await;
+    }
     println!(
         "load         from this process, one thread, on the same cores; {} s a phase after {} s \
          of warm-up",

@@ -245,10 +245,9 @@ impl Phase {
     fn goal(self) -> Option<u64> {
         match self {
             Self::Write(1) => Some(150),
-            Self::Write(16) => Some(250),
-            Self::Write(64 | 256 | 1_024) => Some(300),
+            Self::Write(16 | 64 | 256 | 1_024) => Some(200),
             Self::Batch(16) => Some(500),
-            Self::ReadAtLeader(256) | Self::ReadAtFollower(256) => Some(200),
+            Self::ReadAtLeader(256) | Self::ReadAtFollower(256) => Some(130),
             _ => None,
         }
     }
