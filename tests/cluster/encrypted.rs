@@ -49,11 +49,14 @@ async fn node_with_texts(home: &TempDir) -> (Node, String) {
         "metadata": { "note": METADATA }, "context": { "task": CONTEXT }, "on_behalf_of": USER,
     });
     let owner = json!({ "owner": LOOKUP }).to_string();
-    let answering = async { target.next().await.answer(200, &owner).await };
-    let (submitted, ()) = tokio::join!(node.agent.submit(&intent, Some("once")), answering);
+    let look_up = async |target: &mut Target| target.next().await.answer(200, &owner).await;
+    let submitting = node.agent.submit(&intent, Some("once"));
+    let (submitted, ()) = tokio::join!(submitting, look_up(&mut target));
     let id = submitted.unwrap().id;
     let decision = Decision { reason: Some(REASON.into()), ..Decision::default() };
     node.reviewer.approve(&id, &decision).await.unwrap();
+    // The gate repeats the look-up before it makes the call.
+    look_up(&mut target).await;
     target.next().await.answer(200, &json!({ "saved": RESULT }).to_string()).await;
     node.in_phase(&id, "succeeded").await;
     let numbers: Vec<u32> = (0..3_000).collect();

@@ -31,7 +31,7 @@ async fn plain_text_of_the_released_build_leaves_every_file() {
         std::fs::remove_dir_all(backup.text("path").unwrap()).unwrap();
     }
     for folder in ["raft", "state", "snap"] {
-        let folder = cluster.home.join("node-2/data").join(folder);
+        let folder = cluster.home.join("dev/node-2/data").join(folder);
         assert!(!files_with(&folder, REDACTED).is_empty(), "{}", folder.display());
     }
 
