@@ -30,6 +30,7 @@ tests:
       - {series: 'gate_voters_too_far{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_wal_stall_seconds{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_poisoned{cluster="c", instance="a"}', values: 0x200}
+      - {series: 'gate_erasure_pending_seconds{cluster="c", instance="a"}', values: 43200x200}
       - {series: 'gate_checksum_failures_total{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_process_open_fds{cluster="c", instance="a"}', values: 80x200}
       - {series: 'gate_process_max_fds{cluster="c", instance="a"}', values: 65536x200}
@@ -413,6 +414,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="GateGone"}', value: 1}
           - {labels: '{alertname="GateLogPoisoned"}', value: 1}
+
+  - name: GateErasureOverdue
+    interval: 15s
+    input_series:
+      - {series: 'gate_erasure_pending_seconds{cluster="c", instance="a"}', values: 65000+15x60}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="GateGone"}', value: 1}
+          - {labels: '{alertname="GateErasureOverdue"}', value: 1}
 
   - name: GateChecksumFails
     interval: 15s

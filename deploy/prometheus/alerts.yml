@@ -184,6 +184,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} returns other bytes than were written"
           description: "Replace this disk."
+      - alert: GateErasureOverdue
+        expr: gate_erasure_pending_seconds > 18 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Redacted data is still in the files of {{ $labels.instance }}"
+          description: "It must be gone within 24 hours. The node's log says why the erasure failed."
       - alert: GateFilesRunOut
         expr: gate_process_open_fds / (gate_process_max_fds > 0) > 0.8
         for: 10m
