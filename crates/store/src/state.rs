@@ -93,6 +93,8 @@ pub struct StateStore {
     written: Mutex<Written>,
     /// Held while a snapshot is published or installed: one at a time.
     publishing: Mutex<()>,
+    /// Written while an erasure replaces the newest snapshot, so that nobody finds it missing.
+    replacing: RwLock<()>,
     /// No more snapshots are built.
     is_closing: AtomicBool,
     damage: Damage,
@@ -119,6 +121,7 @@ impl StateStore {
             live: RwLock::new(Arc::new(generation)),
             written: Mutex::new(written),
             publishing: Mutex::new(()),
+            replacing: RwLock::new(()),
             is_closing: AtomicBool::new(false),
             damage,
             meters: StateMeters::default(),

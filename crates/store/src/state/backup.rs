@@ -122,7 +122,7 @@ impl StateStore {
     /// then.
     pub fn back_up(&self, to: &Path) -> Result<Backup, StoreError> {
         // Newer snapshots may be published while this one is copied.
-        let snapshot = self.checkpoint()?.hold()?;
+        let snapshot = self.held_checkpoint()?;
         let name = format!("backup-{:020}", snapshot.manifest.index);
         let dir = to.join(&name);
         if dir.is_dir() {

@@ -235,12 +235,14 @@ impl StateStore {
         let (staged, snapshots) = (self.stage()?, self.data_dir.join("snap"));
         let name = name_of(&staged.manifest);
         let (dir, replaced) = (snapshots.join(&name), self.staging_dir("replaced")?);
+        let unseen = self.replacing.write();
         if dir.is_dir() {
             // If a crash leaves no snapshot, the next start builds one.
             files::rename(&dir, &replaced)?;
             crash_point("erasure.no_snapshot");
         }
         files::rename(&staged.dir, &dir)?;
+        drop(unseen);
         files::remove(&replaced)?;
         for old in published(&snapshots)?.into_iter().filter(|other| *other != name) {
             files::remove(&snapshots.join(old))?;
@@ -289,8 +291,16 @@ impl StateStore {
     /// # Errors
     /// [`StoreError::Damaged`] if its manifest is.
     pub fn latest_snapshot(&self) -> Result<Option<Snapshot>, StoreError> {
+        let _stays = self.replacing.read_recursive();
         let snapshots = self.data_dir.join("snap");
         published(&snapshots)?.last().map(|name| Snapshot::open(&snapshots.join(name))).transpose()
+    }
+
+    /// Publishes a snapshot like [`Self::checkpoint`], and keeps its files while others replace it.
+    pub(super) fn held_checkpoint(&self) -> Result<Held, StoreError> {
+        let published = self.checkpoint()?;
+        let _stays = self.replacing.read_recursive();
+        self.latest_snapshot()?.unwrap_or(published).hold()
     }
 
     /// An empty directory for a snapshot that is being built or received; the next start clears it.
