@@ -43,7 +43,11 @@ type Part = Option<(u8, &'static str)>;
 
 fn destination(name: &str) -> Part {
     let name = name.to_ascii_lowercase();
-    let has = |word: &&str| memmem::find(name.as_bytes(), word.as_bytes()).is_some();
+    // A search is slow for short texts, and most names lack some letter of each word.
+    let present = letters(&name);
+    let has = |word: &&str| {
+        letters(word) & !present == 0 && memmem::find(name.as_bytes(), word.as_bytes()).is_some()
+    };
     if HIGH_RISK.iter().any(has) {
         Some((35, "high_risk_destination"))
     } else if MEDIUM_RISK.iter().any(has) {
@@ -51,6 +55,11 @@ fn destination(name: &str) -> Part {
     } else {
         None
     }
+}
+
+/// A set with one bit for each byte of a text. Several bytes share a bit.
+fn letters(text: &str) -> u32 {
+    text.bytes().fold(0, |set, byte| set | 1 << (byte % 32))
 }
 
 fn records(count: Option<u64>) -> Part {
@@ -117,11 +126,21 @@ fn mentioned_in(value: &Value, before: Option<&Value>) -> bool {
 mod tests {
     use std::borrow::Cow;
 
+    use proptest::prelude::*;
     use serde_json::json;
 
     use super::*;
     use crate::engine::tests::view_of;
     use crate::reading::Reading;
+
+    proptest! {
+        #[test]
+        fn every_risky_word_in_a_name_is_found(name in "(wire|Ach|hubspot|zendesk|[a-z.é]){0,6}") {
+            let has = |word: &&str| name.to_ascii_lowercase().contains(word);
+            let is_risky = HIGH_RISK.iter().chain(&MEDIUM_RISK).any(has);
+            prop_assert_eq!(destination(&name).is_some(), is_risky);
+        }
+    }
 
     #[test]
     fn the_first_look_at_a_payload_finds_the_same() {

@@ -168,7 +168,8 @@ fn in_call(text: &str) -> Option<Selection> {
         ").delete()", ").update(", "deleteMany", "delete_all", "delete_many", "destroy_all",
         "updateMany", "update_all",
     ];
-    let is_code = (10..=REQUEST_BYTES_MAX).contains(&text.len()) && !text.contains(['\n', '/']);
+    let is_code = (10..=REQUEST_BYTES_MAX).contains(&text.len())
+        && memchr::memchr2(b'\n', b'/', text.as_bytes()).is_none();
     // Each call has one of these, and most texts have none.
     let may_call = || memchr::memchr3(b'(', b'M', b'_', text.as_bytes()).is_some();
     (is_code && may_call() && CALLS.iter().any(|call| text.contains(call)))
