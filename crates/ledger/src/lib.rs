@@ -14,6 +14,7 @@ mod audit;
 mod command;
 mod credential;
 mod decoded;
+mod direct;
 mod dispatch;
 mod event;
 mod execution;
