@@ -88,6 +88,17 @@ def test_submits(gate: Gate) -> None:
     gate.get("/.well-known/gate")
 
 
+def test_minimal_answers(gate: Gate) -> None:
+    def submit(body: Any, path: str = "/v1/intents", **headers: str) -> None:
+        gate.post(path, body, by="agent", headers={"Prefer": "return=minimal", **headers})
+
+    gate.apply(POLICY)
+    allowed = {"resource": "open.a", "payload": {"id": 1}}
+    submit(allowed)
+    submit({**allowed, "expires_in": "soon"}, **{"Gate-Claim": "a-random-value-of-the-caller"})
+    submit([allowed, {**allowed, "resource": "held.a"}], "/v1/intents/batch")
+
+
 def test_approvals(gate: Gate) -> None:
     gate.apply(POLICY)
     path = gate.submit("two.a", {"amount": 5, "note": "long " * 60}, **PROFILE)

@@ -21,8 +21,9 @@ fn answers_are_read_without_loss() {
                 _ if status >= 400 => round_trip::<api::Problem>,
                 _ if has("auditTrail") => round_trip::<api::Intent>,
                 _ if has("run_by") && has("payload") => round_trip::<api::ClaimedOrder>,
+                "POST /v1/intents" if !has("intentId") => round_trip::<api::MinimalAnswer>,
                 "POST /v1/intents" => round_trip::<api::SubmitAnswer>,
-                "POST /v1/intents/batch" => round_trip::<api::BatchLine>,
+                "POST /v1/intents/batch" => batch_line,
                 "POST /v1/intents/{id}/approve" => round_trip::<api::DecideAnswer>,
                 "GET /v1/intents" => round_trip::<api::IntentList>,
                 "GET /v1/intents/{id}/audit" => round_trip::<api::AuditTrail>,
@@ -43,6 +44,14 @@ fn answers_are_read_without_loss() {
         }
     }
     assert!(checked > 200, "{checked}");
+}
+
+fn batch_line(line: &Value) {
+    if line["status"] == 200 && line.get("intentId").is_none() {
+        round_trip::<api::MinimalLine>(line);
+    } else {
+        round_trip::<api::BatchLine>(line);
+    }
 }
 
 #[test]

@@ -112,10 +112,10 @@ class Seen:
     def forward(self, gate, change=None, claims=True):
         """The real gate's answer, with the members of `change` in its order.
 
-        Without `claims`, a submit claims nothing, as at an older gate.
+        Without `claims`, a submit claims nothing and is answered in full, as at an older gate.
         """
         if not claims:
-            del self.headers["Gate-Claim"], self.headers["Gate-Lease"]
+            del self.headers["Gate-Claim"], self.headers["Gate-Lease"], self.headers["Prefer"]
         connection = http.client.HTTPConnection(gate.endpoints[0].removeprefix("http://"))
         try:
             connection.request(self.method, self.path, self.body or None, dict(self.headers))

@@ -45,6 +45,16 @@ def test_an_allowed_call_takes_two_requests_and_two_log_entries(real, form):
     assert (len(entries), len({entry["index"] for entry in entries})) == (3, 2)
 
 
+def test_only_a_guarded_call_asks_for_a_minimal_answer(real):
+    with Server(lambda seen: seen.forward(real)) as proxy:
+        client = qg.Gate(proxy.url, real.keys["agent"])
+        writer(client, "function", [])(1)
+        intent = client.submit("allow.notes", {"n": 2})
+    preferred = [seen.headers["Prefer"] for seen in proxy.requests]
+    assert preferred == ["return=minimal", None, None]
+    assert intent.approval_digest
+
+
 @pytest.mark.parametrize(
     "refusal",
     [

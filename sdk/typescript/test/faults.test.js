@@ -115,6 +115,15 @@ test("an allowed call takes two requests, and an endpoint keeps its path", async
   assert.deepEqual(paths, ["/gate/v1/intents", "/gate/v1/executions/ID/report"]);
 });
 
+test("only a guarded call asks for a minimal answer", async (t) => {
+  const proxy = await serve(t, (seen) => forward(dev, seen));
+  const gate = (await newAgent(dev)).client({ endpoint: proxy.url });
+  await gate.run(CALL, {}, () => 1);
+  assert.ok((await gate.submit(CALL.resource, { n: 2 })).approvalDigest);
+  const preferred = proxy.requests.map(({ headers }) => headers.prefer);
+  assert.deepEqual(preferred, ["return=minimal", undefined, undefined]);
+});
+
 test("a repeat runs under the claim whose answer never arrived", async (t) => {
   let isBack = false;
   const { url } = await serve(t, async (seen) => {

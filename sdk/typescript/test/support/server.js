@@ -31,7 +31,7 @@ export async function serve(test, answer) {
 
 /** The real gate's answer. Without `claims`, a submit claims nothing, as at an older gate. */
 export async function forward(dev, { method, url, headers, body }, { claims = true } = {}) {
-  const kept = Object.entries(headers).filter(([name]) => claims || !name.startsWith("gate-"));
+  const kept = Object.entries(headers).filter(([name]) => claims || !/^(gate-|prefer$)/.test(name));
   const outgoing = request(dev.endpoints[0] + url, { method, headers: Object.fromEntries(kept) });
   try {
     const [answer] = await once(outgoing.end(body), "response");
