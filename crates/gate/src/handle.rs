@@ -6,10 +6,11 @@ use std::time::Duration;
 use ledger::{
     Command, Envelope, LowSpace, Reply, RequestKey, Sender, WitnessKey, encode_command, query,
 };
+use parking_lot::Mutex;
 use platform::FairPool;
 use tokio::time::Instant;
 use traces::{Span, SpanKind};
-use types::{Digest, IntentId, NamespaceId, NodeId, Phase};
+use types::{Digest, IntentId, LogIndex, NamespaceId, NodeId, Phase};
 
 use crate::admin::checks::DocumentChecks;
 use crate::errors::GateError;
@@ -54,8 +55,8 @@ pub struct Gate {
     pub(crate) ids: Arc<IdSource>,
     pub(crate) engines: Engines,
     pub(crate) lookup_reader: OnceLock<Arc<dyn LookupReader>>,
-    /// Set once the cluster is at the newest feature level of this build.
-    pub(crate) newest_level: OnceLock<u32>,
+    /// The version of the caches at which the cluster had the newest feature level of this build.
+    pub(crate) newest_level_at: Mutex<Option<LogIndex>>,
     callers: Callers,
     pub(crate) proposed_refusals: ProposedRefusals,
     pub(crate) waiters: Waiters,
@@ -81,7 +82,7 @@ impl Gate {
             ids: Arc::new(IdSource::new(node)),
             engines: Engines::default(),
             lookup_reader: OnceLock::new(),
-            newest_level: OnceLock::new(),
+            newest_level_at: Mutex::default(),
             callers: Callers::default(),
             proposed_refusals: ProposedRefusals::default(),
             waiters: Waiters::default(),

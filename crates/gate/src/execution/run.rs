@@ -188,13 +188,14 @@ impl Gate {
     /// # Errors
     /// [`GateError::Fault`].
     pub fn feature_level(&self) -> Result<u32, GateError> {
-        // The level never falls, and cannot rise above the newest that this build knows.
-        if let Some(newest) = self.newest_level.get() {
-            return Ok(*newest);
+        // No command can change the newest level that this build knows, so only that is cached.
+        let changed = Some(self.log.cache_version().changed);
+        if *self.newest_level_at.lock() == changed {
+            return Ok(ledger::FEATURE_LEVEL);
         }
         let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
         if level == ledger::FEATURE_LEVEL {
-            _ = self.newest_level.set(level);
+            *self.newest_level_at.lock() = changed;
         }
         Ok(level)
     }

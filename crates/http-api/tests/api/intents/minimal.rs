@@ -27,7 +27,7 @@ async fn a_minimal_answer_is_a_part_of_the_full_answer_to_the_same_request() {
     let short = send(&api, request(), basic(5)).await.is(200);
     let full = api.post_once("/v1/intents", &api.agent, "once", &basic(5)).await.is(200);
     assert_eq!(full.header("idempotency-replayed"), "true");
-    assert_eq!(names(&short.body), "status intent_id phase revision audit_leaf held_back");
+    assert_eq!(names(&short.body), "status intent_id phase revision audit_leaf reasons held_back");
     for (name, value) in short.body.as_object().unwrap() {
         assert_eq!(full.body.get(name), Some(value), "{name}");
     }
@@ -49,7 +49,10 @@ async fn a_minimal_answer_keeps_the_order_the_warnings_and_a_freeze() {
     let freeze = json!({ "scope": "resource", "match": "crm.import", "reason": "stop" });
     assert!(api.put("/v1/freezes", &api.admin, freeze).await.status < 300);
     let got = send(&api, claiming(), basic(6)).await.is(200);
-    assert_eq!(names(&got.body), "status intent_id phase revision audit_leaf held_back frozen_by");
+    assert_eq!(
+        names(&got.body),
+        "status intent_id phase revision audit_leaf reasons held_back frozen_by"
+    );
     assert_eq!(got.text("held_back"), "frozen");
 }
 
@@ -92,7 +95,8 @@ async fn a_batch_shortens_the_lines_of_allowed_intents() {
     let lines = send(&api, minimal("/v1/intents/batch"), body).await.is(200).body;
     assert_eq!(
         names(&lines[0]),
-        "status gate_index gate_term answer_status intent_id phase revision audit_leaf held_back"
+        "status gate_index gate_term answer_status intent_id phase revision audit_leaf reasons \
+         held_back"
     );
     assert_eq!(
         (&lines[0]["status"], &lines[0]["answer_status"]),

@@ -90,15 +90,15 @@ async fn agents_and_reviewers_continue_while_long_reads_use_all_their_threads() 
 #[tokio::test(start_paused = true)]
 async fn only_a_simulation_of_a_draft_waits_for_a_thread() {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
-    let _occupied = occupy(&api).await;
-    let for_submits = join_all((0..permits()).map(|_| api.gate.pool().permit())).await;
     let simulate = |body| api.post("/v1/policies/simulate", &api.admin, body);
-    let got = simulate(basic(5)).now_or_never().expect("it needs no thread").is(200);
-    assert_eq!(got.text("outcome"), "allow");
-
+    assert_eq!(simulate(basic(5)).await.is(200).text("outcome"), "allow");
     let stricter = json!({ "policies": { "basic": "require_approval: always" } });
     api.put("/v1/policies", &api.admin, stricter).await.is(200);
-    assert_eq!(simulate(basic(5)).await.is(200).text("outcome"), "hold");
+
+    let _occupied = occupy(&api).await;
+    let for_submits = join_all((0..permits()).map(|_| api.gate.pool().permit())).await;
+    let got = simulate(basic(5)).now_or_never().expect("it needs no thread").is(200);
+    assert_eq!(got.text("outcome"), "hold", "it has the newest policies");
 
     let mut draft = basic(5);
     draft["policies"] = json!({ "basic": BASIC });
