@@ -2,25 +2,22 @@
 //!
 //! Invariant: an entry follows from the bytes of one row, and every write of that row removes it.
 
+use alloc::collections::BTreeMap;
 use alloc::rc::Rc;
 use core::any::Any;
 use core::cell::{Cell, RefCell};
 
-use hashbrown::HashMap;
 use minicbor::Decode;
 use types::codec::decode;
 
 use crate::read::{Fault, Read};
 use crate::table::inline::InlineKey;
 
-/// Room for the rows that the submits of one agent read.
-const ROWS_USUAL: usize = 14;
-
 /// The cache of an [`Overlay`](crate::Overlay).
 #[derive(Default)]
 pub struct DecodedRows {
     /// `None` stands for a row that does not exist.
-    rows: RefCell<HashMap<InlineKey, Option<Rc<dyn Any>>>>,
+    rows: RefCell<BTreeMap<InlineKey, Option<Rc<dyn Any>>>>,
     /// The [`table_bit`]s of these rows. Writes to other tables need no look-up.
     tables: Cell<u128>,
 }
@@ -43,11 +40,7 @@ impl DecodedRows {
 
     fn insert(&self, key: &InlineKey, row: Option<Rc<dyn Any>>) {
         self.tables.set(self.tables.get() | table_bit(key));
-        let mut rows = self.rows.borrow_mut();
-        if rows.is_empty() {
-            rows.reserve(ROWS_USUAL);
-        }
-        rows.insert(*key, row);
+        self.rows.borrow_mut().insert(*key, row);
     }
 }
 

@@ -3,7 +3,6 @@
 //! Invariant: the functions of the same name in [`crate::table`] return these keys as vectors.
 
 use core::borrow::Borrow;
-use core::hash::{Hash, Hasher};
 use core::ops::Deref;
 
 use types::{AgentId, Digest, IntentId, KeyId, NamespaceId};
@@ -13,8 +12,8 @@ use crate::table::{Meta, Table};
 /// Bytes of the longest of these keys: namespace, table and a digest.
 const KEY_BYTES_MAX: usize = 4 + 1 + 32;
 
-/// A key on the stack. The bytes beyond its length are zero.
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// A key on the stack. The bytes beyond its length are zero, so keys sort as their slices do.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct InlineKey {
     bytes: [u8; KEY_BYTES_MAX],
     length: usize,
@@ -56,13 +55,6 @@ impl Borrow<[u8]> for InlineKey {
     #[inline]
     fn borrow(&self) -> &[u8] {
         self
-    }
-}
-
-impl Hash for InlineKey {
-    #[inline]
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        (**self).hash(state);
     }
 }
 
