@@ -180,7 +180,7 @@ pub async fn send_again(clients: &[Client], asked: &mut [KeyRecord]) {
     }
 }
 
-/// All intents.
+/// All intents that are not redacted.
 pub async fn listed(auditor: &Client) -> Vec<Listed> {
     let mut all = Vec::new();
     let mut before: Option<String> = None;
@@ -188,7 +188,7 @@ pub async fn listed(auditor: &Client) -> Vec<Listed> {
         let request = Request::get(&["v1", "intents"]).query("limit", "1000");
         let page = auditor.send(request.query_if("before", before.clone())).await.expect("a page");
         let rows = page.body["intents"].as_array().expect("intents");
-        all.extend(rows.iter().map(|row| {
+        all.extend(rows.iter().filter(|row| row["redacted"].is_null()).map(|row| {
             let text = |name: &str| row[name].as_str().expect(name).to_owned();
             Listed { id: text("intentId"), payload_hash: text("payload_hash") }
         }));
