@@ -12,7 +12,6 @@ use types::{
 };
 
 use crate::errors::GateError;
-use crate::handle::Gate;
 use crate::ids::unix_ms;
 use crate::log::Log;
 
@@ -155,26 +154,21 @@ fn order_key(destination: &Destination, subject: &Subject<'_>) -> Option<Digest>
     Some(Digest::of_parts(&[destination.name.as_bytes(), value.as_bytes()]))
 }
 
-impl Gate {
-    /// The compiled policies that are in force in a view of the state.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
-    pub fn engine_in_view(
+impl Engines {
+    /// The compiled policies that are in force in a view that is open already.
+    pub(crate) fn engine_in_view(
         &self,
         state: &dyn Read,
         namespace: NamespaceId,
     ) -> Result<Arc<Engine>, GateError> {
         let version = query::policy_head(state, namespace)?.map_or(0, |head| head.version);
-        let kept = self.engines.kept.lock().get(&namespace).map(|(_, kept)| kept.engine.clone());
+        let kept = self.kept.lock().get(&namespace).map(|(_, kept)| kept.engine.clone());
         match kept.filter(|engine| engine.version() == version) {
             Some(engine) => Ok(engine),
-            None => Ok(self.engines.in_view(state, namespace)?.engine),
+            None => Ok(self.in_view(state, namespace)?.engine),
         }
     }
-}
 
-impl Engines {
     /// The policies and destinations of a view that is open already, to extract facts with.
     pub(crate) fn in_view(
         &self,

@@ -1,11 +1,13 @@
 //! Submitting and deciding. Facts are extracted for the active policy version; if it changes, or an
 //! id is in use, the command is retried, unseen by the caller.
 
+use std::sync::Arc;
+
 use failpoints::Bug;
 use ledger::{Approve, Cancel, Command, Refusal, Reject, ReplayGuard, Reply, RequestKey};
 use traces::logs::note_intent;
 use types::levels::{CONTEXT_LEVEL, GUARDED_CALLS_LEVEL, TRACES_LEVEL};
-use types::{Digest, IntentId, TraceContext};
+use types::{Digest, IntentId, NamespaceId, TraceContext};
 
 use crate::errors::GateError;
 use crate::fleet::turns;
@@ -103,6 +105,18 @@ impl Gate {
         }
         candidate.end();
         Err(GateError::PolicyMoving)
+    }
+
+    /// The compiled policies that judge submits in a view of the state.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn engine_in_view(
+        &self,
+        state: &dyn ledger::Read,
+        namespace: NamespaceId,
+    ) -> Result<Arc<policy::Engine>, GateError> {
+        self.engines.engine_in_view(state, namespace)
     }
 
     /// The current trace context, if the cluster can store it with an intent.

@@ -97,7 +97,7 @@ async fn submit(
     span: &mut traces::Span,
 ) -> Result<Success, Problem> {
     let mut turn = call.app.gate.turns().single(call.caller.who(), body.bytes.len()).await;
-    let (mut request, asked) = read_request(call, body, spelling).await?;
+    let (mut request, extras) = read_request(call, body, spelling).await?;
     span.set(traces::RESOURCE, || request.proposal.destination.clone());
     request.claim = headers.claim(&call.app)?;
     let answer = match call.app.gate.submit_in_turn(&call.caller, request, Some(&mut turn)).await {
@@ -109,20 +109,20 @@ async fn submit(
     };
     turn.answered();
     trace::describe_reply(span, answer.unwrapped().0);
-    let form = if asked.wants_proof { AnswerForm::Full } else { form };
+    let form = if extras.wants_proof { AnswerForm::Full } else { form };
     let outcome =
-        told(&call.app.gate, call.namespace(), &answer, form)?.with_warning(asked.warning);
+        told(&call.app.gate, call.namespace(), &answer, form)?.with_warning(extras.warning);
     let work = headers.work(&call.app, call.namespace(), answer.unwrapped().0)?;
     let is_held = matches!(&answer.reply, Reply::Submitted(head, _) if head.phase == Phase::Held);
-    if work.is_none() && !is_held && !asked.wants_proof {
+    if work.is_none() && !is_held && !extras.wants_proof {
         return Ok(outcome.response(&answer));
     }
     // Boxed, so that the future of a submit stays small.
-    Box::pin(with_extras(call, answer, outcome, (work, asked.wants_proof))).await
+    Box::pin(with_extras(call, answer, outcome, (work, extras.wants_proof))).await
 }
 
 /// What a request adds to its answer.
-struct Asked {
+struct AnswerExtras {
     wants_proof: bool,
     warning: Option<api::FieldWarning>,
 }
@@ -132,7 +132,7 @@ async fn read_request(
     call: &mut Authed,
     body: Unparsed,
     spelling: Spelling,
-) -> Result<(Box<SubmitRequest>, Asked), Problem> {
+) -> Result<(Box<SubmitRequest>, AnswerExtras), Problem> {
     let bytes = body.bytes.len();
     // The request key of a submit has a digest of its own.
     let body = body.without_digest().parse(&call.app).await?;
@@ -152,13 +152,13 @@ async fn read_request(
         check(header.as_bytes(), "Idempotency-Key")?;
     }
     let keeps_context = CONTEXT.value_in(&body.value).is_some() && keeps_context(&call.app.gate)?;
-    let asked = Asked { wants_proof, warning: warning(&body.value) };
+    let extras = AnswerExtras { wants_proof, warning: warning(&body.value) };
     let reading = move || {
         let header = header.as_ref().map(HeaderValue::as_bytes);
         let request = read_named((scope, header), body, spelling, keeps_context)?;
         Ok::<_, Problem>(Box::new(SubmitRequest { refuses_twins, ..request }))
     };
-    Ok((call.app.gate.pool().run(bytes, reading).await??, asked))
+    Ok((call.app.gate.pool().run(bytes, reading).await??, extras))
 }
 
 /// The response with the notes of a held intent, a proof, or an order.

@@ -14,9 +14,9 @@ use tracing::field::{Empty, display};
 use tracing::{Instrument, Span};
 use types::{IntentId, TraceContext};
 
+use crate::request::id::RequestId;
 use crate::request::trace;
 use crate::response::problem::Problem;
-use crate::server::finish::RequestId;
 
 /// A refusal on this route is recorded as a refused sign-in.
 const SIGN_IN: &str = "POST /v1/sessions";

@@ -22,8 +22,7 @@ use crate::request::admission::admit;
 use crate::request::attempt::Attempt;
 use crate::response::problem::Problem;
 use crate::server::bodies::BodyReservation;
-use crate::server::finish::RequestContext;
-use crate::server::router::PathParameters;
+use crate::server::finish::{PathParameters, RequestContext};
 use crate::server::state::{App, InFlight};
 use crate::sign_in::sessions::{caller_of_session, caller_of_token, session_of};
 

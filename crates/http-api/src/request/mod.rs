@@ -5,6 +5,7 @@ pub(crate) mod attempt;
 pub(crate) mod body;
 pub(crate) mod call;
 pub(crate) mod fields;
+pub(crate) mod id;
 mod long_reads;
 pub(crate) mod money;
 pub(crate) mod query_names;

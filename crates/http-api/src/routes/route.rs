@@ -4,7 +4,8 @@ use axum::http::Method;
 use utoipa::ToSchema;
 
 use crate::routes::content::Content;
-use crate::server::router::{BoxedHandler, Handler, boxed};
+use crate::server::finish::BoxedHandler;
+use crate::server::router::{Handler, boxed};
 use crate::server::state::App;
 
 /// Query parameters of lists of intents.

@@ -8,21 +8,25 @@ use std::sync::Arc;
 
 use axum::extract::Request;
 use axum::http::header::X_CONTENT_TYPE_OPTIONS;
-use axum::http::{Extensions, HeaderMap, HeaderName, HeaderValue, StatusCode, Uri};
+use axum::http::{Extensions, HeaderValue, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use gate::ErrorCode;
-use types::limits::REQUEST_ID_CHARS_MAX;
 
 use crate::request::admission::note_refusal;
 use crate::request::attempt::Attempt;
+use crate::request::id::X_REQUEST_ID;
 use crate::response::problem::Problem;
 use crate::server::bodies::BodyReservation;
 use crate::server::meters::Watched;
-use crate::server::router::{BoxedHandler, PathParameters};
 
-const X_REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
+/// The decoded parameters of a path, by their names in the route's template.
+pub(crate) type PathParameters = Vec<(&'static str, String)>;
+
+/// A handler without its type.
+pub(crate) type BoxedHandler<S> =
+    Box<dyn Fn(Request, S) -> BoxFuture<'static, Response> + Send + Sync>;
 
 /// What this layer gives to the extractors of a request, as its one extension.
 #[derive(Clone)]
@@ -77,7 +81,7 @@ pub(crate) fn finish<S>(
             watched.answered(response.status());
         }
         let headers = response.headers_mut();
-        headers.insert(X_REQUEST_ID, attempt.request_id().0.clone());
+        headers.insert(X_REQUEST_ID, attempt.request_id().header_value());
         headers.insert(X_CONTENT_TYPE_OPTIONS, const { HeaderValue::from_static("nosniff") });
         response
     };
@@ -104,32 +108,6 @@ pub(crate) async fn unknown_method(uri: Uri) -> Problem {
         .with(|body| &mut body.path, uri.path())
 }
 
-/// The response's `X-Request-Id`.
-#[derive(Clone)]
-pub(crate) struct RequestId(HeaderValue);
-
 /// Extension that marks a streaming response.
 #[derive(Clone, Copy)]
 pub(crate) struct Streaming;
-
-impl RequestId {
-    /// The client's id if it is valid, else a new one.
-    pub(crate) fn new(headers: &HeaderMap) -> Self {
-        if let Some(sent) = headers.get(X_REQUEST_ID)
-            && (1..=REQUEST_ID_CHARS_MAX).contains(&sent.len())
-            && sent.as_bytes().iter().all(u8::is_ascii_graphic)
-        {
-            return Self(sent.clone());
-        }
-        let mut text = *b"req_0000000000000000";
-        let digits = text["req_".len()..].as_chunks_mut::<2>().0;
-        for (pair, byte) in digits.iter_mut().zip(gate::ids::random::<8>()) {
-            *pair = [byte >> 4, byte & 15].map(|half| b"0123456789abcdef"[usize::from(half)]);
-        }
-        Self(HeaderValue::from_bytes(&text).expect("hex digits are valid in a header"))
-    }
-
-    pub(crate) fn text(&self) -> &str {
-        self.0.to_str().unwrap_or_default()
-    }
-}

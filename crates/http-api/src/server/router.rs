@@ -16,11 +16,8 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use percent_encoding::percent_decode_str;
 
-use crate::server::finish::{finish, unknown_method, unknown_route};
+use crate::server::finish::{BoxedHandler, PathParameters, finish, unknown_method, unknown_route};
 use crate::server::meters::{Meters, RouteMeters};
-
-/// The decoded parameters of a path, by their names in the route's template.
-pub(crate) type PathParameters = Vec<(&'static str, String)>;
 
 /// An async function of extractors, with the state `S`.
 pub(crate) trait Handler<T, S>:
@@ -32,10 +29,6 @@ impl<H, T, S> Handler<T, S> for H where
     H: axum::handler::Handler<T, S, Future = BoxFuture<'static, Response>>
 {
 }
-
-/// A handler without its type.
-pub(crate) type BoxedHandler<S> =
-    Box<dyn Fn(Request, S) -> BoxFuture<'static, Response> + Send + Sync>;
 
 /// Answers the requests of a listener; cheap to clone.
 #[derive(Clone)]
