@@ -14,7 +14,6 @@ mod audit;
 mod command;
 mod credential;
 mod decoded;
-mod direct;
 mod dispatch;
 mod event;
 mod execution;

@@ -19,7 +19,6 @@ use types::codec::{CodecError, decode, encode_into};
 use types::{Channel, Destination, NamespaceId};
 
 use crate::decoded::DecodedRows;
-use crate::direct::Put;
 use crate::table;
 use crate::write_hash::Hashing;
 use crate::writes::{Chores, Writes};
@@ -206,15 +205,6 @@ impl<R: Read> Overlay<R> {
         let mut bytes = core::mem::take(&mut self.encoded);
         bytes.clear();
         encode_into(&mut bytes, value);
-        self.put(key, &bytes);
-        self.encoded = bytes;
-    }
-
-    /// The same for a value that has a direct encoder.
-    pub(crate) fn put_direct(&mut self, key: impl AsRef<[u8]>, value: &impl Put) {
-        let mut bytes = core::mem::take(&mut self.encoded);
-        bytes.clear();
-        value.put(&mut bytes);
         self.put(key, &bytes);
         self.encoded = bytes;
     }

@@ -14,7 +14,6 @@ use types::{KeyId, LogTime, NodeId};
 
 use crate::command::Envelope;
 use crate::command::pack::{beginning, unpack, unpacked_bytes};
-use crate::direct;
 use crate::read::Fault;
 
 const FORMAT: u8 = 1;
@@ -162,7 +161,7 @@ pub fn decode_batch(bytes: &[u8]) -> Result<(BatchHeader, Vec<Envelope>), Fault>
 
 /// Decodes what [`crate::encode_command`] has made.
 pub(crate) fn decode_command(bytes: &[u8]) -> Result<Envelope, Fault> {
-    Ok(direct::decode(&unpack(bytes)?, "command")?)
+    Ok(decode(&unpack(bytes)?, "command")?)
 }
 
 /// As [`decode_batch`], with the commands still encoded.

@@ -10,10 +10,10 @@ use alloc::vec::Vec;
 use alloc::{format, vec};
 
 use lz4_flex::block;
+use types::codec::encode;
 use types::limits::{COMMAND_BYTES_MAX, PACK_BYTES_MIN};
 
 use crate::command::Envelope;
-use crate::direct;
 use crate::read::Fault;
 
 /// Begins a packed command.
@@ -31,7 +31,7 @@ const BLOCK_RATIO_MAX: usize = 255;
 /// Encodes a command for the log, packed if that is worth it.
 #[must_use]
 pub fn encode_command(envelope: &Envelope) -> Vec<u8> {
-    pack(direct::encode(envelope))
+    pack(encode(envelope))
 }
 
 /// Bytes of a command when it is unpacked, as it states itself.

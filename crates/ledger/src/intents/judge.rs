@@ -12,7 +12,6 @@ use types::codec::{decode, encode};
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::decoded;
-use crate::direct;
 use crate::intents::windows;
 use crate::query::intents;
 use crate::quota::rates::Counted;
@@ -239,7 +238,7 @@ pub(crate) fn approval_digest_with(
     (content, proposal): (&Content, &[u8]),
     decision: &Decision,
 ) -> Digest {
-    let rule = direct::encode(&head.approval.rule);
+    let rule = encode(&head.approval.rule);
     let numbers = [head.id.0.to_be_bytes(), decision.policy_version.to_be_bytes()];
     let (namespace, revision) = (namespace.0.to_be_bytes(), head.revision.to_be_bytes());
     let (agent, expires_at) = (head.agent.0.to_be_bytes(), head.expires_at.0.to_be_bytes());

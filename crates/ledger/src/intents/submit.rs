@@ -9,7 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use policy::{ApprovalRule, Facts};
-use types::codec::decode;
+use types::codec::{decode, encode};
 use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL};
 use types::{
     AgentId, Destination, Digest, NamespaceId, Outcome, Phase, Proposal, Reason, Role, RuleSource,
@@ -20,7 +20,6 @@ use crate::admin::settings;
 use crate::admin::unknown_time::{UNKNOWN_WINDOWS, mind_unknown_windows};
 use crate::command::{Envelope, Submit};
 use crate::credential::{require_role, shared_principal};
-use crate::direct;
 use crate::event::Event;
 use crate::event::parts::RefusedBy;
 use crate::intents::join::join;
@@ -343,7 +342,7 @@ fn scope_reasons(agent: &AgentRow, command: &Submit) -> Vec<Reason> {
 
 /// An intent that is about to be stored.
 struct NewIntent {
-    content: Box<Content>,
+    content: Content,
     /// Its target is read before anybody decides.
     reads_rows: bool,
     bound_key: Option<Digest>,
@@ -358,7 +357,7 @@ fn content(
     command: &Submit,
     judged: &mut Judged,
     serving: Option<&Destination>,
-) -> (Box<Content>, bool) {
+) -> (Content, bool) {
     let reads_rows = preview::comes_first(serving, judged.outcome, &command.facts);
     if reads_rows {
         judged.outcome = judged.outcome.max(Outcome::Hold);
@@ -376,7 +375,7 @@ fn content(
         rate_limit_ends_at: judged.rate_limit_ends_at,
         grounds: judged.grounds.take(),
     };
-    let content = Box::new(Content {
+    let content = Content {
         proposal: command.proposal.clone(),
         salt: command.salt,
         risk: command.facts.risk.clone(),
@@ -388,7 +387,7 @@ fn content(
         counted: None,
         by_value: None,
         trace: command.trace,
-    });
+    };
     (content, reads_rows)
 }
 
@@ -412,7 +411,7 @@ fn accepted(
     let first = first_head(stamp, command, (agent, key), phase, judged.approvals);
     let order_key = judged.order_key;
     let mut head = Head { expires_at, runs_by, has_windows, order_key, standing, ..first };
-    let proposal = direct::encode(&content.proposal);
+    let proposal = encode(&content.proposal);
     head.approval.digest =
         approval_digest_with(namespace, &head, (&content, &proposal), &content.decision);
     let windows = if head.has_windows { judged.windows } else { Vec::new() };
@@ -422,7 +421,7 @@ fn accepted(
         effects: alloc::vec![Effect::PhaseChanged(head.id)],
         events: alloc::vec![Event::Submitted {
             head: Box::new(head),
-            content,
+            content: Box::new(content),
             encoded_proposal: proposal,
             payload: command.payload.clone(),
             windows,

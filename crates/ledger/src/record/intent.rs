@@ -5,7 +5,6 @@ use types::{Digest, LogTime, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
-use crate::direct;
 use crate::event::Event;
 use crate::event::parts::RefusedBy;
 use crate::execution::deliveries::Attribution;
@@ -37,7 +36,7 @@ impl<R: Read> Recorder<R> {
                 head.approval.votes.retain(|other| other != vote);
                 let phase = head.phase;
                 mark(&mut head, stamp, phase);
-                self.ledger.put_direct(inline::intent(namespace, head.id), &head);
+                self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
                 let body = LeafBody::ApprovalVoided(vote.agent);
                 let detail = LeafDetail {
                     voters: head.approval.votes.iter().map(|v| v.shown_name().into()).collect(),
@@ -66,7 +65,7 @@ impl<R: Read> Recorder<R> {
         head.approval.votes.push(vote.clone());
         let phase = head.phase;
         mark(&mut head, stamp, phase);
-        self.ledger.put_direct(inline::intent(namespace, head.id), &head);
+        self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
         let body = LeafBody::Approved {
             digest: *digest,
             votes: *votes,
@@ -142,7 +141,7 @@ impl<R: Read> Recorder<R> {
         self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(&row.content))?;
         if head.phase == Phase::Held {
             mark(&mut head, stamp, Phase::Held);
-            self.ledger.put_direct(inline::intent(namespace, head.id), &head);
+            self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
         } else {
             self.schedule_reminder(stamp.time, namespace, &head)?;
             head.decided = None;
@@ -224,7 +223,7 @@ impl<R: Read> Recorder<R> {
             }
         }
         mark(&mut head, stamp, phase);
-        self.ledger.put_direct(inline::intent(namespace, id), &head);
+        self.ledger.put_encoded(inline::intent(namespace, id), &head);
         Ok(())
     }
 
@@ -287,7 +286,7 @@ impl<R: Read> Recorder<R> {
         fingerprint: &Digest,
         row: &WindowRow,
     ) {
-        self.ledger.put_direct(inline::window(namespace, fingerprint), row);
+        self.ledger.put_encoded(inline::window(namespace, fingerprint), row);
         if let Some(ends_at) = row.ends_at {
             // Never before the time up to which the schedule was processed.
             let at = ends_at.max(now);
@@ -306,10 +305,10 @@ impl<R: Read> Recorder<R> {
 
     pub(crate) fn count(&mut self, key: impl AsRef<[u8]>, change: i64) -> Result<(), Fault> {
         let count: u64 = match self.ledger.get_borrowed(key.as_ref())? {
-            Some(bytes) => direct::decode(&bytes, "count")?,
+            Some(bytes) => decode(&bytes, "count")?,
             None => 0,
         };
-        self.ledger.put_direct(key, &count.saturating_add_signed(change));
+        self.ledger.put_encoded(key, &count.saturating_add_signed(change));
         Ok(())
     }
 

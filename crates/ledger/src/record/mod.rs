@@ -23,7 +23,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use tlog::Edge;
-use types::codec::{decode, encode};
+use types::codec::{decode, encode, encode_into};
 use types::levels::{APPROVER_CHECKS_LEVEL, ENCRYPTION_LEVEL};
 use types::limits::LEAF_BYTES_MAX;
 use types::{AgentId, Digest, IntentId, LogIndex, NamespaceId, Phase, Stamp};
@@ -31,7 +31,6 @@ use types::{AgentId, Digest, IntentId, LogIndex, NamespaceId, Phase, Stamp};
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LEAF_VERSION, Leaf, LeafDetail};
 use crate::audit::terms::{NamedTerms, Postings, Term};
-use crate::direct;
 use crate::event::Event;
 use crate::query::leaves::last_of_intent;
 use crate::query::state;
@@ -42,6 +41,9 @@ use crate::table;
 use crate::table::due::Schedule;
 use crate::table::inline;
 use crate::table::{DueKind, Meta};
+
+/// Room for the leaf of a usual submit.
+const LEAF_BYTES_USUAL: usize = 512;
 
 /// Writes events into an overlay and the audit tree.
 pub(crate) struct Recorder<R> {
@@ -429,7 +431,8 @@ impl<R: Read> Recorder<R> {
             body,
             previous,
         };
-        let bytes = direct::encode(&leaf);
+        let mut bytes = Vec::with_capacity(LEAF_BYTES_USUAL);
+        encode_into(&mut bytes, &leaf);
         if bytes.len() > LEAF_BYTES_MAX {
             // No command causes this: lists continue in further leaves, and names that are too long
             // are refused.

@@ -14,7 +14,7 @@ use crate::query::intents;
 use crate::query::state::phase_byte;
 use crate::read::{Fault, Read};
 use crate::record::{About, Recorder};
-use crate::rows::new_content::NewContentRow;
+use crate::rows::new_content::{NewContent, NewContentRow};
 use crate::rows::{
     AgentSubmit, Content, Head, IdempotencyKeyRow, PAYLOAD_WITH_CONTENT_MAX, PayloadRow,
     WINDOWS_WITH_CONTENT_MAX, WindowRow,
@@ -94,7 +94,7 @@ impl<R: Read> Recorder<R> {
                 WindowRow { first: id, window_ms: window.window_ms, since: stamp.time, ends_at };
             self.put_window(stamp.time, namespace, &window.fingerprint, &row);
         }
-        self.ledger.put_direct(inline::intent(namespace, id), &head);
+        self.ledger.put_encoded(inline::intent(namespace, id), &head);
         self.submitted_leaves(stamp, namespace, &head, (content, encoded_proposal), &opened)
     }
 
@@ -130,9 +130,9 @@ impl<R: Read> Recorder<R> {
     ) -> Result<u64, Fault> {
         let key = inline::submit_counter(namespace, head.agent);
         let number = intents::submits(&self.ledger, namespace, head.agent)?;
-        self.ledger.put_direct(key, &number.saturating_add(1));
+        self.ledger.put_encoded(key, &number.saturating_add(1));
         let row = AgentSubmit { intent: head.id, at: now };
-        self.ledger.put_direct(inline::intent_by_agent(namespace, head.agent, number), &row);
+        self.ledger.put_encoded(inline::intent_by_agent(namespace, head.agent, number), &row);
         Ok(number)
     }
 
@@ -158,9 +158,9 @@ impl<R: Read> Recorder<R> {
         if !few {
             self.ledger.put_encoded(table::intent_windows(namespace, id), &windows);
         }
-        let (payload, windows) = (small, if few { windows } else { &[] });
-        let row = NewContentRow { content, proposal, payload, windows };
-        self.ledger.put_direct(inline::content(namespace, id, revision), &row);
+        let (payload, windows) = (small.map(Into::into), if few { windows } else { &[] });
+        let row = NewContentRow { content: NewContent::new(content, proposal), payload, windows };
+        self.ledger.put_encoded(inline::content(namespace, id, revision), &row);
     }
 }
 

@@ -3,36 +3,57 @@
 //!
 //! Invariant: it has the same encoding as the row that it stands for.
 
-use alloc::vec::Vec;
+use minicbor::bytes::ByteSlice;
+use minicbor::encode::{Error, Write};
+use minicbor::{Encode, Encoder};
+use types::{Digest, Risk, Salt, TraceContext};
 
-use types::Digest;
+use crate::rows::retention::Redaction;
+use crate::rows::{Content, Decision};
 
-use crate::direct::{Put, put_fields};
-use crate::rows::Content;
-
+#[derive(Encode)]
 pub(crate) struct NewContentRow<'c> {
-    pub(crate) content: &'c Content,
-    /// The encoding of the content's proposal.
-    pub(crate) proposal: &'c [u8],
-    pub(crate) payload: Option<&'c [u8]>,
+    #[n(0)]
+    pub(crate) content: NewContent<'c>,
+    #[n(1)]
+    pub(crate) payload: Option<&'c ByteSlice>,
+    #[n(2)]
     pub(crate) windows: &'c [(Digest, u64)],
 }
 
-/// A content, and the encoding of its proposal.
-struct NewContent<'c>(&'c Content, Encoded<'c>);
+/// The fields of a [`Content`], under the same numbers.
+#[derive(Encode)]
+pub(crate) struct NewContent<'c> {
+    #[n(0)]
+    proposal: Encoded<'c>,
+    #[n(1)]
+    salt: &'c Salt,
+    #[n(2)]
+    decision: &'c Decision,
+    #[n(3)]
+    risk: &'c Risk,
+    #[n(4)]
+    record_count: Option<u64>,
+    #[n(5)]
+    environment: Option<&'c str>,
+    #[n(6)]
+    redacted: Option<&'c Redaction>,
+    #[n(7)]
+    context: Option<&'c str>,
+    #[n(8)]
+    counted: Option<&'c str>,
+    #[n(9)]
+    by_value: Option<&'c Digest>,
+    #[n(10)]
+    trace: Option<&'c TraceContext>,
+}
 
 /// Bytes that are copied to the output as they are.
 struct Encoded<'b>(&'b [u8]);
 
-impl Put for NewContentRow<'_> {
-    fn put(&self, out: &mut Vec<u8>) {
-        let content = NewContent(self.content, Encoded(self.proposal));
-        put_fields!(out, [content, self.payload, self.windows]);
-    }
-}
-
-impl Put for NewContent<'_> {
-    fn put(&self, out: &mut Vec<u8>) {
+impl<'c> NewContent<'c> {
+    /// `proposal` is the encoding of the content's proposal.
+    pub(crate) fn new(content: &'c Content, proposal: &'c [u8]) -> Self {
         // Every field is named, so that a new one cannot be forgotten.
         let Content {
             proposal: _,
@@ -46,43 +67,38 @@ impl Put for NewContent<'_> {
             counted,
             by_value,
             trace,
-        } = self.0;
-        put_fields!(
-            out,
-            [
-                self.1,
-                salt,
-                decision,
-                risk,
-                record_count,
-                environment,
-                redacted,
-                context,
-                counted,
-                by_value,
-                trace
-            ]
-        );
+        } = content;
+        Self {
+            proposal: Encoded(proposal),
+            salt,
+            decision,
+            risk,
+            record_count: *record_count,
+            environment: environment.as_deref(),
+            redacted: redacted.as_ref(),
+            context: context.as_deref(),
+            counted: counted.as_deref(),
+            by_value: by_value.as_ref(),
+            trace: trace.as_ref(),
+        }
     }
 }
 
-impl Put for Encoded<'_> {
-    fn put(&self, out: &mut Vec<u8>) {
-        out.extend_from_slice(self.0);
+impl<C> Encode<C> for Encoded<'_> {
+    fn encode<W: Write>(&self, encoder: &mut Encoder<W>, _: &mut C) -> Result<(), Error<W::Error>> {
+        encoder.writer_mut().write_all(self.0).map_err(Error::write)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use alloc::string::String;
+    use alloc::vec::Vec;
 
     use types::codec::{decode, encode};
-    use types::{LogIndex, LogTime, Outcome, Proposal, Risk, RiskLevel, Salt, TraceContext};
+    use types::{LogIndex, LogTime, Outcome, Proposal, RiskLevel};
 
     use super::*;
-    use crate::direct;
-    use crate::rows::retention::Redaction;
-    use crate::rows::{ContentRow, Decision};
 
     /// Every combination of the optional fields, since absent ones at the end are left out.
     #[test]
@@ -112,16 +128,7 @@ mod tests {
                 by_value: has(5).then_some(digest),
                 trace: has(6).then_some(trace),
             };
-            let (payload, windows) = (has(0).then_some(b"{}".as_slice()), [(digest, 300)]);
-            let proposal = &encode(&proposal);
-            let new = direct::encode(&NewContentRow {
-                content: &content,
-                proposal,
-                payload,
-                windows: &windows,
-            });
-            let (payload, windows) = (payload.map(Vec::from), windows.into());
-            assert_eq!(new, encode(&ContentRow { content, payload, windows, payload_of: None }));
+            assert_eq!(encode(&NewContent::new(&content, &encode(&proposal))), encode(&content));
         }
     }
 }

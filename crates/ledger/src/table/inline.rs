@@ -29,7 +29,7 @@ impl InlineKey {
 
     #[inline]
     fn with<const N: usize>(mut self, part: [u8; N]) -> Self {
-        *self.bytes[self.length..].first_chunk_mut().expect("keys have fixed lengths") = part;
+        self.bytes[self.length..self.length + N].copy_from_slice(&part);
         self.length += N;
         self
     }
