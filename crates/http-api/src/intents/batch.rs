@@ -31,7 +31,7 @@ use crate::request::body::{JsonBody, LinesBody, NDJSON, malformed, plain};
 use crate::request::call::Authed;
 use crate::request::request_key::KeyScope;
 use crate::request::trace;
-use crate::response::json;
+use crate::response::answer::append_json;
 use crate::response::problem::Problem;
 use crate::server::finish::Streaming;
 use crate::server::state::App;
@@ -256,7 +256,7 @@ impl Answers {
                 if is_refusal(&problem) && refusals.iter().all(|one| one.code() != problem.code()) {
                     refusals.push(problem.clone());
                 }
-                json::append(&mut text, &problem.line(self.attempt.request_id().text(), self.next));
+                append_json(&mut text, &problem.line(self.attempt.request_id().text(), self.next));
             }
             text.push(b'\n');
             self.next += 1;

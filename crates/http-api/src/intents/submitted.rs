@@ -18,8 +18,7 @@ use crate::intents::view::{
     approval_interaction_id, explanation, legacy_verdict, message_id, profile_metadata,
     reason_code, reason_views, score,
 };
-use crate::response::answer::{Success, json_bytes};
-use crate::response::json;
+use crate::response::answer::{Success, append_json, json_bytes};
 use crate::response::problem::Problem;
 use crate::response::redaction::redaction_view;
 use crate::response::times::iso;
@@ -119,7 +118,7 @@ impl SubmitOutcome {
                     answer_status: body.status,
                     intent: body.intent,
                 };
-                return json::append(text, &line);
+                return append_json(text, &line);
             }
         };
         let line = api::BatchLine {
@@ -133,7 +132,7 @@ impl SubmitOutcome {
             duplicate,
             problem: None,
         };
-        json::append(text, &line);
+        append_json(text, &line);
     }
 }
 

@@ -8,8 +8,6 @@ use gate::log::ReadPoint;
 use serde::Serialize;
 use types::LogIndex;
 
-use crate::response::json;
-
 /// The header with the log index.
 pub(crate) const GATE_INDEX: HeaderName = HeaderName::from_static("gate-index");
 /// The header with the term.
@@ -24,8 +22,16 @@ const HEADERS: usize = 6;
 /// Serializes into a buffer that has room for so many bytes from the start.
 pub(crate) fn json_bytes(value: &impl Serialize, room: usize) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(room);
-    json::append(&mut bytes, value);
+    append_json(&mut bytes, value);
     bytes
+}
+
+/// Appends a value. Nothing is appended if it cannot be JSON, which no wire type does.
+pub(crate) fn append_json(out: &mut Vec<u8>, value: &impl Serialize) {
+    let start = out.len();
+    if serde_json::to_writer(&mut *out, value).is_err() {
+        out.truncate(start);
+    }
 }
 
 /// A success response.

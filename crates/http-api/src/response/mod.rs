@@ -2,7 +2,6 @@
 
 pub(crate) mod answer;
 pub(crate) mod events;
-pub(crate) mod json;
 pub(crate) mod problem;
 pub(crate) mod redaction;
 pub(crate) mod refusals;
