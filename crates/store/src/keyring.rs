@@ -112,8 +112,8 @@ impl Keyring {
         Some(stored)
     }
 
-    /// Appends an encrypted value to `out`. `fill` appends its plaintext, and `context` is the place
-    /// of the value, outside of which it does not decrypt.
+    /// Appends an encrypted value to `out`. `fill` appends its plaintext, and `context` is the
+    /// place of the value, outside of which it does not decrypt.
     pub(crate) fn seal(&self, context: &[u8], out: &mut Vec<u8>, fill: impl FnOnce(&mut Vec<u8>)) {
         let current = self.keys.read().current;
         let number = current.unwrap_or_else(|| self.renew());

@@ -1,5 +1,5 @@
 //! An operator who rotates the storage keys again and again. Each time, every node encrypts its
-//! state anew, purges its log and replaces its snapshots, whatever fails meanwhile.
+//! state again, purges its log and replaces its snapshots, whatever fails meanwhile.
 
 use std::time::Duration;
 

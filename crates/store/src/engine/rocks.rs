@@ -130,13 +130,13 @@ pub(crate) fn write(db: &DB, batch: impl Fn() -> WriteBatch, has_wal: bool) -> R
 pub(crate) fn rewrite_tables(
     db: &DB,
     families: &[&'static str],
-    goes_on: impl Fn() -> bool,
+    continues: impl Fn() -> bool,
 ) -> Result<(), StoreError> {
     const ACTION: &str = "rewrite the table files";
     // A compaction keeps what an older snapshot can see. The value is 0 if there is none.
     let latest = db.latest_sequence_number();
     let oldest = || db.property_int_value("rocksdb.oldest-snapshot-sequence").context(ACTION);
-    while goes_on() && oldest()?.is_some_and(|oldest| (1..latest).contains(&oldest)) {
+    while continues() && oldest()?.is_some_and(|oldest| (1..latest).contains(&oldest)) {
         std::thread::sleep(READER_POLL);
     }
     let mut options = CompactOptions::default();
@@ -149,7 +149,7 @@ pub(crate) fn rewrite_tables(
         let ends = starts.into_iter().step_by(FILES_TO_REWRITE).skip(1).map(Some).chain([None]);
         let mut from = None;
         for to in ends {
-            if !goes_on() {
+            if !continues() {
                 return Err(StoreError::NotRewritten("all files, since the node stops".into()));
             }
             db.compact_range_cf_opt(family(db, name), from, to, &options);

@@ -313,7 +313,7 @@ pub(crate) fn write(db: &DB, batch: impl Fn() -> WriteBatch, has_wal: bool) -> R
 pub(crate) fn rewrite_tables(
     _db: &DB,
     _families: &[&'static str],
-    _goes_on: impl Fn() -> bool,
+    _continues: impl Fn() -> bool,
 ) -> Result<(), StoreError> {
     Ok(())
 }

@@ -182,8 +182,8 @@ impl StateStore {
         }
         self.flush()?;
         let families = generation::family_names().collect::<Vec<_>>();
-        let goes_on = || !self.is_closing.load(Ordering::Relaxed);
-        engine::rewrite_tables(generation.db(), &families, goes_on)?;
+        let continues = || !self.is_closing.load(Ordering::Relaxed);
+        engine::rewrite_tables(generation.db(), &families, continues)?;
         crash_point("erasure.tables");
         Ok(applied)
     }

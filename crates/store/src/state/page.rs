@@ -51,12 +51,12 @@ impl<'p> Slot<'p> {
 #[derive(Default)]
 pub(super) struct Page {
     bytes: Vec<u8>,
-    /// For each slot that is in use, the place of its row, unless that is outside.
-    places: [Option<Place>; SLOTS],
+    /// For each slot that is in use, the location of its row, unless that is outside.
+    locations: [Option<Location>; SLOTS],
 }
 
 #[derive(Clone)]
-enum Place {
+enum Location {
     Here(Range<usize>),
     Outside,
 }
@@ -73,24 +73,24 @@ impl Page {
         while at < page.bytes.len() {
             let &[slot, high, low] = page.bytes[at..].first_chunk()?;
             at += 3;
-            let place = match u16::from_be_bytes([high, low]) {
-                OUTSIDE => Place::Outside,
+            let location = match u16::from_be_bytes([high, low]) {
+                OUTSIDE => Location::Outside,
                 length => {
                     let row = at..at + usize::from(length);
                     at += page.bytes.get(row.clone())?.len();
-                    Place::Here(row)
+                    Location::Here(row)
                 }
             };
-            *page.places.get_mut(usize::from(slot))? = Some(place);
+            *page.locations.get_mut(usize::from(slot))? = Some(location);
         }
         Some(page)
     }
 
     pub(super) fn slot(&self, slot: usize) -> Slot<'_> {
-        match &self.places[slot] {
+        match &self.locations[slot] {
             None => Slot::Empty,
-            Some(Place::Here(row)) => Slot::Row(&self.bytes[row.clone()]),
-            Some(Place::Outside) => Slot::Outside,
+            Some(Location::Here(row)) => Slot::Row(&self.bytes[row.clone()]),
+            Some(Location::Outside) => Slot::Outside,
         }
     }
 }

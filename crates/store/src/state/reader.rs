@@ -176,15 +176,15 @@ impl Reader<'_> {
         if span.from >= span.to {
             return Ok(());
         }
-        let (places, keys) = (span.places(), &self.generation.keys);
+        let (ranges, keys) = (span.ranges(), &self.generation.keys);
         let mut streams = Vec::new();
         for (kind, is_needed) in [
-            (Kind::Plain, places.plain || self.has_plain_rows),
-            (Kind::Singles, places.singles),
-            (Kind::Pages, places.pages),
+            (Kind::Plain, ranges.plain || self.has_plain_rows),
+            (Kind::Singles, ranges.singles),
+            (Kind::Pages, ranges.pages),
         ] {
             if is_needed && (kind == Kind::Plain || self.generation.is_encrypted()) {
-                for at in (0..ROW_FAMILIES.len()).filter(|at| places.families[*at]) {
+                for at in (0..ROW_FAMILIES.len()).filter(|at| ranges.families[*at]) {
                     let stored = self.iterator(at, span.bounds(kind));
                     streams.push(self.noted(Stream::begin(stored, kind, span, keys))?);
                 }

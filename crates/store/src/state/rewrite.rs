@@ -37,16 +37,16 @@ pub(super) struct Rewrite {
     pub(super) has_plain_rows: bool,
 }
 
-/// A pass with the place at which it continues.
+/// A pass with the cursor at which it continues.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Pass {
     rewrite: Rewrite,
-    place: Place,
+    cursor: Cursor,
 }
 
 /// A key in the database.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-struct Place {
+struct Cursor {
     family: usize,
     key: Vec<u8>,
 }
@@ -70,7 +70,7 @@ impl Pass {
     /// The pass that a generation was left in.
     pub(super) fn resumed(generation: &Generation) -> Result<Option<Self>, StoreError> {
         let rewrite = Rewrite::stored(generation.db())?;
-        Ok(rewrite.map(|rewrite| Self { rewrite, place: Place::default() }))
+        Ok(rewrite.map(|rewrite| Self { rewrite, cursor: Cursor::default() }))
     }
 
     /// Switches to a new key, and adds the record of a pass that moves everything to it.
@@ -78,13 +78,13 @@ impl Pass {
         let has_plain_rows = generation.has_plain_rows();
         let rewrite = Rewrite { first_key: generation.keys.renew(), has_plain_rows };
         changes.add_meta(META_REWRITE, Some(encode(&rewrite)));
-        Self { rewrite, place: Place::default() }
+        Self { rewrite, cursor: Cursor::default() }
     }
 
-    /// The next keys to rewrite, all in the family of its place, and the place after them. This
+    /// The next keys to rewrite, all in the family of its cursor, and the cursor after them. This
     /// takes no lock, because it may have to skip many deleted rows.
-    fn look_ahead(&self, db: &DB) -> Result<(Vec<Vec<u8>>, Place), StoreError> {
-        let Place { family: at, key: from } = &self.place;
+    fn look_ahead(&self, db: &DB) -> Result<(Vec<Vec<u8>>, Cursor), StoreError> {
+        let Cursor { family: at, key: from } = &self.cursor;
         let mut options = ReadOptions::default();
         options.fill_cache(false);
         options.set_iterate_lower_bound(from.clone());
@@ -93,14 +93,14 @@ impl Pass {
         let (mut keys, mut seen, mut bytes) = (Vec::new(), 0, 0);
         while let Some((key, value)) = rows.item() {
             if seen >= STEP_ROWS_MAX || bytes >= STEP_BYTES_MAX {
-                return Ok((keys, Place { family: *at, key: key.to_vec() }));
+                return Ok((keys, Cursor { family: *at, key: key.to_vec() }));
             }
             if !is_sealed(key)
                 && let Some(prefix) = key.get(..PREFIX_BYTES)
                 && layout::form_of(key) == Form::Plain
             {
                 // The whole table stays as it is.
-                return Ok((keys, Place { family: *at, key: table::end_of(prefix) }));
+                return Ok((keys, Cursor { family: *at, key: table::end_of(prefix) }));
             }
             if self.rewrite.concerns(key, value) {
                 keys.push(key.to_vec());
@@ -109,20 +109,20 @@ impl Pass {
             rows.next();
         }
         rows.status().context("scan rows")?;
-        Ok((keys, Place { family: at + 1, key: Vec::new() }))
+        Ok((keys, Cursor { family: at + 1, key: Vec::new() }))
     }
 }
 
 /// Whether a generation has a plain row in a table that is to be encrypted.
 pub(super) fn finds_plain_row(generation: &Generation) -> Result<bool, StoreError> {
     let rewrite = Rewrite { first_key: 0, has_plain_rows: true };
-    let mut pass = Pass { rewrite, place: Place::default() };
-    while pass.place.family < ROW_FAMILIES.len() {
+    let mut pass = Pass { rewrite, cursor: Cursor::default() };
+    while pass.cursor.family < ROW_FAMILIES.len() {
         let (keys, next) = pass.look_ahead(generation.db())?;
         if !keys.is_empty() {
             return Ok(true);
         }
-        pass.place = next;
+        pass.cursor = next;
     }
     Ok(false)
 }
@@ -145,10 +145,10 @@ impl StateStore {
             // A snapshot was installed, or another rotation has begun.
             return Ok(true);
         }
-        written.unflushed_bytes += rewrite(&generation, pass.place.family, &keys)?;
+        written.unflushed_bytes += rewrite(&generation, pass.cursor.family, &keys)?;
         crash_point("rewrite.step");
         if next.family < ROW_FAMILIES.len() {
-            written.pass = Some(Pass { place: next, ..pass });
+            written.pass = Some(Pass { cursor: next, ..pass });
             return Ok(true);
         }
         end(&generation, &mut written, pass.rewrite).map(|()| false)

@@ -24,7 +24,7 @@ pub(super) struct Span<'s> {
 
 /// The ranges of the database that the rows of a span can be in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Places {
+pub(super) struct Ranges {
     pub(super) families: [bool; ROW_FAMILIES.len()],
     pub(super) plain: bool,
     pub(super) singles: bool,
@@ -33,9 +33,9 @@ pub(super) struct Places {
 
 impl Span<'_> {
     /// Nearly always one family, and one or two forms.
-    pub(super) fn places(&self) -> Places {
+    pub(super) fn ranges(&self) -> Ranges {
         let every =
-            |is| Places { families: [is; ROW_FAMILIES.len()], plain: is, singles: is, pages: is };
+            |is| Ranges { families: [is; ROW_FAMILIES.len()], plain: is, singles: is, pages: is };
         let (Some((namespace, [low, ..])), Some((same, [high, rest @ ..]))) =
             (self.from.split_at_checked(4), self.to.split_at_checked(4))
         else {
@@ -46,14 +46,14 @@ impl Span<'_> {
         }
         // A bound that ends with the table byte excludes the table.
         let high = if rest.is_empty() { high.saturating_sub(1) } else { *high };
-        let mut places = every(false);
+        let mut ranges = every(false);
         for table in *low..=high {
-            places.families[family_of(&[0, 0, 0, 0, table])] = true;
-            places.plain |= layout::is_plain(table);
-            places.singles |= !layout::is_plain(table);
-            places.pages |= layout::is_paged(table);
+            ranges.families[family_of(&[0, 0, 0, 0, table])] = true;
+            ranges.plain |= layout::is_plain(table);
+            ranges.singles |= !layout::is_plain(table);
+            ranges.pages |= layout::is_paged(table);
         }
-        places
+        ranges
     }
 
     /// The bounds in the database for the rows of one form.
@@ -229,9 +229,9 @@ mod tests {
             (&[], &[0xff; 16], all, (true, true, true)),
         ];
         for (from, to, families, forms) in cases {
-            let places = Span { from, to, direction: Direction::Ascending }.places();
-            let found: Vec<_> = all.iter().copied().filter(|at| places.families[*at]).collect();
-            let found = (found.as_slice(), (places.plain, places.singles, places.pages));
+            let ranges = Span { from, to, direction: Direction::Ascending }.ranges();
+            let found: Vec<_> = all.iter().copied().filter(|at| ranges.families[*at]).collect();
+            let found = (found.as_slice(), (ranges.plain, ranges.singles, ranges.pages));
             assert_eq!(found, (families, forms), "{from:?} {to:?}");
         }
     }

@@ -229,7 +229,7 @@ impl StateStore {
         Ok(snapshot)
     }
 
-    /// Publishes a snapshot, even if nothing was applied since the last one, and deletes all others.
+    /// Publishes a snapshot, even if nothing was applied since the last, and deletes all others.
     pub(super) fn replace_snapshots(&self) -> Result<(), StoreError> {
         let _one = self.publishing.lock();
         let (staged, snapshots) = (self.stage()?, self.data_dir.join("snap"));

@@ -84,7 +84,8 @@ proptest! {
             let mut writes = Writes::new();
             match step {
                 Step::Write(rows) => for (key, length) in rows {
-                    let value = length.map(|length| key.iter().map(|byte| byte ^ index).cycle().take(length).collect::<Vec<_>>());
+                    let bytes = key.iter().map(|byte| byte ^ index).cycle();
+                    let value = length.map(|length| bytes.take(length).collect::<Vec<_>>());
                     writes.insert(&key, value.as_deref());
                 },
                 Step::Raise => writes = raise_level(),

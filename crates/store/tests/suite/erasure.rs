@@ -1,4 +1,4 @@
-//! Erasure from files. The data is not encrypted here, so that a search can tell whether it is gone.
+//! Erasure from files. The data is not encrypted here, so that a search shows whether it is gone.
 
 use std::path::Path;
 use std::sync::mpsc;
