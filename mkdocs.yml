@@ -81,6 +81,7 @@ nav:
       - configuration.md
       - cluster.md
       - operations.md
+      - deployment/encryption.md
       - deployment/traces.md
       - recovery.md
       - compatibility.md

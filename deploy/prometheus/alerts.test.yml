@@ -415,17 +415,6 @@ tests:
           - {labels: '{alertname="GateGone"}', value: 1}
           - {labels: '{alertname="GateLogPoisoned"}', value: 1}
 
-  - name: GateErasureOverdue
-    interval: 15s
-    input_series:
-      - {series: 'gate_erasure_pending_seconds{cluster="c", instance="a"}', values: 65000+15x60}
-    promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 11m
-        exp_samples:
-          - {labels: '{alertname="GateGone"}', value: 1}
-          - {labels: '{alertname="GateErasureOverdue"}', value: 1}
-
   - name: GateChecksumFails
     interval: 15s
     input_series:
@@ -436,6 +425,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="GateChecksumFails"}', value: 1}
           - {labels: '{alertname="GateGone"}', value: 1}
+
+  - name: GateErasureOverdue
+    interval: 15s
+    input_series:
+      - {series: 'gate_erasure_pending_seconds{cluster="c", instance="a"}', values: 65000+15x60}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="GateGone"}', value: 1}
+          - {labels: '{alertname="GateErasureOverdue"}', value: 1}
 
   - name: GateFilesRunOut  # No limit is 0, which is no alert.
     interval: 15s

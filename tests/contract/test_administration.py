@@ -235,6 +235,7 @@ def test_service(gate: Gate) -> None:
     gate.post("/v1/cluster/raise-level", {}, volatile="feature_level")
     gate.post("/v1/cluster/join-token", {"valid_seconds": 60})
     gate.post("/v1/cluster/backup", {}, volatile="path")
+    gate.post("/v1/cluster/rotate-storage-keys", {})
 
 
 def test_errors(gate: Gate) -> None:
