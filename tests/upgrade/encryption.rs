@@ -3,14 +3,14 @@
 
 use std::time::Duration;
 
-use client::{Decision, Verdict};
+use client::{Decision, Request, Verdict};
 use serde_json::json;
 use tempfile::TempDir;
 
 use crate::mixed::{Build, check, released_cluster};
 use crate::support::cluster::Cluster;
 use crate::support::load::Load;
-use crate::support::node::{LOOPBACK, Node, eventually};
+use crate::support::node::{LOOPBACK, Node, eventually, refusal};
 use crate::support::stored::files_with;
 use crate::support::target::Target;
 use crate::support::turns;
@@ -47,6 +47,8 @@ async fn plain_text_of_the_released_build_leaves_every_file() {
     assert_eq!(files_with(&cluster.home, REDACTED), [] as [&std::path::Path; 0]);
     assert!(!files_with(&cluster.home, KEPT).is_empty(), "nothing is encrypted yet");
 
+    refuses_to_encrypt_with_two_data_keys(&mut cluster).await;
+
     let load = Load::start(cluster.pairs(2), Duration::from_millis(40));
     load.answers(20).await;
     eventually("the level is raised", || async {
@@ -66,6 +68,26 @@ async fn plain_text_of_the_released_build_leaves_every_file() {
     let mut asked = load.stop().await;
     check(&cluster, &mut asked, &ids).await;
     cluster.stop(&cluster.ids());
+}
+
+/// Node 3 has a key of its own for a while, which it can as long as nothing is encrypted.
+async fn refuses_to_encrypt_with_two_data_keys(cluster: &mut Cluster) {
+    let file = cluster.home.join("dev/data.key");
+    let key = std::fs::read(&file).unwrap();
+    let restart_with = async |cluster: &mut Cluster, key: &[u8]| {
+        cluster.stop(&[3]);
+        std::fs::write(&file, key).unwrap();
+        cluster.start_again(3);
+        cluster.ready(3).await;
+    };
+    restart_with(cluster, "5".repeat(64).as_bytes()).await;
+    let admin = cluster.client_at(3, "/admin_key");
+    eventually("the keys are compared", || async {
+        let raise = Request::post(&["v1", "cluster", "raise-level"], &json!({}));
+        refusal(admin.send(raise).await).body.to_string().contains("data keys").then_some(())
+    })
+    .await;
+    restart_with(cluster, &key).await;
 }
 
 /// Only a cluster that does not encrypt its data yet can start with another data key.

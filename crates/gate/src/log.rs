@@ -266,6 +266,8 @@ pub struct PeerStatus {
     pub version: Option<String>,
     /// It can become leader.
     pub may_lead: bool,
+    /// Its data key is not that of this node.
+    pub has_other_data_key: bool,
 }
 
 /// The replicated log and the state that it produces.

@@ -187,6 +187,12 @@ impl Config {
         master_key(&self.data_key)
     }
 
+    /// Lets nodes compare their data keys without revealing them.
+    pub(crate) fn data_key_id(&self) -> u64 {
+        let derived = self.data_key.derived("data key id");
+        u64::from_be_bytes(std::array::from_fn(|at| derived[at]))
+    }
+
     /// The lease: how long a leader may assume that a voter which answered it votes for no other
     /// node.
     pub(crate) fn lease(&self) -> Duration {

@@ -85,5 +85,6 @@ fn own_of(core: &Core, applied: LogIndex) -> PeerStatus {
         slow_disk: core.strain.is_slow(),
         profile: Some(core.config.profile.name()),
         version: Some(VERSION.to_owned()),
+        has_other_data_key: false,
     }
 }

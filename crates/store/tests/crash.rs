@@ -107,7 +107,7 @@ fn erase(state: &StateStore, log: &LogStore) {
     while state.rewrite_some().expect("a step") {
         state.flush().expect("flush");
     }
-    state.erase_from_tables().expect("tables");
+    state.erase_from_tables(0).expect("tables");
     log.erase_purged(None).expect("log");
     state.finish_erasure().expect("snapshots");
 }

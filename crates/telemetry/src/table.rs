@@ -314,8 +314,8 @@ table! {
     /// Is 1 while the node encrypts its older data with a new key. It returns to 0 once no file
     /// contains unencrypted data or an older key.
     STORAGE_REWRITING: Gauge in Count, "gate_storage_rewriting" [];
-    /// Reports how long ago the oldest redaction was whose data is still in the node's files. The
-    /// value is 0 if there is none.
+    /// Reports how long redacted data or an old key has been waiting to be erased from the node's
+    /// files. The value is 0 if nothing is waiting.
     ERASURE_PENDING_SECONDS: Gauge in Seconds, "gate_erasure_pending_seconds" [];
     /// Reports RocksDB's estimate of the number of keys in the database.
     ROCKSDB_KEYS: Gauge in Count, "gate_rocksdb_keys" ["database"];

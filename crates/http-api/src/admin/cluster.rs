@@ -186,6 +186,7 @@ mod tests {
             profile: None,
             version: version.map(str::to_owned),
             may_lead: true,
+            has_other_data_key: false,
         }
     }
 

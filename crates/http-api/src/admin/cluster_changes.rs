@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use api::{Field, JoinTokenRequest, NodeRequest, RaiseLevelRequest, TransferLeaderRequest, field};
 use axum::extract::State;
-use gate::log::{Change, ReadPoint};
+use gate::log::{Change, PeerStatus, ReadPoint};
 use gate::{ChangedCluster, ErrorCode};
 use ledger::{Reply, RequestKey};
+use types::levels::ENCRYPTION_LEVEL;
 use types::limits::{JOIN_TOKEN_MS_DEFAULT, JOIN_TOKEN_MS_MAX};
 use types::{NamespaceId, NodeId, Role};
 
@@ -90,7 +91,8 @@ pub(crate) async fn raise_level(
     let wanted = fields.whole(field!(RaiseLevelRequest, level), u64::from(u32::MAX))?;
     fields.nothing_else(&[])?;
     let not_yet = |message| Problem::new(ErrorCode::InvalidFeatureLevel, message);
-    let known = level_of_all(&app.gate.log().status()).map_err(|NodeId(node)| {
+    let status = app.gate.log().status();
+    let known = level_of_all(&status).map_err(|NodeId(node)| {
         not_yet(format!(
             "node {node} does not answer, so its feature level is unknown: start it, or remove \
              it"
@@ -105,6 +107,15 @@ pub(crate) async fn raise_level(
         let message =
             format!("a node supports no feature level above {known}: upgrade every node first");
         return Err(not_yet(message));
+    }
+    let has_other_key = |seen: &PeerStatus| seen.has_other_data_key;
+    let other = status.members.iter().find(|one| one.seen.as_ref().is_some_and(has_other_key));
+    if let Some(other) = other.filter(|_| level >= ENCRYPTION_LEVEL) {
+        return Err(not_yet(format!(
+            "nodes {} and {} have different data keys, so neither could read what the other \
+             encrypts: give every node the cluster's data.key, and restart it",
+            status.node, other.node
+        )));
     }
     let answer = app.gate.raise_feature_level(&call.caller, level, key).await?;
     let (reply, replayed) = answer.unwrapped();

@@ -62,7 +62,7 @@ fn still_in(found: &Redacted) -> Vec<api::RemainingCopy> {
         place("snapshots", "the snapshots of each node", erased),
         place(
             "backups",
-            "every earlier copy of a node's data",
+            "every copy of a node's data from before the node has rewritten its files",
             "it is deleted; after restoring one, redact again",
         ),
     ];

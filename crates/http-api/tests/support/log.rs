@@ -298,5 +298,6 @@ fn own(applied: LogIndex) -> PeerStatus {
         profile: Some("lan"),
         version: Some("0.1.0".into()),
         may_lead: true,
+        has_other_data_key: false,
     }
 }

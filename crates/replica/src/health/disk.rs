@@ -156,6 +156,11 @@ impl DiskWatch {
         self.is_at_end.load(Ordering::Relaxed)
     }
 
+    /// The bytes that are to stay free.
+    pub(crate) fn reserve(&self) -> u64 {
+        self.space().map_or(0, |space| self.limits.margins(&space).reserve)
+    }
+
     /// What the last check found.
     pub(crate) fn space(&self) -> Option<DiskSpace> {
         *self.space.lock()

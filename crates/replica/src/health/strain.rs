@@ -347,6 +347,7 @@ mod tests {
             profile: Some("lan"),
             version: None,
             may_lead: true,
+            has_other_data_key: false,
         })
     }
 

@@ -201,7 +201,8 @@ fn begun(config: &Config, from: &Source, words: &RestoreReason) -> Result<Restor
     if old.cluster_id == identity.cluster_id {
         return Err(RestoreError::SameCluster(old.cluster_id));
     }
-    if !old.opens {
+    // An encrypted state has just proved the key. Its oldest tokens may be from a key before it.
+    if !old.opens && !state.is_encrypted() {
         return Err(RestoreError::OtherKey(old.cluster_id));
     }
     let mut writer = Writer::behind(&state, config)?;

@@ -21,6 +21,12 @@ pub(crate) async fn back_up(core: &Core) -> Result<Backup, ChangeError> {
     let Ok(one) = core.backing_up.clone().try_lock_owned() else {
         return Err(refused("this node is already writing a backup; wait until it is complete"));
     };
+    if core.state.unerased().is_some() {
+        tracing::warn!(
+            "this backup can contain redacted or unencrypted data that the node has not erased \
+             from its files yet; make another one when gate_erasure_pending_seconds is 0"
+        );
+    }
     let state = core.state.clone();
     let written = platform::blocking(move || {
         let _one = one;

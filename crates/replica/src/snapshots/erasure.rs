@@ -74,7 +74,8 @@ async fn rewrite(core: &Core) -> Result<(), StoreError> {
 
 async fn erase(core: &Core, unerased: Unerased) -> Result<(), StoreError> {
     let change = core.log.change_key();
-    let applied = blocking(&core.state, StateStore::erase_from_tables).await?;
+    let reserve = core.disk.reserve();
+    let applied = blocking(&core.state, move |state| state.erase_from_tables(reserve)).await?;
     // Entries that are not committed yet can keep an older key alive. Only a rotation waits for
     // them, because a node without a majority must still erase.
     let rotation = change.filter(|_| unerased.is_urgent);

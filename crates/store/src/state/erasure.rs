@@ -164,11 +164,12 @@ impl StateStore {
     }
 
     /// The first step of an erasure: rewrites every table file, which takes time in proportion to
-    /// the state. Returns the index up to which the log has to be purged for this erasure.
+    /// the state. It does not begin unless the disk's reserve stays free. Returns the index up to
+    /// which the log has to be purged for this erasure.
     ///
     /// # Errors
     /// If the disk has no room for it, or a file was not rewritten. It can be tried again.
-    pub fn erase_from_tables(&self) -> Result<Option<u64>, StoreError> {
+    pub fn erase_from_tables(&self, reserve_bytes: u64) -> Result<Option<u64>, StoreError> {
         let (generation, applied) = {
             let mut written = self.written.lock();
             written.erasure.later = None;
@@ -176,7 +177,8 @@ impl StateStore {
         };
         // Snapshots keep the old files until the end.
         let space = disk::space(&self.data_dir)?;
-        let needed = disk::used(&generation.number.dir(&self.data_dir))? + space.default_reserve();
+        let needed =
+            disk::used(&generation.number.dir(&self.data_dir))?.saturating_add(reserve_bytes);
         if space.free_bytes < needed {
             return Err(StoreError::NoRoomToRewrite { needed, free: space.free_bytes });
         }

@@ -58,7 +58,7 @@ pub fn raise_level() -> Writes {
 /// Rewrites and erases as a node does in the background.
 pub fn erase(store: &StateStore) {
     while store.rewrite_some().expect("a step") {}
-    store.erase_from_tables().expect("the tables are rewritten");
+    store.erase_from_tables(0).expect("the tables are rewritten");
     store.finish_erasure().expect("the snapshots are replaced");
 }
 

@@ -83,7 +83,9 @@ fn a_redaction_during_an_erasure_is_left_for_the_next_one() {
     let dir = tempfile::tempdir().unwrap();
     let store = with_two_rows(dir.path());
     redact(&store, 2);
-    assert_eq!(store.erase_from_tables().unwrap(), Some(2));
+    let refused = store.erase_from_tables(u64::MAX);
+    assert!(matches!(refused, Err(StoreError::NoRoomToRewrite { .. })), "{refused:?}");
+    assert_eq!(store.erase_from_tables(0).unwrap(), Some(2));
     redact(&store, 3);
     store.finish_erasure().unwrap();
     assert_eq!(since(&store), Some(30));
