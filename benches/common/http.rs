@@ -41,6 +41,7 @@ impl HttpConnection {
     }
 
     /// Adds a header to every later request.
+    #[allow(dead_code, reason = "not every bench adds one")]
     pub(crate) fn add_header(&mut self, name: &str, value: &str) {
         self.headers = self.headers.replacen("\r\n", &format!("\r\n{name}: {value}\r\n"), 1);
     }

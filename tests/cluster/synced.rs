@@ -19,6 +19,10 @@ use crate::support::turns;
 use crate::support::until;
 
 const REQUESTS: usize = 25;
+/// The log is encrypted, so the write of a submit is recognised by its size. Each payload is longer
+/// than any other write of that time, and than the payload before it, but too short to be packed.
+const PADDING_BYTES: usize = 2_000;
+const PADDING_STEP: usize = 40;
 /// The system calls that are traced.
 const CALLS: &str = "trace=write,writev,pwrite64,pwritev,fdatasync,fsync,sendto,sendmsg";
 
@@ -46,6 +50,13 @@ impl Call {
     fn is_log_write(&self) -> bool {
         let is_log = self.path.contains("/raft/") && self.path.ends_with(".log");
         is_log && self.name.contains("write")
+    }
+
+    /// The number of bytes that a write was given.
+    fn length(&self) -> usize {
+        let after_text = self.arguments.rsplit_once("\", ").map_or("", |(_, rest)| rest);
+        let digits = after_text.split(|char: char| !char.is_ascii_digit()).next();
+        digits.and_then(|digits| digits.parse().ok()).unwrap_or(0)
     }
 
     fn is_sync(&self) -> bool {
@@ -101,9 +112,10 @@ fn unsynced(calls: &[Call], markers: &[String]) -> Vec<String> {
     let [writes, syncs, answers] = [Call::is_log_write, Call::is_sync, Call::is_answer]
         .map(|is_wanted| calls.iter().filter(|call| is_wanted(call)).collect::<Vec<_>>());
     let mut calling = calls.iter().filter(|call| call.is_call());
-    for marker in markers {
-        let submit = writes.iter().find(|call| call.arguments.contains(marker.as_str()));
-        let submit = submit.unwrap_or_else(|| panic!("{marker} was never written to the log"));
+    let long: Vec<_> = writes.iter().filter(|call| call.length() > PADDING_BYTES).collect();
+    let submits = &long[long.len().checked_sub(markers.len()).expect("a write for each submit")..];
+    assert!(submits.is_sorted_by(|one, next| one.length() < next.length()), "not the submits");
+    for (marker, submit) in markers.iter().zip(submits) {
         let answers = answers.iter().filter(|call| call.begin > submit.begin);
         let answer = answers.min_by_key(|call| call.begin);
         let answer = answer.unwrap_or_else(|| panic!("{marker} was never answered"));
@@ -145,7 +157,8 @@ async fn no_answer_and_no_call_comes_before_its_sync() {
     let mut markers = Vec::new();
     for number in 0..REQUESTS {
         let marker = format!("sync-marker-{number}-of-{REQUESTS}");
-        let id = node.submit("phone.calls", json!({ "lead_id": marker })).await;
+        let note = ".".repeat(PADDING_BYTES + number * PADDING_STEP);
+        let id = node.submit("phone.calls", json!({ "lead_id": marker, "note": note })).await;
         target.next().await.answer(200, "").await;
         node.in_phase(&id, "succeeded").await;
         markers.push(marker);

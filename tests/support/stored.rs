@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use gate::seal::DataKey;
 use ledger::{Direction, Read};
 use store::MasterKey;
+use store::log::{LogOptions, LogStore};
 use store::state::StateStore;
 
 /// The master key of the nearest `data.key` above a data directory.
@@ -19,6 +20,13 @@ pub fn master_key(data_dir: &Path) -> MasterKey {
 /// The state of a stopped node.
 pub fn state(data_dir: &Path) -> StateStore {
     StateStore::open(data_dir, &master_key(data_dir)).expect("its state")
+}
+
+/// All entries of the log of a stopped node, decrypted.
+pub fn entries(data_dir: &Path) -> Vec<u8> {
+    let log = LogStore::open(data_dir, &LogOptions::default(), &master_key(data_dir));
+    let entries = log.expect("its log").read(0..u64::MAX, usize::MAX).expect("its entries");
+    entries.into_iter().flat_map(|(_, entry)| entry).collect()
 }
 
 /// Keys and values of all rows.

@@ -11,12 +11,11 @@ use std::fs;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::json;
-use store::log::{LogOptions, LogStore};
 use store::state::StateStore;
 use tempfile::TempDir;
 
 use crate::support::node::{LOOPBACK, Node};
-use crate::support::stored::{holds, look_below, master_key, rows, state};
+use crate::support::stored::{entries, holds, look_below, master_key, rows, state};
 use crate::support::target::Target;
 use crate::support::turns;
 
@@ -169,13 +168,7 @@ impl Scene {
                     look(&file.to_string_lossy(), bytes);
                 });
             }
-            Surface::Log => {
-                let options = LogOptions::default();
-                let log = LogStore::open(&home.join("data"), &options, &master_key(home)).unwrap();
-                for (_, entry) in log.read(0..u64::MAX, usize::MAX).unwrap() {
-                    look("the log", &entry);
-                }
-            }
+            Surface::Log => look("the log", &entries(&home.join("data"))),
             Surface::State => {
                 look("the state", &rows(&state(&home.join("data"))));
             }

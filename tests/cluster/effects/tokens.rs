@@ -16,6 +16,7 @@ use crate::support::http::serve;
 use crate::support::node::eventually;
 use crate::support::operator::transfer;
 use crate::support::ports::base_port;
+use crate::support::stored::{entries, files_with, holds, rows, state};
 use crate::support::{DEADLINE, qgate, turns};
 
 const SECRET: &str = "token_of_the_crm";
@@ -77,10 +78,13 @@ async fn a_rotating_refresh_token_survives_leader_changes_outages_and_restarts()
     cluster.stop(&nodes);
     for node in nodes {
         let data = home.path().join(format!("dev/node-{node}/data"));
-        assert!(contains(&data, SECRET), "the search must be able to find what is stored");
-        assert!(!contains(&data, ORIGINAL), "node {node} stores the configured token");
+        for stored in [entries(&data), rows(&state(&data))] {
+            assert!(holds(&stored, SECRET), "the search must be able to find what is stored");
+            assert!(!holds(&stored, ORIGINAL), "node {node} stores the configured token");
+            assert!(!holds(&stored, ISSUED), "node {node} stores a token without its own key");
+        }
     }
-    assert!(!contains(home.path(), ISSUED), "a token is in a data directory or a log");
+    assert!(files_with(home.path(), ISSUED).is_empty(), "a token is in a file");
 }
 
 async fn start(home: &Path, server: &AuthorizationServer) -> Cluster {
@@ -156,12 +160,4 @@ async fn look_up_on_all_nodes(cluster: &Cluster) {
 
 fn intent(resource: &str) -> Value {
     json!({ "resource": resource, "payload": { "order": "A-7" } })
-}
-
-/// Whether any file below a path contains a text.
-fn contains(path: &Path, text: &str) -> bool {
-    if path.is_dir() {
-        return fs::read_dir(path).unwrap().any(|entry| contains(&entry.unwrap().path(), text));
-    }
-    String::from_utf8_lossy(&fs::read(path).unwrap()).contains(text)
 }
