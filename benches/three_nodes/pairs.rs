@@ -47,7 +47,7 @@ pub(crate) async fn run(options: &Options, before: &Path) -> Result<()> {
         match load {
             Load::Submits => println!("\nsubmits of {CALLERS} callers"),
             Load::Batches => {
-                println!("\nbatches of {}, {} callers", options.batch, options.batchers)
+                println!("\nbatches of {}, {} callers", options.batch, options.batchers);
             }
         }
         let (mut thousandths, mut disk) = (Vec::new(), Vec::new());
