@@ -130,6 +130,9 @@ pub(crate) struct Counts {
     pub(crate) claimed: u64,
     pub(crate) joined: u64,
     pub(crate) revised: u64,
+    /// Upgrades that turned encryption on, and rotations of the storage keys.
+    pub(crate) upgrades: u64,
+    pub(crate) rotations: u64,
     /// Terms with at least one answer.
     pub(crate) terms: BTreeSet<u64>,
 }
@@ -153,6 +156,7 @@ impl fmt::Display for Counts {
         write!(f, "{booked} booked, {over_budget} over-budget, {given_back} given-back, ")?;
         let Self { claimed, joined, revised, .. } = self;
         write!(f, "{claimed} claimed, {joined} joined, {revised} revised, ")?;
+        write!(f, "{} upgrades, {} rotations, ", self.upgrades, self.rotations)?;
         write!(f, "{} terms", terms.len())
     }
 }

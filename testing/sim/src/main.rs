@@ -9,6 +9,7 @@ mod changes;
 mod clock;
 mod cluster;
 mod damage;
+mod encryption;
 mod faults;
 mod freezing;
 mod guarded;
@@ -19,7 +20,6 @@ mod moves;
 mod node;
 mod notes;
 mod refunds;
-mod rotations;
 mod shorten;
 mod trace;
 mod workload;
@@ -37,6 +37,7 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use crate::clock::Drift;
 use crate::cluster::{Cluster, NODES};
+use crate::encryption::Operator;
 use crate::moves::Moves;
 use crate::trace::Trace;
 
@@ -105,9 +106,10 @@ fn main() -> ExitCode {
     let has_budgets = refunds::are_in_run(args.seed);
     let moves = Moves::of(args.seed, is_to_be_damaged);
     let cluster = Rc::new(Cluster::new(&mut plan, drift, is_to_be_damaged, has_budgets, moves));
+    let operator = Operator::of(args.seed);
     for id in NODES {
         let cluster = cluster.clone();
-        sim.host(format!("n{id}"), move || node::run(id, cluster.clone()));
+        sim.host(format!("n{id}"), move || node::run(id, cluster.clone(), operator));
     }
     let has_guarded_calls = guarded::are_in_run(args.seed);
     workload::start(&mut sim, &cluster, args.seed);

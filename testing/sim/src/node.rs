@@ -12,11 +12,13 @@ use platform::net::TcpListener;
 use replica::Replica;
 use tokio::sync::watch;
 use types::NodeId;
+use types::levels::ENCRYPTION_LEVEL;
 
 use crate::cluster::{Cluster, HTTP_PORT};
+use crate::encryption::Operator;
 
 /// Runs until the process is killed or the node cannot continue.
-pub(crate) async fn run(id: u64, cluster: Rc<Cluster>) -> turmoil::Result {
+pub(crate) async fn run(id: u64, cluster: Rc<Cluster>, operator: Operator) -> turmoil::Result {
     let peers = TcpListener::bind(("0.0.0.0", cluster.moves.peer_port(id))).await?;
     let listener = TcpListener::bind(("0.0.0.0", HTTP_PORT)).await?;
     let config = cluster.config(id).await;
@@ -36,7 +38,7 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>) -> turmoil::Result {
     tokio::spawn(gate::run_checkpoints(gate.clone(), key, std::future::pending()));
     tokio::spawn(gate.clone().run_watch());
     if id == 1 {
-        bootstrap(&cluster, &replica, &gate).await?;
+        bootstrap(&cluster, &replica, &gate, operator).await?;
     }
     // It is stopped when the node ends.
     let (_running, stopping) = watch::channel(false);
@@ -82,13 +84,18 @@ async fn bootstrap(
     cluster: &Cluster,
     replica: &Arc<Replica>,
     gate: &Arc<Gate>,
+    operator: Operator,
 ) -> Result<(), Box<dyn std::error::Error>> {
     if cluster.is_known() {
         return Ok(());
     }
     replica.wait_for_leader(Duration::from_secs(30)).await?;
     let cluster_id = gate.log().status().cluster_id;
-    gate.bootstrap(&cluster_id, &cluster.admin_key).await?;
+    if operator.upgrades {
+        gate.bootstrap_at(ENCRYPTION_LEVEL - 1, &cluster_id, &cluster.admin_key).await?;
+    } else {
+        gate.bootstrap(&cluster_id, &cluster.admin_key).await?;
+    }
     cluster.known_as(&cluster_id);
     Ok(())
 }

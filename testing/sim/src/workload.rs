@@ -14,8 +14,9 @@ use serde_json::{Value, json};
 
 pub(crate) use crate::cluster::now;
 use crate::cluster::{Cluster, NODES, TARGET, TARGET_PORT};
+use crate::encryption::Operator;
 use crate::http::{self, SimResponse};
-use crate::{changes, freezing, guarded, jobs, judge, notes, refunds, rotations};
+use crate::{changes, freezing, guarded, jobs, judge, notes, refunds};
 
 /// The host of all clients.
 pub(crate) const CLIENTS: &str = "clients";
@@ -94,9 +95,10 @@ async fn run_clients(cluster: Rc<Cluster>, seed: u64) -> turmoil::Result {
             read(&cluster, &key, node, rest).await;
         }));
     }
-    if rotations::are_in_run(seed) {
+    let operator = Operator::of(seed);
+    if operator.is_in_run() {
         let cluster = cluster.clone();
-        asking.push(tokio::task::spawn_local(async move { rotations::ask(&cluster).await }));
+        asking.push(tokio::task::spawn_local(async move { operator.work(&cluster).await }));
     }
     if guarded::are_in_run(seed) {
         let (cluster, keys) = (cluster.clone(), keys.clone());

@@ -97,10 +97,23 @@ impl Gate {
     /// # Errors
     /// [`GateError::Log`].
     pub async fn bootstrap(&self, cluster_id: &str, key: &ApiKey) -> Result<bool, GateError> {
+        self.bootstrap_at(ledger::FEATURE_LEVEL, cluster_id, key).await
+    }
+
+    /// The same at an earlier feature level, as the build of that level would do it.
+    ///
+    /// # Errors
+    /// [`GateError::Log`].
+    pub async fn bootstrap_at(
+        &self,
+        level: u32,
+        cluster_id: &str,
+        key: &ApiKey,
+    ) -> Result<bool, GateError> {
         let admin = self.first_of("admin", key);
         let node = self.own_node();
         let cluster_id = cluster_id.to_owned();
-        let level = Some(ledger::FEATURE_LEVEL);
+        let level = Some(level);
         let command = Command::Bootstrap(Bootstrap { cluster_id, admin, node, level });
         let answer = self.without_key(NamespaceId::DEFAULT, command).await?;
         Ok(answer.reply == Reply::Done)

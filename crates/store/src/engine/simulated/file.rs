@@ -54,7 +54,8 @@ impl Current {
     }
 
     pub(super) fn write_image(&self, dir: &Path, rows: &Rows) -> Result<(), Error> {
-        let mut bytes = Vec::new();
+        let size = |(_, key, value): (_, &[u8], &[u8])| 1 + 4 + key.len() + 4 + value.len();
+        let mut bytes = Vec::with_capacity(rows.all().map(size).sum::<usize>() + 4);
         for (family, key, value) in rows.all() {
             bytes.push(u8::try_from(family).expect("few families"));
             put(&mut bytes, key);
