@@ -140,7 +140,7 @@ impl StateStore {
             rows.retain(|(key, _)| !is_dropped(key, &self.data_dir));
         }
         let mut hot_rows: Vec<_> =
-            rows.iter().filter(|(key, _)| hot::is_hot(key)).copied().collect();
+            rows.iter().filter(|(key, _)| hot::is_cached(key)).copied().collect();
         let writing = Timer::begin(&self.meters.write_seconds);
         let mut changes = Changes::default();
         generation::add_applied(&mut changes, applied, written.applied.as_ref());

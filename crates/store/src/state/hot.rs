@@ -1,5 +1,5 @@
 //! In-memory cache of the rows that nearly every command reads: active policies, keys, principals,
-//! counters, the accounts of budgets.
+//! counters, the accounts of budgets. A smaller part keeps the intents that callers have read.
 //!
 //! Promise: a cached row equals the stored one; a write that changes it changes both.
 //! Invariant: a row that was read is cached only if nothing was written meanwhile, and a view uses
@@ -29,17 +29,24 @@ const TABLES: [Table; 15] = [
     Table::Accounts,
     Table::AccountChunks,
 ];
+/// The encrypted tables in which a read of an intent looks. Callers poll their intents, and would
+/// decrypt three pages each time. These rows are kept apart, so that they evict no hot row.
+const VIEWED_TABLES: [Table; 5] =
+    [Table::Intents, Table::Contents, Table::Leaves, Table::LeafDetails, Table::Previews];
 /// Bytes of the namespace and the table, with which a key begins.
 const PREFIX: usize = 5;
 /// The memory that the cache may use. It is enough for a million accounts with five bookings each,
 /// so that a submit costs the same whichever of them it books in.
 const BYTES_MAX: usize = 256 * 1024 * 1024;
+/// The memory for viewed rows, which is enough for about 20,000 small intents.
+const VIEWED_BYTES_MAX: usize = 32 * 1024 * 1024;
 
 /// Belongs to one generation.
 pub(super) struct Hot(Mutex<RowCache>);
 
 struct RowCache {
-    rows: RowMap,
+    hot: RowMap,
+    viewed: RowMap,
     writes: u64,
     /// The database may be ahead of the cache.
     is_writing: bool,
@@ -63,9 +70,25 @@ pub(super) enum CachedRow {
     Nothing { writes: u64 },
 }
 
-/// Whether a row is cached at all.
+impl RowCache {
+    fn rows_of(&mut self, key: &[u8]) -> &mut RowMap {
+        if is_in(&VIEWED_TABLES, key) { &mut self.viewed } else { &mut self.hot }
+    }
+}
+
+/// Whether the writer reads a row through the cache. It leaves out viewed rows, because every
+/// submit looks for an intent that does not exist.
 pub(super) fn is_hot(key: &[u8]) -> bool {
-    key.get(4).is_some_and(|table| TABLES.iter().any(|hot| *hot as u8 == *table))
+    is_in(&TABLES, key)
+}
+
+/// Whether a row is cached at all.
+pub(super) fn is_cached(key: &[u8]) -> bool {
+    is_hot(key) || is_in(&VIEWED_TABLES, key)
+}
+
+fn is_in(tables: &[Table], key: &[u8]) -> bool {
+    key.get(PREFIX - 1).is_some_and(|table| tables.iter().any(|one| *one as u8 == *table))
 }
 
 /// Whether a range is all freezes of a namespace. They are looked for with every intent, and there
@@ -76,8 +99,8 @@ pub(super) fn is_usually_empty(from: &[u8], to: &[u8]) -> bool {
 
 impl Default for Hot {
     fn default() -> Self {
-        let rows = RowMap::new(BYTES_MAX);
-        Self(Mutex::new(RowCache { rows, writes: 0, is_writing: false, applied: None }))
+        let (hot, viewed) = (RowMap::new(BYTES_MAX), RowMap::new(VIEWED_BYTES_MAX));
+        Self(Mutex::new(RowCache { hot, viewed, writes: 0, is_writing: false, applied: None }))
     }
 }
 
@@ -90,10 +113,11 @@ impl Hot {
 
     /// Looks a hot row up, as it was after so many writes, or as it is now.
     pub(super) fn get(&self, key: &[u8], after: Option<u64>) -> CachedRow {
-        let kept = self.0.lock();
+        let mut kept = self.0.lock();
         let writes = after.unwrap_or(kept.writes);
-        match kept.rows.get(key) {
-            Some(row) if writes == kept.writes => CachedRow::Row(row.map(<[u8]>::to_vec)),
+        let is_current = writes == kept.writes;
+        match kept.rows_of(key).get(key) {
+            Some(row) if is_current => CachedRow::Row(row.map(<[u8]>::to_vec)),
             _ => CachedRow::Nothing { writes },
         }
     }
@@ -109,7 +133,7 @@ impl Hot {
         if kept.writes != writes || kept.is_writing {
             return;
         }
-        kept.rows.insert(key, row);
+        kept.rows_of(key).insert(key, row);
     }
 
     /// Updates the cache with the rows that were written up to this entry.
@@ -118,11 +142,11 @@ impl Hot {
         (kept.writes, kept.is_writing, kept.applied) = (kept.writes + 1, false, Some(applied));
         for &(key, row) in rows {
             if key[PREFIX - 1] == Table::Freezes as u8 {
-                kept.rows.remove(&key[..PREFIX]);
+                kept.hot.remove(&key[..PREFIX]);
             }
             match row {
-                Some(row) => kept.rows.update(key, row),
-                None => _ = kept.rows.remove(key),
+                Some(row) => kept.rows_of(key).update(key, row),
+                None => _ = kept.rows_of(key).remove(key),
             }
         }
     }

@@ -112,7 +112,9 @@ impl<'g> Reader<'g> {
 
 impl Read for Reader<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
-        match if hot::is_hot(key) { self.cached(key) } else { None } {
+        let is_cached =
+            if self.snapshot.is_some() { hot::is_cached(key) } else { hot::is_hot(key) };
+        match if is_cached { self.cached(key) } else { None } {
             None => Ok(self.stored(key)?),
             Some(CachedRow::Row(row)) => Ok(row),
             Some(CachedRow::Nothing { writes }) => {

@@ -79,7 +79,7 @@ proptest! {
     ) {
         let dir = tempfile::tempdir().unwrap();
         let mut store = StateStore::open(dir.path(), &MASTER).unwrap();
-        let mut map = MapState::default();
+        let (mut map, mut written) = (MapState::default(), Vec::new());
         for (index, step) in (0_u8..).zip(steps) {
             let mut writes = Writes::new();
             match step {
@@ -87,6 +87,7 @@ proptest! {
                     let bytes = key.iter().map(|byte| byte ^ index).cycle();
                     let value = length.map(|length| bytes.take(length).collect::<Vec<_>>());
                     writes.insert(&key, value.as_deref());
+                    written.push(key);
                 },
                 Step::Raise => writes = raise_level(),
                 Step::Rewrite(steps) => (0..steps).for_each(|_| _ = store.rewrite_some().unwrap()),
@@ -100,6 +101,11 @@ proptest! {
             store.write(&writes, &applied(index.into())).unwrap();
             store.with_view(|view, _| assert_same(view, &map, &bounds)).unwrap();
             store.with_live(|live| assert_same(live, &map, &bounds));
+            // Views cache rows, so a deleted row must be asked for too.
+            for key in &written {
+                let found = store.with_view(|view, _| view.get(key).unwrap()).unwrap();
+                assert!(found.as_ref() == map.0.get(key), "{key:?}");
+            }
         }
         // The old keys are gone after this, so nothing may depend on them.
         while store.rewrite_some().unwrap() {}

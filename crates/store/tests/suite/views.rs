@@ -13,11 +13,12 @@ fn views_see_whole_writes_while_they_share_cached_rows() {
     const WRITES: u64 = 20_000;
     let dir = tempfile::tempdir().expect("dir");
     let store = StateStore::open(dir.path(), &MASTER).expect("open");
-    let [hot, cold, freeze] = [Table::Agents, Table::Intents, Table::Freezes].map(|t| key(1, t, 1));
+    let [hot, viewed, cold, freeze] =
+        [Table::Agents, Table::Intents, Table::Payloads, Table::Freezes].map(|t| key(1, t, 1));
     let (from, to) = (&freeze[..5], ledger::table::end_of(&freeze[..5]));
     let value = |index: u64| index.to_be_bytes().to_vec();
     let look = |view: &dyn Read, index: Option<u64>| {
-        for row in [&hot, &cold, &hot] {
+        for row in [&hot, &viewed, &cold, &viewed, &hot] {
             assert_eq!(view.get(row).expect("get"), index.map(value));
         }
         let freezes = scan(view, from, &to, Direction::Ascending).len();
@@ -29,6 +30,7 @@ fn views_see_whole_writes_while_they_share_cached_rows() {
             for index in 1..=WRITES {
                 let writes = Writes::from([
                     (hot.clone(), Some(value(index))),
+                    (viewed.clone(), Some(value(index))),
                     (cold.clone(), Some(value(index))),
                     (freeze.clone(), (index % 3 == 0).then(Vec::new)),
                 ]);
