@@ -70,15 +70,14 @@ pub(crate) fn open_log(dir: &Path, memtable_bytes: usize) -> Result<DB, StoreErr
     open(&options, dir, families)
 }
 
-/// Opens or creates the state's database. The rows of `large` families are long; in `probed` ones
-/// submits look for keys that must not exist.
+/// Opens or creates the state's database. In the `probed` families, submits look for keys that must
+/// not exist.
 pub(crate) fn open_state(
     dir: &Path,
     families: &[&'static str],
-    large: &[&'static str],
     probed: &[&'static str],
 ) -> Result<DB, StoreError> {
-    open(&state(OpenFiles::current().state), dir, state_families(families, large, probed))
+    open(&state(OpenFiles::current().state), dir, state_families(families, probed))
 }
 
 /// Opens a snapshot of the state read-only. Diagnostic files go to `scratch`.
@@ -91,7 +90,7 @@ pub(crate) fn open_image(
     options.create_if_missing(false);
     options.create_missing_column_families(false);
     options.set_db_log_dir(scratch);
-    DB::open_cf_descriptors_read_only(&options, dir, state_families(families, &[], &[]), false)
+    DB::open_cf_descriptors_read_only(&options, dir, state_families(families, &[]), false)
         .context("open the snapshot")
 }
 
@@ -233,7 +232,6 @@ fn state(open_files_max: usize) -> Options {
 
 fn state_families(
     families: &[&'static str],
-    large: &[&'static str],
     probed: &[&'static str],
 ) -> Vec<ColumnFamilyDescriptor> {
     let cache = Cache::new_lru_cache(BLOCK_CACHE_BYTES);
@@ -250,9 +248,7 @@ fn state_families(
     table.set_pin_l0_filter_and_index_blocks_in_cache(true);
     let mut options = Options::default();
     options.set_block_based_table_factory(&table);
-    // New files are rewritten soon: compressing them costs more than it saves.
-    let (young, old) = (DBCompressionType::None, DBCompressionType::Lz4);
-    options.set_compression_per_level(&[young, young, old]);
+    options.set_compression_type(DBCompressionType::Lz4);
     options.set_level_zero_file_num_compaction_trigger(FILES_TO_COMPACT);
     options.set_write_buffer_size(MEMTABLE_BYTES);
     options.set_max_write_buffer_number(MEMTABLES_MAX);
@@ -261,11 +257,6 @@ fn state_families(
         if probed.contains(name) {
             options.set_memtable_whole_key_filtering(true);
             options.set_memtable_prefix_bloom_ratio(MEMTABLE_BLOOM_RATIO);
-        }
-        // Files of large rows do not overlap and are moved down unchanged, if they are compressed
-        // from the start: so that is done once, and snapshots benefit too.
-        if large.contains(name) {
-            options.set_compression_per_level(&[old, old, old]);
         }
         ColumnFamilyDescriptor::new(*name, options)
     };

@@ -106,7 +106,6 @@ pub(crate) fn open_log(dir: &Path, _memtable_bytes: usize) -> Result<DB, StoreEr
 pub(crate) fn open_state(
     dir: &Path,
     families: &[&'static str],
-    _large: &[&'static str],
     _probed: &[&'static str],
 ) -> Result<DB, StoreError> {
     DB::open(dir, families)

@@ -150,8 +150,7 @@ impl Generation {
     ) -> Result<Self, StoreError> {
         let dir = number.dir(data_dir);
         check_families(&dir)?;
-        // Payloads are the large rows.
-        let db = engine::open_state(&dir, &families(), &[PAYLOADS], &PROBED)?;
+        let db = engine::open_state(&dir, &families(), &PROBED)?;
         files::sync(&dir)?;
         let is_encrypted = own_value(&db, META_FORMAT)? == Some(ENCRYPTED_FORMAT);
         let keys = db.get_cf(family(&db, META), META_KEYS).context("read the storage keys")?;
