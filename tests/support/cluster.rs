@@ -134,7 +134,8 @@ impl Cluster {
         client_of(key, endpoints, Duration::from_secs(30))
     }
 
-    /// A client of one node only.
+    /// A client of one node only, for polling: it gives up after half a second. A request that must
+    /// be answered needs [`Self::client_at_within`].
     pub fn client_at(&self, node: u64, key: &str) -> Client {
         self.client_at_within(node, key, Duration::from_millis(500))
     }
@@ -299,7 +300,7 @@ impl Cluster {
     pub async fn equal(&self) -> u64 {
         let mut index = 0;
         for (node, _) in self.running() {
-            let status = self.status(node).await.expect("it answers");
+            let status = eventually("the node answers", || self.status(node)).await;
             index = index.max(status["applied_index"].as_u64().expect("an index"));
         }
         eventually("all nodes have the same state", || async {

@@ -10,13 +10,14 @@ use tempfile::TempDir;
 use crate::mixed::{Build, check, released_cluster};
 use crate::support::cluster::Cluster;
 use crate::support::load::Load;
-use crate::support::node::{LOOPBACK, Node, eventually, refusal};
+use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::stored::files_with;
 use crate::support::target::Target;
-use crate::support::turns;
+use crate::support::{DEADLINE, turns};
 
-const REDACTED: &str = "q7w2e9r4t1@example.com";
-const KEPT: &str = "z5x8c3v6b0@example.org";
+/// They have no part in common with other data, so compression does not hide them.
+const REDACTED: &str = "q7w2e9r4t1y8u3";
+const KEPT: &str = "z5x8c3v6b0n4m7";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn plain_text_of_the_released_build_leaves_every_file() {
@@ -24,9 +25,10 @@ async fn plain_text_of_the_released_build_leaves_every_file() {
     let home = TempDir::new().unwrap();
     let mut cluster = released_cluster(&home);
     let ids = [rejected(&cluster, REDACTED).await, rejected(&cluster, KEPT).await];
+    cluster.equal().await;
     // Each node has the texts in its log, in a table file and in a snapshot.
     for node in cluster.ids() {
-        let admin = cluster.client_at(node, "/admin_key");
+        let admin = cluster.client_at_within(node, "/admin_key", DEADLINE);
         let backup = admin.post(&["v1", "cluster", "backup"], &json!({})).await.unwrap();
         std::fs::remove_dir_all(backup.text("path").unwrap()).unwrap();
     }
@@ -81,10 +83,11 @@ async fn refuses_to_encrypt_with_two_data_keys(cluster: &mut Cluster) {
         cluster.ready(3).await;
     };
     restart_with(cluster, "5".repeat(64).as_bytes()).await;
-    let admin = cluster.client_at(3, "/admin_key");
+    let admin = cluster.client_at_within(3, "/admin_key", DEADLINE);
     eventually("the keys are compared", || async {
         let raise = Request::post(&["v1", "cluster", "raise-level"], &json!({}));
-        refusal(admin.send(raise).await).body.to_string().contains("data keys").then_some(())
+        let error = admin.send(raise).await.expect_err("the level is not raised");
+        error.to_string().contains("data keys").then_some(())
     })
     .await;
     restart_with(cluster, &key).await;
@@ -115,8 +118,9 @@ async fn a_webhook_that_another_data_key_sealed_is_not_told_unsigned() {
     sink.nothing_more().await;
 }
 
-/// An intent that has ended, with an address in its payload.
-async fn rejected(cluster: &Cluster, address: &str) -> String {
+/// An intent that has ended, with the e-mail address of this user in its payload.
+async fn rejected(cluster: &Cluster, user: &str) -> String {
+    let address = format!("{user}@example.com");
     let mut records: Vec<_> = (0..101).map(|id| json!({ "id": id })).collect();
     records[0] = json!({ "id": 0, "set": { "email": address } });
     let payload = json!({ "records": records });
