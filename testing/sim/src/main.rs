@@ -104,7 +104,7 @@ fn main() -> ExitCode {
         .build();
     let (drift, is_to_be_damaged) = (Drift::of(args.seed), damage::befalls(args.seed));
     let has_budgets = refunds::are_in_run(args.seed);
-    let moves = Moves::of(args.seed, is_to_be_damaged);
+    let moves = Moves::of(args.seed, is_to_be_damaged, drift);
     let cluster = Rc::new(Cluster::new(&mut plan, drift, is_to_be_damaged, has_budgets, moves));
     let operator = Operator::of(args.seed);
     for id in NODES {

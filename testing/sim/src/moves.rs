@@ -1,10 +1,12 @@
 //! A node that comes back at another address whenever it is restarted.
 //!
 //! Only one node of a run moves, because a node announces its address to a leader that the other
-//! two must be able to elect. For the same reason no node moves in a run that may lose one.
+//! two must be able to elect. For the same reason no node moves in a run that may lose one, or in
+//! which another node's clock drifts: that node may not lead, although it can have the longest log.
 
 use std::cell::Cell;
 
+use crate::clock::Drift;
 use crate::cluster::PEER_PORT;
 
 /// Smaller seeds have no moves, so that the runs which once found a fault stay as they are.
@@ -20,8 +22,10 @@ pub(crate) struct Moves {
 
 impl Moves {
     /// The remainder of the seed divided by 7 names the node that moves; 0 and 4 to 6 name none.
-    pub(crate) fn of(seed: u64, may_lose_a_node: bool) -> Self {
-        let node = (seed >= FIRST_SEED && !may_lose_a_node).then_some(seed % 7);
+    pub(crate) fn of(seed: u64, may_lose_a_node: bool, drift: Option<Drift>) -> Self {
+        let node = seed % 7;
+        let others_can_elect = !may_lose_a_node && drift.is_none_or(|drift| drift.node == node);
+        let node = (seed >= FIRST_SEED && others_can_elect).then_some(node);
         Self { node, offset: Cell::new(0) }
     }
 
