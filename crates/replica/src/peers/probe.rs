@@ -39,8 +39,8 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 /// lead.
 const LOOK_SOON: Duration = Duration::from_millis(100);
 
-/// This long after its start a node stands for election even if it could not compare its clock: the
-/// nodes to compare it with may be gone.
+/// This long after its start a node stops waiting for clocks that confirm its own, since those
+/// nodes may be gone.
 const CLOCKS_WITHIN: Duration = Duration::from_secs(3);
 
 impl Core {
@@ -53,7 +53,7 @@ impl Core {
     }
 
     /// Keeps this node from standing for election for this long, and then until its clock was
-    /// compared with the others, or none was there to compare it with.
+    /// compared with that of another voter.
     pub(crate) fn stay_silent(self: &Arc<Self>, lease: Duration) {
         self.bar(|bars| {
             bars.has_just_started = true;
@@ -64,10 +64,6 @@ impl Core {
             tokio::time::sleep(lease).await;
             if let Some(core) = core.upgrade() {
                 core.bar(|bars| bars.has_just_started = false);
-            }
-            tokio::time::sleep(CLOCKS_WITHIN.saturating_sub(lease)).await;
-            if let Some(core) = core.upgrade() {
-                core.bar(|bars| bars.clocks.is_unknown = false);
             }
         });
     }
@@ -154,6 +150,8 @@ pub(crate) async fn run(core: Arc<Core>) {
             let replies: Vec<_> = replies.iter().filter(|(node, _)| is_voter(node)).collect();
             judge_clock(&core, &voters).await;
             judge_state(&core, &replies, voters.len()).await;
+        } else if is_unknown && core.started.elapsed() >= CLOCKS_WITHIN {
+            core.bar(|bars| bars.clocks.is_unknown = false);
         }
     }
 }
@@ -239,6 +237,9 @@ async fn judge_clock(core: &Core, voters: &[u64]) {
     core.bar(|bars| {
         was = bars.clocks;
         bars.clocks = bars.clocks.heard(&offsets, voters.len(), has_jumped, log_ahead_us);
+        if core.started.elapsed() >= CLOCKS_WITHIN {
+            bars.clocks = bars.clocks.after_waiting(&offsets);
+        }
         clocks = bars.clocks;
     });
     let was_off = was.is_off;

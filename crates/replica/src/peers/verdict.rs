@@ -76,6 +76,13 @@ impl Clocks {
         };
         Self { offset_us: 0, is_ahead, ..self }
     }
+
+    /// The state once the node has waited long enough for clocks that confirm its own. One answer
+    /// is enough then. Without any it keeps waiting, or else the first voter to come back could
+    /// elect it before their clocks were compared.
+    pub(crate) fn after_waiting(self, others: &[i64]) -> Self {
+        Self { is_unknown: self.is_unknown && others.is_empty(), ..self }
+    }
 }
 
 /// Whether the others determine the right time for this clock. A single voter's clock is right.
@@ -181,6 +188,16 @@ mod tests {
             let is_right = before.heard(others, voters, Some(false), 0);
             assert_eq!(is_right, if told { after } else { Clocks::default() }, "row {row}");
         }
+    }
+
+    #[test]
+    fn waiting_alone_does_not_let_a_clock_lead() {
+        const HOUR: i64 = 3_600_000_000;
+        let new = Clocks { is_unknown: true, ..Clocks::default() };
+        let after = |others: &[i64]| new.heard(others, 3, None, -9 * HOUR).after_waiting(others);
+        assert_eq!(after(&[]), new);
+        assert_eq!(after(&[HOUR]), Clocks::default());
+        assert_eq!(after(&[-HOUR]), Clocks { is_ahead: true, ..Clocks::default() });
     }
 
     #[test]

@@ -192,7 +192,7 @@ async fn a_change_that_meets_a_transfer_is_made_by_the_next_leader() {
     assert_eq!(refused.code(), Code::Aborted, "{refused}");
 }
 
-/// A single running node cannot compare its clock, and still stands for election in the end.
+/// A single running node cannot compare its clock, so it does not lead however long it has waited.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_compares_its_clock_before_it_leads() {
     let mut cluster = Cluster::of(3).await;
@@ -204,18 +204,24 @@ async fn a_node_compares_its_clock_before_it_leads() {
     cluster.again_alone(1).await;
     let mut client = caller(&status.cluster_id, two, one, &cluster.places[&1].peer);
     let old = Vote { term: 0, node: 2, committed: true };
-    let mut reasons = Vec::new();
-    let answered = async {
-        loop {
-            let asked = TransferRequest { from: Some(old), to: 1, last: None };
-            match client.transfer_leader(asked).await {
-                Ok(_) => return,
-                Err(refused) => reasons.push(refused.message().to_owned()),
-            }
-            tokio::time::sleep(Duration::from_millis(5)).await;
+    let mut refusal = async || {
+        let asked = TransferRequest { from: Some(old), to: 1, last: None };
+        client.transfer_leader(asked).await.err().map(|refused| refused.message().to_owned())
+    };
+    let mut turns = tokio::time::interval(Duration::from_millis(20));
+    // This is longer than a node waits for a third clock.
+    let waited = tokio::time::Instant::now() + Duration::from_secs(4);
+    while turns.tick().await < waited {
+        assert!(refusal().await.is_some(), "it would lead without a comparison");
+    }
+    let why = refusal().await.expect("it still refuses");
+    assert!(why.contains("its clock was not compared"), "{why}");
+
+    cluster.again(2).await;
+    let compared = async {
+        while refusal().await.is_some_and(|why| why.contains("its clock was not compared")) {
+            turns.tick().await;
         }
     };
-    tokio::time::timeout(LONG, answered).await.expect("it would lead in the end");
-    reasons.dedup();
-    assert!(reasons.iter().any(|why| why.contains("its clock was not compared")), "{reasons:?}");
+    tokio::time::timeout(LONG, compared).await.expect("one other clock is enough");
 }
