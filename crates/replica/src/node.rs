@@ -139,6 +139,11 @@ impl Replica {
         let is_known = raft.is_initialized().await.map_err(StartError::raft)?;
         // A single voter has promised no other node anything.
         let must_wait = is_known && raft.voter_ids().count() > 1;
+        let is_only_voter = if is_known {
+            raft.voter_ids().eq([config.node.0])
+        } else {
+            matches!(config.begin, Begin::Cluster)
+        };
         let begun = match config.begin {
             _ if is_known => Ok(()),
             Begin::Cluster => {
@@ -185,6 +190,8 @@ impl Replica {
             held,
             ends,
         });
+        // No node leads before it has compared its clock with another voter's, if there is one.
+        core.bar(|bars| bars.clocks.is_unknown = !is_only_voter);
         if must_wait && !Bug::LeaseWithoutWait.is_planted() {
             core.stay_silent(core.config.lease());
         }

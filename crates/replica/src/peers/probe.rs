@@ -1,7 +1,7 @@
 //! Nodes probe each other: round-trip times, clocks, disks, and whether their states are equal.
 //!
 //! Promise: a node whose state differs from a majority's takes itself out of service and reports
-//! it; one whose clock is off does not lead. Invariant: these decisions count voters alone.
+//! it; one whose clock is off does not lead. Invariant: of the other nodes, only voters count.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -52,13 +52,9 @@ impl Core {
         self.raft.runtime_config().elect(!bars.any());
     }
 
-    /// Keeps this node from standing for election for this long, and then until its clock was
-    /// compared with that of another voter.
+    /// Keeps this node from standing for election for this long.
     pub(crate) fn stay_silent(self: &Arc<Self>, lease: Duration) {
-        self.bar(|bars| {
-            bars.has_just_started = true;
-            bars.clocks.is_unknown = true;
-        });
+        self.bar(|bars| bars.has_just_started = true);
         let core = Arc::downgrade(self);
         tokio::spawn(async move {
             tokio::time::sleep(lease).await;
@@ -145,13 +141,15 @@ pub(crate) async fn run(core: Arc<Core>) {
         let looks = others.iter().map(|(node, address)| look(&core, *node, address, &indexes));
         let replies: Vec<(u64, ProbeReply)> = join_all(looks).await.into_iter().flatten().collect();
         core.look.measure_majority(&voters);
+        // A learner compares its clock too, because it can be promoted at any moment. A node that
+        // has not joined yet knows no voters.
+        if !voters.is_empty() {
+            judge_clock(&core, &voters).await;
+        }
         let is_voter = |node: &u64| voters.contains(node);
         if is_voter(&core.config.node.0) {
             let replies: Vec<_> = replies.iter().filter(|(node, _)| is_voter(node)).collect();
-            judge_clock(&core, &voters).await;
             judge_state(&core, &replies, voters.len()).await;
-        } else if is_unknown && core.started.elapsed() >= CLOCKS_WITHIN {
-            core.bar(|bars| bars.clocks.is_unknown = false);
         }
     }
 }
@@ -230,13 +228,14 @@ async fn judge_clock(core: &Core, voters: &[u64]) {
     let now = core.config.time.read();
     let offsets: Vec<i64> =
         voters.iter().filter_map(|node| core.look.clock_offset_of(*node, now)).collect();
+    let compared = voters.len() + usize::from(!voters.contains(&core.config.node.0));
     let has_jumped = core.look.agreed.lock().has_jumped(now);
     let log_us = core.listeners.progress.borrow().time.0.saturating_mul(1_000);
     let log_ahead_us = log_us.cast_signed().saturating_sub(now.wall_us.cast_signed());
     let (mut was, mut clocks) = (Clocks::default(), Clocks::default());
     core.bar(|bars| {
         was = bars.clocks;
-        bars.clocks = bars.clocks.heard(&offsets, voters.len(), has_jumped, log_ahead_us);
+        bars.clocks = bars.clocks.heard(&offsets, compared, has_jumped, log_ahead_us);
         if core.started.elapsed() >= CLOCKS_WITHIN {
             bars.clocks = bars.clocks.after_waiting(&offsets);
         }
@@ -249,7 +248,7 @@ async fn judge_clock(core: &Core, voters: &[u64]) {
         tracing::warn!(ms, "this node's clock is ahead of the only other one; it does not lead");
     }
     core.look.offset_us.store(offset_us, Ordering::Relaxed);
-    if verdict::clock_is_told(&offsets, voters.len()) {
+    if verdict::clock_is_told(&offsets, compared) {
         let wall_us = now.wall_us.saturating_add_signed(offset_us);
         *core.look.agreed.lock() = ClockAnchor::on(Reading { wall_us, ..now });
     }

@@ -13,7 +13,7 @@ use store::log::BeforeSync;
 use tonic::Code;
 use types::NodeId;
 
-use crate::common::cluster::{Cluster, LONG, is_voter};
+use crate::common::cluster::{Cluster, LONG, NodeSlot, is_voter};
 use crate::common::peer::{Known, caller};
 use crate::common::{bootstrap, create_namespace, namespace_of};
 
@@ -224,4 +224,27 @@ async fn a_node_compares_its_clock_before_it_leads() {
         }
     };
     tokio::time::timeout(LONG, compared).await.expect("one other clock is enough");
+}
+
+/// A new node is promoted as soon as it has caught up, which can be before its first probe.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_joins_with_a_wrong_clock_may_not_lead_at_any_moment() {
+    let cluster = Cluster::of(3).await;
+    let (place, listener) = NodeSlot::new(4).await;
+    let mut config = cluster.config(&place);
+    config.time = Arc::new(Ahead::default());
+    let new = Replica::start(config, Some(listener)).await.expect("start");
+    let mut turns = tokio::time::interval(Duration::from_millis(2));
+    let promoted = async {
+        loop {
+            let status = new.status();
+            assert_eq!(status.own.as_ref().map(|own| own.may_lead), Some(false));
+            if is_voter(&status, 4) && !status.changing {
+                return;
+            }
+            turns.tick().await;
+        }
+    };
+    tokio::time::timeout(LONG, promoted).await.expect("it becomes a voter");
+    new.shutdown().await;
 }
