@@ -156,6 +156,8 @@ impl ReplicaMeters {
         self.is_encrypted.set(u8::from(core.state.is_encrypted()));
         self.is_rewriting.set(u8::from(core.state.is_rewriting()));
         let pending = core.state.unerased().map(|unerased| erasure::age(core, unerased));
+        // Zero says that nothing waits, but it is also the age if this clock is behind the log's.
+        let pending = pending.map(|age| age.max(Duration::from_millis(1)));
         self.erasure_pending.set(pending.unwrap_or_default().as_secs_f64());
     }
 }

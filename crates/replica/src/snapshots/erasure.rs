@@ -49,11 +49,10 @@ pub(crate) async fn run(core: Arc<Core>) {
     }
 }
 
-/// For how long data has waited for its erasure, by this node's clock. It is never zero, even if
-/// that clock is behind the log's time, because a metric of zero says that nothing waits.
+/// For how long data has waited for its erasure, by this node's clock.
 pub(crate) fn age(core: &Core, unerased: Unerased) -> Duration {
     let now = LogTime(core.config.time.read().wall_us / 1_000);
-    Duration::from_millis(now.since_ms(unerased.since).max(1))
+    Duration::from_millis(now.since_ms(unerased.since))
 }
 
 /// Takes the steps of a rewrite, and rests for as long as each took, so that commands have the
