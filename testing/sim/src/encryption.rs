@@ -43,10 +43,6 @@ impl Operator {
         while self.rotates && !cluster.is_over() {
             tokio::time::sleep(Duration::from_millis(numbers.random_range(200..15_000))).await;
             let answer = change(cluster, "rotate-storage-keys", &mut numbers).await;
-            // A node checks the level in its own state, which can be from before the upgrade.
-            if self.upgrades && answer.body["error"] == "feature_level_too_low" {
-                continue;
-            }
             assert_eq!(answer.status, 200, "a rotation got {answer:?}");
             cluster.count(|counts| counts.rotations += 1);
             tracing::info!("rotated the storage keys");

@@ -134,7 +134,7 @@ impl Gate {
         }
         if principal.verifies_users {
             caller.ok_or(GateError::NoKey)?;
-            self.need_level(types::levels::VERIFIED_USERS_LEVEL, "`verifies_users`")?;
+            self.need_level(types::levels::VERIFIED_USERS_LEVEL, "`verifies_users`").await?;
         }
         for _ in 0..TRIES_MAX {
             let (key, first) = self.first_key(&principal.name);
@@ -231,7 +231,7 @@ impl Gate {
         request_key: Option<RequestKey>,
     ) -> Result<NewNamespace, GateError> {
         if lifetime_ms.is_some() {
-            self.need_level(TEMPORARY_NAMESPACES_LEVEL, "a temporary namespace")?;
+            self.need_level(TEMPORARY_NAMESPACES_LEVEL, "a temporary namespace").await?;
         }
         for _ in 0..TRIES_MAX {
             let (key, admin) = self.first_key("admin");
@@ -260,7 +260,7 @@ impl Gate {
         caller: &Caller,
         name: String,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(TEMPORARY_NAMESPACES_LEVEL, "removing a namespace")?;
+        self.need_level(TEMPORARY_NAMESPACES_LEVEL, "removing a namespace").await?;
         self.command(caller, None, Command::RemoveNamespace(name)).await
     }
 
@@ -310,6 +310,9 @@ impl Gate {
         Compiled { set, warnings }: &mut Compiled,
     ) -> Result<Vec<Problem>, GateError> {
         let mut problems = policy::beyond_level(set, self.feature_level()?);
+        if !problems.is_empty() {
+            problems = policy::beyond_level(set, self.level_for(ledger::FEATURE_LEVEL).await?);
+        }
         if problems.is_empty() {
             problems = self.beyond_groups(namespace, set).await?;
         }

@@ -116,7 +116,7 @@ impl Gate {
         caller: &Caller,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(ENCRYPTION_LEVEL, "rotating the storage keys")?;
+        self.need_level(ENCRYPTION_LEVEL, "rotating the storage keys").await?;
         let command = Command::ChangeCluster(ChangeCluster::RotateStorageKeys);
         self.command(caller, request_key, command).await
     }

@@ -176,7 +176,7 @@ impl Gate {
     ) -> Result<Vec<T>, GateError> {
         let name = self.namespace_name(namespace)?;
         let checks = self.settings().documents.clone();
-        let level = self.feature_level()?;
+        let level = self.level_for(ledger::FEATURE_LEVEL).await?;
         // A hostile document can take long to parse, so this never runs on a request thread.
         let reading = self.pool().large(move || {
             let (mut set, mut problems) = (Vec::new(), Vec::new());

@@ -65,7 +65,7 @@ impl Gate {
         request_key: Option<RequestKey>,
     ) -> Result<IssuedOrder, GateError> {
         if lease_ms.is_some() {
-            self.need_level(GUARDED_CALLS_LEVEL, "`lease`")?;
+            self.need_level(GUARDED_CALLS_LEVEL, "`lease`").await?;
         }
         self.hand_out(caller, (intent, mode), Holder::Agent { lease_ms }, request_key).await
     }
@@ -150,7 +150,7 @@ impl Gate {
         token: &str,
         report: ReportRequest,
     ) -> Result<CommandReply, GateError> {
-        let command = self.report_command(report, Some(keys::hash(token)))?;
+        let command = self.report_command(report, Some(keys::hash(token))).await?;
         self.without_key(NamespaceId::CLUSTER, command).await
     }
 
@@ -164,7 +164,7 @@ impl Gate {
         report: ReportRequest,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.command(caller, request_key, self.report_command(report, None)?).await
+        self.command(caller, request_key, self.report_command(report, None).await?).await
     }
 
     /// Accepts a worker's heartbeat authorized by its order's token.
@@ -207,14 +207,14 @@ impl Gate {
         self.command(caller, request_key, Command::Resolve(resolve)).await
     }
 
-    fn report_command(
+    async fn report_command(
         &self,
         report: ReportRequest,
         token: Option<Digest>,
     ) -> Result<Command, GateError> {
         let ReportRequest { execution, succeeded, effect, result, executed_at, doubt } = report;
         if doubt.is_some() {
-            self.need_level(GUARDED_CALLS_LEVEL, "the status `in_doubt`")?;
+            self.need_level(GUARDED_CALLS_LEVEL, "the status `in_doubt`").await?;
         }
         let report =
             ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt };

@@ -147,7 +147,7 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         let events = Some(request.events).filter(|events| !events.is_empty());
         if events.is_some() {
-            self.need_level(GUARDED_CALLS_LEVEL, "`events`")?;
+            self.need_level(GUARDED_CALLS_LEVEL, "`events`").await?;
         }
         let standing = self.look(|state, _| {
             Ok(query::webhook(state, caller.namespace, request.intent)?.map(|row| row.id))

@@ -200,9 +200,24 @@ impl Gate {
         Ok(level)
     }
 
+    /// The feature level for a request that needs this one. If the level applied here is lower, the
+    /// node catches up first, because another node may have just confirmed that it was raised.
+    pub(crate) async fn level_for(&self, needed: u32) -> Result<u32, GateError> {
+        let applied = self.feature_level()?;
+        if applied >= needed {
+            return Ok(applied);
+        }
+        // Boxed, so that the futures of all requests stay small.
+        Box::pin(self.before_deciding(|state| Ok(query::feature_level(state)?))).await
+    }
+
     /// Refuses a feature that older nodes would not apply alike.
-    pub(crate) fn need_level(&self, needed: u32, what: &'static str) -> Result<(), GateError> {
-        let level = self.feature_level()?;
+    pub(crate) async fn need_level(
+        &self,
+        needed: u32,
+        what: &'static str,
+    ) -> Result<(), GateError> {
+        let level = self.level_for(needed).await?;
         if level < needed { Err(GateError::LevelTooLow { what, needed, level }) } else { Ok(()) }
     }
 

@@ -146,7 +146,7 @@ impl Gate {
         if_version: u64,
         change: TokenChange,
     ) -> Result<(), GateError> {
-        self.need_level(SECRETS_LEVEL, "storing OAuth tokens")?;
+        self.need_level(SECRETS_LEVEL, "storing OAuth tokens").await?;
         let command =
             ChangeTokens { grant: grant.id(), secret: grant.secret.into(), if_version, change };
         self.without_key(NamespaceId::CLUSTER, Command::ChangeTokens(Box::new(command))).await?;

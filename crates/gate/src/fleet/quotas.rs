@@ -136,7 +136,7 @@ impl Gate {
         namespace: NamespaceId,
         row: QuotaRow,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(QUOTAS_LEVEL, "a quota")?;
+        self.need_level(QUOTAS_LEVEL, "a quota").await?;
         self.command(caller, None, Command::SetQuota(Box::new(SetQuota { namespace, row }))).await
     }
 }

@@ -17,7 +17,7 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::candidate::{Candidate, SubmitRequest};
 use crate::intents::engines::InForce;
-use crate::intents::submit::{TRIES_MAX, Turn};
+use crate::intents::submit::{TRIES_MAX, Turn, features};
 use crate::people::caller::{Caller, CommandReply, Queued};
 
 /// Items that are parsed and prepared together.
@@ -103,7 +103,7 @@ impl Gate {
                     turn = self.turns().piece(caller.who(), items, bytes).await;
                 }
                 // The channel has room for all pieces, so this fails only if the receiver is gone.
-                if queue.send((self.queue_all(caller, ready), turn)).await.is_err() {
+                if queue.send((self.queue_all(caller, ready).await, turn)).await.is_err() {
                     return;
                 }
             }
@@ -168,10 +168,18 @@ impl Gate {
         all
     }
 
-    fn queue_all<E>(&self, caller: &Caller, ready: Vec<Ready<E>>) -> VecDeque<Waiting<E>> {
+    async fn queue_all<E>(&self, caller: &Caller, ready: Vec<Ready<E>>) -> VecDeque<Waiting<E>> {
+        let used = ready.iter().flatten().flat_map(|(candidate, _)| features(candidate));
+        let highest = used.map(|(needed, _)| needed).max().unwrap_or(0);
+        let level = self.level_for(highest).await;
         let queue = |item: Ready<E>| {
             let (candidate, bytes) = item?;
-            self.check_level(&candidate).map_err(NotJudged::Failed)?;
+            for (needed, what) in features(&candidate) {
+                let level = level.clone().map_err(NotJudged::Failed)?;
+                if level < needed {
+                    return Err(NotJudged::Failed(GateError::LevelTooLow { what, needed, level }));
+                }
+            }
             let request_key = candidate.envelope().request_key.as_ref();
             self.check_daily_quotas(caller, request_key).map_err(NotJudged::Failed)?;
             let queued = self.queue(candidate.envelope(), || bytes);
@@ -219,7 +227,7 @@ impl Gate {
                 Err(error) => all_failed(items, &error),
             };
             let ready = self.all_with_lookups(caller, ready).await;
-            let mut waiting = self.queue_all(caller, ready);
+            let mut waiting = self.queue_all(caller, ready).await;
             for place in parked {
                 let turn = match place {
                     Some(judged) => Turn::Done(judged),

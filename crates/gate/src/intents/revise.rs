@@ -63,7 +63,7 @@ impl Gate {
                 Ok(Some((head.revision, old, Material::read(state, namespace, &head, content)?)))
             });
             let (stored, point) = stored.await?;
-            self.need_level(GUARDED_CALLS_LEVEL, "revising")?;
+            self.need_level(GUARDED_CALLS_LEVEL, "revising").await?;
             let Some((based_on, old, material)) = stored else {
                 let reply = Reply::Refused(Refusal::UnknownIntent { id });
                 return Ok(CommandReply { reply, index: point.index, term: point.term });

@@ -47,6 +47,17 @@ pub struct DecideRequest {
     pub requests_changes: bool,
 }
 
+/// The members of a submit that need a feature level, each with that level.
+pub(crate) fn features(candidate: &Candidate) -> impl Iterator<Item = (u32, &'static str)> + use<> {
+    [
+        candidate.has_context().then_some((CONTEXT_LEVEL, "`context`")),
+        candidate.refuses_twins().then_some((ledger::CLAIM_LEVEL, "`twins`")),
+        candidate.joins().then_some((GUARDED_CALLS_LEVEL, "`join`")),
+    ]
+    .into_iter()
+    .flatten()
+}
+
 impl Gate {
     /// Submits an intent.
     ///
@@ -84,7 +95,9 @@ impl Gate {
         for _ in 0..TRIES_MAX {
             note_intent(candidate.intent());
             candidate.check()?;
-            self.check_level(&candidate)?;
+            for (needed, what) in features(&candidate) {
+                self.need_level(needed, what).await?;
+            }
             if !candidate.wanted().is_empty() {
                 turn.iter_mut().for_each(|turn| turn.leave());
                 // Boxed, so that the futures of submits without look-ups stay small.
@@ -123,17 +136,6 @@ impl Gate {
     pub(crate) fn trace_to_store(&self) -> Result<Option<TraceContext>, GateError> {
         let Some(trace) = traces::current() else { return Ok(None) };
         Ok((self.feature_level()? >= TRACES_LEVEL).then_some(trace))
-    }
-
-    /// Refuses a submit that older nodes would not apply alike.
-    pub(crate) fn check_level(&self, candidate: &Candidate) -> Result<(), GateError> {
-        if candidate.has_context() {
-            self.need_level(CONTEXT_LEVEL, "`context`")?;
-        }
-        if candidate.refuses_twins() {
-            self.need_level(ledger::CLAIM_LEVEL, "`twins`")?;
-        }
-        if candidate.joins() { self.need_level(GUARDED_CALLS_LEVEL, "`join`") } else { Ok(()) }
     }
 
     /// Reads the look-ups that the rules of a submit want, and extracts its facts with them.
@@ -227,7 +229,7 @@ impl Gate {
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
         let (channel, requests_changes) =
-            (self.stated_channel(request.channel)?, self.requests_changes(&request)?);
+            (self.stated_channel(request.channel)?, self.requests_changes(&request).await?);
         let DecideRequest { digest, reason, guard, request_key, .. } = request;
         let reject = Reject { intent, digest, reason, guard, channel, requests_changes };
         self.command(caller, request_key, Command::Reject(reject)).await
@@ -242,12 +244,12 @@ impl Gate {
     }
 
     /// The request for changes for a command; refused if the cluster cannot record it.
-    pub(crate) fn requests_changes(
+    pub(crate) async fn requests_changes(
         &self,
         request: &DecideRequest,
     ) -> Result<Option<bool>, GateError> {
         if request.requests_changes {
-            self.need_level(ledger::REVIEW_LEVEL, "`request_changes`")?;
+            self.need_level(ledger::REVIEW_LEVEL, "`request_changes`").await?;
         }
         Ok(request.requests_changes.then_some(true))
     }

@@ -72,7 +72,7 @@ impl Gate {
     /// # Errors
     /// [`GateError`].
     pub async fn log_out(&self, token: &ProviderLogout) -> Result<(), GateError> {
-        self.need_level(REVIEW_LEVEL, "back-channel logout")?;
+        self.need_level(REVIEW_LEVEL, "back-channel logout").await?;
         let ProviderLogout { issuer, id, expires_at, .. } = token;
         let sid = token.provider_session.as_ref().map(|sid| session_digest(issuer, sid));
         let changes = self.before_deciding(|state| {
@@ -109,7 +109,7 @@ impl Gate {
         reason: String,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(REVIEW_LEVEL, "redacting refused sign-ins")?;
+        self.need_level(REVIEW_LEVEL, "redacting refused sign-ins").await?;
         let change = ChangeAccess::Redact(entries, SaltedReason { text: reason, salt: salt() });
         self.command(caller, request_key, Command::ChangeAccess(Box::new(change))).await
     }

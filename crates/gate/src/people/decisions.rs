@@ -27,9 +27,9 @@ impl Gate {
         intents: &[(IntentId, Digest)],
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a decision on many intents")?;
+        self.need_level(PEOPLE_LEVEL, "a decision on many intents").await?;
         let (channel, requests_changes) =
-            (self.stated_channel(request.channel)?, self.requests_changes(&request)?);
+            (self.stated_channel(request.channel)?, self.requests_changes(&request).await?);
         let DecideRequest { reason, on_behalf_of, request_key, .. } = request;
         let acting = caller.acting(on_behalf_of.as_deref());
         let (same, intents) = self.selected(acting, intents).await?;
@@ -64,7 +64,7 @@ impl Gate {
         approves: bool,
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a decision in Slack")?;
+        self.need_level(PEOPLE_LEVEL, "a decision in Slack").await?;
         let acting = Acting { namespace, person, key: NO_KEY, delegator: None };
         // A button without a digest matches none.
         let digest = request.digest.unwrap_or(Digest([0; 32]));

@@ -41,9 +41,9 @@ impl Gate {
         caller: &Caller,
         change: ChangeGroup,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a group")?;
+        self.need_level(PEOPLE_LEVEL, "a group").await?;
         if matches!(&change, ChangeGroup::Set(row) if row.claims_max_age_seconds.is_some()) {
-            self.need_level(REVIEW_LEVEL, "a maximum age of group claims")?;
+            self.need_level(REVIEW_LEVEL, "a maximum age of group claims").await?;
         }
         self.command(caller, None, Command::ChangeGroup(Box::new(change))).await
     }
@@ -59,9 +59,9 @@ impl Gate {
         (limits, bounds): (StandingLimits, Option<StandingBounds>),
         request: GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a standing approval")?;
+        self.need_level(PEOPLE_LEVEL, "a standing approval").await?;
         if bounds.is_some() {
-            self.need_level(REVIEW_LEVEL, "a standing approval with `where` or `total`")?;
+            self.need_level(REVIEW_LEVEL, "a standing approval with `where` or `total`").await?;
         }
         for _ in 0..TRIES_MAX {
             let mut like = self.selected(caller.acting(None), &[like]).await?.1.remove(0);
@@ -132,7 +132,7 @@ impl Gate {
         change: ChangeStanding,
         request: &GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a standing approval")?;
+        self.need_level(PEOPLE_LEVEL, "a standing approval").await?;
         self.command(caller, request.request_key, Command::ChangeStanding(change.into())).await
     }
 
@@ -178,7 +178,7 @@ impl Gate {
         change: ChangeDelegation,
         request: &GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a delegation")?;
+        self.need_level(PEOPLE_LEVEL, "a delegation").await?;
         self.command(caller, request.request_key, Command::ChangeDelegation(change.into())).await
     }
 }

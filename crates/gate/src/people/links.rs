@@ -127,7 +127,7 @@ impl Gate {
                 reason: request.reason.clone(),
                 guard: request.guard.clone(),
                 who: who.clone(),
-                requests_changes: self.requests_changes(&request)?,
+                requests_changes: self.requests_changes(&request).await?,
             }));
             let answer = self.without_key(link.namespace, command).await?;
             match answer.reply {

@@ -68,7 +68,7 @@ impl Gate {
             }
         });
         let namespace = namespace.await?;
-        self.need_level(PEOPLE_LEVEL, "signing in at an identity provider")?;
+        self.need_level(PEOPLE_LEVEL, "signing in at an identity provider").await?;
         let is_known = self.feature_level()? >= REVIEW_LEVEL;
         let (provider_session, is_bearer) =
             (sid.filter(|_| is_known), is_known.then_some(is_bearer));
@@ -100,7 +100,7 @@ impl Gate {
     /// # Errors
     /// [`GateError`]; refusals are answers.
     pub async fn sign_out(&self, caller: &Caller) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "signing out")?;
+        self.need_level(PEOPLE_LEVEL, "signing out").await?;
         self.command(caller, None, Command::SignOut).await
     }
 }

@@ -69,6 +69,11 @@ impl TestApi {
 
     /// A cluster with one of each, where anybody may register or not.
     pub(crate) async fn with(open_registration: bool) -> Self {
+        Self::at_level(ledger::FEATURE_LEVEL, open_registration).await
+    }
+
+    /// The same for a cluster that an earlier build created, at this feature level.
+    pub(crate) async fn at_level(level: u32, open_registration: bool) -> Self {
         let log = MemoryLog::new();
         let documents = DocumentChecks {
             secret_declared: Arc::new(|name, namespace| {
@@ -90,7 +95,7 @@ impl TestApi {
         let gate = exporter.within(|| Gate::new(log.clone(), NodeId(1), settings));
         tokio::spawn(gate.clone().run_watch());
         let admin = gate::keys::ApiKey::draw();
-        let made = gate.bootstrap(&"c".repeat(32), &admin).await;
+        let made = gate.bootstrap_at(level, &"c".repeat(32), &admin).await;
         assert!(made.expect("bootstrap is answered"), "the first admin gets a key");
         let config = HttpConfig { version: "0.0.0-test", audit_is_public: false };
         let router = exporter.within(|| http_api::HttpServer::new(gate.clone(), config).routes());
