@@ -16,6 +16,7 @@ pub mod ids;
 mod intents;
 pub mod join_token;
 pub mod keys;
+mod levels;
 pub mod log;
 mod long_reads;
 mod meters;

@@ -183,44 +183,6 @@ impl Gate {
         Ok(())
     }
 
-    /// The cluster's feature level, according to the state applied here.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
-    pub fn feature_level(&self) -> Result<u32, GateError> {
-        // No command can change the newest level that this build knows, so only that is cached.
-        let changed = Some(self.log.cache_version().changed);
-        if *self.newest_level_at.lock() == changed {
-            return Ok(ledger::FEATURE_LEVEL);
-        }
-        let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
-        if level == ledger::FEATURE_LEVEL {
-            *self.newest_level_at.lock() = changed;
-        }
-        Ok(level)
-    }
-
-    /// The feature level for a request that needs this one. If the level applied here is lower, the
-    /// node catches up first, because another node may have just confirmed that it was raised.
-    pub(crate) async fn level_for(&self, needed: u32) -> Result<u32, GateError> {
-        let applied = self.feature_level()?;
-        if applied >= needed {
-            return Ok(applied);
-        }
-        // Boxed, so that the futures of all requests stay small.
-        Box::pin(self.before_deciding(|state| Ok(query::feature_level(state)?))).await
-    }
-
-    /// Refuses a feature that older nodes would not apply alike.
-    pub(crate) async fn need_level(
-        &self,
-        needed: u32,
-        what: &'static str,
-    ) -> Result<(), GateError> {
-        let level = self.level_for(needed).await?;
-        if level < needed { Err(GateError::LevelTooLow { what, needed, level }) } else { Ok(()) }
-    }
-
     /// Whether this order still executes its intent, according to the state applied here.
     ///
     /// # Errors

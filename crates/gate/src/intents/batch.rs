@@ -18,6 +18,7 @@ use crate::handle::Gate;
 use crate::intents::candidate::{Candidate, SubmitRequest};
 use crate::intents::engines::InForce;
 use crate::intents::submit::{TRIES_MAX, Turn, features};
+use crate::levels::check_level;
 use crate::people::caller::{Caller, CommandReply, Queued};
 
 /// Items that are parsed and prepared together.
@@ -175,10 +176,8 @@ impl Gate {
         let queue = |item: Ready<E>| {
             let (candidate, bytes) = item?;
             for (needed, what) in features(&candidate) {
-                let level = level.clone().map_err(NotJudged::Failed)?;
-                if level < needed {
-                    return Err(NotJudged::Failed(GateError::LevelTooLow { what, needed, level }));
-                }
+                let checked = level.clone().and_then(|level| check_level(level, needed, what));
+                checked.map_err(NotJudged::Failed)?;
             }
             let request_key = candidate.envelope().request_key.as_ref();
             self.check_daily_quotas(caller, request_key).map_err(NotJudged::Failed)?;

@@ -14,6 +14,7 @@ use crate::handle::Gate;
 use crate::intents::sameness::by_value;
 use crate::intents::stored::Material;
 use crate::intents::submit::TRIES_MAX;
+use crate::levels::check_level;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 
@@ -63,7 +64,7 @@ impl Gate {
                 Ok(Some((head.revision, old, Material::read(state, namespace, &head, content)?)))
             });
             let (stored, point) = stored.await?;
-            self.need_level(GUARDED_CALLS_LEVEL, "revising").await?;
+            check_level(self.feature_level()?, GUARDED_CALLS_LEVEL, "revising")?;
             let Some((based_on, old, material)) = stored else {
                 let reply = Reply::Refused(Refusal::UnknownIntent { id });
                 return Ok(CommandReply { reply, index: point.index, term: point.term });

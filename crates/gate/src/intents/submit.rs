@@ -205,7 +205,7 @@ impl Gate {
                 guard: request.guard.clone(),
                 on_behalf_of: request.on_behalf_of.clone(),
                 who: who.clone(),
-                channel: self.stated_channel(request.channel)?,
+                channel: self.stated_channel(request.channel).await?,
             }));
             let answer = self.command(caller, request.request_key, command).await?;
             match answer.reply {
@@ -229,18 +229,19 @@ impl Gate {
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
         let (channel, requests_changes) =
-            (self.stated_channel(request.channel)?, self.requests_changes(&request).await?);
+            (self.stated_channel(request.channel).await?, self.requests_changes(&request).await?);
         let DecideRequest { digest, reason, guard, request_key, .. } = request;
         let reject = Reject { intent, digest, reason, guard, channel, requests_changes };
         self.command(caller, request_key, Command::Reject(reject)).await
     }
 
     /// The channel of a decision for its command, if the cluster records channels.
-    pub(crate) fn stated_channel(
+    pub(crate) async fn stated_channel(
         &self,
         channel: ledger::VoteChannel,
     ) -> Result<Option<ledger::VoteChannel>, GateError> {
-        Ok((self.feature_level()? >= ledger::REVIEW_LEVEL).then_some(channel))
+        let level = self.level_for(ledger::REVIEW_LEVEL).await?;
+        Ok((level >= ledger::REVIEW_LEVEL).then_some(channel))
     }
 
     /// The request for changes for a command; refused if the cluster cannot record it.

@@ -29,7 +29,7 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         self.need_level(PEOPLE_LEVEL, "a decision on many intents").await?;
         let (channel, requests_changes) =
-            (self.stated_channel(request.channel)?, self.requests_changes(&request).await?);
+            (self.stated_channel(request.channel).await?, self.requests_changes(&request).await?);
         let DecideRequest { reason, on_behalf_of, request_key, .. } = request;
         let acting = caller.acting(on_behalf_of.as_deref());
         let (same, intents) = self.selected(acting, intents).await?;

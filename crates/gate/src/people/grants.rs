@@ -70,7 +70,7 @@ impl Gate {
                 .await?
                 .map(Box::new);
             let id = StandingId(self.ids.next());
-            let (reason, channel) = (request.salted(), self.stated_channel(request.channel)?);
+            let (reason, channel) = (request.salted(), self.stated_channel(request.channel).await?);
             let new = NewStanding { id, like, limits, reason, bounds: bounds.clone(), channel };
             let answer =
                 self.change_standing(caller, ChangeStanding::Create(new.into()), &request).await?;
@@ -109,7 +109,7 @@ impl Gate {
         let like = all.await?.into_iter().find(|row| row.id == id).map(|row| row.like);
         let like = like.ok_or(GateError::NotFound("no such standing approval"))?;
         let who = self.who_acts(caller.acting(None), Some(like)).await?.unwrap_or_default();
-        let channel = self.stated_channel(request.channel)?;
+        let channel = self.stated_channel(request.channel).await?;
         self.change_standing(caller, ChangeStanding::Approve(id, who, channel), &request).await
     }
 

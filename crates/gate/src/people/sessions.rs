@@ -7,6 +7,7 @@ use types::{AgentId, Digest, KeyId, LogTime, Role};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::submit::TRIES_MAX;
+use crate::levels::check_level;
 use crate::people::access::session_digest;
 use crate::people::caller::{Caller, CommandReply};
 
@@ -68,8 +69,9 @@ impl Gate {
             }
         });
         let namespace = namespace.await?;
-        self.need_level(PEOPLE_LEVEL, "signing in at an identity provider").await?;
-        let is_known = self.feature_level()? >= REVIEW_LEVEL;
+        let level = self.feature_level()?;
+        check_level(level, PEOPLE_LEVEL, "signing in at an identity provider")?;
+        let is_known = level >= REVIEW_LEVEL;
         let (provider_session, is_bearer) =
             (sid.filter(|_| is_known), is_known.then_some(is_bearer));
         for _ in 0..TRIES_MAX {

@@ -69,7 +69,7 @@ pub(crate) async fn batch(
     // Buffers answers for slow readers, so that they hold no other resources.
     let (out, judged) = mpsc::channel(lines);
     let (scope, namespace, gate) = (KeyScope::of(&call), call.namespace(), app.gate.clone());
-    let keeps_context = keeps_context(&gate)?;
+    let keeps_context = keeps_context(&gate).await?;
     let attempt = call.attempt.clone();
     let mut task = JoinSet::new();
     let warnings = Warnings::default();

@@ -151,7 +151,8 @@ async fn read_request(
     if let Some(header) = &header {
         check(header.as_bytes(), "Idempotency-Key")?;
     }
-    let keeps_context = CONTEXT.value_in(&body.value).is_some() && keeps_context(&call.app.gate)?;
+    let keeps_context =
+        CONTEXT.value_in(&body.value).is_some() && keeps_context(&call.app.gate).await?;
     let extras = AnswerExtras { wants_proof, warning: warning(&body.value) };
     let reading = move || {
         let header = header.as_ref().map(HeaderValue::as_bytes);
@@ -230,8 +231,8 @@ fn holdup(gate: &Gate, (namespace, id): (NamespaceId, IntentId), was_allowed: bo
 
 /// Whether the cluster stores a `context`. Older nodes ignore that member, so until all are
 /// upgraded it is ignored and not refused.
-pub(crate) fn keeps_context(gate: &Gate) -> Result<bool, Problem> {
-    Ok(gate.feature_level()? >= CONTEXT_LEVEL)
+pub(crate) async fn keeps_context(gate: &Gate) -> Result<bool, Problem> {
+    Ok(gate.level_for(CONTEXT_LEVEL).await? >= CONTEXT_LEVEL)
 }
 
 /// Reads a proposal and its request key.

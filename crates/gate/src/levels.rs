@@ -1,0 +1,53 @@
+//! The cluster's feature level, and the refusal of features that need a higher one.
+
+use ledger::query;
+
+use crate::errors::GateError;
+use crate::handle::Gate;
+
+impl Gate {
+    /// The cluster's feature level, according to the state applied here.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn feature_level(&self) -> Result<u32, GateError> {
+        // No command can change the newest level that this build knows, so only that is cached.
+        let changed = Some(self.log.cache_version().changed);
+        if *self.newest_level_at.lock() == changed {
+            return Ok(ledger::FEATURE_LEVEL);
+        }
+        let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
+        if level == ledger::FEATURE_LEVEL {
+            *self.newest_level_at.lock() = changed;
+        }
+        Ok(level)
+    }
+
+    /// The feature level for a request that needs this one. If the level applied here is lower, the
+    /// node catches up first, because another node may have just confirmed that it was raised.
+    ///
+    /// # Errors
+    /// [`GateError`] if the node cannot catch up.
+    pub async fn level_for(&self, needed: u32) -> Result<u32, GateError> {
+        let applied = self.feature_level()?;
+        if applied >= needed {
+            return Ok(applied);
+        }
+        // Boxed, so that the futures of all requests stay small.
+        Box::pin(self.before_deciding(|state| Ok(query::feature_level(state)?))).await
+    }
+
+    /// Refuses a feature that older nodes would not apply alike.
+    pub(crate) async fn need_level(
+        &self,
+        needed: u32,
+        what: &'static str,
+    ) -> Result<(), GateError> {
+        check_level(self.level_for(needed).await?, needed, what)
+    }
+}
+
+/// Like [`Gate::need_level`], for a caller that already knows the current level.
+pub(crate) fn check_level(level: u32, needed: u32, what: &'static str) -> Result<(), GateError> {
+    if level < needed { Err(GateError::LevelTooLow { what, needed, level }) } else { Ok(()) }
+}
