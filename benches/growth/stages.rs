@@ -36,6 +36,7 @@ pub(crate) async fn run(options: &Options, home: &Path, machine: &Machine) -> Re
         stages.push((intents, cost));
         print_snapshots(&gates).await?;
         print_disk(home, &gates, stored)?;
+        print_memory(&gates)?;
         stop(&mut gates, 1, "straight after the load").await;
         tokio::time::sleep(REST).await;
         stop(&mut gates, 2, "at rest").await;
@@ -84,6 +85,18 @@ fn print_disk(home: &Path, gates: &Gates, stored: u64) -> Result<()> {
     let nodes = u64::try_from(gates.processes().len())?;
     let each = bytes / nodes.max(1);
     println!("  disk: {each} B a node, {} B for one intent", each.div_ceil(stored.max(1)));
+    Ok(())
+}
+
+fn print_memory(gates: &Gates) -> Result<()> {
+    let mut resident = Vec::new();
+    for process in gates.processes() {
+        let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
+        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
+        let kib = line.and_then(|line| line.split_whitespace().next()).context("no VmRSS")?;
+        resident.push(kib.parse::<u64>()?.div_ceil(1_024));
+    }
+    println!("  resident memory of the nodes: {resident:?} MiB");
     Ok(())
 }
 
