@@ -1,102 +1,114 @@
-# Run, test and check the gate. Every target first installs what is missing, and all share one
-# profile directory.
+# Run, test and check the gate. Each target first installs and builds what it needs.
 
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
-.PHONY: help run demo test test-agents test-browser lint tidy clippy alerts tools
 
 # Where cargo puts its output; follows CARGO_TARGET_DIR when that is set.
 TARGET := $(or $(CARGO_TARGET_DIR),target)
 # Extra words for cargo; the checks pass --locked.
 CARGO_FLAGS ?=
-BUILD := --release --workspace $(CARGO_FLAGS)
+# PROFILE=release runs or tests an optimised build.
+PROFILE := dev
+BUILT := $(abspath $(TARGET))/$(PROFILE:dev=debug)
+# Commands select targets rather than packages. With --package, dependencies get other features
+# and compile again.
+BUILD := --profile $(PROFILE) $(CARGO_FLAGS)
+NEXTEST := cargo nextest run --cargo-profile $(PROFILE) $(CARGO_FLAGS)
 STAGE := scripts/stage
 
+.PHONY: help build run demo
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-14s %s\n", $$1, $$2 }' Makefile
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-19s %s\n", $$1, $$2 }' Makefile
 
-run: tools ## start a gate on this machine with the example policies; DEV='--secret …' adds to it
-	@$(STAGE) build cargo build $(BUILD)
-	$(TARGET)/release/qgate dev --policies examples/policies --data .qgate/dev $(DEV)
+tools-%:
+	@scripts/install-tools $*
 
-demo: tools ## replay three incidents on a real gate with real targets, and check each number
-	@$(STAGE) build cargo build $(BUILD)
-	$(TARGET)/release/qgate demo
+build: tools-build ## build qgate and qgate-verify
+	@$(STAGE) build cargo build $(BUILD) --bin qgate --bin qgate-verify
 
-# Most tests spend their time waiting for disks and timers, so two programs or suites run at once.
-export TEST_JOBS ?= 2
+run: build ## start a gate on this machine with the example policies; DEV='--secret …' adds to it
+	$(BUILT)/qgate dev --policies examples/policies --data .qgate/dev $(DEV)
+
+demo: build ## replay three incidents on a real gate with real targets, and check each number
+	$(BUILT)/qgate demo
+
+# Each has a script in scripts/. The longest come first, so that the others run alongside them.
+SUITES := $(addprefix test-,browser sdk mcp adapters typescript audit contract traces examples schemas)
+TEST_JOBS ?= 2
 # The Rust tests record their HTTP answers here, and the contract tests validate them.
 ANSWERS := $(abspath $(TARGET))/answers.jsonl
 
-test: lint alerts docs ## check the form, then run every test
-	@$(STAGE) build-tests cargo quick $(CARGO_FLAGS) --no-run
-	@$(STAGE) build-released scripts/build-commit a23f655
-	@$(STAGE) doc-tests cargo quick $(CARGO_FLAGS) --doc --quiet
-	@cargo quick $(CARGO_FLAGS) --no-run --quiet --message-format json >$(TARGET)/tests.jsonl
-	@$(STAGE) crash-tests cargo quick $(CARGO_FLAGS) --features store/crash-points --test crash
-	@# Nothing below may run cargo: from here on, .ci/run holds cargo's lock in the background.
+.PHONY: test test-rust test-release $(SUITES)
+test: tools-test test-rust ## run all tests that need neither root nor the git history
+	@echo 'running the SDK, MCP and browser suites; each prints its output when it ends'
+	@$(MAKE) --no-print-directory --keep-going --jobs=$(TEST_JOBS) --output-sync=line $(SUITES) \
+		QGATE_ANSWERS=$(ANSWERS)
+
+test-rust: tools-test-rust ## run only the Rust tests; NEXTEST_FLAGS adds to cargo-nextest's options
+	@$(STAGE) build-tests cargo test $(BUILD) --tests --no-run
 	@rm -f $(ANSWERS)
-	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) tests scripts/run-tests $(TARGET)/tests.jsonl
-	@echo 'running the agent and browser suites; each prints its output when it ends'
-	@$(MAKE) --no-print-directory --jobs=$(TEST_JOBS) --output-sync=line test-agents test-browser \
-		QGATE_BIN=$(abspath $(TARGET))/release/qgate QGATE_ANSWERS=$(ANSWERS)
-	@QGATE_BIN=$(TARGET)/release/qgate $(STAGE) schemas scripts/test-schemas
+	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) rust-tests $(NEXTEST) $(NEXTEST_FLAGS)
+	@$(STAGE) crash-tests $(NEXTEST) --features store/crash-points --test crash
+	@$(STAGE) doc-tests cargo test $(BUILD) --doc --quiet
 
-test-agents: export QGATE_BIN ?= $(abspath $(TARGET))/release/qgate
-test-agents: ## check and test both SDKs, their adapters, the examples, traces and `qgate mcp` with the gate that is built
-	@node -e 'process.exit(parseInt(process.versions.node) < 20 ? 1 : 0)' || \
-		{ echo 'these tests need Node.js 20 or later, with npm: install it, then run this again' >&2; exit 1; }
-	@$(STAGE) contract scripts/test-contract
-	@$(STAGE) audit scripts/test-audit
-	@$(STAGE) traces scripts/test-traces
-	@$(STAGE) python-sdk scripts/test-sdk
-	@$(STAGE) adapters scripts/test-adapters
-	@$(STAGE) typescript scripts/test-typescript
-	@$(STAGE) examples scripts/test-examples
-	@$(STAGE) mcp scripts/test-mcp
+test-browser: tools-browser
+$(filter-out test-browser,$(SUITES)): tools-agents
+$(SUITES): test-%: build
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) $* scripts/$@
 
-test-browser: export QGATE_BIN ?= $(abspath $(TARGET))/release/qgate
-test-browser: tools ## lint the review page, and test it in Chromium with the gate that is built; QGATE_SHOTS=DIR keeps screenshots
-	@$(STAGE) browser scripts/test-browser
+test-release: ## run the slow checks (as root): older upgrades, packages, planted bugs and campaigns
+	@$(MAKE) --no-print-directory PROFILE=release test-packages planted-bugs simulate fuzz
+	@$(MAKE) --no-print-directory test-old-upgrades moments faults planted-faults
 
-alerts: tools ## check alert rules, their tests and the dashboard with promtool
-	@$(STAGE) alerts scripts/check-alerts
+.PHONY: test-old-upgrades
+test-old-upgrades: tools-test-rust
+	@$(STAGE) build-released scripts/build-commit a23f655
+	@$(STAGE) old-upgrades $(NEXTEST) --profile release --run-ignored all --test upgrade
 
-lint: tidy clippy ## check the repository's structure, formatting and clippy
+.PHONY: lint tidy clippy lint-python lint-javascript alerts
+lint: tidy clippy lint-python lint-javascript alerts docs ## run all linters and type checkers
 
-tidy: tools
-	@$(STAGE) tidy cargo test --release $(CARGO_FLAGS) --package tidy --quiet
+tidy: ## check the repository's structure and the formatting of Rust
+	@$(STAGE) tidy cargo test $(BUILD) --package tidy --lib --quiet
 	@$(STAGE) format cargo fmt --all --check
 
-clippy: tools
-	@$(STAGE) clippy cargo clippy $(BUILD) --all-targets -- -D warnings
+clippy: tools-build
+	@$(STAGE) clippy cargo clippy $(CARGO_FLAGS) --all-targets -- -D warnings
+	@$(STAGE) clippy-client cargo clippy $(CARGO_FLAGS) --bin qgate --no-default-features -- -D warnings
+	@$(STAGE) clippy-simulator cargo clippy $(CARGO_FLAGS) $(SIMULATOR) --bin qgate-sim -- -D warnings
+
+lint-python: tools-python
+	@$(STAGE) lint-python scripts/lint-python
+
+lint-javascript: tools-node
+	@$(STAGE) lint-typescript scripts/test-typescript --lint
+	@$(STAGE) lint-page scripts/test-browser --lint
+
+alerts: tools-alerts ## check alert rules, their tests and the dashboard with promtool
+	@$(STAGE) alerts scripts/check-alerts
 
 .PHONY: docs docs-images
 DOCS_PYTHON = "$$(scripts/python-env docs/site/docs.txt)/bin/python" -B
-docs: ## build the manual as a searchable site, and check its links and navigation; needs only Python
+docs: tools-python ## build the manual as a searchable site, and check its links and navigation; needs only Python
 	@$(STAGE) docs $(DOCS_PYTHON) -m mkdocs build --site-dir $(abspath $(TARGET))/docs
 	@echo 'to read it, run: python3 -m http.server --bind 127.0.0.1 --directory $(TARGET)/docs'
 
-docs-images: export QGATE_BIN ?= $(abspath $(TARGET))/release/qgate
-docs-images: ## renew the manual's screenshots from a browser test, with the gate that is built
-	@$(STAGE) docs-images $(DOCS_PYTHON) docs/site/screenshots.py
+docs-images: build tools-python tools-browser ## renew the manual's screenshots from a browser test
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) docs-images $(DOCS_PYTHON) docs/site/screenshots.py
 
 .PHONY: dist bench bench-cluster bench-growth bench-audit bench-review bench-rules bench-failover bench-regions fuzz
-dist: tools ## build the release binary, optimised by a profile: slower to build, faster to run; PGO=0 builds in half the time
+dist: tools-build ## build the release binary, optimised by a profile: slower to build, faster to run; PGO=0 builds in half the time
 	@scripts/dist $(TARGET) $(CARGO_FLAGS)
 	@echo 'built $(TARGET)/dist/qgate and qgate-verify'
 
 .PHONY: package test-packages
-package: dist ## make the Debian package, the tarball, the container image and the wheel
-	@$(STAGE) install-tools scripts/install-tools package
+package: tools-package dist ## make the Debian package, the tarball, the container image and the wheel
 	@$(STAGE) package scripts/package $(TARGET)/dist $(TARGET)/packages
 
-PROGRAMS ?= $(TARGET)/release
-test-packages: ## pack the programs that are built, and run each package on a clean system (as root); PROGRAMS=target/dist takes others
-	@$(STAGE) install-tools scripts/install-tools test-packages
-	@$(STAGE) packages scripts/test-packages $(PROGRAMS)
+test-packages: tools-test-packages $(if $(PROGRAMS),,build) ## pack the programs, and run each package on a clean system (as root); PROGRAMS=target/dist takes others
+	@$(STAGE) packages scripts/test-packages $(or $(PROGRAMS),$(BUILT))
 
-bench: dist ## compare the release binary with its disk and PostgreSQL; BENCH='--seconds 5' changes a run
+bench: tools-postgresql dist ## compare the release binary with its disk and PostgreSQL; BENCH='--seconds 5' changes a run
 	@$(STAGE) judgement cargo bench --workspace $(CARGO_FLAGS) --bench judgement
 	@$(STAGE) apply cargo bench --workspace $(CARGO_FLAGS) --bench apply
 	@$(STAGE) bench cargo bench --workspace $(CARGO_FLAGS) --bench one_node -- \
@@ -166,47 +178,42 @@ bench-failover: dist ## kill the leader of three 200 times under load; BENCH='--
 	@$(STAGE) bench-failover cargo bench --workspace $(CARGO_FLAGS) --bench failover -- \
 		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
 
-bench-regions: dist ## three regions with 40 ms between them (as root): failover and submits; BENCH='--cuts 5' changes a run
-	@QGATE_FAULTS=needed $(STAGE) bench-regions cargo bench --workspace $(CARGO_FLAGS) --bench regions -- \
+bench-regions: tools-faults dist ## three regions with 40 ms between them (as root): failover and submits; BENCH='--cuts 5' changes a run
+	@$(STAGE) bench-regions cargo bench --workspace $(CARGO_FLAGS) --bench regions -- \
 		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
 
 .PHONY: simulate simulator planted-bugs
-# The whole workspace is named, so that dependencies keep the features of other builds and are not
-# compiled again.
-SIM := --release --workspace --features sim/simulated $(CARGO_FLAGS) \
-	--config profile.release.package.api.opt-level=0
+SIMULATOR := --features sim/simulated --test simulated
 SECONDS_OF_SEEDS ?= 180
-simulator: tools ## build the simulator, and run its own tests
-	@$(STAGE) clippy-simulator cargo clippy $(SIM) --bin qgate-sim --test simulated -- -D warnings
-	@$(STAGE) test-simulator cargo test $(SIM) --test simulated
-	@# Naming a test keeps the features of dev-dependencies, so that no crate compiles twice.
-	@$(STAGE) build-simulator cargo build $(SIM) --bin qgate-sim --test simulated
+simulator: tools-build ## build the simulator, and run its own tests
+	@$(STAGE) build-simulator cargo build $(BUILD) $(SIMULATOR) --bin qgate-sim
+	@$(STAGE) test-simulator cargo test $(BUILD) $(SIMULATOR)
 
-planted-bugs: simulator
-	@$(STAGE) planted-bugs scripts/faults/planted-bugs $(TARGET)/release/qgate-sim
+planted-bugs: simulator ## check that simulated clusters reveal each planted bug
+	@$(STAGE) planted-bugs scripts/faults/planted-bugs $(BUILT)/qgate-sim
 
-simulate: planted-bugs ## check that simulated clusters reveal each planted bug, and run them for three minutes, from new seeds that are printed; SECONDS_OF_SEEDS=3600 FIRST_SEED=1 changes a run
-	@$(STAGE) simulate scripts/simulate $(TARGET)/release/qgate-sim $(SECONDS_OF_SEEDS) $(FIRST_SEED)
+simulate: simulator ## run simulated clusters for three minutes, from new seeds that are printed; SECONDS_OF_SEEDS=3600 FIRST_SEED=1 changes a run
+	@$(STAGE) simulate scripts/simulate $(BUILT)/qgate-sim $(SECONDS_OF_SEEDS) $(FIRST_SEED)
 
 .PHONY: moments measured
 ROUNDS ?= 25
-measured: tools ## measure executing, freezing and previewing on this machine
-	@$(STAGE) build cargo test $(BUILD) --test cluster --no-run
-	@FREEZES=100 $(STAGE) measured cargo test $(BUILD) --test cluster measured:: -- --include-ignored --nocapture
+measured: tools-build tools-postgresql ## measure executing, freezing and previewing on this machine
+	@FREEZES=100 $(STAGE) measured cargo test --release $(CARGO_FLAGS) --test cluster measured:: -- \
+		--include-ignored --nocapture --test-threads 1
 
-moments: tools ## kill the leader at twelve moments of its calls, 25 times each; ROUNDS=1 changes it
+moments: tools-build tools-postgresql ## kill the leader at twelve moments of its calls, 25 times each; ROUNDS=1 changes it
 	@$(STAGE) build cargo test $(BUILD) --test cluster --no-run
 	@MOMENTS_ROUNDS=$(ROUNDS) $(STAGE) moments cargo test $(BUILD) --test cluster moments:: -- --nocapture
 
 .PHONY: faults planted-faults
 RUNS ?= 1
-faults: tools ## inject faults into real nodes (as root, with FUSE), and add the counts to tests/cluster/campaign; RUNS=10 changes it
+faults: tools-build tools-faults ## inject faults into real nodes (as root, with FUSE), and add the counts to tests/cluster/campaign; RUNS=10 changes it
 	@$(STAGE) build cargo test $(BUILD) --test faults --no-run
 	@$(STAGE) faults scripts/faults/campaign-cluster $(RUNS) cargo test $(BUILD) --test faults --
 
-planted-faults: tools ## give real nodes each planted bug, and inject faults until it is detected: some 40 minutes
+planted-faults: tools-build tools-faults ## give real nodes each planted bug, and inject faults until it is detected: some 40 minutes
 	@$(STAGE) build-bugs cargo build $(BUILD) --features failpoints/enabled --bin qgate
-	@cp $(TARGET)/release/qgate $(TARGET)/qgate-bugs
+	@cp $(BUILT)/qgate $(TARGET)/qgate-bugs
 	@$(STAGE) build cargo test $(BUILD) --test faults --test interface --no-run
 	@$(STAGE) planted-verify scripts/faults/planted-bugs-verify $(abspath $(TARGET))/qgate-bugs \
 		cargo test $(BUILD) --test interface --
@@ -215,8 +222,5 @@ planted-faults: tools ## give real nodes each planted bug, and inject faults unt
 
 fuzz: export FUZZ_SEED ?= $(shell date +%s)
 fuzz: export FUZZ_ITERATIONS ?= 1000000
-fuzz: tools ## mutate inputs for some minutes, from a new seed that is printed
+fuzz: tools-build ## mutate inputs for some minutes, from a new seed that is printed
 	@$(STAGE) fuzz cargo test $(BUILD) --test fuzz --no-fail-fast -- --nocapture
-
-tools:
-	@$(STAGE) install-tools scripts/install-tools

@@ -33,6 +33,15 @@ jobs:
           if-no-files-found: error
           retention-days: 7
 
+  checks:
+    name: Checks
+    needs: portable
+    permissions:
+      contents: read
+    uses: ./.github/workflows/checks.yml
+    with:
+      release: true
+
   programs:
     name: Packages and image
     # A wrong version fails the other job within seconds, before this long build starts.
@@ -59,7 +68,7 @@ jobs:
 
   draft:
     name: Draft release
-    needs: [portable, programs]
+    needs: [portable, checks, programs]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     # This is the only job that may write, so it runs no code of the repository or its dependencies.

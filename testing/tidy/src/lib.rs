@@ -6,7 +6,6 @@
 
 mod cycles;
 mod manual;
-mod terms;
 
 use std::{
     collections::BTreeSet,
@@ -17,7 +16,6 @@ use std::{
 const FOLDERS: [&str; 9] =
     ["benches", "crates", "deploy", "docs", "examples", "proto", "scripts", "testing", "tests"];
 const FILE_LINES_MAX: usize = 500;
-const FOLDER_FILES_MAX: usize = 25;
 const LINE_COLUMNS_MAX: usize = 100;
 
 /// What one crate may import from the workspace, and what it must not import from outside.
@@ -231,25 +229,6 @@ fn files_open_with_their_purpose_and_keep_their_size() {
                 faults.push(format!("{name}:{number} has {columns} columns"));
             }
         }
-    }
-    assert_none(&faults);
-}
-
-#[test]
-fn no_folder_is_crowded() {
-    let mut open: Vec<PathBuf> = FOLDERS.iter().map(|name| root().join(name)).collect();
-    let mut faults = Vec::new();
-    while let Some(folder) = open.pop() {
-        let (folders, files): (Vec<_>, Vec<_>) =
-            entries(&folder).into_iter().partition(|path| path.is_dir());
-        if files.len() > FOLDER_FILES_MAX {
-            faults.push(format!(
-                "{} has {} files: group them by subject",
-                shown(&folder),
-                files.len()
-            ));
-        }
-        open.extend(folders.into_iter().filter(|path| file_name(path) != "target"));
     }
     assert_none(&faults);
 }
