@@ -19,7 +19,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 
 POLICIES = Path(__file__).parent / "policies"
 SERVER = "shop"
-TIMEOUT_SECONDS = 60
+TIMEOUT_SECONDS = 180
 
 
 @dataclass(frozen=True)

@@ -14,7 +14,6 @@ use tempfile::TempDir;
 
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::turns;
 use crate::support::{Dev, Process, fixture, log_file, qgate};
 
 /// The fields that docs/benchmarks.md lists, in order.
@@ -77,7 +76,6 @@ fn adds_up(printed: &Value) {
 
 #[tokio::test]
 async fn what_it_says_it_sent_stands_in_the_audit_log() {
-    let _turn = turns::together();
     let data = TempDir::new().unwrap();
     let dev = Dev::start(data.path(), &fixture(""), base_port());
     let call = fixture("duplicate-call.json");
@@ -186,7 +184,6 @@ async fn stopped(dev: &Dev, call: &Path, home: &Path) {
 
 #[tokio::test]
 async fn what_would_do_harm_is_refused_before_it_begins() {
-    let _turn = turns::together();
     let data = TempDir::new().unwrap();
     let dev = Dev::start(data.path(), &fixture(""), base_port());
     let (call, bulk) = (fixture("duplicate-call.json"), fixture("bulk-overwrite.json"));

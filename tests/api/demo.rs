@@ -13,7 +13,6 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::support::turns;
 use crate::support::{DEADLINE, Process, qgate};
 
 /// The demo, with a temporary directory of its own.
@@ -54,7 +53,6 @@ const SHOWN: [&str; 17] = [
 
 #[test]
 fn it_stops_the_three_incidents_and_leaves_nothing_behind() {
-    let _turn = turns::alone();
     let temporary = TempDir::new().unwrap();
     let output = demo(temporary.path()).output().unwrap();
     let told = text(&output.stdout);
@@ -68,7 +66,6 @@ fn it_stops_the_three_incidents_and_leaves_nothing_behind() {
 
 #[test]
 fn its_checks_are_json_and_its_data_is_kept_when_asked() {
-    let _turn = turns::together();
     let (temporary, home) = (TempDir::new().unwrap(), TempDir::new().unwrap());
     let kept = home.path().join("demo");
     let run = || {
@@ -144,7 +141,6 @@ fn write_directly(crm: &str, temporary: &Path) {
 
 #[test]
 fn a_write_around_the_gate_fails_the_demo() {
-    let _turn = turns::together();
     let temporary = TempDir::new().unwrap();
     let mut process = Process::start(demo(temporary.path()).stdout(Stdio::piped()));
     let mut lines = BufReader::new(process.0.stdout.take().unwrap()).lines();
@@ -166,7 +162,6 @@ fn a_write_around_the_gate_fails_the_demo() {
 
 #[test]
 fn a_demo_that_is_stopped_or_cannot_start_fails_and_leaves_nothing_behind() {
-    let _turn = turns::together();
     let temporary = TempDir::new().unwrap();
     let mut process = Process::start(demo(temporary.path()).stdout(Stdio::piped()));
     let mut lines = BufReader::new(process.0.stdout.take().unwrap()).lines();

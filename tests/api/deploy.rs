@@ -16,7 +16,6 @@ use telemetry::{Kind, Metric};
 use types::limits::{DRAIN_MS_MAX, EXECUTOR_DRAIN_MS_DEFAULT};
 
 use crate::support::ports::base_port;
-use crate::support::turns;
 use crate::support::{DEADLINE, Process, log_file, qgate};
 
 /// Labels that Prometheus adds, or the example of its configuration.
@@ -189,7 +188,6 @@ fn the_dashboard_has_each_panel_once_and_says_what_it_shows() {
 /// systemd and compose wait for a graceful shutdown before they kill a node.
 #[test]
 fn whatever_stops_a_node_waits_for_it() {
-    let _turn = turns::together();
     let longest = (DRAIN_MS_MAX + EXECUTOR_DRAIN_MS_DEFAULT) / 1_000 + REST_SECONDS;
     let unit = read("deploy/systemd/quorum-gate.service");
     let waits = unit.lines().find_map(|line| line.strip_prefix("TimeoutStopSec=")).unwrap();
@@ -212,7 +210,6 @@ fn whatever_stops_a_node_waits_for_it() {
 /// The node notifies systemd when it is ready and when it stops, and `qgate health` agrees.
 #[test]
 fn a_service_manager_hears_of_the_start_and_of_the_stop() {
-    let _turn = turns::together();
     let home = tempfile::tempdir().unwrap();
     let port = base_port();
     let http = format!("http://127.0.0.1:{port}");

@@ -15,7 +15,6 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::support::ports::base_port;
-use crate::support::turns;
 use crate::support::{Dev, Process, fixture, incident, log_file, pid, qgate, ready, until};
 
 /// Everything that must be the same after a restart.
@@ -286,7 +285,6 @@ fn looking_into_data(dev: &Dev) {
 
 #[test]
 fn nodes_end_with_their_launcher_however_that_ends() {
-    let _turn = turns::together();
     let data = TempDir::new().unwrap();
     // Under `nohup` SIGHUP is ignored, also by child processes.
     let gently = if ignores_hangup() { Signal::TERM } else { Signal::HUP };
@@ -319,7 +317,6 @@ fn ignores_hangup() -> bool {
 
 #[test]
 fn the_first_admins_key_is_on_the_disk_and_the_next_start_says_where() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let port = base_port();
     let config = format!(
@@ -417,7 +414,6 @@ fn splendid(mut stream: TcpStream) {
 
 #[tokio::test]
 async fn the_incidents_are_stopped_and_a_killed_node_comes_back_with_everything() {
-    let _turn = turns::together();
     let data = TempDir::new().unwrap();
     let mut dev = Dev::start(data.path(), &fixture(""), base_port());
     let call = incidents(&dev).await;
@@ -461,7 +457,6 @@ async fn the_incidents_are_stopped_and_a_killed_node_comes_back_with_everything(
 
 #[tokio::test]
 async fn a_second_start_has_the_same_keys_and_applies_only_what_changed() {
-    let _turn = turns::together();
     let (data, policies) = (TempDir::new().unwrap(), TempDir::new().unwrap());
     let gates = policies.path().join("gates.yaml");
     fs::copy(fixture("gates.yaml"), &gates).unwrap();

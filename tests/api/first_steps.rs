@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use crate::support::cluster::Cluster;
 use crate::support::node::refusal;
 use crate::support::ports::base_port;
-use crate::support::{Dev, fixture, turns};
+use crate::support::{Dev, fixture};
 
 /// The first shell block of a page that has this text.
 fn block(page: &str, text: &str) -> String {
@@ -25,7 +25,6 @@ fn block(page: &str, text: &str) -> String {
 
 #[tokio::test]
 async fn the_examples_run_in_order_also_without_the_first_node() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let (gate, port) = (Path::new(env!("CARGO_BIN_EXE_qgate")), base_port());
@@ -57,7 +56,6 @@ async fn the_examples_run_in_order_also_without_the_first_node() {
 
 #[tokio::test]
 async fn dev_names_the_policies_in_force_and_how_to_declare_a_secret() {
-    let _turn = turns::together();
     let (home, port) = (TempDir::new().unwrap(), base_port());
     let banner = || {
         crate::support::until("the banner is printed", || {

@@ -6,11 +6,10 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::support::ports::base_port;
-use crate::support::{Dev, fixture, qgate, turns, until};
+use crate::support::{Dev, fixture, qgate, until};
 
 #[test]
 fn a_loud_agent_is_named_limited_and_freed() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let (node, admin) = (dev.text("/nodes/0/http"), dev.text("/admin_key"));

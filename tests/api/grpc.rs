@@ -35,7 +35,6 @@ use crate::support::cluster::Cluster;
 use crate::support::load::Load;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::turns;
 use crate::support::{DEADLINE, Dev, fixture};
 
 /// How often a client of the load asks for a new lead.
@@ -151,7 +150,6 @@ async fn pages(audit: &mut AuditClient<Caller>, filter: LeafFilter) -> Vec<Audit
 
 #[tokio::test]
 async fn equal_intents_are_named() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let mut agent = intents(&dev, dev.text("/agent_key"));
@@ -165,7 +163,6 @@ async fn equal_intents_are_named() {
 
 #[tokio::test]
 async fn an_intent_is_submitted_handed_out_reported_and_read_as_over_http() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let mut agent = intents(&dev, dev.text("/agent_key"));
@@ -211,7 +208,6 @@ async fn an_intent_is_submitted_handed_out_reported_and_read_as_over_http() {
 /// Messages above the size limit for unauthenticated callers.
 #[tokio::test]
 async fn large_messages_are_for_callers_with_a_key_and_have_the_limit_of_http() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let unknown = format!("gate_sk_{}", "0".repeat(48));
@@ -238,7 +234,6 @@ async fn large_messages_are_for_callers_with_a_key_and_have_the_limit_of_http() 
 
 #[tokio::test]
 async fn leaves_and_proofs_are_those_of_the_http_api() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let agent = dev.client("/agent_key");
@@ -296,7 +291,6 @@ async fn leaves_and_proofs_are_those_of_the_http_api() {
 #[tokio::test]
 #[rustfmt::skip]
 async fn refusals_are_those_of_the_http_api() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let intent = dev.client("/agent_key").submit(&a_call(1), None).await.expect("an answer").id;
@@ -401,7 +395,6 @@ async fn follow(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_tail_continues_without_gap_or_repeat_when_the_leader_dies() {
-    let _turn = turns::alone();
     let home = TempDir::new().expect("a directory");
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let mut cluster = Cluster::start(gate, home.path(), &fixture(""), 3, base_port());
@@ -445,7 +438,6 @@ async fn a_tail_continues_without_gap_or_repeat_when_the_leader_dies() {
 
 #[tokio::test]
 async fn a_repeat_joins_and_an_order_has_its_payload_unless_clients_could_not_read_it() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let mut agent = intents(&dev, dev.text("/agent_key"));

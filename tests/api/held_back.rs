@@ -11,7 +11,7 @@ use tonic::transport::Endpoint;
 use crate::support::node::{LOOPBACK, Node};
 use crate::support::ports::base_port;
 use crate::support::target::Target;
-use crate::support::{Dev, fixture, turns};
+use crate::support::{Dev, fixture};
 
 const CALLS: &str = "leads.outbound_call";
 
@@ -21,7 +21,6 @@ fn call(lead: u32) -> Value {
 
 #[tokio::test]
 async fn under_a_freeze_no_answer_says_you_may() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let (admin, agent) = (dev.client("/admin_key"), dev.client("/agent_key"));
@@ -79,7 +78,6 @@ async fn under_a_freeze_no_answer_says_you_may() {
 
 #[tokio::test]
 async fn what_waits_for_its_turn_is_held_back() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, mut target) = (Node::start(home.path(), LOOPBACK).await, Target::start().await);
     let url = target.url("/calls");

@@ -16,7 +16,6 @@ use tonic::transport::Endpoint;
 
 use crate::support::node::{Node, eventually};
 use crate::support::ports::base_port;
-use crate::support::turns;
 
 const CALLS: usize = 1_100;
 /// Connections that a listener serves if the hard limit is 1,024.
@@ -99,7 +98,6 @@ async fn response(mut stream: TcpStream) -> String {
 
 #[tokio::test]
 async fn a_low_soft_limit_is_raised_and_every_call_waits() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let crowded = Crowded::start(home.path(), 8_192).await;
     assert_eq!(crowded.node.metric("gate_process_max_fds"), 8_192.0);
@@ -109,7 +107,6 @@ async fn a_low_soft_limit_is_raised_and_every_call_waits() {
 
 #[tokio::test]
 async fn under_a_low_hard_limit_excess_clients_get_503_and_the_node_keeps_working() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let crowded = Crowded::start(home.path(), 1_024).await;
     // The clients that set the node up have connections too.

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::support::ports::base_port;
-use crate::support::{Dev, qgate, turns};
+use crate::support::{Dev, qgate};
 
 const POLICY: &str = "
 lookups:
@@ -141,7 +141,6 @@ fn results_reach_programs_and_lint_checks_without_running() {
 
 #[tokio::test]
 async fn a_real_intent_becomes_a_test() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let odd =
         r#"["no", "007", "a: b", "x\ny ", "", "~", "\u0001\u2028😀", 0.10, 1e-7, {"<<": {}}]"#;

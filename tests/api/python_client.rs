@@ -13,7 +13,6 @@ use tempfile::TempDir;
 
 use crate::support::Dev;
 use crate::support::ports::base_port;
-use crate::support::turns;
 
 fn tests() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests")
@@ -24,6 +23,9 @@ fn python_with_client() -> PathBuf {
     let pinned = tests().join("api/python/requirements.txt");
     let wanted = fs::read(&pinned).unwrap();
     let home = Path::new(env!("CARGO_TARGET_TMPDIR")).join("python-client");
+    // Another run of the tests may share this target directory.
+    let lock = fs::File::create(home.with_extension("lock")).unwrap();
+    lock.lock().unwrap();
     // Written last, so that an interrupted installation starts again.
     let (interpreter, installed) = (home.join("bin/python"), home.join("installed.txt"));
     let stands = fs::read(&installed).is_ok_and(|found| found == wanted);
@@ -54,7 +56,6 @@ fn succeeded(output: &Output, otherwise: &str) {
 
 #[test]
 fn the_public_python_client_works_unchanged() {
-    let _turn = turns::together();
     let interpreter = python_with_client();
     let data = TempDir::new().unwrap();
     let mut dev = Dev::start(data.path(), &tests().join("fixtures/clients"), base_port());

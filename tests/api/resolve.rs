@@ -6,7 +6,6 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::support::node::{Node, eventually};
-use crate::support::turns;
 
 /// More than a page of the list.
 const MANY: u32 = 1_010;
@@ -15,13 +14,12 @@ const MANY: u32 = 1_010;
 async fn abandon(client: &Client, worker: &Client, resource: &str, lead: u32) {
     let intent = json!({ "resource": resource, "payload": { "lead_id": lead } });
     client.submit(&intent, None).await.unwrap();
-    let claim = json!({ "lease": "5s", "wait": "10s" });
+    let claim = json!({ "lease": "5s", "wait": "60s" });
     assert_eq!(worker.post(&["v1", "executions", "claim"], &claim).await.unwrap().status, 201);
 }
 
 #[tokio::test]
 async fn a_filter_counts_first_and_is_safe_to_repeat() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let node = Node::start(home.path(), "").await;
     let worker = node.register("worker").await;

@@ -9,7 +9,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::support::ports::base_port;
-use crate::support::{Dev, Process, fixture, log_file, qgate, turns, until};
+use crate::support::{Dev, Process, fixture, log_file, qgate, until};
 
 /// Passes each request on to a node, and loses the answer.
 fn losing_answers(node: String) -> String {
@@ -29,7 +29,6 @@ fn losing_answers(node: String) -> String {
 
 #[test]
 fn the_advice_after_a_lost_answer_makes_no_second_change() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let (node, admin) = (dev.text("/nodes/0/http"), dev.text("/admin_key"));
@@ -71,7 +70,6 @@ fn the_advice_after_a_lost_answer_makes_no_second_change() {
 
 #[test]
 fn a_node_waits_for_a_port_that_is_released_in_a_moment() {
-    let _turn = turns::alone();
     let (home, port) = (TempDir::new().unwrap(), base_port());
     let held = TcpListener::bind(("127.0.0.1", port)).unwrap();
     let text = format!(

@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::support::node::Node;
-use crate::support::turns;
 
 const HOLD_ALL: &str =
     "gates: [{name: all, resource: '*', policies: [{require_approval: always}]}]";
@@ -43,7 +42,6 @@ fn approve_at_terminal(node: &Node, id: &str, answers: &str) -> String {
 
 #[tokio::test]
 async fn a_terminal_asks_again_before_it_approves_what_was_rejected() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let node = holding_node(&home).await;
     let payload = json!({ "sql": "DELETE FROM customers WHERE id = 7" });
@@ -66,7 +64,6 @@ async fn a_terminal_asks_again_before_it_approves_what_was_rejected() {
 
 #[tokio::test]
 async fn flags_filter_intents_sort_a_kind_and_bound_a_standing_approval() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let node = holding_node(&home).await;
     let refund = async |order: &str, amount: u64| {

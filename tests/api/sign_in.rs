@@ -18,9 +18,9 @@ use tls::authority::Authority;
 use tls::{Entrance, ListenerFiles, ListenerTls};
 use tokio::net::{TcpListener, TcpStream};
 
+use crate::support::DEADLINE;
 use crate::support::http::{self, MockRequest, MockResponse};
 use crate::support::node::{LOOPBACK, Node, eventually};
-use crate::support::{DEADLINE, turns};
 
 const DISCOVERY: &str = "/.well-known/openid-configuration";
 const BOT: &str = "system:serviceaccount:sales:crm-bot";
@@ -187,7 +187,6 @@ impl Site {
 
 #[tokio::test]
 async fn people_of_one_issuer_approve_the_intent_of_a_workload_of_another() {
-    let _turn = turns::together();
     let site = Site::start().await;
     let policies = json!({ "policies": { "gates": GATES } });
     site.node.admin.put(&["v1", "policies"], &policies).await.unwrap();
@@ -228,7 +227,6 @@ async fn people_of_one_issuer_approve_the_intent_of_a_workload_of_another() {
 
 #[tokio::test]
 async fn an_issuer_that_hangs_or_is_not_trusted_does_not_affect_another() {
-    let _turn = turns::together();
     let site = Site::start().await;
     site.people.respond(DISCOVERY, MockResponse::Held);
     let waiting = tokio::spawn(send(site.who(&site.people.token(person("ann")))));
@@ -247,7 +245,6 @@ async fn an_issuer_that_hangs_or_is_not_trusted_does_not_affect_another() {
 
 #[tokio::test]
 async fn a_failing_userinfo_fails_a_sign_in_only_if_the_person_would_lose_groups() {
-    let _turn = turns::together();
     let site = Site::start().await;
     site.people.respond("/userinfo", (200, json!({ "sub": "ann", "groups": ["security"] })));
     assert_eq!(site.sign_in(person("ann")).await.0, 201);

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 use tls::authority::Authority;
 
 use crate::support::ports::base_port;
-use crate::support::{Process, fixture, log_file, qgate, turns, until};
+use crate::support::{Process, fixture, log_file, qgate, until};
 
 /// A node whose three listeners have TLS, and ask for client certificates.
 struct Site {
@@ -123,7 +123,6 @@ impl Site {
 
 #[test]
 fn every_listener_speaks_tls_and_takes_a_new_certificate_while_it_runs() {
-    let _turn = turns::together();
     let site = Site::start(false);
     for (words, version) in
         [(&["--http1.1"][..], "1.1"), (&["--http2"], "2"), (&["--tls-max", "1.2", "--http2"], "2")]
@@ -148,7 +147,6 @@ fn every_listener_speaks_tls_and_takes_a_new_certificate_while_it_runs() {
 
 #[test]
 fn a_client_certificate_stands_for_its_principal_and_nothing_else_does() {
-    let _turn = turns::together();
     let site = Site::start(false);
     let id = site.as_admin(&["agent", "register", "bot"])["agent_id"].as_str().unwrap().to_owned();
     issue(&site.authority, site.home.path(), "bot.pem", &id);
@@ -188,7 +186,6 @@ fn a_client_certificate_stands_for_its_principal_and_nothing_else_does() {
 
 #[test]
 fn an_open_connection_ends_when_the_authority_of_its_client_is_removed() {
-    let _turn = turns::together();
     let site = Site::start(false);
     fs::copy(site.path("ca.pem"), site.path("kept.pem")).unwrap();
     let mut curl = Command::new("curl");
@@ -208,7 +205,6 @@ fn an_open_connection_ends_when_the_authority_of_its_client_is_removed() {
 
 #[test]
 fn a_failed_handshake_is_explained_on_both_sides() {
-    let _turn = turns::together();
     let site = Site::start(true);
     let trusting = ["--ca-file", "ca.pem", "health"];
     for (origin, words, expected) in [
@@ -230,7 +226,6 @@ fn a_failed_handshake_is_explained_on_both_sides() {
 
 #[test]
 fn a_certificate_marked_as_a_ca_is_explained_with_a_command_that_replaces_it() {
-    let _turn = turns::together();
     let mut site = Site::start(false);
     let marked = "is marked as a CA (CA:TRUE";
     let home = site.path("");
@@ -273,7 +268,6 @@ fn a_certificate_marked_as_a_ca_is_explained_with_a_command_that_replaces_it() {
 
 #[test]
 fn a_p521_key_is_refused_with_the_keys_that_work() {
-    let _turn = turns::together();
     let site = Site::start(false);
     let line = "openssl req -x509 -newkey ec -pkeyopt group:P-521 -noenc -subj /CN=localhost \
                 -keyout a.key -out a.crt && cat a.crt a.key > new.pem && mv new.pem node.pem";
@@ -303,7 +297,6 @@ fn a_p521_key_is_refused_with_the_keys_that_work() {
 
 #[test]
 fn a_health_watch_says_not_serving_when_its_node_stops() {
-    let _turn = turns::together();
     let mut site = Site::start(false);
     let watched = site.path("watched");
     fs::write(site.path("empty.grpc"), [0; 5]).unwrap();
@@ -322,7 +315,6 @@ fn a_health_watch_says_not_serving_when_its_node_stops() {
 
 #[test]
 fn a_development_cluster_has_tls_on_request_and_keeps_its_size() {
-    let _turn = turns::together();
     let (home, port) = (TempDir::new().unwrap(), base_port().to_string());
     let data = home.path().join("the user's data");
     let shell = |line: &str| {

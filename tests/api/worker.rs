@@ -13,7 +13,6 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use crate::support::ports::base_port;
-use crate::support::turns;
 use crate::support::{Dev, log_file, pid};
 
 const PAGE: &str = include_str!("../../docs/workers.md");
@@ -38,7 +37,6 @@ fn script(home: &Path, name: &str, text: &str) {
 
 #[tokio::test]
 async fn the_worker_of_the_page_carries_out_what_is_allowed() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let policies = home.path().join("policies");
     fs::create_dir(&policies).unwrap();

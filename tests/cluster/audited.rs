@@ -12,7 +12,6 @@ use tempfile::TempDir;
 use verify::{Fault, check};
 
 use crate::support::node::{LOOPBACK, Node};
-use crate::support::turns;
 
 /// Intents of the log that is exported.
 const INTENTS: usize = 60;
@@ -78,7 +77,6 @@ type Change = fn(&mut Vec<Vec<u8>>, usize, &mut StdRng) -> u64;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_change_is_found_without_the_gate() {
-    let _turn = turns::together();
     let files = written().await;
     for name in ["first.txt", "second.txt", "receipt.txt", "other.txt"] {
         let found = check(&files.with(files.path(name), None));

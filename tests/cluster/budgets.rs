@@ -15,7 +15,7 @@ use tokio::sync::Semaphore;
 
 use crate::support::cluster::Cluster;
 use crate::support::ports::base_port;
-use crate::support::{DEADLINE, qgate, turns};
+use crate::support::{DEADLINE, qgate, submit_patiently};
 
 const SUBMITTERS: usize = 300;
 /// Those that start before the kill. They are too few to use up any account, so the rest of each
@@ -43,7 +43,6 @@ async fn a_sum_is_exact_for_each_key() {
 /// Runs the submitters, and checks that both survivors have stored exactly what was answered.
 /// Returns the number of allowed intents of each customer; all others have the verdict `over`.
 async fn compete(budget: &str, over: Verdict) -> BTreeMap<&'static str, usize> {
-    let _turn = turns::alone();
     let home = TempDir::new().unwrap();
     let mut cluster = start(&home, budget);
     let leader = cluster.leader().await;
@@ -96,7 +95,7 @@ async fn submit(client: &Client, number: usize) -> (String, Verdict) {
     let (intent, key) = (json!({ "resource": "refunds", "payload": payload }), number.to_string());
     let ends = Instant::now() + DEADLINE;
     loop {
-        match client.submit(&intent, Some(&key)).await {
+        match submit_patiently(client, &intent, &key).await {
             Ok(submitted) => return (submitted.id, submitted.verdict),
             Err(Error::Unreachable(_) | Error::NoQuorum(_)) if Instant::now() < ends => {}
             Err(error) => panic!("submitter {number}: {error}"),

@@ -9,7 +9,6 @@ use tempfile::TempDir;
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::stored::{files_with, holds, look_below, rows, state};
 use crate::support::target::Target;
-use crate::support::turns;
 
 /// One text for each kind of data. They repeat nothing, so no compression would hide them.
 const PAYLOAD: &str = "ada.k7q2x@example.com";
@@ -66,7 +65,6 @@ async fn node_with_texts(home: &TempDir) -> (Node, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_file_of_a_node_or_a_backup_shows_what_a_redaction_would_erase() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, _) = node_with_texts(&home).await;
     assert_eq!(node.metric("gate_storage_encrypted"), 1.0);
@@ -93,7 +91,6 @@ async fn no_file_of_a_node_or_a_backup_shows_what_a_redaction_would_erase() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn another_data_key_opens_nothing_and_damages_nothing() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, id) = node_with_texts(&home).await;
     node.stop();
@@ -118,7 +115,6 @@ async fn another_data_key_opens_nothing_and_damages_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rotation_replaces_every_file_and_changes_no_answer() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, id) = node_with_texts(&home).await;
     node.admin.post(&["v1", "cluster", "backup"], &json!({})).await.unwrap();

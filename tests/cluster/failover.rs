@@ -17,7 +17,6 @@ use crate::support::history::{Faults, KeyRecord, KeyResult, Listed, payload};
 use crate::support::load::{Load, listed, send_again};
 use crate::support::ports::base_port;
 use crate::support::shown;
-use crate::support::turns;
 
 const KILLS: usize = 5;
 /// Keys that have their answer between two kills, at least.
@@ -29,7 +28,6 @@ const EVERY: Duration = Duration::from_millis(20);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_leaders_lose_nothing_and_open_no_gate_twice() {
-    let _turn = turns::alone();
     let home = TempDir::new().expect("a directory");
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let mut cluster = Cluster::start(gate, home.path(), &fixture(""), 3, base_port());

@@ -15,7 +15,7 @@ use tonic::transport::Endpoint;
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::{DEADLINE, fixture, turns};
+use crate::support::{DEADLINE, fixture};
 
 const KILLS: usize = 2;
 /// Intents that are decided before and after each kill.
@@ -27,7 +27,6 @@ type Change = (String, String);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_feed_misses_nothing_across_leader_changes() {
-    let _turn = turns::alone();
     let home = TempDir::new().expect("a directory");
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let mut cluster = Cluster::start(gate, home.path(), &fixture(""), 3, base_port());

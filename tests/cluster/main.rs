@@ -3,6 +3,7 @@
 
 mod audited;
 mod budgets;
+mod disk;
 mod effects;
 mod encrypted;
 mod failover;

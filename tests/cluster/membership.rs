@@ -18,7 +18,6 @@ use crate::support::load::{Load, listed, send_again};
 use crate::support::node::eventually;
 use crate::support::operator::{caught_up, is_a, join, remove, wipe};
 use crate::support::ports::base_port;
-use crate::support::turns;
 use crate::support::{fixture, shown};
 
 /// Keys that have their answer before the next change, at least.
@@ -28,7 +27,6 @@ const EVERY: Duration = Duration::from_millis(20);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_come_and_go_without_a_failed_request() {
-    let _turn = turns::alone();
     let home = TempDir::new().expect("a directory");
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let base_port = base_port();

@@ -12,7 +12,6 @@ use tempfile::TempDir;
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::turns;
 use crate::support::{fixture, scrape};
 
 /// Intents that a paused node does not receive.
@@ -63,7 +62,6 @@ async fn change(cluster: &Cluster, verb: &str, body: serde_json::Value) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_are_seen_by_each_other_until_they_are_removed() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let cluster = Cluster::start(gate, home.path(), &fixture(""), 3, base_port());

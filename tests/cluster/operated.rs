@@ -12,7 +12,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::time::Duration;
 
-use client::{Client, Error, Request, Verdict};
+use client::{Client, Error, Refusal, Request, Verdict};
 use ledger::table;
 use ledger::{Direction, Read, Writes};
 use serde_json::{Value, json};
@@ -25,8 +25,7 @@ use crate::support::load::{Load, listed, send_again};
 use crate::support::node::{eventually, refusal};
 use crate::support::operator::{caught_up, change, is_a, issue, join, remove, transfer};
 use crate::support::ports::base_port;
-use crate::support::turns;
-use crate::support::{DEADLINE, digits, fixture, shown};
+use crate::support::{DEADLINE, digits, fixture, shown, submit_patiently};
 
 /// Keys that have their answer before the next change, at least.
 const ANSWERS_BETWEEN: usize = 300;
@@ -49,7 +48,6 @@ const LARGE_ONES: usize = 6;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn operators_work_without_a_failed_request() {
-    let _turn = turns::alone();
     let home = TempDir::new().expect("a directory");
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let base_port = base_port();
@@ -171,10 +169,8 @@ async fn fill(cluster: &Cluster) -> HashSet<String> {
     let client = cluster.client("/agent_key", 0);
     let mut ids = HashSet::new();
     while ids.len() < LARGE_ONES {
-        let submitted = client
-            .submit(&large(ids.len()), Some(&format!("large-{}", ids.len())))
-            .await
-            .expect("an answer");
+        let (intent, key) = (large(ids.len()), format!("large-{}", ids.len()));
+        let submitted = submit_patiently(&client, &intent, &key).await.expect("an answer");
         assert_eq!(submitted.verdict, Verdict::Allowed, "{}", submitted.answer.body);
         assert!(ids.insert(submitted.id), "each is one of its own");
     }
@@ -197,7 +193,6 @@ fn large(number: usize) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_whose_state_was_changed_is_out_of_service_for_good() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let mut cluster = Cluster::start(gate, home.path(), &fixture(""), 3, base_port());
@@ -286,7 +281,6 @@ fn forget_windows(data_dir: &Path) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_with_a_damaged_leaf_tells_nobody_of_it_and_is_replaced() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let base_port = base_port();
@@ -311,10 +305,8 @@ async fn a_node_with_a_damaged_leaf_tells_nobody_of_it_and_is_replaced() {
     eventually("it is up", || async { cluster.status(bad).await }).await;
     out_of_service(&cluster, bad, "gate_state_damaged_total").await;
     let leaf = Request::get(&["v1", "audit", "proof", "inclusion"]).query("leaf", LEAF.to_string());
-    match cluster.client_at(bad, "/auditor_key").send(leaf.clone()).await {
-        Err(Error::NoQuorum(refused)) => assert!(refused.is("out_of_service"), "{refused}"),
-        other => panic!("no refusal: {other:?}"),
-    }
+    let refused = refusal_at(&cluster, bad, &leaf).await;
+    assert!(refused.status == 503 && refused.is("out_of_service"), "{refused}");
 
     // The others have the leaf, and so has the node that replaces this one.
     cluster.stop(&[bad]);
@@ -350,13 +342,23 @@ async fn out_of_service(cluster: &Cluster, node: u64, series: &str) {
         (cluster.metric(node, series) > 0.0).then_some(())
     })
     .await;
-    let client = cluster.client_at(node, "/auditor_key");
     let list = Request::get(&["v1", "intents"]).query("consistency", "stale");
     for request in [Request::get(&["readyz"]).anonymous(), list] {
-        let refused = match client.send(request).await {
-            Err(Error::NoQuorum(refused)) => refused,
-            other => refusal(other),
-        };
+        let refused = refusal_at(cluster, node, &request).await;
         assert_eq!(refused.status, 503, "{refused:?}");
     }
+}
+
+/// The refusal with which a node answers. A client repeats a 503 until its deadline, so that is
+/// short, and the request is sent again if there was no answer at all.
+async fn refusal_at(cluster: &Cluster, node: u64, request: &Request) -> Box<Refusal> {
+    let client = cluster.client_at(node, "/auditor_key");
+    eventually("the node answers", || async {
+        match client.send(request.clone()).await {
+            Err(Error::Unreachable(_)) => None,
+            Err(Error::NoQuorum(refused)) => Some(refused),
+            other => Some(refusal(other)),
+        }
+    })
+    .await
 }

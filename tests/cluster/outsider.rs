@@ -15,7 +15,6 @@ use tlog_tiles::{
 };
 
 use crate::support::node::{LOOPBACK, Node};
-use crate::support::turns;
 use crate::support::{DEADLINE, until};
 
 /// Levels of the tree in one tile.
@@ -117,7 +116,6 @@ fn keys(node: &Node) -> VerifierList {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_log_is_checked_by_programs_that_know_nothing_of_the_gate() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let more = format!("{LOOPBACK}audit: {{public: true}}\n");
     let mut node = Node::start(home.path(), &more).await;

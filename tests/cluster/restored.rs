@@ -15,7 +15,6 @@ use crate::support::cluster::Cluster;
 use crate::support::node::refusal;
 use crate::support::operator::is_a;
 use crate::support::ports::base_port;
-use crate::support::turns;
 use crate::support::{fixture, incident};
 
 /// The new cluster, as its certificates have it.
@@ -124,7 +123,6 @@ async fn phase(client: &Client, intent: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_cluster_comes_back_frozen_and_with_all_that_its_backup_has() {
-    let _turn = turns::alone();
     let home = TempDir::new().expect("a directory");
     let (gate, base_port) = (Path::new(env!("CARGO_BIN_EXE_qgate")), base_port());
     let cluster = Cluster::start(gate, home.path(), &fixture(""), 3, base_port);
@@ -180,7 +178,7 @@ async fn a_lost_cluster_comes_back_frozen_and_with_all_that_its_backup_has() {
     assert!(String::from_utf8_lossy(&again.stderr).contains("is not empty"), "{again:?}");
     site.start(4, config);
     site.cluster.ready(4).await;
-    let status = site.cluster.status(4).await.expect("it answers");
+    let status = site.cluster.expect_status(4).await;
     assert_eq!((&status["cluster_id"], &status["leader_id"]), (&json!(NEW_ID), &json!(4)));
 
     // The others join it.

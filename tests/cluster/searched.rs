@@ -14,7 +14,6 @@ use tempfile::TempDir;
 use crate::support::cluster::Cluster;
 use crate::support::fixture;
 use crate::support::ports::base_port;
-use crate::support::turns;
 
 const NODES: u16 = 3;
 /// Clients that write continuously, through all nodes.
@@ -51,7 +50,6 @@ impl Written {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_search_has_all_that_was_answered_before_it_whichever_node_is_asked() {
-    let _turn = turns::alone();
     let home = TempDir::new().expect("a directory");
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
     let mut cluster = Cluster::start(gate, home.path(), &fixture(""), NODES, base_port());

@@ -15,7 +15,6 @@ use tempfile::TempDir;
 
 use crate::support::node::{LOOPBACK, Node};
 use crate::support::target::Target;
-use crate::support::turns;
 use crate::support::until;
 
 const REQUESTS: usize = 25;
@@ -136,23 +135,20 @@ fn unsynced(calls: &[Call], markers: &[String]) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_answer_and_no_call_comes_before_its_sync() {
-    let _turn = turns::alone();
     let home = TempDir::new().unwrap();
     let (probe, trace) = (home.path().join("probe"), home.path().join("trace"));
     let probed = Command::new("strace").arg("-o").arg(&probe).arg("true").output();
     let traces = probed.is_ok_and(|output| output.status.success())
         && fs::read_to_string(&probe).is_ok_and(|text| text.contains("exited with 0"));
-    if !traces {
-        println!("skipped: strace is not there, or may not trace here");
-        return;
-    }
+    assert!(traces, "this test needs strace, and the permission to trace its own processes");
     let file = trace.to_str().unwrap();
     // `-D` detaches the tracer, so that the node is a child of this process.
     let tracer = ["strace", "-D", "-f", "-y", "-s", "65536", "-e", CALLS, "-e", "signal=none"];
     let before = [&tracer[..], &["-o", file]].concat();
     let mut target = Target::start().await;
     let mut node = Node::start_under(home.path(), LOOPBACK, &before).await;
-    let document = format!("kind: http\nrequest: {{url: \"{}\"}}\n", target.url("/calls"));
+    let document =
+        format!("kind: http\nrequest: {{url: \"{}\", timeout: 2m}}\n", target.url("/calls"));
     node.put("destinations", "phone.calls", &document).await;
     let mut markers = Vec::new();
     for number in 0..REQUESTS {

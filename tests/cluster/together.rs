@@ -16,7 +16,6 @@ use tempfile::TempDir;
 use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::turns;
 
 const SUBMITTERS: u64 = 60;
 const COVERED: usize = 20;
@@ -56,7 +55,6 @@ fn json_of(cluster: &Cluster, line: &str) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_standing_approval_of_20_lets_20_of_60_pass_although_the_leader_dies() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut cluster = start(&home);
     let (like, _) = submit(cluster.client("/agent_key", 0), 0).await;
@@ -114,7 +112,6 @@ async fn a_standing_approval_of_20_lets_20_of_60_pass_although_the_leader_dies()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_command_line_decides_a_kind_as_it_showed_it() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut cluster = start(&home);
     let agent = || cluster.client("/agent_key", 0);
@@ -166,7 +163,6 @@ async fn the_command_line_decides_a_kind_as_it_showed_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_delegate_finds_and_approves_what_only_the_delegator_may() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut cluster = start(&home);
     let (admin, delegator) =
@@ -203,7 +199,6 @@ async fn a_delegate_finds_and_approves_what_only_the_delegator_may() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_second_run_reaches_the_rest_of_a_kind_that_waits_for_others() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut cluster = start(&home);
     let rules = "[{require_approval: always}, {require_approvals: 2}]";

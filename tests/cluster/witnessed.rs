@@ -15,7 +15,6 @@ use tlog::{
 
 use crate::support::node::{LOOPBACK, Node};
 use crate::support::ports::base_port;
-use crate::support::turns;
 use crate::support::{DEADLINE, Process, log_file, qgate, until};
 
 const LOG: &str = "gate.example/1";
@@ -82,7 +81,6 @@ fn write(node: &Node, words: &[&str], name: &str) -> PathBuf {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn witnesses_cosign_what_is_signed_with_whichever_key() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let witness = Witness::start(home.path(), base_port());
     // Accepts connections, and never answers.
@@ -163,7 +161,6 @@ fn head(old: u64, proof: &[Hash], size: u64, root: Hash, seed: u8) -> AddCheckpo
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_witness_refuses_what_was_forked_or_went_back_also_after_a_restart() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let mut witness = Witness::start(home.path(), base_port());
     let [first, second, other] = [&b"first"[..], b"second", b"other"].map(leaf_hash);

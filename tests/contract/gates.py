@@ -24,7 +24,7 @@ LINES = "application/x-ndjson"
 FORM = "application/x-www-form-urlencoded"
 EVENTS = "text/event-stream"
 SECRET = "a-secret-of-the-contract-tests"
-TIMEOUT_SECONDS = 60
+TIMEOUT_SECONDS = 180
 
 
 class Gate:

@@ -16,7 +16,7 @@ POLICY = "gates: [{name: stock, resource: stock, policies: [require_approval_ove
 WAITS_FOR_LOCK = "select count(*) from pg_locks where not granted"
 
 
-@pytest.mark.timeout(120 + 30 * KILLS)
+@pytest.mark.timeout(600 + 30 * KILLS)
 def test_a_killed_leader_causes_no_doubt_and_no_second_write(db, postgres_port):
     db.execute("create table stock (id int primary key, amount int)")
     db.execute("create table stock_writes (amount int)")

@@ -15,6 +15,10 @@ from processes import HERE, QGATE, Gate, Processes, python_server
 NAMES = (f"shop{number}" for number in itertools.count())
 
 
+def pytest_addoption(parser):
+    parser.addoption("--released", action="store_true", help="also test with an older release")
+
+
 class Shop:
     """servers/shop.py behind proxies of one name, over the transports of `route`."""
 
@@ -83,8 +87,10 @@ def users_key(gate):
 
 
 @pytest.fixture(scope="session")
-def released():
+def released(request):
     """The `qgate` of an earlier release, whose open calls an upgrade finds."""
+    if not request.config.getoption("--released"):
+        pytest.skip("needs git history: --released builds an older release")
     return check_output([HERE / "../../scripts/build-commit", "a23f655"], text=True).strip()
 
 

@@ -19,7 +19,7 @@ from urllib.parse import urlsplit
 
 HERE = Path(__file__).parent
 QGATE = os.path.abspath(shutil.which(os.environ.get("QGATE_BIN", "qgate")) or "qgate")
-DEADLINE = 90
+DEADLINE = 180
 
 
 def until(probe, what):

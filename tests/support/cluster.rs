@@ -18,6 +18,8 @@ use super::{DEADLINE, Process, log_file, pid, until};
 
 /// Lines of each node's log that a failed test shows.
 const LOG_LINES_SHOWN: usize = 8;
+/// The deadline of one poll of a status. It is short because a paused node never answers.
+const STATUS_WITHIN: Duration = Duration::from_secs(2);
 
 /// The launcher, and its nodes.
 pub struct Cluster {
@@ -131,7 +133,7 @@ impl Cluster {
         let all: Vec<&ClusterNode> = self.nodes.values().collect();
         let in_turn = (0..all.len()).map(|step| all[(first + step) % all.len()]);
         let endpoints = in_turn.map(|place| place.http.parse().expect("an address")).collect();
-        client_of(key, endpoints, Duration::from_secs(30))
+        client_of(key, endpoints, DEADLINE)
     }
 
     /// A client of one node only, for polling: it gives up after half a second. A request that must
@@ -154,8 +156,13 @@ impl Cluster {
 
     /// The cluster's status as a node reports it, if that answers.
     pub async fn status(&self, node: u64) -> Option<Value> {
-        let client = self.client_at(node, "/admin_key");
+        let client = self.client_at_within(node, "/admin_key", STATUS_WITHIN);
         client.get(&["v1", "cluster"]).await.ok().map(|answer| answer.body)
+    }
+
+    /// The status as reported by a node that must answer.
+    pub async fn expect_status(&self, node: u64) -> Value {
+        eventually(&format!("node {node} answers"), || self.status(node)).await
     }
 
     /// The leader; if several nodes report that they are, the one of the latest term.
@@ -300,7 +307,7 @@ impl Cluster {
     pub async fn equal(&self) -> u64 {
         let mut index = 0;
         for (node, _) in self.running() {
-            let status = eventually("the node answers", || self.status(node)).await;
+            let status = self.expect_status(node).await;
             index = index.max(status["applied_index"].as_u64().expect("an index"));
         }
         eventually("all nodes have the same state", || async {

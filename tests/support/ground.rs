@@ -9,7 +9,7 @@ use std::fs;
 use std::net::Ipv4Addr;
 use std::process::{Command, ExitCode};
 
-use super::{Process, shown, until};
+use super::{Process, until};
 
 /// Tells the test's own program that it runs in the namespaces.
 const INSIDE: &str = "QGATE_FAULTS_INSIDE";
@@ -37,11 +37,10 @@ pub fn enter(arguments: &[impl AsRef<OsStr>]) -> Option<ExitCode> {
     }
     let spaces = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
     let may = Command::new("unshare").args(spaces).args(["sh", "-c", NEEDS]).output();
-    if !may.as_ref().is_ok_and(|output| output.status.success()) {
-        assert!(env::var_os("QGATE_FAULTS").is_none(), "something is missing: {may:?}");
-        shown(&format!("skipped: namespaces, FUSE, iptables or libfaketime are missing: {may:?}"));
-        return Some(ExitCode::SUCCESS);
-    }
+    assert!(
+        may.as_ref().is_ok_and(|output| output.status.success()),
+        "this needs root, namespaces, /dev/fuse, ip, iptables, setpriv and libfaketime: {may:?}"
+    );
     let mut inside = Command::new("setpriv");
     inside.args(["--pdeathsig", "KILL", "unshare"]).args(spaces);
     inside.arg(env::current_exe().expect("its own path"));

@@ -185,7 +185,7 @@ pub async fn listed(auditor: &Client) -> Vec<Listed> {
     let mut all = Vec::new();
     let mut before: Option<String> = None;
     loop {
-        let request = Request::get(&["v1", "intents"]).query("limit", "1000");
+        let request = Request::get(&["v1", "intents"]).query("limit", "1000").patience(DEADLINE);
         let page = auditor.send(request.query_if("before", before.clone())).await.expect("a page");
         let rows = page.body["intents"].as_array().expect("intents");
         all.extend(rows.iter().filter(|row| row["redacted"].is_null()).map(|row| {

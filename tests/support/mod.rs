@@ -20,7 +20,6 @@ pub mod postgres;
 pub mod regions;
 pub mod stored;
 pub mod target;
-pub mod turns;
 
 use std::fmt::Write as _;
 use std::fs;
@@ -31,13 +30,14 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use client::{Client, Endpoint, Request, Settings};
+use client::{Client, Endpoint, Request, Settings, Submitted};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use types::Digest;
 
-/// The deadline of every wait.
-pub const DEADLINE: Duration = Duration::from_secs(90);
+/// The deadline of every wait and request whose duration a test does not check. Only a failing test
+/// reaches it, so it is long enough for an unoptimised build on a slow and busy machine.
+pub const DEADLINE: Duration = Duration::from_secs(180);
 /// The polling interval.
 pub const LOOK_EVERY: Duration = Duration::from_millis(20);
 
@@ -115,7 +115,7 @@ impl Dev {
 
     pub fn client(&self, key: &str) -> Client {
         let endpoint: Endpoint = self.text("/nodes/0/http").parse().unwrap();
-        Client::new(Settings::new(vec![endpoint]).with_key(self.text(key))).unwrap()
+        Client::new(client_settings(vec![endpoint]).with_key(self.text(key))).unwrap()
     }
 
     /// The command line, with one of the keys.
@@ -125,6 +125,24 @@ impl Dev {
         command.env("QGATE_API_KEY", self.text(key));
         command.args(words).output().unwrap()
     }
+}
+
+/// The settings of a client that waits until [`DEADLINE`].
+pub fn client_settings(endpoints: Vec<Endpoint>) -> Settings {
+    Settings { deadline: DEADLINE, ..Settings::new(endpoints) }
+}
+
+/// Submits an intent that may take long, because it is large or one of very many.
+///
+/// Otherwise a client of several nodes abandons each attempt after five seconds, whatever its
+/// deadline. Every repeat then adds to the work of the nodes, and none may ever be answered.
+pub async fn submit_patiently(
+    client: &Client,
+    intent: &Value,
+    key: &str,
+) -> Result<Submitted, client::Error> {
+    let request = Request::post(&["v1", "intents"], intent).idempotency_key(key);
+    client.submit_request(request.patience(DEADLINE)).await
 }
 
 /// What the metrics port at an address says.
@@ -153,6 +171,17 @@ pub fn qgate() -> Command {
     // A test must never reach the gate of the developer's current context.
     command.env("XDG_CONFIG_HOME", env!("CARGO_TARGET_TMPDIR"));
     command
+}
+
+/// The value of `LD_PRELOAD` that lets a test set the clock of a process.
+pub fn faketime_library() -> &'static str {
+    let library = "/usr/$LIB/faketime/libfaketimeMT.so.1";
+    // The loader only warns of a missing library, and the process would run on the real clock.
+    let mut probe = Command::new("true");
+    probe.env("LD_PRELOAD", library).env("FAKETIME_DISABLE_SHM", "1");
+    let output = probe.output().unwrap();
+    assert!(output.stderr.is_empty(), "this test needs libfaketime: {output:?}");
+    library
 }
 
 pub fn log_file(data: &Path, name: &str) -> fs::File {

@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-use client::{Client, Endpoint, Error, Method, Refusal, Request, Settings};
+use client::{Client, Endpoint, Error, Method, Refusal, Request};
 use rustix::process::{Signal, kill_process};
 use serde_json::{Value, json};
 
 use super::ports::base_port;
-use super::{DEADLINE, LOOK_EVERY, Process, pid, qgate};
+use super::{DEADLINE, LOOK_EVERY, Process, client_settings, pid, qgate};
 
 /// Allows calls and webhooks to targets on loopback.
 pub const LOOPBACK: &str =
@@ -271,7 +271,7 @@ async fn ready(client: &Client, process: &mut Process, home: &Path) {
 }
 
 fn client_of(http: &str, key: Option<&str>) -> Client {
-    let mut settings = Settings::new(Endpoint::list(http).unwrap());
+    let mut settings = client_settings(Endpoint::list(http).unwrap());
     settings.key = key.map(str::to_owned);
     Client::new(settings).unwrap()
 }

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use client::{Client, Request, Settings};
+use client::{Client, Request};
 use serde_json::{Value, json};
 
 use super::ground::{HUB, Host};
@@ -126,7 +126,7 @@ impl Regions {
 
     fn client(&self, key: &str, nodes: &[u64]) -> Client {
         let endpoint = |node: &u64| format!("http://{}", self.http(*node)).parse().expect("one");
-        let settings = Settings::new(nodes.iter().map(endpoint).collect());
+        let settings = super::client_settings(nodes.iter().map(endpoint).collect());
         Client::new(if key.is_empty() { settings } else { settings.with_key(key) }).expect("one")
     }
 

@@ -9,7 +9,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from opentelemetry.proto.collector.trace.v1 import trace_service_pb2 as messages
 
-WAIT_SECONDS = 60
+WAIT_SECONDS = 180
 
 
 @dataclass

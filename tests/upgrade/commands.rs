@@ -6,7 +6,7 @@ use tempfile::TempDir;
 use crate::mixed::Build;
 use crate::support::cluster::Cluster;
 use crate::support::ports::base_port;
-use crate::support::{fixture, incident, qgate, turns};
+use crate::support::{fixture, incident, qgate};
 
 const ADMIN: &str = "/admin_key";
 const REVIEWER: &str = "/reviewer_keys/0";
@@ -38,9 +38,19 @@ const STEPS: &[(u32, &str, &str, &str)] = &[
 ];
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds the latest release"]
 async fn commands_read_the_answers_of_the_released_gate() {
-    let _turn = turns::together();
-    let (home, released) = (TempDir::new().unwrap(), Build::Released.binary());
+    run_commands(Build::Released).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds an older release"]
+async fn commands_read_the_answers_of_an_older_release() {
+    run_commands(Build::Older).await;
+}
+
+async fn run_commands(old: Build) {
+    let (home, released) = (TempDir::new().unwrap(), old.binary());
     let mut cluster = Cluster::start(&released, home.path(), &fixture(""), 1, base_port());
     let held = cluster.client(AGENT, 0).submit(&incident("bulk-overwrite.json"), None).await;
     let api::Submitted { intent_id: id, approval_digest, .. } =
@@ -61,7 +71,7 @@ async fn commands_read_the_answers_of_the_released_gate() {
     assert_eq!(printed, sent.body);
 
     for (level, key, line, expected) in STEPS {
-        if *level <= Build::Released.feature_level() {
+        if *level <= old.feature_level() {
             let printed = run(key, line);
             assert!(printed.contains(&expected.replace("ID", &id)), "{line}: {printed}");
         }

@@ -8,15 +8,15 @@ use tempfile::TempDir;
 use crate::mixed::Build;
 use crate::support::cluster::Cluster;
 use crate::support::ports::base_port;
-use crate::support::{Dev, fixture, turns};
+use crate::support::{Dev, fixture};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds an older release"]
 async fn dev_raises_the_feature_level_only_if_its_policies_need_that() {
-    let _turn = turns::together();
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/policies");
-    for (policies, expected) in [(fixture(""), Build::Released), (examples, Build::Current)] {
+    for (policies, expected) in [(fixture(""), Build::Older), (examples, Build::Current)] {
         let (home, port) = (TempDir::new().unwrap(), base_port());
-        let released = Build::Released.binary();
+        let released = Build::Older.binary();
         let mut cluster = Cluster::start(&released, home.path(), &fixture(""), 1, port);
         cluster.stop(&[1]);
         drop(cluster);

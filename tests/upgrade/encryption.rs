@@ -8,22 +8,22 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use crate::mixed::{Build, check, released_cluster};
+use crate::support::DEADLINE;
 use crate::support::cluster::Cluster;
 use crate::support::load::Load;
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::stored::files_with;
 use crate::support::target::Target;
-use crate::support::{DEADLINE, turns};
 
 /// They have no part in common with other data, so compression does not hide them.
 const REDACTED: &str = "q7w2e9r4t1y8u3";
 const KEPT: &str = "z5x8c3v6b0n4m7";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds an older release"]
 async fn plain_text_of_the_released_build_leaves_every_file() {
-    let _turn = turns::alone();
     let home = TempDir::new().unwrap();
-    let mut cluster = released_cluster(&home);
+    let mut cluster = released_cluster(&home, Build::Older);
     let ids = [rejected(&cluster, REDACTED).await, rejected(&cluster, KEPT).await];
     cluster.equal().await;
     // Each node has the texts in its log, in a table file and in a snapshot.
@@ -95,10 +95,10 @@ async fn refuses_to_encrypt_with_two_data_keys(cluster: &mut Cluster) {
 
 /// Only a cluster that does not encrypt its data yet can start with another data key.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds an older release"]
 async fn a_webhook_that_another_data_key_sealed_is_not_told_unsigned() {
-    let _turn = turns::together();
     let (home, mut sink) = (TempDir::new().unwrap(), Target::start().await);
-    let released = Build::Released.binary().display().to_string();
+    let released = Build::Older.binary().display().to_string();
     let instead = ["sh", "-c", r#"shift; exec "$0" "$@""#, &released];
     let mut node = Node::start_under(home.path(), LOOPBACK, &instead).await;
     let id = node.submit("crm.contacts", json!({ "id": 1 })).await;

@@ -22,32 +22,39 @@ pub(crate) struct Release {
     pub(crate) refusal: &'static str,
 }
 
-/// The Makefile builds the first before the tests.
-static RELEASES: [Release; 2] = [
+static LATEST: Release = Release {
+    commit: "7f6b8c5",
+    feature_level: 15,
+    refusal: "this build knows 15; run a newer one",
+};
+
+static OLDER: [Release; 2] = [
     Release { commit: "a23f655", feature_level: 7, refusal: "a newer version wrote it" },
     Release { commit: "ec99861", feature_level: 1, refusal: "a newer version wrote it" },
 ];
 
-/// The release that `QGATE_UPGRADE_FROM` names, or else the first.
-pub(crate) fn release() -> &'static Release {
-    let Ok(commit) = std::env::var("QGATE_UPGRADE_FROM") else { return &RELEASES[0] };
-    let named = RELEASES.iter().find(|release| release.commit == commit);
+/// The older release that `QGATE_UPGRADE_FROM` names, or else the first.
+fn older_release() -> &'static Release {
+    let Ok(commit) = std::env::var("QGATE_UPGRADE_FROM") else { return &OLDER[0] };
+    let named = OLDER.iter().find(|release| release.commit == commit);
     named.expect("QGATE_UPGRADE_FROM names a23f655 or ec99861")
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Build {
+    /// A release from before encryption at rest. Only nextest's `release` profile runs it.
+    Older,
+    /// The latest release.
     Released,
     Current,
 }
 
 impl Build {
     pub(crate) fn binary(self) -> PathBuf {
-        if self == Self::Current {
+        let Some(Release { commit, .. }) = self.release() else {
             return env!("CARGO_BIN_EXE_qgate").into();
-        }
+        };
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scripts/build-commit");
-        let commit = release().commit;
         let built = Command::new(script).arg(commit).stderr(Stdio::inherit()).output().unwrap();
         assert!(built.status.success(), "commit {commit} cannot be built; the reason is above");
         String::from_utf8(built.stdout).unwrap().trim_end().into()
@@ -55,16 +62,22 @@ impl Build {
 
     /// The newest that it supports.
     pub(crate) fn feature_level(self) -> u32 {
+        self.release().map_or(ledger::FEATURE_LEVEL, |release| release.feature_level)
+    }
+
+    /// `None` for the current build.
+    pub(crate) fn release(self) -> Option<&'static Release> {
         match self {
-            Self::Released => release().feature_level,
-            Self::Current => ledger::FEATURE_LEVEL,
+            Self::Older => Some(older_release()),
+            Self::Released => Some(&LATEST),
+            Self::Current => None,
         }
     }
 }
 
-/// Three nodes of the released build.
-pub(crate) fn released_cluster(home: &TempDir) -> Cluster {
-    Cluster::start(&Build::Released.binary(), home.path(), &fixture(""), 3, base_port())
+/// Three nodes of a released build.
+pub(crate) fn released_cluster(home: &TempDir, old: Build) -> Cluster {
+    Cluster::start(&old.binary(), home.path(), &fixture(""), 3, base_port())
 }
 
 /// Starts a stopped node with a build, and waits as docs/operations.md says.

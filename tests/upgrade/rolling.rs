@@ -8,12 +8,12 @@ use client::{Decision, Verdict};
 use serde_json::json;
 use tempfile::TempDir;
 
-use crate::mixed::{Build, check, release, released_cluster, start_as};
+use crate::mixed::{Build, check, released_cluster, start_as};
 use crate::support::cluster::Cluster;
 use crate::support::load::Load;
 use crate::support::node::eventually;
 use crate::support::operator::caught_up;
-use crate::support::{shown, turns};
+use crate::support::shown;
 
 /// Clients, with two concurrent keys each; they begin at different nodes.
 const PAIRS: usize = 3;
@@ -26,24 +26,38 @@ const RECORDS: usize = 101;
 struct Upgrade {
     cluster: Cluster,
     load: Load,
+    /// Whether the current build has a feature level that the old one lacks.
+    has_new_level: bool,
     /// Intents that were held before a node changed its build, and carried out by it afterwards.
     approved: Vec<String>,
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds the latest release"]
 async fn a_cluster_is_upgraded_under_load_and_can_go_back_until_its_level_is_raised() {
-    let _turn = turns::alone();
+    upgrade_from(Build::Released).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds an older release"]
+async fn a_cluster_of_an_older_release_is_upgraded_under_load() {
+    upgrade_from(Build::Older).await;
+}
+
+async fn upgrade_from(old: Build) {
+    let release = old.release().unwrap();
+    let has_new_level = old.feature_level() < Build::Current.feature_level();
     let home = TempDir::new().unwrap();
-    let cluster = released_cluster(&home);
+    let cluster = released_cluster(&home, old);
     let load = Load::start(cluster.pairs(PAIRS), EVERY);
-    let mut upgrade = Upgrade { cluster, load, approved: Vec::new() };
-    for build in [Build::Current, Build::Released, Build::Current] {
+    let mut upgrade = Upgrade { cluster, load, has_new_level, approved: Vec::new() };
+    for build in [Build::Current, old, Build::Current] {
         upgrade.roll(build).await;
     }
-    let Upgrade { mut cluster, load, approved } = upgrade;
+    let Upgrade { mut cluster, load, approved, .. } = upgrade;
 
     let node = cluster.follower().await;
-    assert_eq!(level(&cluster, node).await, Build::Released.feature_level());
+    assert_eq!(level(&cluster, node).await, old.feature_level());
     eventually("the level is raised", || async {
         raise_level(&cluster, node).status.success().then_some(())
     })
@@ -53,10 +67,16 @@ async fn a_cluster_is_upgraded_under_load_and_can_go_back_until_its_level_is_rai
     assert_eq!(level(&cluster, node).await, Build::Current.feature_level());
 
     cluster.stop(&[node]);
-    cluster.use_gate(&Build::Released.binary());
-    cluster.start_again(node);
-    let (code, log) = cluster.ended(node);
-    assert!(code == Some(1) && log.contains(release().refusal), "at its start: {code:?}: {log}");
+    if has_new_level {
+        cluster.use_gate(&old.binary());
+        cluster.start_again(node);
+        let (code, log) = cluster.ended(node);
+        assert!(code == Some(1) && log.contains(release.refusal), "at its start: {code:?}: {log}");
+    } else {
+        // Nothing was raised, so the way back is still open.
+        start_as(&mut cluster, node, old).await;
+        cluster.stop(&[node]);
+    }
     start_as(&mut cluster, node, Build::Current).await;
     load.answers(ANSWERS).await;
 
@@ -66,7 +86,7 @@ async fn a_cluster_is_upgraded_under_load_and_can_go_back_until_its_level_is_rai
         let intent = cluster.client("/agent_key", 0).intent(id).await.unwrap();
         assert_eq!(intent.text("phase"), Some("succeeded"), "{}", intent.body);
     }
-    let from = release().commit;
+    let from = release.commit;
     shown(&format!("{} keys over three changes of build, from {from}: 0 failed", asked.len()));
     cluster.stop(&cluster.ids());
 }
@@ -84,7 +104,7 @@ impl Upgrade {
             start_as(&mut self.cluster, node, build).await;
             self.carry_out(node, held).await;
             self.load.answers(ANSWERS).await;
-            if build == Build::Current && !left.is_empty() {
+            if self.has_new_level && build == Build::Current && !left.is_empty() {
                 let early = raise_level(&self.cluster, node);
                 assert!(!early.status.success(), "nodes {left:?} are old: {early:?}");
             }
@@ -126,6 +146,6 @@ fn raise_level(cluster: &Cluster, node: u64) -> Output {
 
 /// The level in force.
 async fn level(cluster: &Cluster, node: u64) -> u32 {
-    let status = eventually("the node answers", || cluster.status(node)).await;
+    let status = cluster.expect_status(node).await;
     u32::try_from(status["feature_level"].as_u64().unwrap()).unwrap()
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use client::{Client, Decision, Endpoint, Error, Request, Settings, Verdict};
+use client::{Client, Decision, Endpoint, Error, Request, Verdict};
 use gate::seal::DataKey;
 use replica::{ReplayError, ReplayVerdict};
 use serde_json::{Value, json};
@@ -14,13 +14,12 @@ use tempfile::TempDir;
 
 use crate::support::node::{NO_BALLAST, eventually};
 use crate::support::ports::base_port;
-use crate::support::{Process, log_file, qgate, turns};
+use crate::support::{Process, client_settings, faketime_library, log_file, qgate};
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/released/data");
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_data_of_a_killed_node_opens() {
-    let _turn = turns::together();
     for archive in archives() {
         let sample = Sample::unpack(&archive, "{id: 1}", "data");
         let (_node, admin) = sample.serve().await;
@@ -41,7 +40,6 @@ async fn the_data_of_a_killed_node_opens() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_backup_is_restored() {
-    let _turn = turns::together();
     for archive in archives() {
         let sample = Sample::unpack(&archive, "{id: 2}", "restored");
         let restore = ["cluster", "restore", "--config", "node.yaml", "--from", "backup"];
@@ -62,7 +60,6 @@ async fn a_backup_is_restored() {
 /// The stored state includes the running hash of all writes, so every write was the same too.
 #[test]
 fn a_log_replays_to_the_state_that_the_released_build_stored() {
-    let _turn = turns::together();
     let mut replayed = 0;
     for archive in archives() {
         let sample = Sample::unpack(&archive, "{id: 1}", "data");
@@ -84,7 +81,6 @@ fn a_log_replays_to_the_state_that_the_released_build_stored() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn conditions_and_budgets_are_refused_until_the_level_is_raised() {
-    let _turn = turns::together();
     let sample = Sample::unpack(&Path::new(FOLDER).join("a23f655.tar.xz"), "{id: 1}", "data");
     let (_node, admin) = sample.serve().await;
     let apply = async |rule: &str| {
@@ -119,7 +115,6 @@ async fn conditions_and_budgets_are_refused_until_the_level_is_raised() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn budgets_continue_with_what_the_released_build_booked() {
-    let _turn = turns::together();
     let sample = Sample::unpack(&Path::new(FOLDER).join("595eaeb.tar.xz"), "{id: 1}", "data");
     let (_node, admin) = sample.serve().await;
     admin.approve(sample.text("/intents/held_by_condition"), &Decision::default()).await.unwrap();
@@ -135,13 +130,12 @@ async fn budgets_continue_with_what_the_released_build_booked() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_older_standing_approval_for_a_statement_is_outdated_once_the_level_is_raised() {
-    let _turn = turns::together();
     let sample = Sample::unpack(&Path::new(FOLDER).join("fa8cf77.tar.xz"), "{id: 1}", "data");
     let (_node, admin) = sample.serve().await;
     let intent = get(&admin, &format!("/v1/intents/{}", sample.text("/intents/statement"))).await;
     let rotate = ["v1", "agents", intent["sender_agent_id"].as_str().unwrap(), "rotate-key"];
     let key = admin.send(Request::post(&rotate, &json!({}))).await.unwrap();
-    let settings = Settings::new(Endpoint::list(&sample.endpoint).unwrap());
+    let settings = client_settings(Endpoint::list(&sample.endpoint).unwrap());
     let agent = Client::new(settings.with_key(key.text("apiKey").unwrap())).unwrap();
     let verdict = async |table: &str| {
         let payload = json!({ "sql": format!("DELETE FROM {table} WHERE id = 2") });
@@ -200,7 +194,7 @@ impl Sample {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
         let offset = self.expected["made_at"].as_i64().unwrap() - i64::try_from(now).unwrap();
         let mut command = qgate();
-        command.env("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1");
+        command.env("LD_PRELOAD", faketime_library());
         command.env("FAKETIME", format!("{offset:+}"));
         command.envs([("FAKETIME_DONT_FAKE_MONOTONIC", "1"), ("FAKETIME_DISABLE_SHM", "1")]);
         command.env("QGATE_ENDPOINT", &self.endpoint).env("QGATE_API_KEY", &self.admin_key);
@@ -217,7 +211,7 @@ impl Sample {
         let mut serve = self.qgate();
         serve.args(["serve", "--config", "node.yaml"]).stdout(Stdio::null());
         let mut node = Process::start(serve.stderr(log_file(self.home.path(), "serve.log")));
-        let settings = Settings::new(Endpoint::list(&self.endpoint).unwrap());
+        let settings = client_settings(Endpoint::list(&self.endpoint).unwrap());
         let admin = Client::new(settings.with_key(&self.admin_key)).unwrap();
         eventually("the node is ready", || {
             let log = || fs::read_to_string(self.home.path().join("serve.log")).unwrap();

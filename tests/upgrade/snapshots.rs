@@ -8,7 +8,6 @@ use crate::mixed::{Build, check, released_cluster, start_as};
 use crate::support::cluster::Cluster;
 use crate::support::load::Load;
 use crate::support::node::eventually;
-use crate::support::turns;
 
 /// The least that nodes accept, for entries between snapshots and entries kept behind one.
 const ENTRIES: u32 = 100;
@@ -19,10 +18,20 @@ const LATE: u64 = 3;
 const OTHERS: [u64; 2] = [1, 2];
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds the latest release"]
 async fn each_build_installs_a_snapshot_of_the_other() {
-    let _turn = turns::alone();
+    exchange_snapshots(Build::Released).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds an older release"]
+async fn snapshots_are_exchanged_with_an_older_release() {
+    exchange_snapshots(Build::Older).await;
+}
+
+async fn exchange_snapshots(old: Build) {
     let home = TempDir::new().unwrap();
-    let mut cluster = released_cluster(&home);
+    let mut cluster = released_cluster(&home, old);
     let short =
         format!("profile: lan\n  snapshot_entries: {ENTRIES}\n  log_kept_entries: {ENTRIES}");
     cluster.restart_with("profile: lan", &short).await;
@@ -34,7 +43,7 @@ async fn each_build_installs_a_snapshot_of_the_other() {
         cluster.stop(&[other]);
         start_as(&mut cluster, other, Build::Current).await;
     }
-    return_late(&mut cluster, &load, Build::Released).await;
+    return_late(&mut cluster, &load, old).await;
 
     check(&cluster, &mut load.stop().await, &[]).await;
     cluster.stop(&cluster.ids());

@@ -153,7 +153,7 @@ async fn what_is_left_at_the_end_is_told_apart() {
         (vec![page.endpoint.clone()], "did not respond like a Quorum Gate node: status 200"),
     ];
     for (endpoints, expected) in cases {
-        let error = client(endpoints, 500).get(&["v1", "intents"]).await.unwrap_err();
+        let error = client(endpoints, 5_000).get(&["v1", "intents"]).await.unwrap_err();
         let text = error.to_string();
         assert!(text.contains(expected), "{text}");
         assert!(!format!("{text}{error:?}").contains("gate_sk_secret"), "{text}");

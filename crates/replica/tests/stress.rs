@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use common::cluster::LONG;
 use common::{bootstrap, create_large_namespace, create_namespace};
 use futures::future::join_all;
 use gate::join_token;
@@ -25,7 +26,6 @@ use tokio::task::JoinHandle;
 use types::limits::REPLICATION_HELD_BYTES_MAX;
 use types::{LogIndex, LogTime, NodeId};
 
-const LONG: Duration = Duration::from_secs(60);
 /// A disk that is full, without stopping the node.
 const FULL: DiskLimits = DiskLimits {
     reserve_bytes: Some(u64::MAX),
@@ -333,15 +333,12 @@ async fn a_disk_that_is_full_to_its_end_is_left_as_it_is() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root: mounts a tmpfs"]
 async fn a_leader_whose_disk_is_full_to_its_end_hands_over_and_stops() {
     // All disks are alike. Next to a disk in memory, a real one on a busy machine may count as
     // slow, and its node is then not chosen as the successor.
     let dirs = [(); 3].map(|()| tempfile::tempdir().expect("dir"));
-    let disks: Option<Vec<_>> = dirs.iter().map(|dir| SmallDisk::mounted(dir.path())).collect();
-    let Some(disks) = disks else {
-        println!("skipped: this process may not mount a file system");
-        return;
-    };
+    let disks = dirs.each_ref().map(|dir| SmallDisk::mounted(dir.path()));
     let nodes = Nodes::with(|node, config| {
         config.data_dir = dirs[usize::try_from(node - 1).expect("an index")].path().to_owned();
         config.disk.reserve_bytes = Some(8 << 20);
@@ -371,12 +368,10 @@ async fn a_leader_whose_disk_is_full_to_its_end_hands_over_and_stops() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root: mounts a tmpfs"]
 async fn a_write_that_finds_no_room_ends_the_node_and_takes_nothing_back() {
     let dir = tempfile::tempdir().expect("dir");
-    let Some(disk) = SmallDisk::mounted(dir.path()) else {
-        println!("skipped: this process may not mount a file system");
-        return;
-    };
+    let disk = SmallDisk::mounted(dir.path());
     let mut config = common::config(dir.path());
     // Without a reserve, so that a write is the first to fail.
     config.disk = DiskLimits { reserve_bytes: Some(0), ..FULL };
@@ -428,6 +423,8 @@ async fn a_slow_follower_holds_so_many_bytes_and_nobody_up() {
     for slow in [Slow::Way, Slow::Disk] {
         let disk = Disk::default();
         let nodes = Nodes::with(|node, config| {
+            // An unoptimised build needs longer than a default heartbeat for one such entry.
+            config.profile = Profile::Continental;
             if node == 3 {
                 config.log.before_sync = Some(disk.before_sync());
             }

@@ -114,6 +114,7 @@ fn erase(state: &StateStore, log: &LogStore) {
 
 /// Not a test: the body of the child process.
 #[test]
+#[ignore = "done by children"]
 fn child() {
     let Ok(task) = std::env::var(CHILD) else { return };
     let (work, dir) = task.split_once('=').expect("work=dir");
@@ -129,7 +130,7 @@ fn child() {
 /// Runs the work up to the crash. Returns the promises, and whether it crashed.
 fn crash(work: &str, dir: &Path, point: &str) -> (Vec<String>, bool) {
     let mut child = Command::new(std::env::current_exe().expect("this test"))
-        .args(["child", "--exact", "--nocapture"])
+        .args(["child", "--exact", "--ignored", "--nocapture"])
         .env(CHILD, format!("{work}={}", dir.display()))
         .env(failpoints::VARIABLE, point)
         .stdout(Stdio::piped())

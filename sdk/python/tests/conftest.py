@@ -1,5 +1,4 @@
 import importlib.util
-import os
 import subprocess
 import sys
 import uuid
@@ -8,6 +7,8 @@ from pathlib import Path
 import pytest
 
 RELEASED = ["ec0b5463", "4f64338c", "f1ee54a4"]
+# Stored, so that the tests need no history: `git archive COMMIT:sdk/python/src/quorum_gate | xz`.
+ARCHIVES = Path(__file__).parents[3] / "tests/fixtures/released/python-sdk"
 
 
 @pytest.fixture(scope="session")
@@ -39,11 +40,7 @@ def fake(fake_qgate):
 def released(request, tmp_path_factory):
     """A released SDK, imported under another name."""
     folder = tmp_path_factory.mktemp("released")
-    # The checks run in a copy of the sources that has no history.
-    root = os.environ.get("QGATE_REPOSITORY") or Path(__file__).parents[3]
-    command = ["git", "archive", f"{request.param}:sdk/python/src/quorum_gate"]
-    archive = subprocess.run(command, cwd=root, check=True, stdout=subprocess.PIPE).stdout
-    subprocess.run(["tar", "-x"], cwd=folder, input=archive, check=True)
+    subprocess.run(["tar", "-xf", ARCHIVES / f"{request.param}.tar.xz"], cwd=folder, check=True)
     spec = importlib.util.spec_from_file_location(
         f"released_{request.param}", folder / "__init__.py"
     )

@@ -13,7 +13,9 @@ from pathlib import Path
 
 SDK = Path(__file__).resolve().parents[1]
 ROOT = SDK.parents[1]
-DEADLINE = 60
+DEADLINE = 180
+# For a client that must time out in one step of a test, and must be answered in the others.
+SHORT_TIMEOUT = 5
 
 POLICIES = """
 gates:

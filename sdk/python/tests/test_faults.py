@@ -10,7 +10,7 @@ from contextlib import ExitStack
 
 import pytest
 import trustme
-from support import DEADLINE, Server, background, http_answer, python
+from support import DEADLINE, SHORT_TIMEOUT, Server, background, http_answer, python
 
 import quorum_gate as qg
 
@@ -125,7 +125,7 @@ def test_lost_answers_are_retried_under_the_same_key(real, serve, claims):
 
 def test_a_silent_node_is_passed_over(real, serve):
     silent = serve(lambda _: silent.closed.wait() and None)
-    gate = qg.Gate([silent.url, *real.endpoints], real.keys["agent"], timeout=4)
+    gate = qg.Gate([silent.url, *real.endpoints], real.keys["agent"])
     assert gate.run(CALL, lambda _: 1) == 1
     assert len(silent.requests) == 1
 
@@ -150,7 +150,8 @@ def test_an_order_that_ended_on_its_way_is_not_run(fake, serve):
 def test_a_write_succeeds_while_its_report_is_still_retried(fake, serve, caplog):
     is_back = threading.Event()
     proxy = serve(lambda s: s.forward(fake) if "report" not in s.path or is_back.is_set() else None)
-    assert qg.Gate(proxy.url, fake.keys["agent"], timeout=1).run(CALL, lambda _: 7) == 7
+    gate = qg.Gate(proxy.url, fake.keys["agent"], timeout=SHORT_TIMEOUT)
+    assert gate.run(CALL, lambda _: 7) == 7
     assert "has not confirmed the report" in caplog.text
     is_back.set()
     assert fake.agent.run(CALL, pytest.fail) == 7
@@ -164,7 +165,7 @@ def test_a_result_that_the_gate_refuses_does_not_lose_the_report(real):
 
 def test_a_wait_ends_when_the_outage_is_too_long(fake, serve):
     proxy = serve(lambda seen: None if proxy.sent("after=") else seen.forward(fake))
-    gate = qg.Gate(proxy.url, fake.keys["agent"], timeout=1, max_outage=0.5)
+    gate = qg.Gate(proxy.url, fake.keys["agent"], timeout=SHORT_TIMEOUT, max_outage=0.5)
     with pytest.raises(qg.Unavailable) as caught:
         gate.run(qg.Call("hold.notes", {}), pytest.fail)
     assert caught.value.intent_id == fake.held()[0].id

@@ -7,7 +7,7 @@ import re
 import threading
 
 import pytest
-from support import DEADLINE, Server, background, http_answer, python
+from support import DEADLINE, SHORT_TIMEOUT, Server, background, http_answer, python
 
 import quorum_gate as qg
 
@@ -133,7 +133,7 @@ def test_a_retry_gets_the_order_of_a_submit_that_had_no_answer(real, form, phase
 
     has_expired = "failed" in phases
     with Server(lose_answers) as proxy:
-        client = qg.Gate(proxy.url, real.keys["agent"], timeout=2)
+        client = qg.Gate(proxy.url, real.keys["agent"], timeout=SHORT_TIMEOUT)
         write = writer(client, form, writes, lease=5 if has_expired else 60)
         with pytest.raises(qg.Unavailable):
             write(1)

@@ -31,7 +31,7 @@ def test_500_held_calls_share_one_connection_and_leave_the_loop_running(real):
 
         threads = threading.active_count()
         calls = asyncio.gather(*(write(n) for n in range(500)))
-        held = await asyncio.to_thread(real.held, 500)
+        held = await asyncio.to_thread(real.held, 500, timeout=DEADLINE)
         # The loop's own thread time, so that a busy machine does not count against the SDK.
         before = time.thread_time()
         for _ in range(1000):

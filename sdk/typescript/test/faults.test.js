@@ -7,6 +7,8 @@ import { deferred, never, newAgent, startGate, thrown } from "./support/gate.js"
 import { forward, serve, silence } from "./support/server.js";
 
 const dev = await startGate();
+// For a client that must time out in one step of a test, and must be answered in the others.
+const SHORT_TIMEOUT_MS = 5_000;
 const CALL = { resource: "allow.notes", key: "k" };
 const HOLD = { resource: "hold.notes" };
 const ALLOWED = { intentId: "int_1", phase: "allowed", revision: 1, status: "approved" };
@@ -131,7 +133,7 @@ test("a repeat runs under the claim whose answer never arrived", async (t) => {
     return isBack ? answer : undefined;
   });
   const { client, entered, intents } = await newAgent(dev);
-  const gate = client({ endpoint: url, timeoutMs: 2_000 });
+  const gate = client({ endpoint: url, timeoutMs: SHORT_TIMEOUT_MS });
   await thrown(Unavailable, gate.run(CALL, {}, never));
   const [id] = await entered("claimed");
   isBack = true;
@@ -143,7 +145,6 @@ test("a silent node is passed over", async (t) => {
   const silent = await serve(t, silence);
   const gate = (await newAgent(dev)).client({
     endpoint: [silent.url, ...dev.endpoints],
-    timeoutMs: 4_000,
   });
   assert.equal((await gate.run(CALL, {}, () => 1)).value, 1);
   assert.equal(silent.requests.length, 1);
@@ -155,7 +156,8 @@ test("a write succeeds while its report is still retried", async (t) => {
     isBack || !seen.url.includes("report") ? forward(dev, seen) : undefined,
   );
   const { gate, client, warnings } = await newAgent(dev);
-  assert.equal((await client({ endpoint: url, timeoutMs: 2_000 }).run(CALL, {}, () => 7)).value, 7);
+  const proxied = client({ endpoint: url, timeoutMs: SHORT_TIMEOUT_MS });
+  assert.equal((await proxied.run(CALL, {}, () => 7)).value, 7);
   assert.match(warnings.join(), /has not confirmed the report/);
   isBack = true;
   assert.equal((await gate.run(CALL, {}, never)).value, 7);
@@ -166,7 +168,7 @@ test("a wait ends when the outage is too long", async (t) => {
     seen.url.includes("/changes") ? undefined : forward(dev, seen),
   );
   const { client, entered } = await newAgent(dev);
-  const gate = client({ endpoint: url, timeoutMs: 2_000, maxOutageMs: 0 });
+  const gate = client({ endpoint: url, timeoutMs: SHORT_TIMEOUT_MS, maxOutageMs: 0 });
   const calls = [1, 2].map((n) => thrown(Unavailable, gate.run(HOLD, { n }, never)));
   const ids = (await Promise.all(calls)).map(({ intentId }) => intentId);
   assert.deepEqual(ids.sort(), (await entered("held", 2)).sort());

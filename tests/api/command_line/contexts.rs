@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 use super::{assert_fails, json, stdout, words};
 use crate::support::ports::base_port;
-use crate::support::{Dev, Process, fixture, http, qgate, turns};
+use crate::support::{Dev, Process, fixture, http, qgate};
 
 /// A command as a shell reads it: variables first, then arguments.
 fn command(home: &TempDir, line: &str) -> Command {
@@ -27,7 +27,6 @@ fn command(home: &TempDir, line: &str) -> Command {
 
 #[test]
 fn contexts_switch_between_callers() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let run = |line: &str| command(&home, line).output().unwrap();

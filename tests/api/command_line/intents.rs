@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::{assert_fails, json, stdout, words};
 use crate::support::ports::base_port;
-use crate::support::{Dev, Process, fixture, http, log_file, qgate, turns, until};
+use crate::support::{Dev, Process, fixture, http, log_file, qgate, until};
 
 /// The policies hold more than 100 records for `crm.contacts`.
 fn submit(dev: &Dev, resource: &str, records: u32) -> String {
@@ -19,7 +19,6 @@ fn submit(dev: &Dev, resource: &str, records: u32) -> String {
 
 #[test]
 fn lists_are_filtered_by_phase_and_resource() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let run = |line: &str| dev.qgate("/admin_key", &words(line));
@@ -59,7 +58,6 @@ async fn a_gate_without_the_resource_filter_gives_no_list() {
 
 #[test]
 fn a_wait_survives_a_restart_and_exits_with_the_outcome() {
-    let _turn = turns::together();
     let (home, port) = (TempDir::new().unwrap(), base_port());
     let mut dev = Dev::start(home.path(), &fixture(""), port);
     let id = submit(&dev, "crm.contacts", 500);

@@ -7,11 +7,10 @@ use tempfile::TempDir;
 
 use super::{assert_fails, json, stdout, words};
 use crate::support::ports::base_port;
-use crate::support::{Dev, fixture, http, qgate, turns};
+use crate::support::{Dev, fixture, http, qgate};
 
 #[test]
 fn a_name_is_accepted_wherever_an_id_is() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let run = |line: &str| dev.qgate("/admin_key", &words(line));

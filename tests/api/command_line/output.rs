@@ -8,11 +8,10 @@ use tempfile::TempDir;
 
 use super::{assert_fails, json, stdout, words};
 use crate::support::ports::base_port;
-use crate::support::{Dev, fixture, http, qgate, turns};
+use crate::support::{Dev, fixture, http, qgate};
 
 #[test]
 fn tables_have_names_and_units_while_json_keeps_ids_and_numbers() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let run = |line: &str| dev.qgate("/admin_key", &words(line));
@@ -98,7 +97,6 @@ async fn cluster_status_says_that_there_is_no_leader() {
 
 #[test]
 fn a_held_intent_has_aligned_rows_and_no_hit_count_of_zero() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());
     let line = "intent submit --resource crm.contacts --trigger write --record-count 500";

@@ -18,7 +18,7 @@ from datetime import datetime
 
 from zehrava_gate import Gate, GateError
 
-DEADLINE_SECONDS = 90
+DEADLINE_SECONDS = 180
 SECRET = "whsec-4711"
 POLICY = "crm-basic"
 

@@ -15,7 +15,7 @@ use self::liar::{Exchange, Liar, Lie};
 use crate::support::cluster::Cluster;
 use crate::support::node::{Node, eventually, refusal};
 use crate::support::ports::base_port;
-use crate::support::{Process, fixture, log_file, qgate, turns};
+use crate::support::{Process, fixture, log_file, qgate};
 
 /// What depends on how busy the test's machine is, and on no promise.
 const MEASURED: [&str; 3] = ["nodes", "clocks", "disks"];
@@ -69,7 +69,6 @@ fn own_build() -> &'static Path {
 
 #[tokio::test]
 async fn a_sound_cluster_passes_and_keeps_only_two_entries_of_it() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let cluster = three_nodes(own_build(), home.path());
     let (all, key) = (endpoints(&cluster), cluster.text("/admin_key"));
@@ -175,7 +174,6 @@ const LIES: &[&[(&str, &str, Lie)]] = &[
 
 #[tokio::test]
 async fn every_check_fails_if_a_node_breaks_its_promise() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let cluster = three_nodes(own_build(), home.path());
     let [first, second, third] = endpoints(&cluster);
@@ -197,7 +195,6 @@ async fn every_check_fails_if_a_node_breaks_its_promise() {
 
 #[tokio::test]
 async fn alerts_need_scrapes_rules_and_an_alertmanager() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let node = Node::start(home.path(), "").await;
     let key = fs::read_to_string(home.path().join("admin.key")).unwrap();
@@ -244,7 +241,6 @@ async fn alerts_need_scrapes_rules_and_an_alertmanager() {
 /// As if `qgate verify` had been killed.
 #[tokio::test]
 async fn a_temporary_namespace_expires_also_across_a_restart() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), "").await;
     let create = async |name: &str, lifetime: Value| {

@@ -13,7 +13,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 export const ROOT = process.env.QGATE_ROOT ?? fileURLToPath(new URL("../../..", import.meta.url));
-export const DEADLINE_MS = 60_000;
+export const DEADLINE_MS = 180_000;
 const BATCH_LINES_MAX = 1_000;
 
 /** A policy that holds every intent for one approval. */

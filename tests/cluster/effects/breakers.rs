@@ -6,11 +6,9 @@ use types::limits::BREAKER_FAULTS;
 
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::target::Target;
-use crate::support::turns;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_allowed_waits_for_a_destination_that_is_down() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -49,7 +47,6 @@ async fn what_is_allowed_waits_for_a_destination_that_is_down() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn batches_with_a_refused_item_leave_the_breaker_closed() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;

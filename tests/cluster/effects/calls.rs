@@ -6,11 +6,9 @@ use tempfile::TempDir;
 
 use crate::support::node::{LOOPBACK, Node, refusal};
 use crate::support::target::Target;
-use crate::support::turns;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_allowed_is_called_once_and_its_answer_is_kept() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -64,12 +62,14 @@ fn rows(intent: &Value) -> impl Iterator<Item = &Value> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn on_request_is_called_when_its_agent_says_so() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
     let document = |path: &str, execute: &str| {
-        format!("kind: http\nexecute: {execute}\nrequest: {{url: \"{}\"}}\n", target.url(path))
+        format!(
+            "kind: http\nexecute: {execute}\nrequest: {{url: \"{}\", timeout: 2m}}\n",
+            target.url(path)
+        )
     };
     node.put("destinations", "phone.later", &document("/later", "on_request")).await;
     node.put("destinations", "phone.calls", &document("/at-once", "on_approval")).await;
@@ -107,7 +107,6 @@ async fn on_request_is_called_when_its_agent_says_so() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_destination_that_takes_its_time_holds_up_no_other() {
-    let _turn = turns::together();
     // More than the executor reads in one round.
     const WAITING: usize = 4_200;
     let home = TempDir::new().unwrap();
@@ -151,11 +150,10 @@ async fn a_destination_that_takes_its_time_holds_up_no_other() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_calls_its_own_machine_only_where_its_configuration_says_so() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), "").await;
-    let document = format!("kind: http\nrequest: {{url: \"{}\"}}\n", target.url("/"));
+    let document = format!("kind: http\nrequest: {{url: \"{}\", timeout: 2m}}\n", target.url("/"));
     node.put("destinations", "phone.calls", &document).await;
     let id = node.submit("phone.calls", json!({ "lead_id": "1" })).await;
     let intent = node.in_phase(&id, "failed").await;
@@ -172,11 +170,11 @@ async fn a_node_calls_its_own_machine_only_where_its_configuration_says_so() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_admins_may_reach_is_closed_to_the_webhooks_of_agents() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), "outbound: {allow: [\"127.0.0.0/8\"]}\n").await;
-    let document = format!("kind: http\nrequest: {{url: \"{}\"}}\n", target.url("/calls"));
+    let document =
+        format!("kind: http\nrequest: {{url: \"{}\", timeout: 2m}}\n", target.url("/calls"));
     node.put("destinations", "phone.calls", &document).await;
     let channel = format!("kind: webhook\nurl: \"{}\"\nevents: [held]\n", target.url("/ops"));
     node.put("channels", "ops", &channel).await;

@@ -17,7 +17,6 @@ use tempfile::TempDir;
 use crate::support::node::{LOOPBACK, Node};
 use crate::support::stored::{entries, holds, look_below, master_key, rows, state};
 use crate::support::target::Target;
-use crate::support::turns;
 
 /// The value, which must be found nowhere but at the target.
 const CANARY: &str = "canary-c5a1e0d2-4711";
@@ -73,7 +72,6 @@ struct Scene {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_value_of_a_secret_is_nowhere_but_at_its_target() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     // Outside the node's directory, which is searched.
     let vault = TempDir::new().unwrap();

@@ -9,7 +9,6 @@ use tempfile::TempDir;
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::qgate;
 use crate::support::target::Target;
-use crate::support::turns;
 
 /// What a command printed, which must have exited with this code.
 #[track_caller]
@@ -20,12 +19,13 @@ fn ended(output: &Output, code: i32) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_person_has_an_intent_carried_out_and_ends_the_doubt() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
-    let document =
-        format!("kind: http\nexecute: on_request\nrequest: {{url: \"{}\"}}\n", target.url("/"));
+    let document = format!(
+        "kind: http\nexecute: on_request\nrequest: {{url: \"{}\", timeout: 2m}}\n",
+        target.url("/")
+    );
     node.put("destinations", "phone.calls", &document).await;
     let [reviewer, agent] = node.keys.clone();
     let lead = json!({ "lead_id": "1" });
@@ -72,7 +72,6 @@ async fn a_person_has_an_intent_carried_out_and_ends_the_doubt() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_operator_sees_what_a_channel_was_told() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut sink = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -109,7 +108,6 @@ async fn an_operator_sees_what_a_channel_was_told() {
 
 #[test]
 fn a_configuration_that_cannot_be_used_leaves_the_disk_as_it_is() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let config = home.path().join("node.yaml");
     #[rustfmt::skip]

@@ -12,7 +12,6 @@ use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::{Commit, FaultyProxy, Postgres};
-use crate::support::turns;
 use crate::support::{fixture, incident};
 
 /// The table of the incident; it counts how often each row was written.
@@ -130,7 +129,6 @@ pub(crate) async fn trail_with(auditor: &Client, id: &str, kind: &str) -> Vec<Va
 
 #[tokio::test(flavor = "multi_thread")]
 async fn records_are_written_once_though_leaders_are_killed_in_the_middle() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let (database, before) = contacts(&server).await;

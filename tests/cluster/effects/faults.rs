@@ -9,7 +9,6 @@ use tokio::net::TcpSocket;
 
 use crate::support::node::{LOOPBACK, Node, eventually, refusal};
 use crate::support::target::{Called, Target};
-use crate::support::turns;
 
 fn lead(number: usize) -> Value {
     json!({ "lead_id": format!("lead-{number}") })
@@ -28,7 +27,6 @@ async fn again(node: &Node, payload: &Value) -> (Verdict, String) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_gate_that_is_killed_while_it_calls_is_in_doubt_and_a_person_ends_it() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -75,7 +73,6 @@ async fn a_gate_that_is_killed_while_it_calls_is_in_doubt_and_a_person_ends_it()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_target_that_honours_the_key_is_called_again_with_it_and_a_newer_fence() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -117,7 +114,6 @@ async fn a_target_that_honours_the_key_is_called_again_with_it_and_a_newer_fence
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_later_call_that_did_nothing_ends_no_doubt_about_an_earlier_one() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -163,7 +159,6 @@ impl TargetBehaviour {
 #[tokio::test(flavor = "multi_thread")]
 #[rustfmt::skip]
 async fn only_what_proves_that_nothing_happened_is_a_failure_without_effect() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -202,7 +197,6 @@ async fn only_what_proves_that_nothing_happened_is_a_failure_without_effect() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_target_that_is_not_there_is_tried_again_and_then_given_up_without_effect() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), LOOPBACK).await;
     // Bound and not listening: connections are refused, and no other process takes the port.
@@ -248,7 +242,6 @@ async fn a_target_that_is_not_there_is_tried_again_and_then_given_up_without_eff
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_call_on_its_way_ends_before_its_node_does_and_no_other_begins() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;

@@ -9,7 +9,6 @@ use tokio::net::TcpSocket;
 
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::target::Target;
-use crate::support::turns;
 
 /// What a command that ended well printed as JSON.
 #[track_caller]
@@ -40,7 +39,6 @@ fn lead(number: usize) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_freeze_names_what_is_on_its_way_and_nothing_else_starts_before_it_ends() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -77,7 +75,6 @@ async fn a_freeze_names_what_is_on_its_way_and_nothing_else_starts_before_it_end
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_claimed_call_that_waits_for_a_connection_is_taken_back_and_made_after_the_freeze() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), LOOPBACK).await;
     // Bound and not listening: connections are refused, and no other process takes the port.
@@ -109,11 +106,10 @@ async fn a_claimed_call_that_waits_for_a_connection_is_taken_back_and_made_after
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_is_frozen_for_a_while_continues_by_itself() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
-    let document = format!("kind: http\nrequest: {{url: \"{}\"}}\n", target.url("/"));
+    let document = format!("kind: http\nrequest: {{url: \"{}\", timeout: 2m}}\n", target.url("/"));
     node.put("destinations", "phone.calls", &document).await;
     freeze(&node, &["namespace", "--for", "2s"]);
     let id = node.submit("phone.calls", lead(1)).await;

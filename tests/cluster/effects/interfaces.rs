@@ -14,7 +14,6 @@ use crate::effects::previews::{approve, diff, left_phone, undone, with_phone};
 use crate::support::cluster::Cluster;
 use crate::support::crm::{Crm, Fault};
 use crate::support::ports::base_port;
-use crate::support::turns;
 use crate::support::{fixture, incident};
 
 /// The request that makes it a destination.
@@ -48,7 +47,6 @@ pub(crate) fn overwritten(rows: &[Value], records: &Value) -> Vec<Value> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_overwritten_interface_is_seen_before_it_happens_and_put_back_after() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (crm, before) = contacts().await;
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));
@@ -86,7 +84,6 @@ async fn an_overwritten_interface_is_seen_before_it_happens_and_put_back_after()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_list_continues_under_the_next_leader_where_a_killed_one_was() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (crm, before) = contacts().await;
     let gate = Path::new(env!("CARGO_BIN_EXE_qgate"));

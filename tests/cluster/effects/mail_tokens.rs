@@ -16,7 +16,6 @@ use tokio_rustls::rustls::{ServerConfig, crypto};
 
 use crate::support::http::serve;
 use crate::support::node::{Node, eventually};
-use crate::support::turns;
 
 const USER: &str = "gate@shop.example";
 /// The base64 of `{"status":"401","schemes":"bearer"}`.
@@ -51,7 +50,6 @@ async fn microsoft_365_accepts_mails_with_an_access_token() {
 }
 
 async fn sends_with_tokens(provider: Provider, refusal: &str) {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (server, port) = MailServer::start(provider, &home).await;
     let issued = Arc::new(AtomicU32::new(0));

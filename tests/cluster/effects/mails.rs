@@ -10,7 +10,6 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 use crate::support::node::{LOOPBACK, Node};
-use crate::support::turns;
 
 const GATES: &str = include_str!("../../fixtures/incident/gates.yaml");
 const BATCH: &str = include_str!("../../fixtures/incident/broken-template.json");
@@ -18,7 +17,6 @@ const MAIL: &str = include_str!("../../fixtures/settings/mail.yaml");
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_approved_batch_is_sent_once() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();

@@ -9,7 +9,6 @@ mod canary;
 mod channels;
 mod commands;
 mod databases;
-mod disk;
 mod faults;
 mod freezes;
 mod interfaces;

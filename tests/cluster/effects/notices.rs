@@ -9,7 +9,6 @@ use tempfile::TempDir;
 
 use crate::support::node::{LOOPBACK, Node, eventually, refusal};
 use crate::support::target::{Called, Target};
-use crate::support::turns;
 
 const SECRET: &str = "whsec-4711";
 
@@ -37,7 +36,6 @@ async fn register(node: &Node, id: &str, url: &str, secret: Value) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_webhook_is_sent_again_under_its_id_also_by_the_next_process() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut sink = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -81,7 +79,6 @@ async fn a_webhook_is_sent_again_under_its_id_also_by_the_next_process() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rejection_is_told_and_a_redirect_is_not_followed() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut sink = Target::start().await;
     let mut node = Node::start(home.path(), LOOPBACK).await;
@@ -119,7 +116,6 @@ async fn a_rejection_is_told_and_a_redirect_is_not_followed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn channels_are_told_what_they_ask_for_and_their_deliveries_are_listed() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut slack = Target::start().await;
     let mut hook = Target::start().await;
@@ -178,7 +174,6 @@ async fn channels_are_told_what_they_ask_for_and_their_deliveries_are_listed() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn why_nothing_was_delivered_shows_no_file_and_no_name_of_a_secret() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut sink = Target::start().await;
     let declared = "secrets: {hook_signing: {file: crm.key, hosts: [127.0.0.1]}}\n";

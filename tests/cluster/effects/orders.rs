@@ -11,11 +11,11 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::support::DEADLINE;
 use crate::support::cluster::Cluster;
 use crate::support::node::{eventually, refusal};
 use crate::support::ports::base_port;
 use crate::support::target::Target;
-use crate::support::turns;
 
 /// Concurrent requests.
 const AT_ONCE: usize = 1_000;
@@ -24,7 +24,6 @@ const POLICY: &str = "gate:\n  default_policy:\n    - require_approval_over: 50\
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_thousand_have_executed_is_called_once() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let mut cluster = start(&home).await;
@@ -62,7 +61,6 @@ async fn what_a_thousand_have_executed_is_called_once() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_thousand_report_has_one_outcome_and_other_tokens_have_no_say() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut cluster = start(&home).await;
     let [worker, other] = [worker(&cluster, "one").await, worker(&cluster, "other").await];
@@ -146,7 +144,7 @@ async fn start(home: &TempDir) -> Cluster {
 async fn at_once(clients: &[Client], request: impl Fn(usize) -> Request) -> Vec<ApiResponse> {
     let sent = (0..AT_ONCE).map(|number| {
         let (client, request) = (clients[number % clients.len()].clone(), request(number));
-        tokio::spawn(async move { client.send_raw(request).await.unwrap() })
+        tokio::spawn(async move { client.send_raw(request.patience(DEADLINE)).await.unwrap() })
     });
     join_all(sent).await.into_iter().map(Result::unwrap).collect()
 }

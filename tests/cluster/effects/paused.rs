@@ -24,7 +24,6 @@ use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::{FaultyProxy, Postgres};
-use crate::support::turns;
 use crate::support::{fixture, incident};
 
 async fn another_leads(cluster: &Cluster, stopped: u64) {
@@ -63,7 +62,6 @@ async fn noted(database: &tokio_postgres::Client, id: &str) -> [Value; 2] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_stood_still_writes_nothing_when_it_continues() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let (database, before) = contacts(&server).await;
@@ -98,7 +96,6 @@ async fn a_leader_that_stood_still_writes_nothing_when_it_continues() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_statement_that_comes_after_a_newer_claim_is_kept_out_by_its_fence() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let (database, _) = contacts(&server).await;

@@ -13,7 +13,6 @@ use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::Postgres;
-use crate::support::turns;
 use crate::support::{fixture, incident};
 
 /// The diff of an intent in some revision, once its target was read for that.
@@ -87,7 +86,6 @@ async fn assert_earlier_previews(cluster: &Cluster, id: &str, seen: [&Value; 2])
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_overwritten_crm_is_seen_before_it_happens_and_put_back_after() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let (database, before) = contacts(&server).await;

@@ -5,7 +5,6 @@ use tempfile::TempDir;
 
 use crate::support::node::{LOOPBACK, Node};
 use crate::support::target::Target;
-use crate::support::turns;
 
 async fn behind(proxy: &Target, home: &TempDir, more: &str) -> Node {
     let outbound = format!(
@@ -26,7 +25,6 @@ async fn refuse(proxy: &mut Target, target: &Target) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_call_whose_tunnel_is_refused_is_retried_as_unsent() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut proxy, mut target) = (Target::start().await, Target::start().await);
     let node = behind(&proxy, &home, "").await;
@@ -41,7 +39,6 @@ async fn a_call_whose_tunnel_is_refused_is_retried_as_unsent() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tokens_are_requested_through_the_proxy() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut proxy, tokens) = (Target::start().await, Target::start().await);
     let target = Target::start().await;
@@ -59,7 +56,6 @@ async fn tokens_are_requested_through_the_proxy() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn webhooks_use_the_proxy_without_the_remote_dns_of_admins() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut proxy, receiver) = (Target::start().await, Target::start().await);
     let node = behind(&proxy, &home, "").await;
@@ -80,7 +76,6 @@ async fn webhooks_use_the_proxy_without_the_remote_dns_of_admins() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_proxy_variables_of_the_environment_are_ignored() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut proxy, mut target) = (Target::start().await, Target::start().await);
     let names = ["HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "http_proxy", "https_proxy"];

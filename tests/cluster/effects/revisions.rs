@@ -7,15 +7,13 @@ use tempfile::TempDir;
 
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::target::Target;
-use crate::support::turns;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_gate_writes_what_was_approved_and_the_log_verifies() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut target, mut hook) = (Target::start().await, Target::start().await);
     let mut node = Node::start(home.path(), LOOPBACK).await;
-    let document = format!("kind: http\nrequest: {{url: \"{}\"}}\n", target.url("/"));
+    let document = format!("kind: http\nrequest: {{url: \"{}\", timeout: 2m}}\n", target.url("/"));
     node.put("destinations", "crm.refunds", &document).await;
     let [reviewer, agent] = node.keys.clone();
     let qgate = |key: &str, words: &[&str], code| {

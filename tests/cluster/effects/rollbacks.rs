@@ -12,7 +12,6 @@ use crate::effects::{databases, interfaces};
 use crate::support::crm::{Crm, Fault};
 use crate::support::node::{LOOPBACK, Node, eventually, refusal};
 use crate::support::postgres::Postgres;
-use crate::support::turns;
 
 /// Records that blank the phones of these rows, and give all the same score.
 fn blanked(rows: &[Value]) -> Value {
@@ -50,7 +49,6 @@ fn written_once(crm: &Crm) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn of_a_list_that_was_refused_half_way_only_that_half_is_put_back() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), LOOPBACK).await;
     let reviewers = [node.reviewer.clone(), node.register("reviewer").await];
@@ -72,7 +70,6 @@ async fn of_a_list_that_was_refused_half_way_only_that_half_is_put_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn of_a_list_that_was_given_up_what_was_written_is_put_back() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), LOOPBACK).await;
     let reviewers = [node.reviewer.clone(), node.register("reviewer").await];
@@ -101,7 +98,6 @@ async fn of_a_list_that_was_given_up_what_was_written_is_put_back() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_changed_nothing_has_nothing_to_put_back() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), LOOPBACK).await;
     let (crm, before) = interfaces::contacts().await;
@@ -160,7 +156,6 @@ impl Target {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rollback_is_rolled_back_but_for_what_others_changed() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), LOOPBACK).await;
     let reviewers = [node.reviewer.clone(), node.register("reviewer").await];

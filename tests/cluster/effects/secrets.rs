@@ -8,11 +8,9 @@ use tempfile::TempDir;
 
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::target::Target;
-use crate::support::turns;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_secret_is_waited_for_before_anything_is_claimed() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut target = Target::start().await;
     let source = home.path().join("phone.token");

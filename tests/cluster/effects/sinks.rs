@@ -14,7 +14,6 @@ use verify::{Fault, check_stream};
 use crate::effects::notices::signed_at;
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::target::{Called, Target};
-use crate::support::turns;
 
 const SECRET: &str = "whsec-4712";
 const ARCHIVE: &str = "archive.ndjson";
@@ -119,7 +118,6 @@ async fn report_a_password(node: &Node) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_kind_of_sink_gets_the_whole_log() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     fs::write(home.path().join("secret"), SECRET).unwrap();
     let more = format!(
@@ -177,7 +175,6 @@ async fn every_kind_of_sink_gets_the_whole_log() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_outage_loses_nothing_and_holds_up_nobody() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut siem = Target::start().await;
     let more = format!("{LOOPBACK}sinks: {{files: {{archive: {ARCHIVE}}}}}\n");

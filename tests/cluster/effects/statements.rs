@@ -13,7 +13,6 @@ use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::Postgres;
-use crate::support::turns;
 
 const GATES: &str = "
 gates:
@@ -115,7 +114,6 @@ fn table(name: &str, rows: u64, measured: bool) -> Value {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_delete_approved_for_10_rows_that_hits_500_changes_nothing_and_asks_again() {
-    let _turn = turns::together();
     let mut scene = Scene::new().await;
     let reviewer = &scene.reviewers[0];
     let cascade = json!([table("tickets", 10, true), table("comments", 490, true)]);
@@ -163,7 +161,6 @@ async fn a_delete_approved_for_10_rows_that_hits_500_changes_nothing_and_asks_ag
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_ceiling_comes_only_from_rows_that_policy_or_people_have_seen() {
-    let _turn = turns::together();
     let mut scene = Scene::new().await;
     let reviewer = &scene.reviewers[0];
     let delete = |sql: &str| json!({ "sql": sql });
@@ -190,7 +187,6 @@ async fn a_ceiling_comes_only_from_rows_that_policy_or_people_have_seen() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_statement_with_a_filter_stays_held_or_is_judged_by_its_counted_rows() {
-    let _turn = turns::together();
     let mut scene = Scene::new().await;
     let reviewer = &scene.reviewers[0];
     let delete = |filter: &str| json!({ "sql": format!("DELETE FROM tickets WHERE {filter}") });
@@ -216,7 +212,6 @@ async fn a_statement_with_a_filter_stays_held_or_is_judged_by_its_counted_rows()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn inserts_and_deletes_are_previewed_written_and_rolled_back() {
-    let _turn = turns::together();
     let mut scene = Scene::new().await;
     let reviewer = &scene.reviewers[0];
     let cases = [

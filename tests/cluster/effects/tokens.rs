@@ -17,7 +17,7 @@ use crate::support::node::eventually;
 use crate::support::operator::transfer;
 use crate::support::ports::base_port;
 use crate::support::stored::{entries, files_with, holds, rows, state};
-use crate::support::{DEADLINE, qgate, turns};
+use crate::support::{DEADLINE, qgate};
 
 const SECRET: &str = "token_of_the_crm";
 const GATES: &str =
@@ -34,7 +34,6 @@ gates:
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rotating_refresh_token_survives_leader_changes_outages_and_restarts() {
-    let _turn = turns::alone();
     let (home, server) = (TempDir::new().unwrap(), AuthorizationServer::start().await);
     let mut cluster = start(home.path(), &server).await;
     call(&cluster).await;

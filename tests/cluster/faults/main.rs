@@ -2,7 +2,7 @@
 //! fail, under continuous load: in the end every node has every answer, once, and targets have done
 //! what was allowed, and no more than once.
 //!
-//! `QGATE_FAULTS` says how many faults a campaign's run has, `QGATE_FAULTS_NODES` of how many
+//! `QGATE_FAULTS_COUNT` says how many faults a campaign has, `QGATE_FAULTS_NODES` of how many
 //! nodes, `QGATE_FAULTS_KINDS` which ones, else they are all; `QGATE_FAULTS_RECORD` is a file that
 //! gets a line with the counts, `QGATE_FAULTS_GATE` another binary than that of this build.
 #![cfg(test)]
@@ -34,7 +34,7 @@ use tokio::net::TcpListener;
 
 use self::line::Line;
 use self::strike::Nemesis;
-use self::support::{digits, ground, shown};
+use self::support::{DEADLINE, digits, ground, shown};
 use self::tally::Fault;
 use self::work::Crowd;
 use self::world::{World, client_of};
@@ -49,13 +49,12 @@ fn now() -> Duration {
 /// Hexadecimal digits of a payload that makes a snapshot large, and how many there are.
 const LARGE_CHARS: usize = 4 * 1024 * 1024;
 const LARGE_ONES: usize = 6;
-/// How long one of them may take, with the retries of the client.
-const LARGE_DEADLINE: Duration = Duration::from_secs(120);
 /// Rates of clocks that drift by five percent.
 const RATES: [u32; 2] = [95, 105];
 
 /// Every kind of fault once, on three nodes.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root: creates namespaces and mounts FUSE file systems"]
 async fn every_fault_befalls_three_nodes() {
     if ground::entered("every_fault_befalls_three_nodes") {
         let kinds = Fault::weights().into_iter().map(|(fault, _)| fault);
@@ -71,7 +70,7 @@ async fn campaign() {
         let count = |name: &str, usual: u64| {
             env::var(name).map_or(usual, |text| text.parse().expect("a number"))
         };
-        let (faults, nodes) = (count("QGATE_FAULTS", 60), count("QGATE_FAULTS_NODES", 3));
+        let (faults, nodes) = (count("QGATE_FAULTS_COUNT", 60), count("QGATE_FAULTS_NODES", 3));
         let rates = match rand::random_range(0..3) {
             // A drifting clock is a fault too: three nodes tolerate no other one at the same time.
             0 if nodes > 3 => BTreeMap::from([(
@@ -155,7 +154,7 @@ async fn run(nodes: u64, faults: Vec<Fault>, rates: BTreeMap<u64, u32>) {
 async fn fill(world: &World) -> BTreeSet<String> {
     // A large submit takes seconds on a busy machine. A client that gave up earlier and sent it
     // again would only add to the work, and might never see an answer.
-    let client = client_of(&[world.machine(1).http()], &world.keys.agent, LARGE_DEADLINE);
+    let client = client_of(&[world.machine(1).http()], &world.keys.agent, DEADLINE);
     let is_purged = |id: &u64| world.machine(*id).metric("gate_purged_index") > 0.0;
     let mut ids = BTreeSet::new();
     while ids.len() < LARGE_ONES || !world.ids().iter().all(is_purged) {

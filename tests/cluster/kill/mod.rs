@@ -8,9 +8,8 @@ mod load;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
-use client::{Client, Endpoint, Request, Settings};
+use client::{Client, Endpoint, Request};
 use load::{Answered, Clients, Progress, Story};
 use rustix::process::{Signal, kill_process, test_kill_process};
 use serde_json::Value;
@@ -18,8 +17,7 @@ use tempfile::TempDir;
 
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::turns;
-use crate::support::{Dev, Process, fixture, log_file, pid, qgate, ready, until};
+use crate::support::{Dev, Process, client_settings, fixture, log_file, pid, qgate, ready, until};
 
 /// How often the node is killed.
 const KILLS: usize = 6;
@@ -45,8 +43,7 @@ const WORKERS: [Story; 13] = [
 /// A client that waits as long as a restart takes.
 fn patient(dev: &Dev, key: &str) -> Client {
     let endpoints = Endpoint::list(dev.text("/nodes/0/http")).expect("an address");
-    let mut settings = Settings::new(endpoints).with_key(dev.text(key));
-    settings.deadline = Duration::from_secs(60);
+    let settings = client_settings(endpoints).with_key(dev.text(key));
     Client::new(settings).expect("a client")
 }
 
@@ -177,7 +174,6 @@ async fn check(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn answered_writes_survive_kill_9_and_no_key_counts_twice() {
-    let _turn = turns::alone();
     let data = TempDir::new().expect("a directory");
     let mut dev = Dev::start(data.path(), &fixture(""), base_port());
     let clients = Clients {

@@ -14,14 +14,12 @@ use tempfile::TempDir;
 use crate::measured::{cluster, put, quick};
 use crate::moments::targets::now;
 use crate::support::shown;
-use crate::support::turns;
 
 const FREEZES: usize = 20;
 const CLIENTS: usize = 16;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn freezes_under_load() {
-    let _turn = turns::alone();
     let home = TempDir::new().unwrap();
     let (target, document) = quick().await;
     let mut cluster = cluster(&home, 3);

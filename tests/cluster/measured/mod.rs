@@ -22,7 +22,6 @@ use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::Postgres;
 use crate::support::shown;
-use crate::support::turns;
 
 /// Everything small is carried out at once.
 const POLICY: &str = "gate:\n  default_policy:\n    - require_approval_over: 50\n";
@@ -82,7 +81,6 @@ async fn submit(cluster: &Cluster, resource: &'static str) -> Duration {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "a measurement: make measured"]
 async fn executed_intents_compared_with_submitted_ones() {
-    let _turn = turns::alone();
     let home = TempDir::new().unwrap();
     let (target, document) = quick().await;
     let mut cluster = cluster(&home, 3);
@@ -121,7 +119,6 @@ fn memory(process: u32) -> [f64; 2] {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_preview_of_many_records() {
-    let _turn = turns::alone();
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);
     let leads = Leads::make(&server).await;

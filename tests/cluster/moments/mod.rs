@@ -26,7 +26,6 @@ use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::postgres::{Commit, FaultyProxy, Postgres};
 use crate::support::shown;
-use crate::support::turns;
 
 /// Milliseconds from when the intents are sent to when the leader is killed.
 const MOMENTS: [u64; 12] = [0, 5, 10, 15, 20, 30, 40, 55, 70, 90, 120, 160];
@@ -78,7 +77,6 @@ struct ReportedOutcome {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_is_killed_leaves_each_effect_once_or_a_doubt() {
-    let _turn = turns::alone();
     let rounds = std::env::var("MOMENTS_ROUNDS").map_or(1, |text| text.parse().expect("a number"));
     let home = TempDir::new().unwrap();
     let server = Postgres::start("", &[]);

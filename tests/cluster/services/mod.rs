@@ -25,9 +25,9 @@ use self::others::Collector;
 use self::setup::{Services, Shared};
 use crate::support::cluster::Cluster;
 use crate::support::crms::Written;
+use crate::support::faketime_library;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
-use crate::support::turns;
 
 const POLICY: &str = "\
 gates:
@@ -54,9 +54,10 @@ fn by_the_clock(home: &Path) -> (PathBuf, PathBuf) {
     let script = format!(
         "#!/bin/sh\nif [ -e {clock} ]; then\n  FAKETIME=$(cat {clock})\n  \
          export FAKETIME FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_DISABLE_SHM=1\n  \
-         export LD_PRELOAD='/usr/$LIB/faketime/libfaketimeMT.so.1'\nfi\nexec {} \"$@\"\n",
+         export LD_PRELOAD='{library}'\nfi\nexec {} \"$@\"\n",
         env!("CARGO_BIN_EXE_qgate"),
         clock = clock.display(),
+        library = faketime_library(),
     );
     fs::write(&gate, script).unwrap();
     fs::set_permissions(&gate, fs::Permissions::from_mode(0o755)).unwrap();
@@ -237,7 +238,6 @@ async fn check_log(cluster: &Cluster, home: &Path, collector: &Shared<Collector>
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_thousand_intents_are_carried_out_once_over_faults_and_a_day() {
-    let _turn = turns::alone();
     let home = TempDir::new().unwrap();
     let mut services = Services::start().await;
     let (mut cluster, clock) = cluster(home.path(), &services).await;

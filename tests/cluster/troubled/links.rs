@@ -11,11 +11,11 @@ use crate::support::history::Faults;
 use crate::support::load::{Load, listed, send_again};
 use crate::support::node::eventually;
 use crate::support::regions::{NODES, Regions, warns};
-use crate::support::{digits, shown, turns};
+use crate::support::{digits, shown};
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root: creates network namespaces"]
 async fn a_node_that_cannot_reach_the_leader_writes_and_reads_through_the_third() {
-    let _turn = turns::together();
     let name = "a_node_that_cannot_reach_the_leader_writes_and_reads_through_the_third";
     if !entered(&format!("troubled::links::{name}")) {
         return;
@@ -50,8 +50,8 @@ async fn a_node_that_cannot_reach_the_leader_writes_and_reads_through_the_third(
 
 /// At this distance a leader has several entries on their way. `make bench-regions` judges times.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root: creates network namespaces"]
 async fn on_one_continent_the_leaders_region_is_cut_off_and_nothing_is_lost() {
-    let _turn = turns::together();
     let name = "on_one_continent_the_leaders_region_is_cut_off_and_nothing_is_lost";
     if !entered(&format!("troubled::links::{name}")) {
         return;

@@ -15,7 +15,7 @@ use crate::support::cluster::Cluster;
 use crate::support::node::eventually;
 use crate::support::operator::{is_a, issue, remove};
 use crate::support::ports::base_port;
-use crate::support::{DEADLINE, Process, fixture, log_file, qgate, turns, until};
+use crate::support::{DEADLINE, Process, fixture, log_file, qgate, until};
 
 const INTENT: &str = r#"{"resource": "notes", "payload": {}}"#;
 
@@ -82,7 +82,6 @@ fn no_quorum() -> Option<(String, String)> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_last_node_names_no_leader_and_refuses_without_waiting_for_one() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let mut cluster = three(&home);
     let (leader, [follower, last]) = roles(&cluster).await;
@@ -92,7 +91,7 @@ async fn the_last_node_names_no_leader_and_refuses_without_waiting_for_one() {
     kill(&mut cluster, follower);
 
     until("it has no leader", || (cluster.metric(last, "gate_has_leader") == 0.0).then_some(()));
-    assert_eq!(cluster.status(last).await.expect("it answers")["leader_id"], Value::Null);
+    assert_eq!(cluster.expect_status(last).await["leader_id"], Value::Null);
     assert_eq!(refusal(submit(&cluster, last), DEADLINE), no_quorum());
     // A command that waits for a leader does so for five seconds.
     let soon = || refusal(submit(&cluster, last), Duration::from_secs(2));
@@ -117,7 +116,6 @@ async fn the_last_node_names_no_leader_and_refuses_without_waiting_for_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_is_cut_off_says_no_quorum_and_not_overloaded() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let mut cluster = three(&home);
     cluster.use_long_timeouts().await;
@@ -138,7 +136,6 @@ async fn a_leader_that_is_cut_off_says_no_quorum_and_not_overloaded() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn leadership_does_not_return_to_a_preferred_node_that_is_stopping() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let mut cluster = three(&home);
     cluster.stop(&[3]);
@@ -164,7 +161,6 @@ async fn leadership_does_not_return_to_a_preferred_node_that_is_stopping() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_node_that_was_started_under_its_old_id_is_replaced_in_its_directory() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let mut cluster = three(&home);
     kill(&mut cluster, 3);
@@ -205,14 +201,13 @@ async fn a_lost_node_that_was_started_under_its_old_id_is_replaced_in_its_direct
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_log_says_who_is_lost_and_who_leads_and_nothing_of_raft() {
-    let _turn = turns::together();
     let home = TempDir::new().expect("a directory");
     let mut cluster = three(&home);
     let (lost, others) = roles(&cluster).await;
     let before = others.map(|node| log(&cluster, node).len());
     kill(&mut cluster, lost);
     let leader = cluster.leader().await;
-    let term = cluster.status(leader).await.expect("it answers")["term"].clone();
+    let term = cluster.expect_status(leader).await["term"].clone();
     let silent = format!("node {lost} silent for ");
     let since = |cluster: &Cluster, at: usize| log(cluster, others[at]).split_off(before[at]);
     for at in 0..2 {

@@ -38,7 +38,7 @@ pub(crate) type Structure = fn(&mut Random, &mut Vec<u8>, &[u8]);
 pub(crate) struct Target<'a> {
     /// Folder of its corpus.
     pub(crate) name: &'a str,
-    /// Mutations per run in a release build.
+    /// Mutations per run in a release build, and in nextest's `release` profile.
     pub(crate) iterations: u64,
     /// Words of its grammar.
     pub(crate) words: &'a [&'a [u8]],
@@ -52,7 +52,8 @@ impl Target<'_> {
     /// Runs the check, which panics where a promise is broken, and else names what it reached.
     pub(crate) fn run(self, check: impl Fn(&[u8]) -> String) {
         let seed = number("FUZZ_SEED").unwrap_or(SEED);
-        let scale = if cfg!(debug_assertions) { DEBUG_DIVISOR } else { 1 };
+        let is_full = std::env::var("NEXTEST_PROFILE").is_ok_and(|profile| profile == "release");
+        let scale = if cfg!(debug_assertions) && !is_full { DEBUG_DIVISOR } else { 1 };
         let iterations = number("FUZZ_ITERATIONS").unwrap_or(self.iterations / scale);
         println!("{}: FUZZ_SEED={seed} FUZZ_ITERATIONS={iterations}", self.name);
         let mut run = Run::new(self.name, check);

@@ -7,3 +7,8 @@ mod lookups;
 mod postgres;
 mod rest;
 mod smtp;
+
+/// Every time-out that a test does not check: the longest that a destination may have.
+const TIMEOUT_MS: u32 = types::limits::CONNECTOR_TIMEOUT_MS_MAX;
+/// The same for the waits of the tests themselves.
+const DEADLINE: std::time::Duration = std::time::Duration::from_millis(TIMEOUT_MS as u64);

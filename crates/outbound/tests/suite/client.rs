@@ -24,7 +24,7 @@ pub(crate) fn post(url: String) -> OutboundRequest {
         url,
         headers: vec![("X-One".into(), "1".into())],
         body: "payload".into(),
-        timeout: Duration::from_secs(20),
+        timeout: crate::DEADLINE,
         keeps: limits::CAPTURE_BYTES_MAX,
     }
 }
@@ -174,7 +174,7 @@ async fn a_reset_and_a_silence_are_lost_too() {
     let result = client().send(post(format!("http://{address}/"))).await;
     assert!(matches!(result, Err(SendError::Lost(_))), "{result:?}");
     let mut request = post(format!("http://{address}/"));
-    request.timeout = Duration::from_millis(1_000);
+    request.timeout = Duration::from_secs(3);
     let result = client().send(request).await;
     assert!(matches!(&result, Err(SendError::Lost(why)) if why.contains("timed")), "{result:?}");
     // Giving up closes the connection.
@@ -210,9 +210,9 @@ async fn a_handshake_that_fails_is_no_connection() {
         let mut rest = Vec::new();
         stream.read_to_end(&mut rest).await.unwrap();
     });
-    for timeout in [20_000, 1_000] {
+    for timeout in [crate::DEADLINE, Duration::from_secs(3)] {
         let mut request = post(format!("https://{address}/"));
-        request.timeout = Duration::from_millis(timeout);
+        request.timeout = timeout;
         let result = client().send(request).await;
         assert!(
             matches!(&result, Err(SendError::NotConnected { what, .. }) if what.contains("TLS")),
@@ -284,7 +284,7 @@ async fn other_protocols_begin_tls_where_they_have_come_to_it() {
     let mut roots = Roots::none();
     roots.add_pem(pem(&certificate).as_bytes()).unwrap();
     let client = Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), roots);
-    let within = Duration::from_secs(20);
+    let within = crate::DEADLINE;
     let mut stream = client.open("localhost", address.port(), within).await.unwrap();
     stream.write_all(b"?").await.unwrap();
     let mut stream = client.secure(stream).await.unwrap();

@@ -9,3 +9,6 @@ mod http;
 mod proxy;
 mod rotation;
 mod tokens;
+
+/// Every time-out that a test does not check.
+const DEADLINE: std::time::Duration = std::time::Duration::from_secs(120);

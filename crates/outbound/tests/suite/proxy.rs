@@ -202,7 +202,7 @@ async fn a_proxy_that_is_down_or_silent_is_not_bypassed() {
     let (_never_accepts, silent) = listen().await;
     let (target, address) = listen().await;
     let mut request = post(format!("http://{address}/"));
-    request.timeout = Duration::from_secs(1);
+    request.timeout = Duration::from_secs(3);
     for (proxy, what) in [(down.local_addr().unwrap(), "is unreachable"), (silent, "timed out")] {
         let client = through(Proxy::new(&format!("http://{proxy}")).unwrap(), loopback());
         let error = client.send(request.clone()).await.unwrap_err();
@@ -237,7 +237,7 @@ async fn bypassed_hosts_and_other_protocols_connect_directly_under_the_rule() {
 
     let (database, address) = listen().await;
     let client = through(settings, loopback());
-    let _opened = client.open("127.0.0.1", address.port(), Duration::from_secs(20)).await.unwrap();
+    let _opened = client.open("127.0.0.1", address.port(), crate::DEADLINE).await.unwrap();
     database.accept().await.unwrap();
     assert_untouched(&proxy);
 }

@@ -10,14 +10,15 @@ use gate::log::{Committed, Consistency, Log as _, Reach, Status};
 use gate::seal::DataKey;
 use ledger::query;
 use replica::raft::NodeAddress;
-use replica::{Begin, Config, JoinPlan, Replica};
+use replica::{Begin, Config, JoinPlan, Profile, Replica};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use types::{LogIndex, LogTime, NodeId};
 
 use super::bootstrap;
 
-pub const LONG: Duration = Duration::from_secs(30);
+/// The deadline of every wait whose duration a test does not check.
+pub const LONG: Duration = Duration::from_secs(180);
 
 /// A node's data directory and listener, while it runs and while it is stopped.
 pub struct NodeSlot {
@@ -100,6 +101,9 @@ impl Cluster {
         let dir: &Path = place.dir.path();
         let key = self.key.clone();
         let mut config = Config::new(dir.to_owned(), NodeId(place.node), address, key);
+        // With the default profile, a busy machine causes elections that no test expects.
+        config.profile = Profile::Continental;
+        config.leader_wait = config.propose_wait;
         if let Some((_, first)) = self.running.first_key_value() {
             let cluster_id = first.status().cluster_id;
             let token = join_token::sign(&self.key, &cluster_id, LogTime(u64::MAX));

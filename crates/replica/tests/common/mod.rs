@@ -6,7 +6,6 @@ pub mod peer;
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use gate::log::{Committed, Log as _, Reach};
 use gate::seal::DataKey;
@@ -32,7 +31,7 @@ pub fn config(dir: &Path) -> Config {
 
 pub async fn start(config: Config) -> Arc<Replica> {
     let replica = Replica::start(config, None).await.expect("start");
-    let leader = replica.wait_for_leader(Duration::from_secs(30)).await;
+    let leader = replica.wait_for_leader(cluster::LONG).await;
     assert_eq!(leader, Ok(NodeId(1)));
     replica
 }

@@ -4,7 +4,6 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
 use gate::log::Log as _;
 use ledger::{ChangeCluster, NewNode};
@@ -17,6 +16,7 @@ use store::state::Backup;
 use tempfile::TempDir;
 use types::NodeId;
 
+use crate::common::cluster::LONG;
 use crate::common::{
     bootstrap, change_cluster, config, create_namespace, namespace_of, propose, start,
 };
@@ -39,7 +39,7 @@ fn words() -> RestoreReason {
 async fn started(config: Config) -> Arc<Replica> {
     let id = config.node;
     let replica = Replica::start(config, None).await.expect("start");
-    assert_eq!(replica.wait_for_leader(Duration::from_secs(30)).await, Ok(id));
+    assert_eq!(replica.wait_for_leader(LONG).await, Ok(id));
     replica
 }
 

@@ -14,6 +14,7 @@ use replica::clock::{Reading, TimeSource};
 use replica::{Config, ReplayError, ReplayReport, ReplayVerdict, Replica, StartError};
 use types::{LogIndex, LogTime, NodeId};
 
+use crate::common::cluster::LONG;
 use crate::common::{
     bootstrap, config, create_namespace, damage_leaf, namespace_of, propose, start, tick,
 };
@@ -287,7 +288,7 @@ async fn status_shows_the_one_node() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    let status = tokio::time::timeout(Duration::from_secs(60), shows).await.expect("it shows it");
+    let status = tokio::time::timeout(LONG, shows).await.expect("it shows it");
     assert_eq!(
         (status.node, status.leader, status.term),
         (NodeId(1), Some(NodeId(1)), committed.term)

@@ -6,11 +6,12 @@ use std::process::Command;
 pub(crate) struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// `None` where this process may not mount one.
-    pub(crate) fn mounted(at: &Path) -> Option<Self> {
+    pub(crate) fn mounted(at: &Path) -> Self {
         let mut mount = Command::new("mount");
         let mounted = mount.args(["-t", "tmpfs", "-o", "size=128m", "tmpfs"]).arg(at).output();
-        mounted.is_ok_and(|output| output.status.success()).then(|| Self(at.to_owned()))
+        let mounted = mounted.expect("`mount` is installed");
+        assert!(mounted.status.success(), "mounting a tmpfs needs root: {mounted:?}");
+        Self(at.to_owned())
     }
 
     /// Resizes the disk in one step, so that a node never sees it partly filled.

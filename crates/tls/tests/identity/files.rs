@@ -19,7 +19,7 @@ pub(crate) const CLUSTER: &str = "0123456789abcdef0123456789abcdef";
 pub(crate) const OTHER_CLUSTER: &str = "ffffffffffffffffffffffffffffffff";
 
 /// Longer than anything takes, so that a test that hangs ends.
-pub(crate) const WITHIN: Duration = Duration::from_secs(20);
+pub(crate) const WITHIN: Duration = Duration::from_secs(120);
 
 pub(crate) fn node(number: u64) -> NodeName {
     NodeName::new(CLUSTER, number).unwrap()

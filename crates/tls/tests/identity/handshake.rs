@@ -212,7 +212,7 @@ async fn whoever_is_silent_is_not_waited_for() {
     assert_eq!(refused, Some(TlsError::TimedOut { peer: at, within: WITHIN }));
     let (accepted, connected) = sockets().await;
     let refused = identity.connect(connected, &node(2), WITHIN).await.err().unwrap().to_string();
-    assert!(refused.ends_with(" timed out after 20000 ms; try again"), "{refused}");
+    assert!(refused.ends_with(" timed out after 120000 ms; try again"), "{refused}");
     drop(accepted);
 }
 

@@ -49,6 +49,7 @@ fn shown(place: &MountedDisk) -> String {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 #[rustfmt::skip]
 fn a_process_ends_where_it_is_told_to() {
     use Operation::{Create, Link, Remove, Rename, Sync, SyncDirectory, Write};
@@ -74,7 +75,7 @@ fn a_process_ends_where_it_is_told_to() {
     for (operation, path, skip, there, left) in cases {
         let expected = there.into_iter().zip(left);
         for (when, (there, left)) in [When::Before, When::After].into_iter().zip(expected) {
-            let Some(place) = place(ROOM_BYTES) else { return };
+            let place = place(ROOM_BYTES);
             let mut child = child(&place);
             let what = format!("{when:?} {operation:?} number {skip}");
             place.disk.kill_at(child.id(), Point::new(operation, path).when(when).skip(skip));
@@ -91,9 +92,10 @@ fn a_process_ends_where_it_is_told_to() {
 
 /// A file matches by each current name, and by no earlier one.
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn a_point_is_found_by_any_name_of_a_file() {
     for (name, is_hit) in [("two", true), ("dir/three", true), ("dir/one", false)] {
-        let Some(place) = place(ROOM_BYTES) else { return };
+        let place = place(ROOM_BYTES);
         let mut child = child(&place);
         let before = if is_hit { 0 } else { 2 };
         let point = Point::new(Operation::Write, move |path| path == name).skip(before);
@@ -108,8 +110,9 @@ fn a_point_is_found_by_any_name_of_a_file() {
 
 /// A failed operation is not done, so there is no point after it.
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn an_operation_that_fails_is_no_point_to_end_after() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     let mut child = child(&place);
     place.disk.fail_syncs(1, |_| true);
     place.disk.kill_at(child.id(), Point::new(Operation::Sync, |_| true).when(When::After));

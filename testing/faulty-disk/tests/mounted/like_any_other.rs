@@ -106,8 +106,9 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn while_nothing_fails_it_is_as_any_other() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     let mut runner = TestRunner::new(ProptestConfig { cases: 60, ..ProptestConfig::default() });
     let tested = runner.run(&steps(), |steps| {
         let (own, plain) = (TempDir::new_in(place.dir.path()), TempDir::new());

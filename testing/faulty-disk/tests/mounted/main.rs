@@ -49,20 +49,10 @@ impl MountedDisk {
     }
 }
 
-/// `None` where this process may not mount.
-fn place(room_bytes: u64) -> Option<MountedDisk> {
+fn place(room_bytes: u64) -> MountedDisk {
     let (disk, dir) = (Disk::new(room_bytes), TempDir::new().expect("a directory"));
-    match disk.mount(dir.path()) {
-        Ok(mounted) => Some(MountedDisk { disk, mounted, dir }),
-        // Missing permissions, no `/dev/fuse`, or no program that grants the permissions.
-        Err(error)
-            if [ErrorKind::PermissionDenied, ErrorKind::NotFound].contains(&error.kind()) =>
-        {
-            println!("skipped: this process may not mount a file system: {error}");
-            None
-        }
-        Err(error) => panic!("not mounted: {error}"),
-    }
+    let mounted = disk.mount(dir.path()).expect("mounting needs root and /dev/fuse");
+    MountedDisk { disk, mounted, dir }
 }
 
 /// Every name below a directory with its kind, its number of links and its content.
@@ -104,8 +94,9 @@ fn has_failed(error: &io::Error) -> bool {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn a_cut_is_seen_by_whoever_comes_after_it() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     let path = place.at("file");
     let mut file = File::create(&path).unwrap();
     file.write_all(b"synced").unwrap();
@@ -125,8 +116,9 @@ fn a_cut_is_seen_by_whoever_comes_after_it() {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn what_was_open_when_the_power_went_fails_for_ever() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     let path = place.at("file");
     let (root, mut file) = (File::open(place.dir.path()).unwrap(), File::create(&path).unwrap());
     place.sync_names();
@@ -152,9 +144,10 @@ fn what_was_open_when_the_power_went_fails_for_ever() {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn a_file_that_was_put_in_the_place_of_another_is_one_or_the_other() {
     for is_synced in [false, true] {
-        let Some(place) = place(ROOM_BYTES) else { return };
+        let place = place(ROOM_BYTES);
         let (path, new) = (place.at("file"), place.at("new"));
         fs::write(&path, "old").unwrap();
         File::open(&path).unwrap().sync_all().unwrap();
@@ -176,8 +169,9 @@ fn a_file_that_was_put_in_the_place_of_another_is_one_or_the_other() {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn a_full_disk_takes_nothing_that_needs_room() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     let path = place.at("file");
     fs::write(&path, [7; 10_000]).unwrap();
     let free = place.free_bytes();
@@ -211,9 +205,10 @@ fn a_full_disk_takes_nothing_that_needs_room() {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn a_small_disk_takes_as_much_as_it_has_room_for() {
     // Not a multiple of the block size, at which the kernel would split a write.
-    let Some(place) = place(12_000) else { return };
+    let place = place(12_000);
     let mut file = File::create(place.at("file")).unwrap();
     assert_eq!(place.free_bytes(), 2 * 4096);
     assert_eq!(file.write(&[1; 10_000]).unwrap(), 10_000);
@@ -234,8 +229,9 @@ fn a_small_disk_takes_as_much_as_it_has_room_for() {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn a_sync_that_fails_is_not_made_good_by_the_next() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     let path = place.at("file");
     let mut file = File::create(&path).unwrap();
     place.sync_names();
@@ -258,8 +254,9 @@ fn a_sync_that_fails_is_not_made_good_by_the_next() {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn what_a_sync_is_for_is_durable_at_its_end() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     let path = place.at("file");
     let mut file = File::create(&path).unwrap();
     place.sync_names();
@@ -278,8 +275,9 @@ fn what_a_sync_is_for_is_durable_at_its_end() {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn a_file_without_a_name_is_there_as_long_as_it_is_open() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     let path = place.at("file");
     fs::write(&path, "content").unwrap();
     let mut file = File::open(&path).unwrap();
@@ -292,8 +290,9 @@ fn a_file_without_a_name_is_there_as_long_as_it_is_open() {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn a_bit_flips() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     fs::create_dir(place.at("dir")).unwrap();
     let path = place.at("dir/file");
     fs::write(&path, "aaa").unwrap();
@@ -306,8 +305,9 @@ fn a_bit_flips() {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn a_program_runs_from_it_and_files_are_locked_on_it() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     // The kernel maps it into memory.
     let program = place.at("program");
     fs::copy("/bin/sh", &program).unwrap();
@@ -321,8 +321,9 @@ fn a_program_runs_from_it_and_files_are_locked_on_it() {
 }
 
 #[test]
+#[ignore = "needs root: mounts a FUSE file system"]
 fn it_is_mounted_no_more_though_somebody_has_a_file_open() {
-    let Some(place) = place(ROOM_BYTES) else { return };
+    let place = place(ROOM_BYTES);
     let path = place.at("file");
     let mut file = File::create(&path).unwrap();
     let MountedDisk { disk, mounted, dir } = place;

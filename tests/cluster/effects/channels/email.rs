@@ -9,7 +9,6 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::{PAGE, delivery, flood, node_with};
 use crate::support::node::eventually;
-use crate::support::turns;
 
 /// The recipients and the contents of the mails that were accepted.
 type Mails = Arc<Mutex<Vec<(String, String)>>>;
@@ -73,7 +72,6 @@ fn channel(port: u16, to: &str, resource: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_temporary_refusal_is_tried_again_and_a_permanent_one_is_not() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, (port, mails)) = (node_with(home.path(), &[]).await, server().await);
     node.put("channels", "grey", &channel(port, "grey@example.com", "crm.grey")).await;
@@ -106,7 +104,6 @@ async fn a_temporary_refusal_is_tried_again_and_a_permanent_one_is_not() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_mail_has_values_only_if_its_channel_opts_in() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, (port, mails)) = (node_with(home.path(), &[]).await, server().await);
     let with_values = channel(port, "ann@example.com", "crm.refund") + "show_values: true\n";
@@ -125,7 +122,6 @@ async fn a_mail_has_values_only_if_its_channel_opts_in() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_flood_is_a_few_mails() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, (port, mails)) = (node_with(home.path(), &[]).await, server().await);
     node.put("channels", "mail", &channel(port, "ann@example.com", "crm.flood")).await;

@@ -12,7 +12,6 @@ use super::{PAGE, delivery, flood, node_with, reviewer};
 use crate::support::http::{MockResponse, serve};
 use crate::support::node::eventually;
 use crate::support::target::Target;
-use crate::support::turns;
 
 const PAGERDUTY: &str = include_str!("../../../../examples/channels/pagerduty.yaml");
 const TEAMS: &str = include_str!("../../../../examples/channels/teams.yaml");
@@ -60,7 +59,6 @@ impl PagerDuty {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_alert_is_open_while_its_intent_is_held() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = node_with(home.path(), &[("pagerduty_key", ROUTING_KEY)]).await;
     let pagerduty = Arc::new(Mutex::new(PagerDuty::default()));
@@ -111,7 +109,6 @@ async fn an_alert_is_open_while_its_intent_is_held() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_backlog_of_one_receiver_holds_up_no_other() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = node_with(home.path(), &[]).await;
     let slow =
@@ -133,7 +130,6 @@ async fn the_backlog_of_one_receiver_holds_up_no_other() {
 /// 300 s: learn.microsoft.com/connectors/teams.
 #[tokio::test(flavor = "multi_thread")]
 async fn teams_gets_cards_and_a_flood_in_a_few() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let cards: Arc<Mutex<Vec<(Instant, Value)>>> = Arc::default();
     let shared = cards.clone();
@@ -181,7 +177,6 @@ async fn teams_gets_cards_and_a_flood_in_a_few() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_held_intent_finds_the_groups_that_it_needs() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = node_with(home.path(), &[("key", "k\"1")]).await;
     let mut target = Target::start().await;

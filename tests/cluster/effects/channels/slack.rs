@@ -14,7 +14,6 @@ use crate::support::cluster::Cluster;
 use crate::support::crm::Crm;
 use crate::support::node::{Node, eventually};
 use crate::support::ports::base_port;
-use crate::support::turns;
 
 const EXAMPLE: &str = include_str!("../../../../examples/channels/slack-app.yaml");
 const SECRETS: [(&str, &str); 2] = [("slack_token", TOKEN), ("slack_signing", SIGNING)];
@@ -39,7 +38,6 @@ async fn one_node(home: &TempDir) -> (Node, Slack) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn two_people_decide_across_a_change_of_leader_and_are_told_the_truth() {
-    let _turn = turns::alone();
     let home = TempDir::new().unwrap();
     let (policies, secrets) = (home.path().join("policies"), home.path().join("secrets.yaml"));
     fs::create_dir(&policies).unwrap();
@@ -89,7 +87,6 @@ async fn two_people_decide_across_a_change_of_leader_and_are_told_the_truth() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_signed_fresh_clicks_of_known_users_decide() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, slack) = one_node(&home).await;
     let id = node.submit("crm.<!channel>", json!({ "id": 1 })).await;
@@ -129,7 +126,6 @@ async fn only_signed_fresh_clicks_of_known_users_decide() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_click_of_a_suspended_person_decides_nothing() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (node, slack) = one_node(&home).await;
     let id = node.submit("crm.contacts", json!({ "id": 1 })).await;
@@ -149,7 +145,6 @@ async fn the_click_of_a_suspended_person_decides_nothing() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn buttons_decide_only_what_their_message_showed() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, slack) = one_node(&home).await;
     let crm = Crm::start(&[json!({ "id": "1", "phone": "555", "city": "Oslo" })]).await;
@@ -193,7 +188,6 @@ fn labels(message: &Value) -> Vec<Value> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn approve_is_offered_and_accepted_only_with_the_values_that_matter() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, slack) = one_node(&home).await;
     let shown = node.admin.get(&["v1", "channels", "app"]).await.unwrap();
@@ -234,7 +228,6 @@ async fn approve_is_offered_and_accepted_only_with_the_values_that_matter() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn approve_invites_no_click_after_a_warning_and_is_missing_after_a_rejection() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, slack) = one_node(&home).await;
     let (plain, broken) = (json!({ "body": "Hi Ann" }), json!({ "body": "Hi {{name}}" }));
@@ -259,7 +252,6 @@ async fn approve_invites_no_click_after_a_warning_and_is_missing_after_a_rejecti
 
 #[tokio::test(flavor = "multi_thread")]
 async fn errors_are_no_deliveries_and_a_flood_is_a_few_messages() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let (mut node, slack) = one_node(&home).await;
     slack.state().errors.push_back("not_in_channel");

@@ -110,7 +110,7 @@ async fn what_was_written_and_not_answered_is_in_doubt() {
 #[tokio::test]
 async fn an_answer_that_never_ends_is_in_doubt() {
     let mut bench = Bench::new().await;
-    bench.target.timeout_ms = 1_000;
+    bench.target.timeout_ms = 3_000;
     let listener = bench.listener.take().unwrap();
     let server = tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();

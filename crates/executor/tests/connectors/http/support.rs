@@ -49,7 +49,7 @@ impl Bench {
                 url: format!("{base}/calls"),
                 headers: Vec::new(),
                 body: Some("{{ payload }}".into()),
-                timeout_ms: 20_000,
+                timeout_ms: crate::TIMEOUT_MS,
                 honours_idempotency_key: false,
                 success: vec![StatusRange { first: 200, last: 299 }],
                 failed_without_effect: vec![
@@ -108,7 +108,7 @@ impl Bench {
     pub(crate) async fn answered(&mut self, answer: &[u8]) -> (Outcome, String) {
         let server = serve(self.listener.take().unwrap(), answer.to_vec());
         let outcome = self.run().await;
-        let served = tokio::time::timeout(Duration::from_secs(10), server).await;
+        let served = tokio::time::timeout(crate::DEADLINE, server).await;
         let served = served.unwrap_or_else(|_| panic!("nobody called: {outcome:?}"));
         let (listener, request) = served.unwrap();
         self.listener = Some(listener);

@@ -41,7 +41,7 @@ impl Shop {
 
     /// Answers the first request of a new connection.
     async fn accept(&self, answer: &[u8]) -> (TcpStream, String) {
-        let accepted = tokio::time::timeout(Duration::from_secs(10), self.listener.accept());
+        let accepted = tokio::time::timeout(crate::DEADLINE, self.listener.accept());
         let (mut stream, _) = accepted.await.expect("nobody connected").unwrap();
         let request = respond(&mut stream, answer).await;
         (stream, request)

@@ -18,7 +18,7 @@ async fn tls_is_spoken_with_who_proves_its_name() {
     let mut scene = Scene::of(1).await;
     scene.target.tls = true;
     let mut roots = Roots::none();
-    roots.add_pem(scene.shared.authority.as_bytes()).unwrap();
+    roots.add_pem(scene.authority.as_bytes()).unwrap();
     let loopback = || AddressRule::new(&["127.0.0.0/8", "::1/128"]).unwrap();
     #[rustfmt::skip]
     let cases = [

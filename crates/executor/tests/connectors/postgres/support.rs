@@ -1,7 +1,5 @@
-//! A table of contacts for each test, on a server that they share.
+//! A table of contacts for each test, on a server of its own.
 
-use std::sync::atomic::{AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -33,19 +31,8 @@ const TABLE: &str = "
         UPDATE (email, phone, score, industry, seen, tags) ON contacts TO gate;
 ";
 
-/// A server, and the certificate of its authority.
-pub(crate) struct Shared {
-    pub(crate) server: Postgres,
-    pub(crate) authority: String,
-}
-
-/// The server of all tests that run now; it ends with the last of them.
-pub(crate) fn shared() -> Arc<Shared> {
-    static RUNNING: Mutex<Weak<Shared>> = Mutex::new(Weak::new());
-    let mut running = RUNNING.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-    if let Some(shared) = running.upgrade() {
-        return shared;
-    }
+/// Starts a server; returns it with the certificate of its authority.
+fn start_server() -> (Postgres, String) {
     let mut params = CertificateParams::new(Vec::new()).unwrap();
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let issuer = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
@@ -58,9 +45,7 @@ pub(crate) fn shared() -> Arc<Shared> {
     ];
     let files = files.each_ref().map(|(name, text)| (*name, text.as_str()));
     let server = Postgres::start("ssl = on\nlog_statement = all", &files);
-    let shared = Arc::new(Shared { server, authority: pem("CERTIFICATE", issuer.der()) });
-    *running = Arc::downgrade(&shared);
-    shared
+    (server, pem("CERTIFICATE", issuer.der()))
 }
 
 fn pem(what: &str, der: &[u8]) -> String {
@@ -70,7 +55,9 @@ fn pem(what: &str, der: &[u8]) -> String {
 
 /// A table of its own, and what writing to it needs.
 pub(crate) struct Scene {
-    pub(crate) shared: Arc<Shared>,
+    _server: Postgres,
+    /// The certificate of the authority that certifies the server.
+    pub(crate) authority: String,
     pub(crate) admin: tokio_postgres::Client,
     pub(crate) target: PostgresTarget,
     pub(crate) context: Context,
@@ -80,13 +67,11 @@ pub(crate) struct Scene {
 impl Scene {
     /// Contacts with the ids from 1.
     pub(crate) async fn of(rows: u32) -> Self {
-        static SCHEMAS: AtomicU32 = AtomicU32::new(1);
-        let shared = shared();
-        let schema = format!("test{}", SCHEMAS.fetch_add(1, Ordering::Relaxed));
-        let admin = shared.server.admin("postgres").await;
-        // Others make the same user in the same moment.
+        let (server, authority) = start_server();
+        let schema = "test1".to_owned();
+        let admin = server.admin("postgres").await;
         let user = format!("CREATE ROLE gate LOGIN PASSWORD '{CANARY}'");
-        let _ = admin.batch_execute(&user).await;
+        admin.batch_execute(&user).await.unwrap();
         let begin = format!("CREATE SCHEMA {schema}; SET search_path = {schema}");
         admin.batch_execute(&begin).await.unwrap();
         let table = TABLE
@@ -104,7 +89,7 @@ impl Scene {
         let table = |name: &str| TableName { schema: schema.clone(), name: name.into() };
         let target = PostgresTarget {
             host: "127.0.0.1".into(),
-            port: shared.server.port,
+            port: server.port,
             database: "postgres".into(),
             user: "gate".into(),
             password: Some("${secret:crm}".into()),
@@ -113,8 +98,8 @@ impl Scene {
             key: "id".into(),
             columns: Vec::new(),
             effects: table("quorum_gate_effects"),
-            statement_timeout_ms: 20_000,
-            lock_timeout_ms: 20_000,
+            statement_timeout_ms: crate::TIMEOUT_MS,
+            lock_timeout_ms: crate::TIMEOUT_MS,
             whole_rows: false,
             operations: Vec::new(),
             takes_statements: false,
@@ -130,7 +115,7 @@ impl Scene {
             retries,
             drain: Duration::ZERO,
         };
-        Self { shared, admin, target, context, folder }
+        Self { _server: server, authority, admin, target, context, folder }
     }
 
     pub(crate) fn place(&self) -> SessionContext<'_> {

@@ -29,7 +29,7 @@ fn request(method: &str, url: String, body: Option<&str>) -> HttpTarget {
         url,
         headers: Vec::new(),
         body: body.map(str::to_owned),
-        timeout_ms: 20_000,
+        timeout_ms: crate::TIMEOUT_MS,
         honours_idempotency_key: false,
         success: vec![StatusRange { first: 200, last: 299 }],
         failed_without_effect: Vec::new(),

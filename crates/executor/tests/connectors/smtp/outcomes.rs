@@ -53,7 +53,7 @@ async fn silence_is_a_doubt_only_behind_the_last_line() {
     ];
     for (expected, script) in cases {
         let mut bench = Bench::new().await.script(script);
-        bench.target.timeout_ms = 1_000;
+        bench.target.timeout_ms = 3_000;
         let (word, why, _) = told(bench.run().await);
         assert!(word == expected && why.contains("timed out"), "{expected}: {word} {why}");
     }

@@ -61,7 +61,7 @@ impl Bench {
                 subject: "{{ payload.subject }}".into(),
                 text: Some("{{ payload.body }}".into()),
                 html: None,
-                timeout_ms: 20_000,
+                timeout_ms: crate::TIMEOUT_MS,
             },
             material: TemplateData {
                 payload: Payload::Json(

@@ -349,7 +349,7 @@ async fn whatever_is_raced_is_as_if_one_came_after_the_other() {
                     tokio::task::yield_now().await;
                 }
             };
-            let waits = tokio::time::timeout(Duration::from_secs(20), waits).await;
+            let waits = tokio::time::timeout(Duration::from_secs(120), waits).await;
             assert!(waits.is_ok(), "{step:?} never came to the log");
             steps.push(step);
             answers.push(Some(answer));

@@ -11,7 +11,6 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use crate::support::node::{NO_BALLAST, Node, eventually, refusal};
-use crate::support::turns;
 
 const MIB: u32 = 1_048_576;
 
@@ -53,7 +52,6 @@ async fn continues_without_new_things(node: &Node, held: &str) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn below_the_reserve_nothing_new_is_taken_until_there_is_room_again() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), "").await;
     let held = node.submit("crm.contacts", json!({ "id": 1 })).await;
@@ -77,14 +75,14 @@ async fn below_the_reserve_nothing_new_is_taken_until_there_is_room_again() {
 struct SmallDisk(PathBuf);
 
 impl SmallDisk {
-    /// `None` where this process may not mount one.
-    fn mounted(at: &Path, mib: usize) -> Option<Self> {
+    fn mounted(at: &Path, mib: usize) -> Self {
         fs::create_dir_all(at).unwrap();
         let size = format!("size={mib}m");
         let mut mount = Command::new("mount");
         let mounted = mount.args(["-t", "tmpfs", "-o", &size, "tmpfs"]).arg(at).output();
-        let mounted = mounted.is_ok_and(|output| output.status.success());
-        mounted.then(|| Self(at.to_owned()))
+        let mounted = mounted.expect("`mount` is installed");
+        assert!(mounted.status.success(), "mounting a tmpfs needs root: {mounted:?}");
+        Self(at.to_owned())
     }
 }
 
@@ -113,14 +111,11 @@ impl Drop for SmallDisk {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root: mounts a tmpfs"]
 async fn a_small_disk_that_fills_is_full_before_its_end_and_has_room_when_some_is_freed() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let data = home.path().join("data");
-    let Some(disk) = SmallDisk::mounted(&data, 256) else {
-        println!("skipped: this process may not mount a file system");
-        return;
-    };
+    let disk = SmallDisk::mounted(&data, 256);
     let mut node = Node::start(home.path(), "").await;
     assert_eq!(node.metric("gate_disk_reserve_bytes"), f64::from(64 * MIB), "a quarter of it");
     let held = node.submit("crm.contacts", json!({ "id": 1 })).await;
@@ -137,14 +132,11 @@ async fn a_small_disk_that_fills_is_full_before_its_end_and_has_room_when_some_i
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root: mounts a tmpfs"]
 async fn a_disk_that_is_full_to_its_end_stops_the_node_and_the_ballast_lets_it_start_again() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let data = home.path().join("data");
-    let Some(disk) = SmallDisk::mounted(&data, 256) else {
-        println!("skipped: this process may not mount a file system");
-        return;
-    };
+    let disk = SmallDisk::mounted(&data, 256);
     let mut node = Node::start(home.path(), "").await;
     let held = node.submit("crm.contacts", json!({ "id": 1 })).await;
     let ballast = data.join("ballast");
@@ -181,7 +173,6 @@ async fn a_disk_that_is_full_to_its_end_stops_the_node_and_the_ballast_lets_it_s
 
 #[tokio::test(flavor = "multi_thread")]
 async fn data_beyond_its_quota_takes_nothing_new() {
-    let _turn = turns::together();
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), "disk_quota_bytes: 268435456\n").await;
     let held = node.submit("crm.contacts", json!({ "id": 1 })).await;
