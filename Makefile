@@ -61,9 +61,10 @@ test-release: ## run the slow checks (as root): older upgrades, packages, plante
 	@$(MAKE) --no-print-directory test-old-upgrades moments faults planted-faults
 
 .PHONY: test-old-upgrades
-test-old-upgrades: tools-test-rust
+test-old-upgrades: tools-test-rust tools-agents
 	@$(STAGE) build-released scripts/build-commit a23f655
 	@$(STAGE) old-upgrades $(NEXTEST) --profile release --run-ignored all --test upgrade
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) old-mcp scripts/test-mcp --released -k released
 
 .PHONY: lint tidy clippy lint-python lint-javascript alerts
 lint: tidy clippy lint-python lint-javascript alerts docs ## run all linters and type checkers
@@ -203,7 +204,8 @@ measured: tools-build tools-postgresql ## measure executing, freezing and previe
 
 moments: tools-build tools-postgresql ## kill the leader at twelve moments of its calls, 25 times each; ROUNDS=1 changes it
 	@$(STAGE) build cargo test $(BUILD) --test cluster --no-run
-	@MOMENTS_ROUNDS=$(ROUNDS) $(STAGE) moments cargo test $(BUILD) --test cluster moments:: -- --nocapture
+	@MOMENTS_ROUNDS=$(ROUNDS) $(STAGE) moments cargo test $(BUILD) --test cluster moments:: -- \
+		--nocapture --test-threads 1
 
 .PHONY: faults planted-faults
 RUNS ?= 1

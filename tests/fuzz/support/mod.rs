@@ -28,8 +28,6 @@ const SEED: u64 = 20_260_101;
 const MUTATED_BYTES_MAX: usize = 8 * 1024;
 /// Inputs that reached something new, in addition to the corpus.
 const POOL_MAX: usize = 2_000;
-/// Without optimisation everything takes this much longer.
-const DEBUG_DIVISOR: u64 = 20;
 
 /// How inputs of a target are built, tried in turn with plain mutations.
 pub(crate) type Structure = fn(&mut Random, &mut Vec<u8>, &[u8]);
@@ -38,7 +36,7 @@ pub(crate) type Structure = fn(&mut Random, &mut Vec<u8>, &[u8]);
 pub(crate) struct Target<'a> {
     /// Folder of its corpus.
     pub(crate) name: &'a str,
-    /// Mutations per run in a release build, and in nextest's `release` profile.
+    /// Mutations per run.
     pub(crate) iterations: u64,
     /// Words of its grammar.
     pub(crate) words: &'a [&'a [u8]],
@@ -52,9 +50,7 @@ impl Target<'_> {
     /// Runs the check, which panics where a promise is broken, and else names what it reached.
     pub(crate) fn run(self, check: impl Fn(&[u8]) -> String) {
         let seed = number("FUZZ_SEED").unwrap_or(SEED);
-        let is_full = std::env::var("NEXTEST_PROFILE").is_ok_and(|profile| profile == "release");
-        let scale = if cfg!(debug_assertions) && !is_full { DEBUG_DIVISOR } else { 1 };
-        let iterations = number("FUZZ_ITERATIONS").unwrap_or(self.iterations / scale);
+        let iterations = number("FUZZ_ITERATIONS").unwrap_or(self.iterations);
         println!("{}: FUZZ_SEED={seed} FUZZ_ITERATIONS={iterations}", self.name);
         let mut run = Run::new(self.name, check);
         let mut pool = self.seeds.clone();
