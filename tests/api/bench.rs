@@ -74,6 +74,25 @@ fn adds_up(printed: &Value) {
     assert_eq!(number(printed, "/sent"), counted, "{printed:#}");
 }
 
+#[test]
+fn dev_and_bench_report_a_development_build() {
+    let _turn = turns::together();
+    let data = TempDir::new().unwrap();
+    let dev = Dev::start(data.path(), &fixture(""), base_port());
+    let call = fixture("duplicate-call.json");
+    let words = ["bench", "--intent", call.to_str().unwrap(), "--vary", "/payload/lead_id"];
+    let words = [&words[..], &["--rate", "1", "--warm-up", "0", "--seconds", "1"]].concat();
+    let of_bench = dev.qgate("/agent_key", &words).stderr;
+    let of_dev = std::fs::read(data.path().join("dev.log")).unwrap();
+
+    let is_development = Path::new(qgate().get_program()).ends_with("debug/qgate");
+    let is_note = |line: &&str| line.contains("development build") && line.contains("--release");
+    for stderr in [of_dev, of_bench] {
+        let said = String::from_utf8_lossy(&stderr);
+        assert_eq!(said.lines().filter(is_note).count(), usize::from(is_development), "{said}");
+    }
+}
+
 #[tokio::test]
 async fn what_it_says_it_sent_stands_in_the_audit_log() {
     let data = TempDir::new().unwrap();

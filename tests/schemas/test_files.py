@@ -7,7 +7,7 @@ import reference
 from documents import KINDS, ROOT, errors, load, parts, resolved, schema
 from jsonschema import Draft7Validator
 
-FOLDERS = ["examples", "crates/qgate/packs", "deploy", "tests/fixtures/released"]
+FOLDERS = ["examples", "crates/qgate-commands/packs", "deploy", "tests/fixtures/released"]
 # The first pattern that matches the end of a path gives its schema. None is another tool's file.
 PATTERNS = {
     "deploy/compose.yaml": None,

@@ -1,5 +1,7 @@
 //! Answers: status, headers and a JSON body.
 
+use std::fmt::Display;
+
 use reqwest::header::HeaderMap;
 use serde::de::DeserializeOwned;
 use serde::{Serialize, Serializer};
@@ -31,12 +33,19 @@ pub fn decode<T: DeserializeOwned>(body: &Value) -> Result<T, Error> {
 }
 
 fn decode_from<T: DeserializeOwned>(endpoint: &str, body: &Value) -> Result<T, Error> {
-    let invalid = |what| Error::NotAGate { endpoint: endpoint.to_owned(), what };
-    if !body.is_object() {
-        return Err(invalid("an answer that is not a JSON object".to_owned()));
-    }
     // Read directly from a `Value`, a flattened struct fails on integers of more than 64 bits.
-    serde_json::from_str(&body.to_string()).map_err(|error| invalid(error.to_string()))
+    serde_json::from_str(&object_text(endpoint, body)?).map_err(|error| invalid(endpoint, &error))
+}
+
+fn object_text(endpoint: &str, body: &Value) -> Result<String, Error> {
+    if !body.is_object() {
+        return Err(invalid(endpoint, &"an answer that is not a JSON object"));
+    }
+    Ok(body.to_string())
+}
+
+fn invalid(endpoint: &str, what: &dyn Display) -> Error {
+    Error::NotAGate { endpoint: endpoint.to_owned(), what: what.to_string() }
 }
 
 /// The response of an endpoint.

@@ -8,6 +8,7 @@ use std::time::Duration;
 use api::legacy::BatchLineHead;
 use api::legacy::aliases::REQUEST_KEY_ALIAS;
 use api::{IntentFields, field};
+use futures::future::BoxFuture;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -72,7 +73,15 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::send`], if the whole batch is refused; refused lines are results.
-    pub async fn submit_batch(&self, lines: &str, key: &str) -> Result<Vec<BatchLine>, Error> {
+    pub fn submit_batch<'a>(
+        &'a self,
+        lines: &'a str,
+        key: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<BatchLine>, Error>> {
+        Box::pin(self.send_batch(lines, key))
+    }
+
+    async fn send_batch(&self, lines: &str, key: &str) -> Result<Vec<BatchLine>, Error> {
         let numbered = lines.trim_end().split('\n').zip(1_u64..);
         let text: Vec<_> = numbered.map(|(line, at)| keyed(line, &format!("{key}-{at}"))).collect();
         let sent = text.len();

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use serde_json::Value;
 use tokio::time::{Instant, timeout};
 
@@ -66,7 +67,12 @@ impl Events {
     /// # Errors
     /// As [`Client::send`]: the refusal of the request. If no stream opens within the deadline of
     /// a request, [`Error::NoQuorum`] if an endpoint returned 503, or else [`Error::Unreachable`].
-    pub async fn next(&mut self) -> Result<Event, Error> {
+    #[allow(clippy::should_implement_trait, reason = "it is awaited, as on a stream")]
+    pub fn next(&mut self) -> BoxFuture<'_, Result<Event, Error>> {
+        Box::pin(self.read_next())
+    }
+
+    async fn read_next(&mut self) -> Result<Event, Error> {
         loop {
             if let Some(event) = self.whole_event()? {
                 if event.id.is_some() {

@@ -1,6 +1,7 @@
 //! Submitting and deciding. A block and a duplicate are decisions, not errors.
 
 use api::legacy::SubmitHead;
+use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
 use crate::answer::{ApiResponse, TypedBody};
@@ -141,24 +142,26 @@ impl Client {
     ///
     /// # Errors
     /// As [`Client::submit`].
-    pub async fn submit_request(&self, request: Request) -> Result<Submitted, Error> {
-        let answer = self.send_raw(request).await?;
-        let object = answer.body.as_object();
-        let head = object.and_then(|all| SubmitHead::deserialize(all).ok()).unwrap_or_default();
-        // An intent that was joined may be running already.
-        let read = if head.joined { Verdict::of_intent } else { Verdict::of_status };
-        let verdict = head.status.and_then(read);
-        let id = head.intent_id.map(str::to_owned);
-        match (verdict, id) {
-            (Some(verdict), Some(id)) if answer.status == 200 || answer.status == 409 => {
-                Ok(Submitted { verdict, id, answer })
+    pub fn submit_request(&self, request: Request) -> BoxFuture<'_, Result<Submitted, Error>> {
+        Box::pin(async move {
+            let answer = self.send_raw(request).await?;
+            let object = answer.body.as_object();
+            let head = object.and_then(|all| SubmitHead::deserialize(all).ok()).unwrap_or_default();
+            // An intent that was joined may be running already.
+            let read = if head.joined { Verdict::of_intent } else { Verdict::of_status };
+            let verdict = head.status.and_then(read);
+            let id = head.intent_id.map(str::to_owned);
+            match (verdict, id) {
+                (Some(verdict), Some(id)) if answer.status == 200 || answer.status == 409 => {
+                    Ok(Submitted { verdict, id, answer })
+                }
+                _ if answer.is_success() => Err(Error::NotAGate {
+                    endpoint: answer.endpoint,
+                    what: "an intent without `intentId` and a known `status`".to_owned(),
+                }),
+                _ => Err(Error::Refused(Box::new(Refusal::of(&answer)))),
             }
-            _ if answer.is_success() => Err(Error::NotAGate {
-                endpoint: answer.endpoint,
-                what: "an intent without `intentId` and a known `status`".to_owned(),
-            }),
-            _ => Err(Error::Refused(Box::new(Refusal::of(&answer)))),
-        }
+        })
     }
 
     /// Reads an intent.

@@ -3,9 +3,12 @@
 //! After a connection error, an incomplete response or a 503 the next endpoint is tried; any other
 //! response is final. After a round over all endpoints the client backs off with jitter.
 //! Invariant: every request ends by its deadline, whatever the endpoints do.
+//!
+//! The futures are boxed so that the retry loop is compiled here, and not in each calling crate.
 
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -191,12 +194,14 @@ impl Client {
     /// [`Error::Unreachable`] if no endpoint answered, [`Error::NoQuorum`] if all that answered
     /// returned 503, [`Error::Refused`] for every other status that is not 2xx,
     /// [`Error::NotAGate`] for an answer that is not JSON.
-    pub async fn send(&self, request: Request) -> Result<ApiResponse, Error> {
-        let answer = self.send_raw(request).await?;
-        if !answer.is_success() {
-            return Err(Error::Refused(Box::new(Refusal::of(&answer))));
-        }
-        Ok(answer)
+    pub fn send(&self, request: Request) -> BoxFuture<'_, Result<ApiResponse, Error>> {
+        Box::pin(async move {
+            let answer = self.send_raw(request).await?;
+            if !answer.is_success() {
+                return Err(Error::Refused(Box::new(Refusal::of(&answer))));
+            }
+            Ok(answer)
+        })
     }
 
     /// Reads plain text, such as metrics: from the first endpoint only, without retries or the key.
@@ -204,54 +209,60 @@ impl Client {
     /// # Errors
     /// [`Error::Unreachable`] if it did not answer, [`Error::NotAGate`] for a status that is not
     /// 2xx and for a body that is not UTF-8.
-    pub async fn text(&self, segments: &[&str]) -> Result<String, Error> {
-        let Some(endpoint) = self.endpoints.first() else {
-            return Err(crate::EndpointError::Empty.into());
-        };
-        let name = endpoint.to_string();
-        let silent = |error: &reqwest::Error| {
-            Error::Unreachable(vec![FailedAttempt::at(endpoint, innermost(error))])
-        };
-        let request = Request::get(segments).anonymous();
-        let built = self.build(endpoint, &request, &fresh_key()).timeout(self.deadline);
-        let response = built.send().await.map_err(|error| silent(&error))?;
-        let status = response.status();
-        let bytes = body_of(response).await.map_err(|error| silent(&error))?;
-        let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
-        match text {
-            Some(text) if status.is_success() => Ok(text),
-            _ => {
-                let what = format!("status {} instead of text", status.as_u16());
-                Err(Error::NotAGate { endpoint: name, what })
+    pub fn text<'a>(&'a self, segments: &'a [&'a str]) -> BoxFuture<'a, Result<String, Error>> {
+        Box::pin(async move {
+            let Some(endpoint) = self.endpoints.first() else {
+                return Err(crate::EndpointError::Empty.into());
+            };
+            let name = endpoint.to_string();
+            let silent = |error: &reqwest::Error| {
+                Error::Unreachable(vec![FailedAttempt::at(endpoint, innermost(error))])
+            };
+            let request = Request::get(segments).anonymous();
+            let built = self.build(endpoint, &request, &fresh_key()).timeout(self.deadline);
+            let response = built.send().await.map_err(|error| silent(&error))?;
+            let status = response.status();
+            let bytes = body_of(response).await.map_err(|error| silent(&error))?;
+            let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
+            match text {
+                Some(text) if status.is_success() => Ok(text),
+                _ => {
+                    let what = format!("status {} instead of text", status.as_u16());
+                    Err(Error::NotAGate { endpoint: name, what })
+                }
             }
-        }
+        })
     }
 
     /// The certificate that the first endpoint shows, in DER; `None` without TLS.
     ///
     /// # Errors
     /// [`Error::Unreachable`] if it did not answer, or the certificate is not trusted.
-    pub async fn certificate(&self) -> Result<Option<Vec<u8>>, Error> {
-        let Some(endpoint) = self.endpoints.first().filter(|first| first.is_https()) else {
-            return Ok(None);
-        };
-        let request = self.build(endpoint, &Request::get(&["livez"]).anonymous(), &fresh_key());
-        let response = request.timeout(self.deadline).send().await.map_err(|error| {
-            Error::Unreachable(vec![FailedAttempt::at(endpoint, innermost(&error))])
-        })?;
-        let shown = response.extensions().get::<reqwest::tls::TlsInfo>();
-        Ok(shown.and_then(|shown| shown.peer_certificate()).map(<[u8]>::to_vec))
+    pub fn certificate(&self) -> BoxFuture<'_, Result<Option<Vec<u8>>, Error>> {
+        Box::pin(async move {
+            let Some(endpoint) = self.endpoints.first().filter(|first| first.is_https()) else {
+                return Ok(None);
+            };
+            let request = self.build(endpoint, &Request::get(&["livez"]).anonymous(), &fresh_key());
+            let response = request.timeout(self.deadline).send().await.map_err(|error| {
+                Error::Unreachable(vec![FailedAttempt::at(endpoint, innermost(&error))])
+            })?;
+            let shown = response.extensions().get::<reqwest::tls::TlsInfo>();
+            Ok(shown.and_then(|shown| shown.peer_certificate()).map(<[u8]>::to_vec))
+        })
     }
 
     /// Sends a request and returns the response with any status but 503.
     ///
     /// # Errors
     /// As [`Client::send`] without [`Error::Refused`].
-    pub async fn send_raw(&self, mut request: Request) -> Result<ApiResponse, Error> {
-        if let Some(key) = self.idempotency_key.as_ref().filter(|_| request.has_drawn_key) {
-            request.idempotency_key = Some(key.clone());
-        }
-        self.send_under(&request, request.idempotency_key.as_deref()).await
+    pub fn send_raw(&self, mut request: Request) -> BoxFuture<'_, Result<ApiResponse, Error>> {
+        Box::pin(async move {
+            if let Some(key) = self.idempotency_key.as_ref().filter(|_| request.has_drawn_key) {
+                request.idempotency_key = Some(key.clone());
+            }
+            self.send_under(&request, request.idempotency_key.as_deref()).await
+        })
     }
 
     /// As [`Client::send_raw`]; an error after which the outcome is unknown names this key.

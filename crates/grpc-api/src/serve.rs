@@ -6,6 +6,7 @@
 use std::io;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use proto::gate::audit_server::AuditServer;
 use proto::gate::intents_server::IntentsServer;
 use proto::health::health_check_response::ServingStatus;
@@ -33,11 +34,20 @@ const TELL_WATCHES: Duration = Duration::from_millis(250);
 ///
 /// # Errors
 /// If the server fails.
-pub async fn serve(
+pub fn serve(
     listener: TcpListener,
     entrance: tls::Entrance,
     http: Http,
-    shutdown: impl Future<Output = ()> + Send + 'static,
+    shutdown: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, io::Result<()>> {
+    Box::pin(serve_until_shutdown(listener, entrance, http, shutdown))
+}
+
+async fn serve_until_shutdown(
+    listener: TcpListener,
+    entrance: tls::Entrance,
+    http: Http,
+    shutdown: BoxFuture<'static, ()>,
 ) -> io::Result<()> {
     let (stop, stopped) = oneshot::channel();
     let (checks, status) = watch::channel(ServingStatus::Unknown);

@@ -2,6 +2,7 @@
 //!
 //! Invariant: no tool is called, and a list that cannot be read to its end is an error.
 
+use futures::future::LocalBoxFuture;
 use serde_json::Value;
 use tokio::sync::mpsc;
 
@@ -25,7 +26,11 @@ pub struct Tool {
 ///
 /// # Errors
 /// The server does not start, does not answer, or has too many tools.
-pub async fn list_tools(server: Server, name: &str) -> Result<Vec<Tool>, Error> {
+pub fn list_tools(server: Server, name: &str) -> LocalBoxFuture<'_, Result<Vec<Tool>, Error>> {
+    Box::pin(ask_for_tools(server, name))
+}
+
+async fn ask_for_tools(server: Server, name: &str) -> Result<Vec<Tool>, Error> {
     // Nobody answers the server's own messages, but they must not fill its output.
     let (output, mut unasked) = mpsc::channel(QUEUE_MESSAGES_MAX);
     let reader = Tasks::default();

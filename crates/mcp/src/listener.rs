@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt as _;
+use futures::future::LocalBoxFuture;
 use futures::stream;
 use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt as _, Empty, Full, StreamBody};
@@ -86,13 +87,18 @@ impl Listener {
     ///
     /// # Errors
     /// Settings that are not valid, and an address that cannot be bound.
-    pub async fn bind_for_users(address: SocketAddr, users: UserSettings) -> Result<Self, Error> {
-        let access = |bound| Ok(Access::Users(Box::new(ResourceServer::new(users, bound)?)));
-        let listener = Self::open(address, access).await?;
-        if let Access::Users(server) = &listener.admission.access {
-            server.check_issuer().await;
-        }
-        Ok(listener)
+    pub fn bind_for_users(
+        address: SocketAddr,
+        users: UserSettings,
+    ) -> LocalBoxFuture<'static, Result<Self, Error>> {
+        Box::pin(async move {
+            let access = |bound| Ok(Access::Users(Box::new(ResourceServer::new(users, bound)?)));
+            let listener = Self::open(address, access).await?;
+            if let Access::Users(server) = &listener.admission.access {
+                server.check_issuer().await;
+            }
+            Ok(listener)
+        })
     }
 
     /// The address, with the port that was chosen for port 0.

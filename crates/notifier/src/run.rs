@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use futures::{StreamExt as _, stream};
 use gate::ids::unix_ms;
 use gate::{Dispatch, Gate, GateError, woken};
@@ -45,7 +46,19 @@ const LATE_MS: u64 = 60_000;
 const REPORT_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
 /// Sends what is due until the stop signal; running deliveries then get a moment to complete.
-pub async fn run(gate: Arc<Gate>, context: Arc<Context>, mut stopping: watch::Receiver<bool>) {
+pub fn run(
+    gate: Arc<Gate>,
+    context: Arc<Context>,
+    stopping: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(run_until_stopped(gate, context, stopping))
+}
+
+async fn run_until_stopped(
+    gate: Arc<Gate>,
+    context: Arc<Context>,
+    mut stopping: watch::Receiver<bool>,
+) {
     let mut effects = gate.effects();
     let mut round = Round {
         gate,

@@ -4,18 +4,14 @@
 //! through all of them.
 
 use clap::{Arg, CommandFactory, FromArgMatches, Parser, Subcommand};
+use qgate_commands::{ClientCommand, WitnessArgs};
+use qgate_terminal::connection::CONTEXT_ID;
+use qgate_terminal::global::Global;
 
-use crate::commands::people::{grants, groups, queue};
-use crate::commands::setup::{completion, context};
-use crate::commands::{
-    agent, audit, bench, budget, channel, cluster, demo, destination, dev, execution, freeze,
-    health, hook, inspect, intent, legal_hold, mcp, namespace, policy, quota, serve, sink, verify,
-    witness,
-};
-use crate::terminal::connection::CONTEXT_ID;
-use crate::terminal::global::Global;
+use crate::node::{DemoArgs, DevArgs, InspectArgs, ServeArgs};
 
 #[cfg(test)]
+#[cfg(feature = "node")]
 mod reference;
 
 /// Quorum Gate checks an agent's writes against policy before they happen.
@@ -55,89 +51,13 @@ pub(crate) struct Cli {
 /// The subcommand.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    Dev(dev::DevArgs),
-    Demo(demo::DemoArgs),
-    Serve(serve::ServeArgs),
-    Health(health::HealthArgs),
-    /// Show the name and role that belong to your API key, and the gate that you are connected to.
-    #[command(after_help = "Example: qgate whoami --context production")]
-    Whoami,
-    /// Save connection settings as named contexts, and switch between them.
-    #[command(subcommand, after_help = "Example: qgate context use production")]
-    Context(context::ContextCommand),
-    Completion(completion::CompletionArgs),
-    /// Check, apply, read and simulate policies.
-    #[command(
-        subcommand,
-        after_help = "Example: qgate policy lint policies && qgate policy apply policies"
-    )]
-    Policy(policy::PolicyCommand),
-    /// Configure destinations, which define how allowed intents are executed.
-    #[command(
-        subcommand,
-        after_help = "Example: qgate destination put leads.outbound_call phone.yaml"
-    )]
-    Destination(destination::DestinationCommand),
-    /// Configure channels, which send notifications about intents.
-    #[command(subcommand, after_help = "Example: qgate channel put ops ops.yaml")]
-    Channel(channel::ChannelCommand),
-    /// Configure sinks, which receive the audit log as it grows, and show their progress.
-    #[command(subcommand, after_help = "Example: qgate sink put siem siem.yaml")]
-    Sink(sink::SinkCommand),
-    /// Submit, read, approve and reject intents. An intent is an agent's request to make one write.
-    #[command(subcommand, after_help = "Example: qgate intent list --status held")]
-    Intent(intent::IntentCommand),
-    /// Review held intents in groups of similar ones, called kinds, and approve or reject many at
-    /// once.
-    #[command(subcommand, after_help = "Example: qgate queue list")]
-    Queue(queue::QueueCommand),
-    /// Manage standing approvals, which approve a limited number of similar intents in advance.
-    #[command(subcommand, after_help = "Example: qgate standing list")]
-    Standing(grants::StandingCommand),
-    /// Let another reviewer approve in your place.
-    #[command(subcommand, after_help = "Example: qgate delegation list")]
-    Delegation(grants::DelegationCommand),
-    /// Manage the groups of people that approval rules refer to.
-    #[command(subcommand, after_help = "Example: qgate group list")]
-    Group(groups::GroupCommand),
-    /// Act as a worker: claim allowed intents to execute, send heartbeats and report results.
-    #[command(
-        subcommand,
-        after_help = "Example: qgate execution claim --destination 'crm.*' --wait 30s"
-    )]
-    Execution(execution::ExecutionCommand),
-    Mcp(Box<mcp::McpArgs>),
-    Hook(hook::HookArgs),
-    /// Register and administer agents, workers and people.
-    #[command(subcommand, after_help = "Example: qgate agent register crm-bot --owner team-a")]
-    Agent(agent::AgentCommand),
-    /// Create and list namespaces, and remove temporary namespaces.
-    #[command(subcommand, after_help = "Example: qgate namespace create sales")]
-    Namespace(namespace::NamespaceCommand),
-    /// Search, export and verify the audit log.
-    #[command(subcommand, after_help = "Example: qgate audit show int_2c2846cac3071a90")]
-    Audit(audit::AuditCommand),
-    /// Show the status of the cluster, and manage its nodes and backups.
-    #[command(
-        subcommand,
-        after_help = "Example: qgate cluster token > join.token && qgate cluster status"
-    )]
-    Cluster(cluster::ClusterCommand),
-    Freeze(freeze::FreezeArgs),
-    Unfreeze(freeze::UnfreezeArgs),
-    /// Manage legal holds, which prevent payloads from being erased.
-    #[command(subcommand, after_help = "Example: qgate legal-hold list")]
-    LegalHold(legal_hold::LegalHoldCommand),
-    Verify(verify::VerifyArgs),
-    /// Limit the requests, intents and bytes that agents may send, and show their current usage.
-    #[command(subcommand, after_help = "Example: qgate quota list")]
-    Quota(quota::QuotaCommand),
-    /// Show how much of each budget is used, and when more becomes available.
-    #[command(subcommand, after_help = "Example: qgate budget list")]
-    Budget(budget::BudgetCommand),
-    Bench(bench::BenchArgs),
-    Inspect(inspect::InspectArgs),
-    Witness(witness::WitnessArgs),
+    Dev(DevArgs),
+    Demo(DemoArgs),
+    Serve(ServeArgs),
+    #[command(flatten)]
+    Client(Box<ClientCommand>),
+    Inspect(InspectArgs),
+    Witness(WitnessArgs),
 }
 
 impl Cli {
@@ -166,6 +86,7 @@ fn with_option(command: clap::Command, option: &Arg) -> clap::Command {
 }
 
 #[cfg(test)]
+#[cfg(feature = "node")]
 mod tests {
     use super::*;
 

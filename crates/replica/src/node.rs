@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicU32;
 use std::time::{Duration, Instant};
 
 use failpoints::Bug;
-use futures::future::join_all;
+use futures::future::{BoxFuture, join_all};
 use gate::log::ProposeError;
 use openraft::Raft;
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -76,7 +76,14 @@ impl Replica {
     ///
     /// # Errors
     /// [`StartError`] says what is wrong with the data or the configuration.
-    pub async fn start(
+    pub fn start(
+        config: Config,
+        listener: Option<TcpListener>,
+    ) -> BoxFuture<'static, Result<Arc<Self>, StartError>> {
+        Box::pin(Self::open_and_start(config, listener))
+    }
+
+    async fn open_and_start(
         mut config: Config,
         listener: Option<TcpListener>,
     ) -> Result<Arc<Self>, StartError> {

@@ -45,7 +45,19 @@ pub struct Context {
 }
 
 /// Asks while this node leads, until the stop signal.
-pub async fn run(gate: Arc<Gate>, context: Arc<Context>, mut stopping: watch::Receiver<bool>) {
+pub fn run(
+    gate: Arc<Gate>,
+    context: Arc<Context>,
+    stopping: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(run_until_stopped(gate, context, stopping))
+}
+
+async fn run_until_stopped(
+    gate: Arc<Gate>,
+    context: Arc<Context>,
+    mut stopping: watch::Receiver<bool>,
+) {
     let mut round = Round::new(gate, context);
     let mut clock = tokio::time::interval(LOOK_EVERY);
     clock.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use gate::{Gate, GateError, woken};
 use ledger::{Effect, OrderRow};
 use tokio::sync::watch;
@@ -46,7 +47,19 @@ const AGAIN_AFTER: [Duration; 5] = [
 
 /// Runs what is runnable until the stop signal. Started calls then complete, limited by their own
 /// time-outs, and no new ones start.
-pub async fn run(gate: Arc<Gate>, context: Arc<Context>, mut stopping: watch::Receiver<bool>) {
+pub fn run(
+    gate: Arc<Gate>,
+    context: Arc<Context>,
+    stopping: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(run_until_stopped(gate, context, stopping))
+}
+
+async fn run_until_stopped(
+    gate: Arc<Gate>,
+    context: Arc<Context>,
+    mut stopping: watch::Receiver<bool>,
+) {
     let meters = Arc::new(ExecutorMeters::default());
     loop {
         meters.leader_term(None);

@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use client::{Client, Error};
+use futures::future::LocalBoxFuture;
 use hyper::body::Incoming;
 use hyper::{Request, StatusCode};
 use parking_lot::Mutex;
@@ -75,7 +76,19 @@ struct Hook {
 }
 
 /// Answers the events of Claude Code until `stop` completes.
-pub async fn serve_hook(settings: HookSettings, listener: Listener, stop: impl Future) {
+pub fn serve_hook(
+    settings: HookSettings,
+    listener: Listener,
+    stop: LocalBoxFuture<'static, ()>,
+) -> LocalBoxFuture<'static, ()> {
+    Box::pin(serve_until_stopped(settings, listener, stop))
+}
+
+async fn serve_until_stopped(
+    settings: HookSettings,
+    listener: Listener,
+    stop: LocalBoxFuture<'static, ()>,
+) {
     let HookSettings { client, prefix, reading, expires_in, keep, wait } = settings;
     // Orders have no lease, since Claude Code gives no sign of life while its tool runs.
     let (lease, nonces) = (None, Nonces::default());

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use futures::future::LocalBoxFuture;
 use hyper::body::Incoming;
 use hyper::header::{ALLOW, HeaderValue, WWW_AUTHENTICATE};
 use hyper::{HeaderMap, Method, StatusCode};
@@ -30,11 +31,20 @@ struct Endpoint {
 ///
 /// # Errors
 /// A server that cannot be started.
-pub async fn serve_http(
+pub fn serve_http(
     settings: ProxySettings,
     server: Server,
     listener: Listener,
-    stop: impl Future,
+    stop: LocalBoxFuture<'static, ()>,
+) -> LocalBoxFuture<'static, Result<(), Error>> {
+    Box::pin(serve_until_stopped(settings, server, listener, stop))
+}
+
+async fn serve_until_stopped(
+    settings: ProxySettings,
+    server: Server,
+    listener: Listener,
+    stop: LocalBoxFuture<'static, ()>,
 ) -> Result<(), Error> {
     let isolation = Isolation::new(settings.key.clone());
     let proxy = Proxy::start(settings, listener.users(), server, Upstream::for_many)?;

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use client::Backoff;
 use futures::StreamExt as _;
+use futures::future::LocalBoxFuture;
 use hyper::{HeaderMap, Method, StatusCode};
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -57,10 +58,18 @@ struct Reader {
 ///
 /// # Errors
 /// A server that cannot be started, or that exits.
-pub async fn serve_stdio(
+pub fn serve_stdio(
     settings: ProxySettings,
     server: Server,
-    stop: impl Future,
+    stop: LocalBoxFuture<'static, ()>,
+) -> LocalBoxFuture<'static, Result<(), Error>> {
+    Box::pin(serve_until_stopped(settings, server, stop))
+}
+
+async fn serve_until_stopped(
+    settings: ProxySettings,
+    server: Server,
+    stop: LocalBoxFuture<'static, ()>,
 ) -> Result<(), Error> {
     let (output, written) = streams::output();
     let proxy =

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::LocalBoxFuture;
 use futures::{StreamExt as _, stream};
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::body::Incoming;
@@ -61,13 +62,19 @@ impl ServerUrl {
     ///
     /// # Errors
     /// Metadata that cannot be read or is not safe to use, and a sign-in that fails.
-    pub async fn with_oauth(self, settings: UpstreamOAuth) -> Result<Self, Error> {
-        if self.headers.contains_key(AUTHORIZATION) {
-            let what = "the header Authorization would replace the access token".into();
-            return Err(Error { what, next: "remove it from --upstream-header-env" });
-        }
-        let credentials = Credentials::new(&self.url.to_string(), &self.headers, settings).await?;
-        Ok(Self { credentials: Some(Arc::new(credentials)), ..self })
+    pub fn with_oauth(
+        self,
+        settings: UpstreamOAuth,
+    ) -> LocalBoxFuture<'static, Result<Self, Error>> {
+        Box::pin(async move {
+            if self.headers.contains_key(AUTHORIZATION) {
+                let what = "the header Authorization would replace the access token".into();
+                return Err(Error { what, next: "remove it from --upstream-header-env" });
+            }
+            let credentials =
+                Credentials::new(&self.url.to_string(), &self.headers, settings).await?;
+            Ok(Self { credentials: Some(Arc::new(credentials)), ..self })
+        })
     }
 }
 

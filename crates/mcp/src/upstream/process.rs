@@ -7,10 +7,9 @@ use std::ffi::OsString;
 use std::process::Stdio;
 use std::time::Duration;
 
-use rustix::process::{
-    DumpableBehavior, Pid, Signal, kill_process_group, set_dumpable_behavior,
-    test_kill_process_group,
-};
+#[cfg(target_os = "linux")]
+use rustix::process::{DumpableBehavior, set_dumpable_behavior};
+use rustix::process::{Pid, Signal, kill_process_group, test_kill_process_group};
 use tokio::process::{Child, Command};
 use tokio::time::{sleep, timeout};
 
@@ -47,9 +46,12 @@ pub(super) struct Process {
 impl ChildCommand {
     pub(super) fn spawn(&self) -> Result<Process, Error> {
         // Else a process of the same user could read this one's environment and memory in /proc.
+        #[cfg(target_os = "linux")]
         if let Err(error) = set_dumpable_behavior(DumpableBehavior::NotDumpable) {
             tracing::warn!(%error, "the MCP server can read the proxy's environment");
         }
+        #[cfg(not(target_os = "linux"))]
+        tracing::warn!("on this system, the MCP server can read the proxy's environment");
         let mut command = Command::new(&self.program);
         command.env_clear().envs(self.environment()).process_group(0);
         command.args(&self.arguments).stdin(Stdio::piped()).stdout(Stdio::piped());

@@ -17,6 +17,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use gate::{Gate, GateError, ids, woken};
 use ledger::{Effect, ReportSink};
 use outbound::{Client, Secrets};
@@ -51,7 +52,15 @@ type Key = (NamespaceId, String);
 
 /// Sends the audit log to sinks until the stop signal. The next leader sends unfinished parts
 /// again.
-pub async fn run_sinks(
+pub fn run_sinks(
+    gate: Arc<Gate>,
+    context: Arc<SinkContext>,
+    stopping: watch::Receiver<bool>,
+) -> BoxFuture<'static, ()> {
+    Box::pin(run_until_stopped(gate, context, stopping))
+}
+
+async fn run_until_stopped(
     gate: Arc<Gate>,
     context: Arc<SinkContext>,
     mut stopping: watch::Receiver<bool>,

@@ -289,6 +289,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "reads /proc")]
     fn a_database_with_more_tables_than_its_limit_keeps_only_some_open() {
         let dir = tempfile::tempdir().unwrap();
         let db = open_without_compaction(&dir.path().canonicalize().unwrap()).unwrap();

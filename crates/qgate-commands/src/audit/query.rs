@@ -1,0 +1,221 @@
+//! `qgate audit query` and `qgate audit tail`: the audit log by what its leaves are about, as it is
+//! and as it grows.
+
+use api::field;
+use clap::Args;
+use client::{Client, Request, TypedBody};
+use qgate_terminal::failure::Failure;
+use qgate_terminal::names::{self, Names};
+use qgate_terminal::output::{Output, harmless, json, json_line, line, note};
+use serde_json::Value;
+use types::limits::{PAGE_ROWS_DEFAULT, PAGE_ROWS_MAX};
+
+use crate::audit::entries::{self, Pages};
+use crate::audit::period::{Period, PeriodArgs, ZoneArg};
+use crate::completion::Suggested;
+
+/// The intents that a search or a report is about.
+#[derive(Debug, Args)]
+pub(crate) struct IntentFilters {
+    /// Include only intents of this agent, by name or id, e.g. crm-bot
+    #[arg(long, value_name = "AGENT")]
+    agent: Option<String>,
+    /// Include only intents for this resource, e.g. crm.contacts
+    #[arg(long, value_name = "NAME", alias = "destination")]
+    resource: Option<String>,
+    /// Include only intents that were checked against this `gates` entry or named policy,
+    /// e.g. crm-enrichment-guard
+    #[arg(long, value_name = "NAME")]
+    gate: Option<String>,
+    /// Include only intents with at least this many records, or with records that the gate could
+    /// not count, e.g. 500
+    #[arg(long, value_name = "N")]
+    min_records: Option<u64>,
+}
+
+/// Which leaves: those that have all of this.
+#[derive(Debug, Args)]
+pub(crate) struct Filters {
+    #[command(flatten)]
+    intents: IntentFilters,
+    /// Show only entries after which the intent was in this phase, e.g. in_doubt
+    #[arg(long, value_name = "PHASE", value_parser = Suggested::phases())]
+    phase: Option<String>,
+    /// Show only these kinds of event. Separate them with commas, or repeat the option,
+    /// e.g. frozen,unfrozen
+    #[arg(long, value_name = "KIND")]
+    kind: Vec<String>,
+    /// Show only entries caused by this agent or person, by name or id, e.g. rita
+    #[arg(long, value_name = "AGENT")]
+    actor: Option<String>,
+    /// Show only entries about this intent, e.g. int_2c2846cac3071a90
+    #[arg(long, value_name = "INTENT")]
+    intent: Option<String>,
+}
+
+impl IntentFilters {
+    pub(super) async fn add(&self, client: &Client, request: Request) -> Result<Request, Failure> {
+        let mut agent = self.agent.clone();
+        names::resolve(client, &mut agent).await?;
+        if let Some(gate) = &self.gate {
+            warn_if_unused(client, gate).await?;
+        }
+        Ok(request
+            .query_if("agent", agent)
+            .query_if("resource", self.resource.as_deref())
+            .query_if("gate", self.gate.as_deref())
+            .query_if("min_records", self.min_records.map(|least| least.to_string())))
+    }
+}
+
+/// An empty result for a mistyped name must not pass for the answer that nothing happened. It is
+/// not an error, because a new gate has no entries yet either.
+async fn warn_if_unused(client: &Client, gate: &str) -> Result<(), Failure> {
+    let search = entries::search(&Period::default()).query("gate", gate);
+    if Pages::new(client, search).first().await?.is_none() {
+        note(&format!(
+            "warning: no intent has ever been checked against a gate or a named policy called \
+             `{}`; check the name with `qgate policy list`",
+            harmless(gate)
+        ));
+    }
+    Ok(())
+}
+
+impl Filters {
+    async fn add(mut self, client: &Client, request: Request) -> Result<Request, Failure> {
+        names::resolve(client, &mut self.actor).await?;
+        let request = self.intents.add(client, request).await?;
+        Ok(request
+            .query_if("phase", self.phase)
+            .query_if("kind", (!self.kind.is_empty()).then(|| self.kind.join(",")))
+            .query_if("actor", self.actor)
+            .query_if("intent", self.intent))
+    }
+}
+
+/// Search the audit log. Its entries (leaves) cover intents and changes to policies, destinations,
+/// channels, agents, roles and API keys.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+    qgate audit query --newest --limit 20\n  \
+    qgate audit query --kind duplicate_refused --gate outbound-call-dedup\n  \
+    qgate audit query --agent crm-bot --since 1h --tz Europe/Berlin --all --output csv")]
+pub(crate) struct QueryArgs {
+    #[command(flatten)]
+    filters: Filters,
+    #[command(flatten)]
+    period: PeriodArgs,
+    /// Show the newest entries first
+    #[arg(long)]
+    newest: bool,
+    /// Maximum number of rows to show, e.g. 100. The default is 50
+    #[arg(long, value_name = "N")]
+    limit: Option<u64>,
+    /// Show all matching entries
+    #[arg(long, conflicts_with = "limit")]
+    all: bool,
+    /// Start after the entry with this number, as shown in the `LEAF` column, e.g. 1200
+    #[arg(long, value_name = "LEAF", conflicts_with_all = ["newest", "cursor"])]
+    after: Option<u64>,
+    /// Continue from the cursor that the previous page printed, e.g. 1234.1200.5f0c6b1a9d3e7c42.
+    /// Use the same filters
+    #[arg(long, value_name = "CURSOR")]
+    cursor: Option<String>,
+}
+
+/// Print new audit entries until interrupted. If a node fails, continue at the next URL in
+/// `--endpoint`.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+    qgate audit tail\n  \
+    qgate audit tail --phase in_doubt --output json\n  \
+    qgate audit tail --after 1200")]
+pub(crate) struct TailArgs {
+    #[command(flatten)]
+    filters: Filters,
+    #[command(flatten)]
+    zone: ZoneArg,
+    /// Start after the entry with this number, e.g. 1200. By default only new entries are shown
+    #[arg(long, value_name = "LEAF")]
+    after: Option<u64>,
+}
+
+pub(crate) async fn query(client: &Client, output: Output, args: QueryArgs) -> Result<(), Failure> {
+    let search =
+        entries::search(&args.period.resolve()?).query_if("order", args.newest.then_some("newest"));
+    let search = args.filters.add(client, search).await?;
+    let mut pages = Pages::new(client, search).starting_at(args.cursor, args.after);
+    let (mut sheet, mut names) =
+        (entries::sheet(output, &args.period.zone()), Names::new(client, output));
+    let (mut left, mut all, mut last) = (args.limit.unwrap_or(PAGE_ROWS_DEFAULT), Vec::new(), None);
+    while let Some(mut page) = pages.next(if args.all { PAGE_ROWS_MAX } else { left }).await? {
+        left = left.saturating_sub(page.data.entries.len() as u64);
+        if output.is_json() {
+            if let Value::Array(entries) = page.body[ENTRIES].take() {
+                all.extend(entries);
+            }
+        } else {
+            for mut entry in std::mem::take(&mut page.data.entries) {
+                name_actor(&mut names, &mut entry).await;
+                sheet.push(entries::row(entry, output)?)?;
+            }
+        }
+        last = Some(page);
+        if left == 0 && !args.all {
+            break;
+        }
+    }
+    let Some(TypedBody { data, mut body }) = last else { return Ok(()) };
+    if output.is_json() {
+        body[field!(api::AuditEntries, count).name()] = all.len().into();
+        body[ENTRIES] = all.into();
+        json(&body);
+        return Ok(());
+    }
+    sheet.finish()?;
+    match data.cursor {
+        None => {}
+        Some(_) if output.is_csv() => {
+            output.remark("warning: there may be more entries; add --all to get them");
+        }
+        // A cursor is bound to its period, and an age means another period each time.
+        Some(_) if args.period.is_relative() => output.say("\nmore: the same with --all"),
+        Some(cursor) => output.say(&format!("\nmore: the same with --cursor {cursor}")),
+    }
+    Ok(())
+}
+
+const ENTRIES: &str = field!(api::AuditEntries, entries).name();
+
+pub(crate) async fn tail(client: &Client, output: Output, args: TailArgs) -> Result<(), Failure> {
+    let request = Request::get(&["v1", "audit", "stream"])
+        .query_if("after", args.after.map(|after| after.to_string()));
+    let mut events = client.events(args.filters.add(client, request).await?);
+    let (mut names, zone) = (Names::new(client, output), args.zone.get());
+    loop {
+        let event = events.next().await?;
+        // Other events only say that nothing is missing up to now.
+        if event.name != "message" {
+            continue;
+        }
+        let mut entry: api::AuditEntry = client::decode(&event.data)?;
+        if output.is_json() {
+            json_line(&event.data);
+            continue;
+        }
+        name_actor(&mut names, &mut entry).await;
+        let mut sheet = entries::sheet(output, &zone);
+        sheet.push(entries::row(entry, output)?)?;
+        // The first line of the table names the columns.
+        sheet.table().lines().skip(1).for_each(line);
+    }
+}
+
+/// Older gates send only the id of some actors.
+async fn name_actor(names: &mut Names<'_>, entry: &mut api::AuditEntry) {
+    if entry.actor.is_none() && entry.redacted.is_none() {
+        entry.actor.clone_from(&entry.actor_id);
+        names.replace(&mut entry.actor).await;
+    }
+}

@@ -1,0 +1,145 @@
+//! `qgate intent submit --batch`: many intents of one file, an answer for each line.
+
+use std::path::Path;
+
+use client::{BatchLine, Verdict};
+use qgate_terminal::failure::{Exit, Failure, Outcome, key_flag};
+use qgate_terminal::global::Global;
+use qgate_terminal::output::{Column, cell, json_line, line, note, table_of};
+use types::limits::INTENT_BATCH_BYTES_MAX;
+
+use crate::common::read_bytes;
+use crate::intent::held_back::exit_of_allowed;
+
+const LINES: &[Column<(usize, api::BatchLine)>] = &[
+    ("line", |(number, _)| cell(number)),
+    ("status", |(_, line)| cell(&line.status)),
+    ("intent", |(_, line)| {
+        let first = line.duplicate.as_ref().map(|duplicate| &duplicate.legacy.ids.intent_id);
+        cell(&line.intent.as_ref().map(|intent| &intent.intent_id).or(first))
+    }),
+    ("answer", |(_, line)| {
+        let code = line.problem.as_ref().map(|one| one.code.as_ref().unwrap_or(&one.error));
+        cell(&line.answer_status.as_ref().or(code))
+    }),
+    ("phase", |(_, line)| match (&line.intent, &line.duplicate) {
+        (Some(intent), _) => cell(&intent.phase),
+        (_, Some(duplicate)) => cell(&duplicate.phase),
+        _ => cell(&line.problem.as_ref()?.details.phase),
+    }),
+    ("replayed", |(_, line)| cell(&line.idempotency_replayed.then_some(true))),
+    ("reason", |(_, line)| match (&line.intent, &line.duplicate) {
+        (Some(intent), _) => cell(&intent.message)
+            .or_else(|| cell(&intent.created.as_ref()?.block_reason))
+            .or_else(|| cell(&intent.held_back)),
+        (_, Some(duplicate)) => cell(&duplicate.block_reason),
+        _ => cell(&line.problem.as_ref()?.message),
+    }),
+];
+
+/// Submits the lines of a file and prints what each was answered.
+pub(crate) async fn run(global: &Global, file: &Path, exit_decision: bool) -> Outcome {
+    let (name, bytes) = read_bytes(file, INTENT_BATCH_BYTES_MAX)?;
+    let text = String::from_utf8(bytes)
+        .map_err(|error| Failure::usage(format!("{name}: not UTF-8: {error}")))?;
+    if text.trim().is_empty() {
+        return Err(Failure::usage(format!("{name}: empty; write one JSON object a line")));
+    }
+    let client = global.client()?;
+    let key = global.idempotency_key.clone().unwrap_or_else(client::fresh_key);
+    let answers = client.submit_batch(&text, &key).await?;
+    if global.output().is_json() {
+        answers.iter().for_each(|found| json_line(&found.answer));
+    } else {
+        line(&table_of(&rows(&answers)?, LINES));
+    }
+    let exit = exit_of(&answers, exit_decision);
+    if answers.iter().any(|found| matches!(found.status(), 429 | 503)) {
+        let flag = key_flag(&key);
+        note(&format!(" next: run the same command with {flag}; decided lines are not repeated"));
+    }
+    if exit_decision && matches!(exit, Exit::Done | Exit::Duplicate) {
+        for found in answers.iter().filter(|found| found.verdict == Some(Verdict::Allowed)) {
+            let api::Submitted { intent_id, held_back, .. } = client::decode(&found.answer)?;
+            if exit_of_allowed(&client, &intent_id, held_back.as_deref(), &found.answer).await?
+                == Exit::HeldBack
+            {
+                return Ok(Exit::HeldBack);
+            }
+        }
+    }
+    Ok(exit)
+}
+
+/// The answers with the number of each line.
+fn rows(answers: &[BatchLine]) -> Result<Vec<(usize, api::BatchLine)>, client::Error> {
+    (1..).zip(answers).map(|(number, line)| Ok((number, line.read()?))).collect()
+}
+
+/// The worst result of all lines.
+fn exit_of(answers: &[BatchLine], exit_decision: bool) -> Exit {
+    let mut refused = answers.iter().filter(|found| found.verdict.is_none()).peekable();
+    if refused.peek().is_some() {
+        let undecided = refused.any(|found| found.status() == 503);
+        return if undecided { Exit::NoQuorum } else { Exit::Refused };
+    }
+    let is = |verdict| answers.iter().any(|found| found.verdict == Some(verdict));
+    let worst = [Verdict::Blocked, Verdict::Held, Verdict::Duplicate].into_iter().find(|v| is(*v));
+    Exit::of_verdict(worst.unwrap_or(Verdict::Allowed), exit_decision)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn answered(words: &[&str]) -> Vec<BatchLine> {
+        let one = |word: &&str| match Verdict::of_status(word) {
+            verdict @ Some(_) => BatchLine { verdict, answer: json!({ "answer_status": word }) },
+            None => {
+                BatchLine { verdict: None, answer: json!({ "status": word.parse::<u16>().ok() }) }
+            }
+        };
+        words.iter().map(one).collect()
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn the_worst_line_gives_the_exit_code() {
+        let cases: [(&[&str], u8, u8); 6] = [
+            (&["approved", "approved"],                            0, 0),
+            (&["approved", "duplicate_blocked"],                   0, 12),
+            (&["duplicate_blocked", "pending_approval"],           0, 10),
+            (&["pending_approval", "blocked", "duplicate_blocked"], 0, 11),
+            (&["blocked", "400"],                                  1, 1),
+            (&["400", "approved", "503"],                          4, 4),
+        ];
+        for (words, plain, with_decision) in cases {
+            let answers = answered(words);
+            assert_eq!(exit_of(&answers, false) as u8, plain, "{words:?}");
+            assert_eq!(exit_of(&answers, true) as u8, with_decision, "{words:?}");
+        }
+    }
+
+    #[test]
+    fn every_line_is_a_row_with_its_number() {
+        let answers = [
+            json!({
+                "status": 200, "answer_status": "approved", "phase": "allowed", "intentId": "int_1",
+                "intent_id": "int_1", "proposalId": "int_1", "revision": 1, "approval_digest": "",
+                "required_approvals": 0, "expires_at": "",
+            }),
+            json!({
+                "status": 400, "error": "invalid_request", "message": "no\u{1b}", "line": 2,
+                "request_id": "r",
+            }),
+        ];
+        let answers = answers.map(|answer| BatchLine { verdict: None, answer });
+        let expected = "\
+LINE  STATUS  INTENT  ANSWER           PHASE    REPLAYED  REASON
+1     200     int_1   approved         allowed  -         -
+2     400     -       invalid_request  -        -         no\\u{1b}";
+        assert_eq!(table_of(&rows(&answers).unwrap(), LINES), expected);
+    }
+}

@@ -1,0 +1,225 @@
+//! `qgate intent diff` and `rollback`: what an intent would change, record by record, and how its
+//! changes are rolled back.
+
+use clap::Args;
+use client::{ReleasedForm, Request};
+use qgate_terminal::failure::{Exit, Outcome};
+use qgate_terminal::global::{Global, IntentRef};
+use qgate_terminal::output::{Column, Output, cell, table_of};
+use serde_json::{Value, json};
+
+/// A field that changes, or a note about a whole record.
+#[derive(Default)]
+struct Change {
+    record: Value,
+    field: Option<String>,
+    before: Option<String>,
+    after: Option<String>,
+    note: String,
+}
+
+const CHANGES: &[Column<Change>] = &[
+    ("record", |row| cell(&row.record)),
+    ("field", |row| cell(&row.field)),
+    ("before", |row| cell(&row.before)),
+    ("after", |row| cell(&row.after)),
+    ("", |row| cell(&row.note)),
+];
+
+const TABLES: &[Column<api::AffectedTable>] = &[
+    ("table", |row| cell(&row.table)),
+    ("rows", |row| cell(&row.rows)),
+    ("", |row| {
+        Some(if row.measured { "measured in a run that was rolled back" } else { "" }.into())
+    }),
+];
+
+const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
+    ("intent", |row| cell(&row.intent.intent_id)),
+    ("status", |row| cell(&row.status)),
+    ("phase", |row| cell(&row.intent.phase)),
+    ("reason", |row| cell(&row.intent.created.as_ref()?.block_reason)),
+];
+
+/// Show what an intent would change, with the current and the new value of each field.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+    qgate intent diff int_2c2846cac3071a90\n  \
+    qgate intent diff int_2c2846cac3071a90 --refresh\n  \
+    qgate intent diff int_2c2846cac3071a90 --preview 1")]
+pub(crate) struct DiffArgs {
+    #[command(flatten)]
+    intent: IntentRef,
+    /// Maximum number of records to show, e.g. 100
+    #[arg(long, value_name = "N", default_value_t = 100)]
+    limit: u64,
+    /// Skip this many records, to continue from the previous page, e.g. 100
+    #[arg(long, value_name = "N")]
+    after: Option<u64>,
+    /// Read the current values from the target first. If they changed, earlier approvals are void
+    #[arg(long)]
+    refresh: bool,
+    /// Show this revision with its last preview, instead of the current revision, e.g. 1
+    #[arg(long, value_name = "N", conflicts_with = "refresh")]
+    revision: Option<u32>,
+    /// Show the preview with this number, as `qgate audit report approvals` lists it, e.g. 1
+    #[arg(long, value_name = "N", conflicts_with_all = ["refresh", "revision"])]
+    preview: Option<u32>,
+}
+
+/// Submit a new intent that undoes what an intent wrote. Later changes by others are kept.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: qgate intent rollback int_2c2846cac3071a90 --reason 'wrong list'")]
+pub(crate) struct RollbackArgs {
+    #[command(flatten)]
+    intent: IntentRef,
+    /// Reason for the rollback, shown to its reviewers, e.g. 'wrong list'
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
+}
+
+pub(crate) async fn roll_back(global: &Global, args: RollbackArgs) -> Outcome {
+    let path = ["v1", "intents", &args.intent.id, "rollback"];
+    let body = api::OptionalReason { reason: args.reason }.released_form();
+    let answer = global.client()?.fetch(Request::post(&path, &body)).await?;
+    let output = global.output();
+    output.answer(&answer, SUBMITTED);
+    output.say(&format!("\nwhat it restores: qgate intent diff {}", answer.data.intent.intent_id));
+    Ok(Exit::Done)
+}
+
+pub(crate) async fn diff(global: &Global, args: DiffArgs) -> Outcome {
+    let (client, output) = (global.client()?, global.output());
+    let id = &args.intent.id;
+    if args.refresh {
+        let answer = client
+            .post(&["v1", "intents", id, "preview"], &api::Empty {})
+            .await?
+            .typed::<api::PreviewRequested>()?;
+        if !output.is_json() {
+            output.say("the target is read again; ask for the diff in a moment\n");
+        } else {
+            output.answer(&answer, &[]);
+            return Ok(Exit::Done);
+        }
+    }
+    let request = Request::get(&["v1", "intents", id, "diff"])
+        .query_if("revision", args.revision.map(|number| number.to_string()))
+        .query_if("preview", args.preview.map(|number| number.to_string()))
+        .query("limit", args.limit.to_string())
+        .query_if("after", args.after.map(|after| after.to_string()).as_deref());
+    let answer = client.fetch::<api::Diff>(request).await?;
+    if output.is_json() {
+        output.answer(&answer, &[]);
+        return Ok(Exit::Done);
+    }
+    let diff = answer.data;
+    let version = match (args.revision, args.preview) {
+        (Some(number), _) => format!(" --revision {number}"),
+        (_, Some(number)) => format!(" --preview {number}"),
+        (None, None) => String::new(),
+    };
+    if diff.approval_digest.is_empty() {
+        let preview = diff.preview_number.map(|number| format!(", preview {number}"));
+        let preview = preview.unwrap_or_default();
+        output.say(&format!("revision {}{preview}, which has been replaced", diff.revision));
+    }
+    output.say(&in_short(&diff.preview, diff.redacted.as_ref()));
+    if diff.preview.state == "redacted" {
+        return Ok(Exit::Done);
+    }
+    match &diff.statement {
+        Some(statement) => print_statement(output, statement),
+        None => print(output, &diff)?,
+    }
+    if let Some(next) = diff.next {
+        let limit = args.limit;
+        output.say(&format!(
+            "\nmore: qgate intent diff {id}{version} --limit {limit} --after {next}"
+        ));
+    }
+    Ok(Exit::Done)
+}
+
+fn print(output: Output, diff: &api::Diff) -> Result<(), client::Error> {
+    let mut rows = Vec::new();
+    // A value that was not read is unknown; null would mean that it is empty.
+    let is_known =
+        |field: &api::DiffField| diff.preview.state == "observed" || !field.before.is_null();
+    for record in &diff.records {
+        let record: api::DiffRecord = client::decode(&json!(record))?;
+        let noted = |note: &str| Change {
+            record: record.id.clone(),
+            note: note.into(),
+            ..Change::default()
+        };
+        rows.extend(record.op.as_deref().map(noted));
+        if record.exists == Some(false) && record.op.as_deref() != Some("insert") {
+            rows.push(noted("not found"));
+        }
+        for field in &record.fields {
+            let note = match (field.stays, field.clears) {
+                (true, _) => "changed since: stays as it is",
+                (_, true) if is_known(field) => "cleared",
+                (_, true) => "would be empty",
+                _ => "",
+            };
+            rows.push(Change {
+                field: Some(field.field.clone()),
+                before: Some(if is_known(field) { shown(&field.before) } else { "?".into() }),
+                after: Some(shown(&field.after)),
+                ..noted(note)
+            });
+        }
+    }
+    if rows.is_empty() {
+        output.say(match diff.preview.state.as_str() {
+            "claimed" => "the payload names no records to compare; `qgate intent show` has it",
+            _ => "no record would change",
+        });
+    } else {
+        output.say(&table_of(&rows, CHANGES));
+    }
+    Ok(())
+}
+
+/// The rows that a SQL statement affects.
+fn print_statement(output: Output, statement: &api::StatementPreview) {
+    output.say(&table_of(&statement.tables, TABLES));
+    if !statement.sample.is_empty() {
+        let sample = table_of(&statement.sample, &[("sample", |row| Some(row.to_string()))]);
+        output.say(&format!("\n{sample}"));
+    }
+    output.say("\nthe statement is rolled back if it affects more rows, cascades included");
+}
+
+/// As JSON, so that null and "" are visible.
+fn shown(value: &Value) -> String {
+    match value {
+        Value::String(text) if !text.is_empty() => text.clone(),
+        other => other.to_string(),
+    }
+}
+
+/// One sentence: what was counted, and whether it was read at the target.
+pub(crate) fn in_short(preview: &api::Preview, redacted: Option<&api::Redaction>) -> String {
+    let counts = preview.counts.clone().unwrap_or_default();
+    match preview.state.as_str() {
+        "observed" => format!(
+            "read at the target at {}: {} records, {} fields change, {} are cleared, {} records \
+             not found",
+            preview.read_at.as_deref().unwrap_or_default(),
+            counts.records,
+            counts.changed_fields,
+            counts.cleared_fields,
+            counts.unknown_records,
+        ),
+        "pending" => "the target is being read".into(),
+        "redacted" => format!("redacted at {}", redacted.map_or("?", |redacted| &redacted.at)),
+        "failed" => format!(
+            "the target could not be read: {}",
+            preview.error.as_deref().unwrap_or_default()
+        ),
+        _ => "as the agent reports it; the target was not read".into(),
+    }
+}

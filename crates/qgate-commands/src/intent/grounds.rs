@@ -1,0 +1,53 @@
+//! What an intent was judged with besides its payload: the agent's context, look-ups and budgets.
+
+use qgate_terminal::output::{Column, Output, cell, harmless, table_of};
+use serde_json::json;
+
+use crate::budget::BUDGETS;
+
+/// The characters of a record that its row shows.
+const RECORD_CHARS_MAX: usize = 200;
+
+const LOOKUPS: &[Column<(api::Lookup, String)>] = &[
+    ("look-up", |row| cell(&row.0.name)),
+    ("destination", |row| cell(&row.0.destination)),
+    ("keys", |row| cell(&row.0.keys)),
+    ("answer", |row| cell(&row.1)),
+];
+
+/// Prints those of them that the intent has. `all` is the command that shows everything.
+pub(super) fn print(output: Output, intent: &api::Intent, all: &str) {
+    output.value("context (the agent's claim, not verified)", &intent.context, all);
+    for (lookups, title) in
+        [(&intent.lookups, "read at"), (&intent.lookups_before_run, "read again at")]
+    {
+        let Some(Some(api::Lookups { answers, read_at, .. })) = lookups else { continue };
+        let read_at = harmless(read_at);
+        output.say(&format!("\nlook-ups, {title} {read_at}"));
+        let rows: Vec<_> =
+            answers.iter().map(|answer| (answer.clone(), lookup(answer, all))).collect();
+        output.say(&table_of(&rows, LOOKUPS));
+    }
+    if let Some(budgets) = intent.budgets.as_ref().filter(|budgets| !budgets.is_empty()) {
+        output.say("\nbudgets");
+        output.say(&table_of(budgets, BUDGETS));
+    }
+    if let Some(api::ShadowDecision { outcome, reasons }) = &intent.shadow {
+        output.say(&format!("\ngates in shadow mode, not enforced: {}", harmless(outcome)));
+        crate::common::reasons(output, reasons);
+    }
+}
+
+fn lookup(answer: &api::Lookup, all: &str) -> String {
+    match answer.status.as_str() {
+        "found" => {
+            let record = json!(answer.value).to_string();
+            match record.char_indices().nth(RECORD_CHARS_MAX) {
+                Some((end, _)) => format!("{} ... all of it: {all}", &record[..end]),
+                None => record,
+            }
+        }
+        "not_found" => "not found".to_owned(),
+        _ => format!("failed: {}", answer.error.as_deref().unwrap_or("-")),
+    }
+}

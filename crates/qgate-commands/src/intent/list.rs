@@ -1,0 +1,161 @@
+//! `qgate intent list`: the intents that match all filters, newest first.
+
+use api::field;
+use clap::Args;
+use client::{Request, TypedBody};
+use qgate_terminal::failure::{Exit, Failure, Outcome};
+use qgate_terminal::global::Global;
+use qgate_terminal::names;
+use qgate_terminal::output::{Column, cell, filled, harmless};
+use serde_json::json;
+use types::Phase;
+use types::limits::PAGE_ROWS_DEFAULT;
+
+use crate::completion::Suggested;
+
+const LIST: &[Column<TypedBody<api::ListedIntent>>] = &[
+    ("intent", |row| cell(&row.data.summary.id)),
+    ("status", |row| cell(&row.data.summary.status)),
+    ("phase", |row| cell(&row.data.summary.phase)),
+    ("resource", |row| cell(&row.data.summary.resource)),
+    ("agent", |row| cell(&row.data.agent_name)),
+    ("records", |row| {
+        cell(&row.data.summary.estimated_records).or_else(|| cell(&row.data.summary.record_count))
+    }),
+    ("created", |row| cell(&row.data.summary.created_at)),
+    ("action", |row| filled(&row.data.description.title)),
+];
+
+const WIDE: &[Column<TypedBody<api::ListedIntent>>] = &[
+    ("agent id", |row| cell(&row.data.summary.sender_agent_id)),
+    ("verified user", |row| {
+        cell(&row.data.summary.on_behalf_of).filter(|_| row.data.summary.on_behalf_of_verified)
+    }),
+    ("expires", |row| cell(&row.data.summary.expires_at)),
+    ("reason", |row| cell(&row.data.summary.block_reason)),
+];
+
+/// List intents, newest first.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: qgate intent list --status held --resource 'crm.*' --limit 20")]
+pub(crate) struct ListArgs {
+    /// Show only intents with this status or in this phase, e.g. held
+    #[arg(long, value_parser = Suggested::statuses())]
+    status: Option<String>,
+    /// Show only intents for this resource, by name or pattern, e.g. 'crm.*'
+    #[arg(long)]
+    resource: Option<String>,
+    /// Maximum number of rows to show, e.g. 20
+    #[arg(long, value_name = "N")]
+    limit: Option<u64>,
+    /// Show only intents in this phase, e.g. held
+    #[arg(long, value_parser = Suggested::phases())]
+    phase: Option<String>,
+    /// Show only intents of this agent, by name or id, e.g. crm-bot
+    #[arg(long)]
+    agent: Option<String>,
+    /// Show only intents with this text in their payload, metadata, resource, action, agent's name,
+    /// `on_behalf_of` or `idempotency_key`, e.g. ada@example.com
+    #[arg(long, value_name = "TEXT")]
+    search: Option<String>,
+    /// Show only intents submitted at or after this time, e.g. 2026-11-20T17:00:00Z
+    #[arg(long, value_name = "TIME")]
+    since: Option<String>,
+    /// Show only intents submitted before this time, e.g. 2026-11-21
+    #[arg(long, value_name = "TIME")]
+    until: Option<String>,
+    /// Show only intents approved by this person, by name or id, e.g. rita
+    #[arg(long, value_name = "PERSON")]
+    approver: Option<String>,
+    /// Show intents older than this one, to continue from the previous page,
+    /// e.g. int_2c2846cac3071a90
+    #[arg(long, value_name = "INTENT")]
+    before: Option<String>,
+}
+
+pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
+    read_status_as_phase(&mut args)?;
+    let (client, output) = (global.client()?, global.output());
+    names::resolve(&client, &mut args.agent).await?;
+    let wanted = args.limit.unwrap_or(PAGE_ROWS_DEFAULT);
+    let (mut rows, mut before) = (Vec::new(), args.before.clone());
+    let filters = [
+        ("status", &args.status),
+        ("phase", &args.phase),
+        ("resource", &args.resource),
+        ("agent", &args.agent),
+        ("search", &args.search),
+        ("since", &args.since),
+        ("until", &args.until),
+        ("approver", &args.approver),
+    ];
+    let filters = filters.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?)));
+    // A page may be short, or empty, where the filter leaves few rows: continue until there are as
+    // many as were asked for, or no more.
+    let next = loop {
+        let left = wanted.saturating_sub(rows.len() as u64);
+        let request = filters
+            .clone()
+            .fold(Request::get(&["v1", "intents"]), |request, (name, value)| {
+                request.query(name, value)
+            })
+            .query("limit", left.to_string())
+            .query_if("before", before.as_deref());
+        let mut answer = client.fetch::<api::IntentList>(request).await.map_err(explain_filter)?;
+        rows.extend(answer.take_rows());
+        let next = answer.data.next;
+        if next.is_none() || next == before || rows.len() as u64 >= wanted {
+            break next;
+        }
+        before = next;
+    };
+    let body = json!({
+        field!(api::IntentList, intents).name(): rows,
+        field!(api::IntentList, count).name(): rows.len(),
+        field!(api::IntentList, next).name(): next,
+    });
+    output.rows(&body, &rows, &[LIST, if output.is_wide() { WIDE } else { &[] }].concat());
+    if let Some(next) = next {
+        let filters: String =
+            filters.map(|(name, value)| format!(" --{name} {}", shell_word(value))).collect();
+        output.say(&format!("\nmore: qgate intent list{filters} --before {next}"));
+    }
+    Ok(Exit::Done)
+}
+
+/// Turns `--status held` into `--phase held`. A word that the gate accepts as a status stays one:
+/// `blocked`, for example, includes rejected intents.
+fn read_status_as_phase(args: &mut ListArgs) -> Result<(), Failure> {
+    let only_phases = Phase::ALL
+        .into_iter()
+        .filter(|phase| phase.name() != phase.status() && *phase != Phase::Delivered);
+    let mut names = only_phases.map(Phase::name);
+    let Some(status) = args.status.take_if(|status| names.any(|name| name == status)) else {
+        return Ok(());
+    };
+    if *args.phase.get_or_insert_with(|| status.clone()) != status {
+        return Err(Failure::usage("--status and --phase name different phases")
+            .next("leave out one of them"));
+    }
+    Ok(())
+}
+
+fn explain_filter(error: client::Error) -> Failure {
+    let failure = Failure::from(error);
+    match failure.refusal.as_ref().and_then(|refusal| refusal.details().field).as_deref() {
+        Some("resource") if failure.what.contains("no such query parameter") => {
+            failure.next("this gate is too old for --resource: upgrade it, or use --search")
+        }
+        Some("status" | "phase") => {
+            failure.next(format!("name a phase: {}", Phase::ALL.map(Phase::name).join(", ")))
+        }
+        _ => failure,
+    }
+}
+
+/// A value in the form in which it can be pasted into a shell.
+fn shell_word(value: &str) -> String {
+    let is_plain = value.chars().all(|sign| sign.is_alphanumeric() || "_-.:@+".contains(sign));
+    let text = harmless(value);
+    if is_plain { text.to_string() } else { format!("'{}'", text.replace('\'', r"'\''")) }
+}

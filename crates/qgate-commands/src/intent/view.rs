@@ -1,0 +1,261 @@
+//! An intent as people see it: its content, votes, outcome and reasons, and what an approval would
+//! set off.
+
+use client::{Client, TypedBody};
+use qgate_terminal::failure::Failure;
+use qgate_terminal::output::{Column, Output, cell, fields_of, filled, table_of};
+use serde_json::{Value, json};
+
+use crate::audit::whole_trail;
+use crate::common::reasons;
+use crate::intent::diff::in_short;
+use crate::intent::{action, grounds};
+
+const ONE: &[Column<api::Intent>] = &[
+    ("intent", |row| cell(&row.summary.id)),
+    ("status", |row| cell(&row.summary.status)),
+    ("phase", |row| cell(&row.summary.phase)),
+    ("redacted", |row| cell(&row.summary.redacted.as_ref()?.at)),
+    ("held back", |row| cell(&row.held_back)),
+    ("frozen by", |row| cell(&row.frozen_by)),
+    ("why", |row| why(&row.summary.phase, &row.audit_trail)),
+    ("equal to", |row| equal(&row.equal_intents)),
+    ("rejected before", |row| row.rejected_before.as_ref().map(rejected_before)),
+    ("effect", |row| cell(&row.summary.effect)),
+    ("resource", |row| cell(&row.summary.resource)),
+    ("named action", |row| {
+        cell(&row.summary.action).filter(|action| *action != row.summary.resource)
+    }),
+    ("trigger", |row| cell(&row.summary.trigger)),
+    ("on behalf of", |row| {
+        cell(&row.summary.on_behalf_of).filter(|_| !row.summary.on_behalf_of_verified)
+    }),
+    ("verified user", |row| {
+        cell(&row.summary.on_behalf_of).filter(|_| row.summary.on_behalf_of_verified)
+    }),
+    ("policy", |row| cell(&row.summary.policy_id)),
+    ("agent", |row| agent(row).or_else(|| cell(&row.summary.sender_agent_id))),
+    ("records", |row| {
+        cell(&row.summary.estimated_records).or_else(|| cell(&row.summary.record_count))
+    }),
+    ("counted", |row| cell(&row.summary.counted)),
+    ("changes", |row| Some(in_short(row.preview.as_ref()?, None))),
+    ("reason", |row| cell(&row.summary.block_reason)),
+    ("traceparent", |row| cell(&row.summary.traceparent)),
+    ("payload hash", |row| cell(&row.summary.payload_hash)),
+    ("approvals", |row| approvals(row)),
+    ("too few", |row| Some(too_few(row.too_few_approvers.as_ref()?, row.approval.as_ref()))),
+    ("runs", |row| row.carried_out_by.as_ref().map(runs)),
+    ("promise", |row| cell(&row.carried_out_by.as_ref()?.promise)),
+    ("order", |row| cell(&row.execution_id)),
+    ("digest", |row| cell(&row.summary.approval_digest)),
+    ("created", |row| cell(&row.summary.created_at)),
+    ("expires", |row| cell(&row.summary.expires_at)),
+];
+
+const PAYLOAD_CHANGES: &[Column<api::PayloadChange>] = &[
+    ("place", |row| cell(&row.path)),
+    ("before", |row| cell(&row.before.as_deref().unwrap_or("(not there)"))),
+    ("after", |row| cell(&row.after.as_deref().unwrap_or("(removed)"))),
+];
+
+/// Prints all that a person needs to decide; the body as it is in JSON output.
+///
+/// Errors of the gate, where the trail is longer than the body's own part of it.
+pub(crate) async fn print_whole(
+    client: &Client,
+    output: Output,
+    answer: &TypedBody<api::Intent>,
+) -> Result<(), Failure> {
+    if output.is_json() {
+        output.answer(answer, ONE);
+        return Ok(());
+    }
+    let (id, mut intent) = (&answer.data.summary.id, answer.data.clone());
+    if intent.audit_next.is_some() {
+        intent.audit_trail = whole_trail(client, id).await?.data.events;
+    }
+    let all = format!("qgate intent show {id} --output json");
+    action::print(output, &intent, &all);
+    if let (Some(revised), None) = (&intent.revised, &intent.summary.redacted) {
+        output.say("\nrevised by a reviewer; compared with what the agent sent:");
+        print_changes(output, revised);
+    }
+    grounds::print(output, &intent, &all);
+    output.say("");
+    output.say(&fields_of(&intent, ONE));
+    reasons(output, &intent.reasons);
+    if intent.preview.is_some() {
+        output.say(&format!("\neach change: qgate intent diff {id}"));
+    }
+    Ok(())
+}
+
+/// Prints the difference between two payloads.
+pub(crate) fn print_changes(output: Output, difference: &api::PayloadChanges) {
+    let (listed, total) = (&difference.changes, difference.changes_total);
+    if listed.is_empty() {
+        return output.say("no difference");
+    }
+    output.say(&table_of(listed, PAYLOAD_CHANGES));
+    if total > listed.len() {
+        output.say(&format!("the first {} of {total} changes", listed.len()));
+    }
+}
+
+/// The name that the agent had when it submitted the intent, with its id.
+fn agent(intent: &api::Intent) -> Option<String> {
+    let proposed = intent.audit_trail.iter().find(|event| event.event_type == "proposed")?;
+    Some(format!("{} ({})", proposed.actor, intent.summary.sender_agent_id))
+}
+
+/// Why a call failed or is in doubt, from the trail.
+fn why(phase: &str, events: &[api::AuditEvent]) -> Option<String> {
+    if !matches!(phase, "failed" | "in_doubt" | "allowed") {
+        return None;
+    }
+    let told = events.iter().rev().find_map(|event| {
+        let metadata = &event.metadata;
+        match event.event_type.as_str() {
+            "execution_failed" => Some(json!(metadata.result)),
+            "execution_in_doubt" | "execution_resolved" | "execution_given_back" => {
+                Some(json!(metadata.reason))
+            }
+            _ => None,
+        }
+    })?;
+    match told {
+        Value::Null if phase == "in_doubt" => Some("no report for the order".to_owned()),
+        Value::Null => None,
+        Value::String(words) => Some(words),
+        other => Some(other["error"].as_str().map_or_else(|| other.to_string(), str::to_owned)),
+    }
+}
+
+/// Intents of the agent that ask for the same: `int_… (held), int_… (executed)`.
+pub(crate) fn equal(intents: &[api::EqualIntent]) -> Option<String> {
+    let shown = intents.iter().map(|equal| format!("{} ({})", equal.id, equal.phase));
+    filled(&shown.collect::<Vec<_>>().join(", "))
+}
+
+/// Who rejected an equal request, when and why.
+pub(crate) fn rejected_before(earlier: &api::RejectedBefore) -> String {
+    let api::RejectedBefore { intent, by_name, at, reason, .. } = earlier;
+    let reason = reason.as_deref().unwrap_or_default();
+    format!("{by_name} rejected the equal request {intent} at {at}: {reason}")
+}
+
+/// Fewer people may approve it than it takes.
+pub(crate) fn too_few(
+    approvers: &api::TooFewApprovers,
+    progress: Option<&api::ApprovalProgress>,
+) -> String {
+    let has_groups = progress.is_some_and(|progress| !progress.needs.is_empty());
+    let remedy = if has_groups { "add members to its groups" } else { "register another reviewer" };
+    format!("{} people may approve it: {remedy}, or it expires", approvers.possible)
+}
+
+/// Votes out of those needed, with names; `None` where policy needs none.
+fn approvals(intent: &api::Intent) -> Option<String> {
+    let votes = &intent.votes;
+    let asked = intent.reasons.iter().any(|reason| reason.outcome == "hold");
+    if votes.is_empty() && !asked && intent.summary.phase != "held" {
+        return None;
+    }
+    let name =
+        |vote: &api::Vote| match vote.on_behalf_of.as_ref().and_then(|other| other.name.as_ref()) {
+            Some(other) => format!("{} for {other}", vote.name),
+            None => vote.name.clone(),
+        };
+    let names: Vec<String> = votes.iter().map(name).collect();
+    let needed = intent.summary.required_approvals;
+    let by = if names.is_empty() { String::new() } else { format!(": {}", names.join(", ")) };
+    let void: Vec<&str> = intent.void_votes.iter().map(|vote| vote.name.as_str()).collect();
+    let void = match void.as_slice() {
+        [] => String::new(),
+        void => format!(
+            " (no longer {}: suspended, revoked, in another role or group, or no delegate now)",
+            void.join(", ")
+        ),
+    };
+    let open = |need: &api::GroupProgress| {
+        let missing = need.count.saturating_sub(need.approved);
+        (missing > 0).then(|| format!("; {missing} more of {}", need.group))
+    };
+    let needs = intent.approval.iter().flat_map(|progress| &progress.needs);
+    let open: String = needs.filter_map(open).collect();
+    Some(format!("{} of {needed}{by}{void}{open}", names.len()))
+}
+
+/// Who carries it out, and when.
+fn runs(by: &api::CarriedOutBy) -> String {
+    let name = &by.name;
+    if by.kind == "worker" {
+        return format!("by a worker, with an order of destination {name}");
+    }
+    let when = match by.execute.as_deref() {
+        Some("on_approval") => "as soon as it is allowed",
+        _ => "when it is executed",
+    };
+    let [method, url] = [&by.method, &by.url].map(|text| text.as_deref().unwrap_or_default());
+    format!("{method} {url} by destination {name}, {when}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::samples;
+
+    #[test]
+    fn why_it_failed_or_is_in_doubt_is_said() {
+        let event = |kind: &str, metadata: Value| api::AuditEvent {
+            event_type: kind.into(),
+            metadata: client::decode(&metadata).unwrap(),
+            ..samples::intent(json!({})).audit_trail.remove(0)
+        };
+        let failed = [
+            event("execution_claimed", json!({})),
+            event("execution_failed", json!({ "result": { "status": 500 } })),
+            event("webhook_delivered", json!({})),
+        ];
+        let doubt = [event("execution_in_doubt", json!({ "reason": "timed out" }))];
+        let silent = [event("execution_in_doubt", json!({ "reason": null }))];
+        let cases = [
+            ("failed", &failed[..], Some("{\"status\":500}")),
+            ("in_doubt", &doubt, Some("timed out")),
+            ("in_doubt", &silent, Some("no report for the order")),
+            ("succeeded", &failed, None),
+            ("held", &[], None),
+        ];
+        for (phase, events, expected) in cases {
+            let found = why(phase, events);
+            assert_eq!(found.as_deref(), expected, "{phase}");
+        }
+    }
+
+    #[test]
+    fn approvals_are_shown_where_somebody_was_asked() {
+        let held = json!({
+            "phase": "held", "required_approvals": 2,
+            "votes": [{ "name": "rita", "agent_id": "", "at": "", "factor": "" }],
+        });
+        assert_eq!(approvals(&samples::intent(held)).as_deref(), Some("1 of 2: rita"));
+        let allowed = json!({
+            "phase": "allowed", "required_approvals": 1, "votes": [], "reasons": [],
+        });
+        assert_eq!(approvals(&samples::intent(allowed)), None);
+    }
+
+    #[test]
+    fn what_an_approval_sets_off_is_said() {
+        let http = json!({ "carried_out_by": {
+            "name": "crm.*", "kind": "http", "execute": "on_approval", "method": "POST",
+            "url": "https://crm.example/", "promise": "at most once; doubt is shown",
+        }});
+        let said = runs(&samples::intent(http).carried_out_by.unwrap());
+        assert_eq!(
+            said,
+            "POST https://crm.example/ by destination crm.*, as soon as it is allowed"
+        );
+    }
+}

@@ -1,0 +1,39 @@
+//! The commands of `qgate` that need no node in their own process, one module each.
+//!
+//! Invariant: nothing here depends on Raft or RocksDB.
+#![forbid(unsafe_code)]
+
+mod agent;
+mod audit;
+mod bench;
+mod budget;
+mod channel;
+mod cluster;
+mod command;
+mod common;
+mod completion;
+mod context;
+mod destination;
+mod execution;
+mod freeze;
+mod health;
+mod hook;
+mod intent;
+mod legal_hold;
+mod mcp;
+mod namespace;
+mod people;
+mod policy;
+mod quota;
+#[cfg(test)]
+mod samples;
+mod setting;
+mod sink;
+mod verify;
+mod whoami;
+mod witness;
+
+pub use crate::command::{ClientCommand, Program};
+pub use crate::policy::sources::{Sources, shown};
+pub use crate::policy::{apply_set, checked};
+pub use crate::witness::{WitnessArgs, witness};

@@ -1,0 +1,262 @@
+//! `qgate standing` and `qgate delegation`: approvals ahead of time, and in another's place.
+
+use audit_json::times::iso;
+use clap::{Args, Subcommand};
+use client::{ReleasedForm, Request};
+use gate::ids::unix_ms;
+use qgate_terminal::failure::{Exit, Outcome};
+use qgate_terminal::global::Global;
+use qgate_terminal::names;
+use qgate_terminal::output::{Column, cell, harmless, note};
+use serde_json::Number;
+use types::{DelegationId, IntentId, LogTime, StandingId};
+
+use super::id;
+use crate::agent::seconds;
+
+const STANDING: &[Column<api::StandingApproval>] = &[
+    ("standing approval", |row| cell(&row.id)),
+    ("state", |row| cell(&row.state)),
+    ("agent", |row| cell(&row.agent_name)),
+    ("resource", |row| cell(&row.resource)),
+    ("like", |row| cell(&row.like)),
+    ("intents", |row| cell(&row.used_intents)),
+    ("max intents", |row| cell(&row.max_intents)),
+    ("records", |row| cell(&row.used_records)),
+    ("max records", |row| cell(&row.max_records)),
+    ("total", |row| cell(&row.total.as_ref()?.used)),
+    ("max total", |row| cell(&row.total.as_ref()?.max)),
+    ("total of", |row| cell(&row.total.as_ref()?.sum)),
+    ("until", |row| cell(&row.until)),
+    ("where", |row| cell(&row.condition)),
+];
+
+const DELEGATION: &[Column<api::Delegation>] = &[
+    ("delegation", |row| cell(&row.id)),
+    ("state", |row| cell(&row.state)),
+    ("from", |row| cell(&row.from_name)),
+    ("from id", |row| cell(&row.from_id)),
+    ("to", |row| cell(&row.to_name)),
+    ("resources", |row| cell(&row.resources)),
+    ("until", |row| cell(&row.until)),
+];
+
+/// See `qgate standing --help`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum StandingCommand {
+    /// Approve future intents that are similar to a held intent. That intent itself stays held.
+    #[command(
+        after_help = "Example: qgate standing create int_2c2846cac3071a90 --digest 5041bf1f… \
+        --max-intents 20 --where 'record.amount <= 600' --sum record.amount --max-total 5000 \
+        --for 3d"
+    )]
+    Create {
+        /// Held intent to use as the example, e.g. int_2c2846cac3071a90. Future intents are covered
+        /// if they are of the same kind, as `qgate queue list` groups them
+        #[arg(value_name = "INTENT", value_parser = id::<IntentId>)]
+        like: String,
+        /// Digest of the example intent, as `qgate intent show` prints it, e.g. 5041bf1f…
+        #[arg(long, value_name = "DIGEST")]
+        digest: String,
+        /// Maximum number of intents to approve, e.g. 20
+        #[arg(long, value_name = "NUMBER")]
+        max_intents: u64,
+        /// Maximum total number of records in the approved intents, e.g. 5000
+        #[arg(long, value_name = "NUMBER")]
+        max_records: Option<u64>,
+        /// Approve an intent only if this condition is true for each of its records,
+        /// e.g. 'record.amount <= 600'
+        #[arg(long = "where", value_name = "EXPRESSION")]
+        condition: Option<String>,
+        /// Amount in each record to add up for --max-total, e.g. record.amount
+        #[arg(long, value_name = "EXPRESSION", requires = "max_total")]
+        sum: Option<String>,
+        /// Maximum total of --sum over all approved intents, e.g. 5000
+        #[arg(long, value_name = "NUMBER", requires = "sum", value_parser = number)]
+        max_total: Option<Number>,
+        #[command(flatten)]
+        end: EndArgs,
+        #[command(flatten)]
+        why: ReasonArgs,
+    },
+    /// Agree to a standing approval that needs several reviewers before it takes effect.
+    #[command(after_help = "Example: qgate standing approve stap_2c2846cac3071a90")]
+    Approve {
+        /// Id of the standing approval, e.g. stap_2c2846cac3071a90
+        #[arg(value_name = "ID", value_parser = id::<StandingId>)]
+        id: String,
+    },
+    /// Revoke a standing approval, so that matching intents are held for review again.
+    #[command(after_help = "Example: qgate standing revoke stap_2c2846cac3071a90")]
+    Revoke {
+        /// Id of the standing approval, e.g. stap_2c2846cac3071a90
+        #[arg(value_name = "ID", value_parser = id::<StandingId>)]
+        id: String,
+        #[command(flatten)]
+        why: ReasonArgs,
+    },
+    /// List the standing approvals and how many intents each has approved.
+    #[command(after_help = "Example: qgate standing list")]
+    List,
+}
+
+/// See `qgate delegation --help`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum DelegationCommand {
+    /// Let another reviewer approve in your place.
+    #[command(after_help = "Example: qgate delegation create agt_2c2846cac3071a90 \
+        --resource 'crm.*' --for 14d")]
+    Create {
+        /// Reviewer who may approve in your place, by name or id, e.g. rita
+        #[arg(value_name = "AGENT")]
+        to: String,
+        /// Resource that the delegation covers, by name or pattern (repeatable), e.g. 'crm.*'
+        #[arg(long = "resource", value_name = "NAME", required = true)]
+        resources: Vec<String>,
+        #[command(flatten)]
+        end: EndArgs,
+        #[command(flatten)]
+        why: ReasonArgs,
+    },
+    /// Revoke a delegation. Approvals given under it no longer count for intents that are still
+    /// held.
+    #[command(after_help = "Example: qgate delegation revoke deleg_2c2846cac3071a90")]
+    Revoke {
+        /// Id of the delegation, e.g. deleg_2c2846cac3071a90
+        #[arg(value_name = "ID", value_parser = id::<DelegationId>)]
+        id: String,
+        #[command(flatten)]
+        why: ReasonArgs,
+    },
+    /// List the delegations.
+    #[command(after_help = "Example: qgate delegation list")]
+    List,
+}
+
+#[derive(Debug, Args)]
+#[group(required = true, multiple = false)]
+pub(crate) struct EndArgs {
+    /// Expire after this length of time, e.g. 3d
+    #[arg(long = "for", value_name = "TIME", value_parser = seconds)]
+    seconds: Option<u64>,
+    /// Expire at this time, e.g. 2027-01-08T17:00:00+01:00
+    #[arg(long, value_name = "TIME")]
+    until: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ReasonArgs {
+    /// Reason to record in the audit log, e.g. 'quarter-end import'
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
+}
+
+impl EndArgs {
+    fn until(self) -> String {
+        let from_now =
+            |seconds: u64| iso(LogTime(unix_ms()).plus_ms(seconds.saturating_mul(1_000)));
+        self.until.or(self.seconds.map(from_now)).expect("clap requires --for or --until")
+    }
+}
+
+fn number(text: &str) -> Result<Number, &'static str> {
+    text.parse().map_err(|_| "expected a number such as 5000 or 99.50")
+}
+
+/// Runs `qgate standing …`.
+pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outcome {
+    const ROUTE: &str = "standing-approvals";
+    let request = match command {
+        StandingCommand::List => return list_standing(global, ROUTE).await,
+        StandingCommand::Create {
+            like,
+            digest,
+            max_intents,
+            max_records,
+            condition,
+            sum,
+            max_total,
+            end,
+            why,
+        } => {
+            let total = sum.zip(max_total).map(|(sum, max)| api::TotalLimit { sum, max });
+            let body = api::StandingApprovalRequest {
+                like,
+                digest,
+                max_intents,
+                max_records,
+                until: end.until(),
+                r#where: condition,
+                total,
+                reason: why.reason,
+            };
+            Request::post(&["v1", ROUTE], &body.released_form())
+        }
+        StandingCommand::Approve { id } => {
+            Request::post(&["v1", ROUTE, &id, "approve"], &api::Empty {})
+        }
+        StandingCommand::Revoke { id, why } => revocation(ROUTE, &id, &why),
+    };
+    let answer = global.client()?.fetch(request).await?;
+    global.output().answer(&answer, STANDING);
+    let grant = answer.data;
+    note_outdated(&grant);
+    if grant.state == "pending" {
+        let (id, given, needed) = (grant.id, grant.approved_by.len(), grant.required_approvals);
+        let next = format!("qgate standing approve {id}");
+        note(&format!("with {given} of {needed} approvals it covers nothing yet: {next}"));
+    }
+    Ok(Exit::Done)
+}
+
+/// Runs `qgate delegation …`.
+pub(crate) async fn delegation(global: &Global, command: DelegationCommand) -> Outcome {
+    const ROUTE: &str = "delegations";
+    let request = match command {
+        DelegationCommand::List => {
+            let answer = global.client()?.get(&["v1", ROUTE]).await?;
+            let api::DelegationList { delegations } = answer.read()?;
+            global.output().rows(&answer.body, &delegations, DELEGATION);
+            return Ok(Exit::Done);
+        }
+        DelegationCommand::Create { mut to, resources, end, why } => {
+            names::resolve(&global.client()?, [&mut to]).await?;
+
+            let body =
+                api::DelegationRequest { to, resources, until: end.until(), reason: why.reason };
+            Request::post(&["v1", ROUTE], &body.released_form())
+        }
+        DelegationCommand::Revoke { id, why } => revocation(ROUTE, &id, &why),
+    };
+    global.output().answer(&global.client()?.fetch(request).await?, DELEGATION);
+    Ok(Exit::Done)
+}
+
+fn revocation(route: &str, id: &str, why: &ReasonArgs) -> Request {
+    Request::post(
+        &["v1", route, id, "revoke"],
+        &api::OptionalReason { reason: why.reason.clone() }.released_form(),
+    )
+}
+
+fn note_outdated(grant: &api::StandingApproval) {
+    if grant.outdated == Some(true) {
+        let id = &grant.id;
+        note(&harmless(&format!(
+            "{id} is outdated and covers nothing: its rules or its destination have changed, or \
+             it was given before kinds included tables, programs and methods; revoke it, and \
+             create another from a newer held intent"
+        )));
+    }
+}
+
+async fn list_standing(global: &Global, route: &str) -> Outcome {
+    let answer = global.client()?.get(&["v1", route]).await?;
+    let mut grants = answer.read::<api::StandingApprovalList>()?.standing_approvals;
+    for grant in grants.iter_mut().filter(|grant| grant.outdated == Some(true)) {
+        grant.state = "outdated".into();
+    }
+    global.output().rows(&answer.body, &grants, STANDING);
+    grants.iter().for_each(note_outdated);
+    Ok(Exit::Done)
+}

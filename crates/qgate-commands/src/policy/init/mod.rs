@@ -1,0 +1,148 @@
+//! `qgate policy init`: starts a directory of policies from packs, or from an MCP server's tools.
+//!
+//! Invariant: no existing file is changed, and either all new files are written or none.
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+
+use clap::builder::PossibleValuesParser;
+use clap::{ArgGroup, Args};
+use mcp::{ChildCommand, Server};
+use policy::SourceFile;
+use qgate_terminal::failure::{Exit, Failure, Outcome};
+use qgate_terminal::output::{Output, harmless, json as print_json, line, note};
+use serde_json::json;
+
+use crate::mcp::plain_name;
+
+mod tools;
+
+/// A policy and its tests.
+struct Pack {
+    name: &'static str,
+    policy: &'static str,
+    tests: &'static str,
+}
+
+macro_rules! pack {
+    ($name:literal) => {
+        Pack {
+            name: $name,
+            policy: include_str!(concat!("../../../packs/", $name, ".yaml")),
+            tests: include_str!(concat!("../../../packs/", $name, ".test.yaml")),
+        }
+    };
+}
+
+const PACKS: [Pack; 5] =
+    [pack!("coding-agent"), pack!("sql"), pack!("payments"), pack!("email"), pack!("crm")];
+
+/// Create starter policies from a ready-made pack, or from the tools of an MCP server.
+#[derive(Debug, Args)]
+#[command(
+    group(ArgGroup::new("source").required(true).args(["pack", "mcp"])),
+    after_help = "Examples:\n  \
+    qgate policy init --pack coding-agent\n  \
+    qgate policy init policies --pack payments,email\n  \
+    qgate policy init --mcp --name files -- npx @modelcontextprotocol/server-filesystem /data"
+)]
+pub(crate) struct InitArgs {
+    /// Directory for the new files, which is created if needed, e.g. ./policies
+    #[arg(value_name = "DIR", default_value = "policies")]
+    directory: PathBuf,
+    /// Ready-made policy packs to copy, each with its tests, e.g. coding-agent
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',',
+        value_parser = PossibleValuesParser::new(PACKS.map(|pack| pack.name)))]
+    pack: Vec<String>,
+    /// Start the MCP server COMMAND, and generate a gate (a set of rules) for each of its tools
+    #[arg(long, requires = "command")]
+    mcp: bool,
+    /// Name of the MCP server, as you pass it to `qgate mcp --name`, e.g. files
+    #[arg(long, value_name = "NAME", default_value = "server", conflicts_with = "pack",
+        value_parser = plain_name)]
+    name: String,
+    /// Command that starts the MCP server, given after `--`, e.g. npx
+    /// @modelcontextprotocol/server-filesystem /data
+    #[arg(last = true, value_name = "COMMAND", conflicts_with = "pack")]
+    command: Vec<OsString>,
+}
+
+/// Runs `qgate policy init`.
+pub(crate) async fn run(output: Output, args: &InitArgs) -> Outcome {
+    let files = if args.mcp { vec![from_server(args).await?] } else { from_packs(&args.pack) };
+    let paths = write_new(&args.directory, &files)?;
+    let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
+    if output.is_json() {
+        print_json(&json!({ "files": paths }));
+        return Ok(Exit::Done);
+    }
+    paths.iter().for_each(|path| line(&format!("wrote {path}")));
+    note(&if args.mcp {
+        format!("review the rules, then run the server behind `qgate mcp --name {}`", args.name)
+    } else {
+        format!("edit the rules, then run `qgate policy test {}`", args.directory.display())
+    });
+    Ok(Exit::Done)
+}
+
+fn from_packs(names: &[String]) -> Vec<SourceFile> {
+    let names: BTreeSet<&str> = names.iter().map(String::as_str).collect();
+    let files = |pack: &Pack| {
+        [(".yaml", pack.policy), (".test.yaml", pack.tests)].map(|(ending, text)| SourceFile {
+            name: format!("{}{ending}", pack.name),
+            bytes: text.into(),
+        })
+    };
+    PACKS.iter().filter(|pack| names.contains(pack.name)).flat_map(files).collect()
+}
+
+async fn from_server(args: &InitArgs) -> Result<SourceFile, Failure> {
+    let mut words = args.command.iter().cloned();
+    let program = words.next().unwrap_or_default();
+    let command = ChildCommand { program, arguments: words.collect(), hidden: Vec::new() };
+    let listed = mcp::list_tools(Server::Command(command), &args.name).await;
+    let listed =
+        listed.map_err(|error| Failure::refused(harmless(&error.what)).next(error.next))?;
+    if listed.is_empty() {
+        return Err(Failure::refused("the MCP server has no tools; nothing was written")
+            .next("check the server's command and its settings"));
+    }
+    let bytes = tools::policy(&args.name, &listed).into_bytes();
+    let file = SourceFile { name: format!("mcp-{}.yaml", args.name), bytes };
+    if let Some(problem) =
+        policy::compile(std::slice::from_ref(&file)).err().iter().flatten().next()
+    {
+        let why = harmless(&problem.message);
+        return Err(Failure::refused(format!("the server's tools make no valid policy: {why}"))
+            .next("write its gates by hand; docs/policies.md describes them"));
+    }
+    Ok(file)
+}
+
+/// Creates the files, and removes them again if one of them exists or cannot be written.
+fn write_new(directory: &Path, files: &[SourceFile]) -> Result<Vec<PathBuf>, Failure> {
+    let failed = |path: &Path, error: &io::Error| {
+        Failure::usage(format!("cannot write {}: {error}", path.display()))
+            .next("name a directory in which you may write")
+    };
+    fs::create_dir_all(directory).map_err(|error| failed(directory, &error))?;
+    let mut created = Vec::new();
+    for file in files {
+        let path = directory.join(&file.name);
+        let written = File::create_new(&path).and_then(|mut new| {
+            created.push(path.clone());
+            new.write_all(&file.bytes)
+        });
+        let Err(error) = written else { continue };
+        created.iter().for_each(|path| _ = fs::remove_file(path));
+        if error.kind() != io::ErrorKind::AlreadyExists {
+            return Err(failed(&path, &error));
+        }
+        return Err(Failure::refused(format!("{} exists; nothing was written", path.display()))
+            .next("move it away, or name another directory"));
+    }
+    Ok(created)
+}

@@ -1,0 +1,305 @@
+//! The sources of a node's secrets, from its configuration.
+//!
+//! Invariant: a configuration names places, never a value.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use outbound::{Grant, SecretSource, TokenSource};
+use qgate_terminal::failure::Failure;
+use qgate_terminal::files;
+use serde::{Deserialize, Serialize};
+use types::text;
+
+/// Bytes of a file that holds only `secrets`.
+const FILE_BYTES_MAX: usize = 64 * 1024;
+
+/// One secret.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Secret {
+    /// A variable of the node's environment.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    env: Option<String>,
+    /// A file. Relative to the configuration.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file: Option<PathBuf>,
+    /// A program and its arguments.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    command: Option<Vec<String>>,
+    /// An authorization server that issues access tokens.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    oauth2: Option<OAuth2>,
+    /// Namespaces that may use it; all by default.
+    #[serde(default)]
+    pub(crate) namespaces: Vec<String>,
+    /// Hosts that may receive it; `*` matches any characters.
+    pub(crate) hosts: Vec<String>,
+}
+
+/// How an access token is requested: with the client secret, unless there is a refresh token or a
+/// signing key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct OAuth2 {
+    token_url: String,
+    client_id: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    client_secret: Option<ValueSource>,
+    #[serde(default)]
+    client_auth: ClientAuth,
+    #[serde(default)]
+    scopes: Vec<String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    parameters: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refresh_token: Option<ValueSource>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    jwt_bearer: Option<JwtBearer>,
+}
+
+/// Where a token request carries the client's id and secret.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum ClientAuth {
+    #[default]
+    Body,
+    Basic,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct JwtBearer {
+    key: ValueSource,
+    subject: String,
+    audience: String,
+}
+
+/// The source of a value that is no token.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ValueSource {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    env: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    file: Option<PathBuf>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    command: Option<Vec<String>>,
+}
+
+/// Reads a file that has `secrets:` as the configuration of a node has it.
+///
+/// # Errors
+/// The error, with file and line.
+pub fn of_file(path: &Path) -> Result<BTreeMap<String, Secret>, Failure> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Document {
+        secrets: BTreeMap<String, Secret>,
+    }
+    let read = || {
+        let bytes = files::read(path, FILE_BYTES_MAX).map_err(|error| error.to_string())?;
+        let text = text::decode(&bytes).map_err(|fault| format!("{}: {fault}", path.display()))?;
+        let document = serde_yaml::from_str::<Document>(&text);
+        document.map_err(|error| format!("{}: {error}", path.display()))
+    };
+    let document = read().map_err(Failure::usage)?;
+    let absolute = std::path::absolute(path).map_err(|error| Failure::usage(error.to_string()))?;
+    let base = absolute.parent().unwrap_or(Path::new("/"));
+    let anchored = |(name, secret): (String, Secret)| (name, secret.anchored(base));
+    Ok(document.secrets.into_iter().map(anchored).collect())
+}
+
+impl Secret {
+    /// One that comes from `env:VARIABLE` or `file:PATH`, for these hosts.
+    ///
+    /// # Errors
+    /// An invalid source.
+    pub fn parse(source: &str, hosts: &[String]) -> Result<Self, String> {
+        let (env, file) = match source.split_once(':') {
+            Some(("env", name)) if !name.is_empty() => (Some(name.to_owned()), None),
+            Some(("file", path)) if !path.is_empty() => {
+                // Relative to where the command runs, not to the configuration that is written.
+                let path = std::path::absolute(path).map_err(|error| error.to_string())?;
+                (None, Some(path))
+            }
+            _ => return Err(format!("`{source}` is none of env:VARIABLE and file:PATH")),
+        };
+        let (command, oauth2, namespaces) = (None, None, Vec::new());
+        Ok(Self { env, file, command, oauth2, namespaces, hosts: hosts.to_vec() })
+    }
+
+    /// As the configuration writes it.
+    pub(crate) fn to_yaml(&self) -> String {
+        serde_json::to_string(self).expect("names, paths and lists are JSON")
+    }
+
+    /// The same for a configuration in another directory: files are no longer relative to `base`.
+    #[must_use]
+    pub(crate) fn anchored(mut self, base: &Path) -> Self {
+        let oauth2 = self.oauth2.as_mut().into_iter().flat_map(|from| {
+            let key = from.jwt_bearer.as_mut().map(|with| &mut with.key);
+            from.client_secret.iter_mut().chain(from.refresh_token.iter_mut()).chain(key)
+        });
+        let files = oauth2.filter_map(|place| place.file.as_mut()).chain(self.file.as_mut());
+        files.for_each(|file| *file = base.join(&*file));
+        self
+    }
+
+    /// Its source; files are relative to `base`.
+    ///
+    /// # Errors
+    /// The error, in words that follow the secret's name.
+    pub(crate) fn source(&self, base: &Path) -> Result<SecretSource, String> {
+        let place = ValueSource {
+            env: self.env.clone(),
+            file: self.file.clone(),
+            command: self.command.clone(),
+        };
+        match &self.oauth2 {
+            None => place.read(base).ok_or_else(|| {
+                ": set its source with exactly one of `env`, `file`, `command` and \
+                 `oauth2`"
+                    .to_owned()
+            }),
+            Some(_) if place != ValueSource::NONE => {
+                Err(": it comes from `oauth2` or from `env`, `file` or `command`, not both".into())
+            }
+            Some(from) => Ok(SecretSource::OAuth2(Box::new(from.read(base)?))),
+        }
+    }
+}
+
+impl OAuth2 {
+    fn read(&self, base: &Path) -> Result<TokenSource, String> {
+        let read = |key: &str, place: &ValueSource| {
+            let fault = || format!(".oauth2.{key}: set exactly one of `env`, `file` and `command`");
+            place.read(base).ok_or_else(fault)
+        };
+        let client_secret = match &self.client_secret {
+            Some(place) => Some(read("client_secret", place)?),
+            None => None,
+        };
+        let grant = match (&self.refresh_token, &self.jwt_bearer) {
+            (Some(_), Some(_)) => {
+                return Err(".oauth2: leave out `refresh_token` or `jwt_bearer`".into());
+            }
+            (Some(place), None) => Grant::RefreshToken(read("refresh_token", place)?),
+            (None, Some(JwtBearer { key, subject, audience })) => Grant::JwtBearer {
+                key: read("jwt_bearer.key", key)?,
+                subject: subject.clone(),
+                audience: audience.clone(),
+            },
+            (None, None) if client_secret.is_none() => {
+                return Err(".oauth2: set how the token is requested: `client_secret`, \
+                            `refresh_token` or `jwt_bearer`"
+                    .into());
+            }
+            (None, None) => Grant::ClientCredentials,
+        };
+        Ok(TokenSource {
+            token_url: self.token_url.clone(),
+            client_id: self.client_id.clone(),
+            client_secret,
+            basic_auth: self.client_auth == ClientAuth::Basic,
+            scopes: self.scopes.clone(),
+            parameters: self.parameters.clone(),
+            grant,
+        })
+    }
+}
+
+impl ValueSource {
+    const NONE: Self = Self { env: None, file: None, command: None };
+
+    fn read(&self, base: &Path) -> Option<SecretSource> {
+        match (&self.env, &self.file, &self.command) {
+            (Some(name), None, None) => Some(SecretSource::Env(name.clone())),
+            (None, Some(file), None) => Some(SecretSource::File(base.join(file))),
+            (None, None, Some(words)) => Some(SecretSource::Command(words.clone())),
+            _ => None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_of_the_command_line_are_those_of_the_configuration() {
+        let hosts = ["phone.example".to_owned()];
+        for (text, expected) in [("env:TOKEN", "env"), ("file:/run/phone: \"token", "file")] {
+            let secret = Secret::parse(text, &hosts).unwrap();
+            let again: Secret = serde_yaml::from_str(&secret.to_yaml()).unwrap();
+            assert_eq!(again, secret);
+            assert!(secret.to_yaml().contains(expected), "{}", secret.to_yaml());
+        }
+        for bad in ["TOKEN", "env:", "file:", "value:s3cret", ""] {
+            assert!(Secret::parse(bad, &hosts).unwrap_err().contains("env:VARIABLE"), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_file_names_its_files_from_where_it_lies() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("secrets.yaml");
+        let token = "token_url: https://a, client_id: c";
+        let with = "jwt_bearer: {key: {file: k.pem}, subject: a, audience: b}";
+        let text = format!(
+            "secrets:\n  a: {{file: a.txt, hosts: [x]}}\n  b: {{hosts: [x], oauth2: {{{token}, \
+             client_secret: {{file: /s}}, {with}}}}}\n"
+        );
+        std::fs::write(&path, &text).unwrap();
+        let read = of_file(&path).unwrap();
+        let written = read["a"].to_yaml() + &read["b"].to_yaml();
+        for file in ["a.txt", "k.pem"] {
+            let file = folder.path().join(file);
+            assert!(written.contains(&*file.to_string_lossy()), "{file:?} in {written}");
+        }
+        assert!(written.contains("\"/s\""), "{written}");
+        std::fs::write(&path, "secret: {}").unwrap();
+        let told = of_file(&path).unwrap_err().to_string();
+        assert!(told.contains("secrets.yaml") && told.contains("unknown field"), "{told}");
+    }
+
+    #[test]
+    fn parameters_reach_the_token_request() {
+        let yaml = "{hosts: [x], oauth2: {token_url: u, client_id: c, client_secret: {env: S}, \
+                    parameters: {audience: api, account_id: 17}}}";
+        let written = serde_yaml::from_str::<Secret>(yaml).unwrap().to_yaml();
+        let source = serde_yaml::from_str::<Secret>(&written).unwrap().source(Path::new("/"));
+        let Ok(SecretSource::OAuth2(from)) = source else { panic!("{source:?}") };
+        assert_eq!((&*from.parameters["audience"], &*from.parameters["account_id"]), ("api", "17"));
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn a_token_is_asked_for_with_one_thing() {
+        let cases = [
+            ("client_secret: {env: S}", "client credentials"),
+            ("client_secret: {env: S}, refresh_token: {file: r}", "refresh token"),
+            ("refresh_token: {file: r}", "refresh token"),
+            ("jwt_bearer: {key: {file: k}, subject: a, audience: b}", "signed"),
+            ("scopes: [api]", ": .oauth2: set how the token"),
+            ("client_secret: {}", ": .oauth2.client_secret: set exactly one"),
+            ("refresh_token: {file: r}, jwt_bearer: {key: {file: k}, subject: a, audience: b}",
+             "leave out"),
+        ];
+        for (with, expected) in cases {
+            let oauth2 = format!("{{token_url: \"https://a\", client_id: c, {with}}}");
+            let yaml = format!("{{hosts: [x], oauth2: {oauth2}}}");
+            let secret: Secret = serde_yaml::from_str(&yaml).unwrap();
+            let found = match secret.source(Path::new("/")) {
+                Ok(SecretSource::OAuth2(from)) => match from.grant {
+                    Grant::ClientCredentials => "client credentials".to_owned(),
+                    Grant::RefreshToken(_) => "refresh token".to_owned(),
+                    Grant::JwtBearer { .. } => "signed".to_owned(),
+                },
+                Ok(other) => panic!("{other:?}"),
+                Err(why) => format!(": {why}"),
+            };
+            assert!(found.contains(expected), "{with}: {found}");
+        }
+    }
+}

@@ -1,0 +1,22 @@
+//! The process of a node: its configuration, keys and listeners, and the commands that open its
+//! data.
+#![forbid(unsafe_code)]
+
+pub mod config;
+mod inspect;
+pub mod keys;
+mod listeners;
+mod metrics_listener;
+mod open_files;
+#[cfg(target_os = "linux")]
+mod process_meters;
+mod replication;
+mod restore;
+mod serve;
+#[cfg(target_os = "linux")]
+mod service_manager;
+
+pub use crate::inspect::{InspectArgs, inspect};
+pub use crate::listeners::BIND_WITHIN;
+pub use crate::restore::{force_new, restore};
+pub use crate::serve::{ServeArgs, serve};

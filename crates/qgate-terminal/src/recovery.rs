@@ -1,0 +1,70 @@
+//! The options of `qgate cluster restore` and `force-new`. They are parsed with the client
+//! commands, and carried out by the node's code.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
+
+use crate::failure::Outcome;
+use crate::output::Output;
+
+/// What carries out the two commands in this build.
+#[derive(Debug, Clone, Copy)]
+pub struct Recovery {
+    /// Runs `qgate cluster restore`.
+    pub restore: fn(Output, RestoreArgs) -> Outcome,
+    /// Runs `qgate cluster force-new`.
+    pub force_new: fn(Output, ForceNewArgs) -> Outcome,
+}
+
+/// Restore a backup into an empty data directory, as a new single-node cluster. This works offline.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: qgate cluster restore --config node.yaml \
+    --from backup-00000000000000012345 \\\n    --by \"Ada Lovelace\" --reason \"the site burnt \
+    down\"\n\n\
+    The new node needs the old cluster's data key, and an id that no old node had. If it uses\n\
+    peer.tls, it also needs a certificate for a new cluster id. The new cluster starts frozen,\n\
+    and executes no intents until a person ends the freeze (docs/recovery.md).")]
+pub struct RestoreArgs {
+    /// Directory of the backup, e.g. backup-00000000000000012345
+    #[arg(long, value_name = "DIR")]
+    pub from: PathBuf,
+    /// What both commands take.
+    #[command(flatten)]
+    pub begin: BeginArgs,
+}
+
+/// Create a new cluster from one surviving node, after a majority of nodes is permanently lost.
+/// This works offline.
+#[derive(Debug, Args)]
+#[command(
+    after_help = "Example: qgate cluster force-new --config node.yaml --from old/data \\\n    \
+    --by \"Ada Lovelace\" --reason \"two of three sites are lost\"\n\n\
+    The command does not change the old node's data. Never start any node of the old cluster\n\
+    again, because both clusters would execute the same intents. The requirements of `qgate\n\
+    cluster restore` also apply (docs/recovery.md)."
+)]
+pub struct ForceNewArgs {
+    /// Data directory of the surviving node, which must be stopped, e.g. old/data
+    #[arg(long, value_name = "DIR")]
+    pub from: PathBuf,
+    /// What both commands take.
+    #[command(flatten)]
+    pub begin: BeginArgs,
+}
+
+/// The new node, who creates it, and why.
+#[derive(Debug, Args)]
+pub struct BeginArgs {
+    /// Configuration file of the new node, whose `data_dir` must be empty, e.g. node.yaml
+    #[arg(long, value_name = "FILE")]
+    pub config: PathBuf,
+    /// Your name, for the audit log, e.g. "Ada Lovelace"
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub by: String,
+    /// Reason for the recovery, shown in the audit log and as the reason for the freeze with which
+    /// the new cluster starts, e.g. "the site burnt down"
+    #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
+    pub reason: String,
+}

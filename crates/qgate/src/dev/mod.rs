@@ -1,8 +1,0 @@
-//! A local cluster: its nodes, keys, ports, and its stored state.
-
-pub(crate) mod child;
-pub(crate) mod cluster;
-pub(crate) mod keys;
-mod policies;
-pub(crate) mod ports;
-pub(crate) mod state;
