@@ -64,7 +64,7 @@ test-release: ## run the slow checks (as root): older upgrades, packages, plante
 test-old-upgrades: tools-test-rust tools-agents
 	@$(STAGE) build-released scripts/build-commit a23f655
 	@$(STAGE) old-upgrades $(NEXTEST) --profile release --run-ignored all --test upgrade
-	@QGATE_BIN=$(BUILT)/qgate $(STAGE) old-mcp scripts/test-mcp --released -k released
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) old-mcp scripts/test-mcp --released -k 'released or upgrade'
 
 .PHONY: lint tidy clippy lint-python lint-javascript alerts
 lint: tidy clippy lint-python lint-javascript alerts docs ## run all linters and type checkers

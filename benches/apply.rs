@@ -19,7 +19,8 @@ use ledger::{
     ApplyPolicies, BatchHeader, Bootstrap, Command, Envelope, FirstKey, Reply, RequestKey, Session,
     SourceFile, Submit, Writes, encode_batch,
 };
-use policy::{Engine, Payload, Subject, compile, json};
+use payloads::{Payload, Subject, json};
+use policy_compiler::{Engine, compile};
 use store::state::{AppliedMeta, StateStore};
 use types::codec::encode;
 use types::{
@@ -107,7 +108,8 @@ impl Node {
         let dir = tempfile::tempdir_in(".").map_err(|error| error.to_string())?;
         let state = StateStore::open(dir.path(), &store::MasterKey::new([7; 32]))
             .map_err(|error| error.to_string())?;
-        let source = || policy::SourceFile { name: "gates.yaml".into(), bytes: gates.to_vec() };
+        let source =
+            || policy_compiler::SourceFile { name: "gates.yaml".into(), bytes: gates.to_vec() };
         let compiled = compile(&[source()]).map_err(|_| "the three gates do not compile")?.set;
         let engine = Engine::new(Arc::new(compiled.clone()), 1);
         let mut node = Self { _dir: dir, state, engine, index: 0, submits: 0 };
@@ -169,7 +171,7 @@ impl Node {
             payload: &payload,
             metadata: None,
             has_rows: false,
-            inputs: policy::Inputs::default(),
+            inputs: payloads::Inputs::default(),
         };
         let number = self.submits;
         // Ids of one node are monotonic, and so are these.

@@ -16,9 +16,9 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Instant;
 
-use policy::{
-    Context, Engine, LedgerView, OpenWindow, Payload, SourceFile, Subject, compile, json, judge,
-};
+use payloads::{Payload, Subject, json};
+use policy::{Context, LedgerView, OpenWindow, judge};
+use policy_compiler::{Engine, SourceFile, compile};
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Proposal};
 
 /// The one of the gate.
@@ -171,7 +171,7 @@ fn subject(case: &Case) -> Subject<'_> {
         payload: &case.payload,
         metadata: None,
         has_rows: false,
-        inputs: policy::Inputs::default(),
+        inputs: payloads::Inputs::default(),
     }
 }
 

@@ -1,6 +1,6 @@
 //! A proposal of an intent, for benches without an interface to send one to.
 
-use policy::Payload;
+use payloads::Payload;
 use types::Proposal;
 
 /// The proposal of an agent that gives a resource, a trigger and a payload, and nothing else.

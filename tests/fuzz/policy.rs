@@ -13,10 +13,9 @@ mod support;
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use policy::{
-    Context, Engine, Facts, Finding, Judgement, LedgerView, OpenWindow, Payload, PolicySet,
-    Problem, SourceFile, Subject, compile, documents, json, judge,
-};
+use payloads::{Payload, Subject, json};
+use policy::{Context, Facts, Finding, Judgement, LedgerView, OpenWindow, PolicySet, judge};
+use policy_compiler::{Engine, SourceFile, compile};
 use serde_json::Value;
 use support::{Target, bytes_of_hex, corpus, fuzz_folder, shape};
 use types::codec::{decode, encode};
@@ -24,6 +23,7 @@ use types::{
     AgentId, Channel, Destination, Digest, IntentId, LogTime, NamespaceId, Outcome, Proposal, Sink,
     destination,
 };
+use yaml_reader::Problem;
 
 const YAML_WORDS: [&[u8]; 40] = [
     b"gates:\n",
@@ -382,7 +382,7 @@ fn facts_of(engine: &Engine, bytes: &[u8]) -> Facts {
         payload: &payload,
         metadata: body.get("metadata"),
         has_rows: false,
-        inputs: policy::Inputs::default(),
+        inputs: payloads::Inputs::default(),
     })
 }
 
@@ -426,7 +426,7 @@ fn facts_that_decode_are_judged() {
 /// Compiled sets travel in commands too.
 #[test]
 fn sets_that_decode_take_facts_and_judge() {
-    let golden = include_str!("../../crates/policy/tests/golden/incident.cbor.hex");
+    let golden = include_str!("../../crates/policy-compiler/tests/golden/incident.cbor.hex");
     let seeds = vec![bytes_of_hex(&golden.replace('\n', "")), encode(&**engine().set())];
     let bodies = corpus("judge");
     let target = Target {

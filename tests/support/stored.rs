@@ -4,7 +4,7 @@ use std::fs;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
-use gate::seal::DataKey;
+use cluster_keys::seal::DataKey;
 use ledger::{Direction, Read};
 use store::MasterKey;
 use store::log::{LogOptions, LogStore};

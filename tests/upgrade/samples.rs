@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use client::{Client, Decision, Endpoint, Error, Request, Verdict};
-use gate::seal::DataKey;
+use cluster_keys::seal::DataKey;
 use replica::{ReplayError, ReplayVerdict};
 use serde_json::{Value, json};
 use tempfile::TempDir;

@@ -1,10 +1,10 @@
 //! Errors without an answer of the ledger, and the error codes of all interfaces.
 
+use cluster_log::{ChangeError, ProposeError};
 use ledger::Fault;
 use platform::TaskError;
 use types::FreezeId;
 
-use crate::log::{ChangeError, ProposeError};
 use crate::pool::Panicked;
 
 /// Why a request failed.
@@ -39,16 +39,16 @@ pub enum GateError {
     TooManyRecords,
     /// Policy documents do not compile.
     #[error("the policy documents are not valid")]
-    InvalidPolicy(Vec<policy::Problem>),
+    InvalidPolicy(Vec<yaml_reader::Problem>),
     /// A destination's document cannot be used.
     #[error("the destination is not valid")]
-    InvalidDestination(Vec<policy::Problem>),
+    InvalidDestination(Vec<yaml_reader::Problem>),
     /// A channel's document cannot be used.
     #[error("the channel is not valid")]
-    InvalidChannel(Vec<policy::Problem>),
+    InvalidChannel(Vec<yaml_reader::Problem>),
     /// A sink's document cannot be used.
     #[error("the sink is not valid")]
-    InvalidSink(Vec<policy::Problem>),
+    InvalidSink(Vec<yaml_reader::Problem>),
     /// Destinations, or channels, kept changing while one of them was put or deleted.
     #[error("these documents kept changing during the request; retry it")]
     SettingsMoving,

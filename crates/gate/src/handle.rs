@@ -3,6 +3,9 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use cluster_keys::random;
+use cluster_keys::seal::DataKey;
+use cluster_log::{Log, ProposeError, Reach};
 use ledger::{
     Command, Envelope, LowSpace, Reply, RequestKey, Sender, WitnessKey, encode_command, query,
 };
@@ -18,12 +21,11 @@ use crate::execution::claim_queues::ClaimQueues;
 use crate::fleet::quotas::Rates;
 use crate::fleet::traffic::Traffic;
 use crate::fleet::turns::Turns;
-use crate::ids::{IdSource, random};
+use crate::ids::IdSource;
 use crate::intents::engines::Engines;
 use crate::intents::equals::Equals;
 use crate::intents::lookups::LookupReader;
 use crate::intents::waiters::Waiters;
-use crate::log::{Log, ProposeError, Reach};
 use crate::long_reads::{Reader, long_read_pool};
 use crate::meters::GateMeters;
 use crate::people::caller::{Caller, CommandReply, Queued, Receiver};
@@ -31,7 +33,6 @@ use crate::people::callers::Callers;
 use crate::people::proposed_refusals::ProposedRefusals;
 use crate::people::queue::Queues;
 use crate::pool::LargeTaskPool;
-use crate::seal::DataKey;
 
 /// How long a request waits for the log before its outcome is reported as unknown.
 const REPLY_DEADLINE: Duration = Duration::from_secs(10);

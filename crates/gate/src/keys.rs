@@ -2,9 +2,8 @@
 
 use std::fmt;
 
+use cluster_keys::random;
 use types::Digest;
-
-use crate::ids::random;
 
 /// Prefix of every API key.
 pub const PREFIX: &str = "gate_sk_";

@@ -4,11 +4,11 @@
 
 use std::time::{Duration, Instant};
 
+use cluster_log::{ProposeError, Status};
 use ledger::{COMMANDS, Command, Fault, Read, Reply, WitnessKey, query};
 use telemetry::{Counter, Gauge, Histogram, number};
 use types::{LogTime, Outcome, Phase};
 
-use crate::log::{ProposeError, Status};
 use crate::people::caller::CommandReply;
 
 /// Intents in doubt that one scrape reads per namespace.

@@ -5,13 +5,13 @@
 
 use std::sync::Arc;
 
+use cluster_log::{Consistency, Progress, ReadPoint};
 use ledger::{Fault, Read, TreeFault};
 use platform::PoolShare;
 use types::LogIndex;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::log::{Consistency, Progress, ReadPoint};
 use crate::long_reads::Reader;
 
 /// How fresh a read must be.

@@ -85,7 +85,7 @@ pub fn shadow_coverage(set: &PolicySet, resource: &str, trigger: Option<&str>) -
 }
 
 /// An exact name is narrower than any pattern, and a pattern is narrower the more it spells out.
-pub(crate) fn narrowness(pattern: &str) -> (bool, usize) {
+pub fn narrowness(pattern: &str) -> (bool, usize) {
     (!pattern.contains('*'), pattern.chars().filter(|letter| *letter != '*').count())
 }
 

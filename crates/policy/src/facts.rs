@@ -289,6 +289,13 @@ pub struct Objection {
     pub total: u64,
 }
 
+impl Objection {
+    /// An objection without hits.
+    pub fn saying(message: String) -> Self {
+        Self { message, hits: Vec::new(), total: 0 }
+    }
+}
+
 /// One key of a dedup window.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct KeyFact {

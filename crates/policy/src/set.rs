@@ -216,7 +216,7 @@ impl Rule {
 
 impl RuleList {
     /// The rules, and those of each environment, which repeat the ones that it keeps.
-    pub(crate) fn all(&self) -> impl Iterator<Item = &Rule> {
+    pub fn all(&self) -> impl Iterator<Item = &Rule> {
         let laid_over = self.environments.iter().flat_map(|environment| &environment.rules);
         self.rules.iter().chain(laid_over)
     }
@@ -277,7 +277,7 @@ impl PolicySet {
     }
 
     /// Every list of rules that is enforced.
-    pub(crate) fn lists(&self) -> impl Iterator<Item = &RuleList> {
+    pub fn lists(&self) -> impl Iterator<Item = &RuleList> {
         let gates = self.gates.iter().map(|gate| &gate.rules);
         let resources = self.resources.iter().map(|entry| &entry.rules);
         let named = self.named.iter().map(|policy| &policy.rules);

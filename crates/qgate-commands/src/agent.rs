@@ -267,7 +267,7 @@ fn role(text: &str) -> Result<Role, String> {
 
 /// Seconds of a time like `90s`, `30m`, `1h` or `7d`.
 pub(crate) fn seconds(text: &str) -> Result<u64, String> {
-    ::policy::duration::parse_seconds(text).ok_or("write it like 90s, 1h or 7d".into())
+    yaml_reader::duration::parse_seconds(text).ok_or("write it like 90s, 1h or 7d".into())
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use crate::setting::Kind;
 
 const KIND: Kind = Kind {
     route: "channels",
-    problems: |name, source| policy::documents::channel(name, source).err().unwrap_or_default(),
+    problems: |name, source| documents::channel(name, source).err().unwrap_or_default(),
 };
 
 const LIST: &[Column<api::ListedChannel>] = &[

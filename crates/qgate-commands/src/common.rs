@@ -66,7 +66,7 @@ fn hit_lines(reasons: &[api::Reason]) -> Vec<String> {
 /// A usage failure that names file, line and column.
 pub(crate) fn read_json(path: &Path) -> Result<Value, Failure> {
     let (name, bytes) = read_bytes(path, BODY_BYTES_MAX)?;
-    ::policy::json::parse(&bytes).map_err(|error| {
+    payloads::json::parse(&bytes).map_err(|error| {
         let (line, column) = (error.line, error.column);
         Failure::usage(format!("{name}:{line}:{column}: {} at {}", error.message, error.path))
             .next("correct the JSON there, then run the command again")

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use policy::Problem;
+use yaml_reader::Problem;
 use qgate_terminal::failure::Outcome;
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell, harmless, note};
@@ -26,14 +26,14 @@ const LIST: &[Column<api::ListedDestination>] = &[
 /// The problems that the gate would report in a document, templates included; declared secrets are
 /// known to nodes alone.
 fn problems(name: &str, source: &[u8]) -> Vec<Problem> {
-    let destination = match policy::documents::destination(name, source) {
+    let destination = match documents::destination(name, source) {
         Ok(destination) => destination,
         Err(problems) => return problems,
     };
     let checked = executor::connectors::check(&destination);
     let problem = |message: String| {
         let field = message.split_once(": ").map_or("", |(field, _)| field).to_owned();
-        policy::documents::problem_in(name, source, &field, message)
+        documents::problem_in(name, source, &field, message)
     };
     checked.err().map(problem).into_iter().collect()
 }

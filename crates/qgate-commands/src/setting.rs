@@ -8,7 +8,7 @@ use std::io::Read;
 use std::path::Path;
 
 use client::{Client, Method, NewerMember, Page, Request};
-use policy::Problem;
+use yaml_reader::Problem;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
 use qgate_terminal::global::Global;

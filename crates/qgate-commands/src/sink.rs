@@ -12,7 +12,7 @@ use crate::setting::Kind;
 
 const KIND: Kind = Kind {
     route: "sinks",
-    problems: |name, source| policy::documents::sink(name, source).err().unwrap_or_default(),
+    problems: |name, source| documents::sink(name, source).err().unwrap_or_default(),
 };
 
 const LIST: &[Column<api::ListedSink>] = &[

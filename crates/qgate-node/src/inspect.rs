@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use gate::seal::DataKey;
+use cluster_keys::seal::DataKey;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::output::{Column, Output, cell};
 use replica::{ReplayError, ReplayVerdict, StoreError};

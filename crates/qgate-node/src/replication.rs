@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use gate::join_token;
-use gate::seal::DataKey;
+use cluster_keys::join_token;
+use cluster_keys::seal::DataKey;
 use qgate_terminal::authority_dir::PeerTls;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files;

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use clap::Args;
 use executor::lookups::{self, Lookups};
-use gate::log::Log as _;
+use cluster_log::Log as _;
 use gate::{Freshness, Gate, Settings};
 use http_api::HttpConfig;
 use ledger::query;

@@ -88,7 +88,7 @@ impl Contexts {
             return Ok(Self::default());
         }
         // The strict parser refuses a duplicate name, of which serde would keep the last.
-        policy::json::parse_str(&text)
+        payloads::json::parse_str(&text)
             .map_err(|error| format!("{}:{}: {}", error.line, error.column, error.message))?;
         serde_json::from_str(&text).map_err(|error| {
             let (line, column, message) = (error.line(), error.column(), error.to_string());

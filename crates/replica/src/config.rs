@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gate::seal::DataKey;
+use cluster_keys::seal::DataKey;
 use openraft::SnapshotPolicy;
 use store::MasterKey;
 use store::log::LogOptions;

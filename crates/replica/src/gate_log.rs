@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use futures::future::BoxFuture;
-use gate::log::{
+use cluster_log::{
     Backup, CacheVersion, Change, ChangeError, Consistency, Log, Progress, ProposeError, Reach,
     ReadPoint, Status,
 };
+use futures::future::BoxFuture;
 use ledger::{Effect, Fault, Read};
 use tokio::sync::{broadcast, watch};
 use types::{LogIndex, LogTime};

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use gate::log::{Committed, ProposeError};
+use cluster_log::{Committed, ProposeError};
 use parking_lot::Mutex;
 use proto::peer;
 use proto::peer::command_reply::Result as Outcome;

@@ -1,6 +1,6 @@
 //! Consensus: one replicated log of command batches, and the state that it produces on every node.
 //!
-//! [`Replica`] is the node's part in it and implements [`gate::log::Log`]. Promise: a reply comes
+//! [`Replica`] is the node's part in it and implements [`cluster_log::Log`]. Promise: a reply comes
 //! after its command is fsynced on a majority and applied here; a lost one is reported as unknown.
 //! Invariant: Raft's own types stay inside this crate, and what it stores has our own encoding.
 #![forbid(unsafe_code)]

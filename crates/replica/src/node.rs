@@ -9,9 +9,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
 use std::time::{Duration, Instant};
 
+use cluster_log::ProposeError;
 use failpoints::Bug;
 use futures::future::{BoxFuture, join_all};
-use gate::log::ProposeError;
 use openraft::Raft;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use parking_lot::Mutex;

@@ -13,7 +13,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use gate::log::{Committed, ProposeError};
+use cluster_log::{Committed, ProposeError};
 use ledger::{BatchHeader, encode_batch, level_needed};
 use openraft::errors::ClientWriteError;
 use openraft::raft::ClientWriteResult;

@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use cluster_log::{Committed, ProposeError, Reach};
 use failpoints::Bug;
-use gate::log::{Committed, ProposeError, Reach};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 use types::limits::{

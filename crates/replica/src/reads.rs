@@ -7,8 +7,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use cluster_log::{Consistency, ProposeError, ReadPoint};
 use failpoints::Bug;
-use gate::log::{Consistency, ProposeError, ReadPoint};
 use openraft::ReadPolicy;
 use openraft::errors::RaftError;
 use proto::peer::ReadIndexRequest;

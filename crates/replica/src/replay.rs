@@ -8,7 +8,7 @@ use std::fs::{File, OpenOptions};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use gate::seal::DataKey;
+use cluster_keys::seal::DataKey;
 use ledger::{Read, query};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use store::StoreError;

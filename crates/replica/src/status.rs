@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use gate::log::{Member, PeerStatus, Status};
+use cluster_log::{Member, PeerStatus, Status};
 use openraft::async_runtime::watch::WatchReceiver as _;
 use types::{LogIndex, NodeId};
 

@@ -2,9 +2,9 @@
 
 mod common;
 
+use cluster_log::{Consistency, Log as _};
 use common::{bootstrap, config, create_namespace, propose, start};
 use futures::future::join_all;
-use gate::log::{Consistency, Log as _};
 use metrics_exporter_prometheus::PrometheusBuilder;
 use types::LogIndex;
 

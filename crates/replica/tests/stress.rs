@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use common::cluster::LONG;
+use cluster_keys::join_token;
+use cluster_keys::seal::DataKey;
+use cluster_log::{Consistency, Log, ProposeError, Reach, Status, Warning};
 use common::{bootstrap, create_large_namespace, create_namespace};
 use futures::future::join_all;
-use gate::join_token;
-use gate::log::{Consistency, Log, ProposeError, Reach, Status, Warning};
-use gate::seal::DataKey;
 use replica::raft::NodeAddress;
 use replica::{Begin, Config, DiskLimits, JoinPlan, Profile, Replica, StartError};
 use small_disk::SmallDisk;
@@ -346,7 +346,7 @@ async fn a_leader_whose_disk_is_full_to_its_end_hands_over_and_stops() {
     })
     .await;
     nodes.propose(1, create_namespace(2)).await;
-    let may_succeed = |member: &gate::log::Member| {
+    let may_succeed = |member: &cluster_log::Member| {
         member.seen.as_ref().is_some_and(|seen| seen.healthy && seen.may_lead && seen.has_room)
     };
     nodes.until(1, |status| status.members.iter().any(may_succeed)).await;

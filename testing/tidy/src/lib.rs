@@ -64,29 +64,39 @@ const TABLE: &[Arrows] = &[
     arrows("sse", &[], IMPURE),
     arrows("platform", &[], &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("expression", &[], IMPURE),
-    arrows("policy", &["expression", "types"], IMPURE),
+    arrows("policy", &["types"], IMPURE),
+    arrows("payloads", &["expression", "policy", "types"], IMPURE),
+    arrows("yaml-reader", &["expression", "payloads", "types"], IMPURE),
+    arrows("policy-compiler", &["expression", "payloads", "policy", "types", "yaml-reader"],
+           IMPURE),
+    arrows("payload-views", &["expression", "payloads", "policy", "types"], IMPURE),
+    arrows("documents", &["payloads", "types", "yaml-reader"], IMPURE),
     arrows("tlog", &[], IMPURE),
     arrows("telemetry", &[], &["openraft", "rocksdb", "axum", "tonic", "tokio"]),
     arrows("traces", &["types"], &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("tls", &["platform"], &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("api", &[], IMPURE),
     arrows("ledger", &["failpoints", "policy", "tlog", "types"], IMPURE),
+    arrows("cluster-log", &["ledger", "types"], &["openraft", "rocksdb", "axum", "tonic"]),
+    arrows("cluster-keys", &["ledger", "types"], &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("audit-json", &["ledger", "types"], IMPURE),
     arrows("proto", &[], &["openraft", "rocksdb", "axum"]),
     arrows("outbound", &["backoff", "platform", "types"],
            &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("templates", &["types"], &["openraft", "rocksdb", "axum", "tonic", "tokio"]),
-    arrows("gate", &["failpoints", "ledger", "platform", "policy", "telemetry", "traces",
-             "types"],
+    arrows("gate", &["cluster-keys", "cluster-log", "documents", "failpoints", "ledger",
+             "payload-views", "payloads", "platform", "policy", "policy-compiler", "telemetry",
+             "traces", "types", "yaml-reader"],
            &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("store", &["failpoints", "ledger", "platform", "telemetry", "tlog", "types"],
            &["openraft", "axum", "tonic"]),
-    arrows("notifier", &["audit-json", "backoff", "gate", "ledger", "outbound", "telemetry",
-             "templates", "types"],
+    arrows("notifier", &["audit-json", "backoff", "cluster-keys", "gate", "ledger", "outbound",
+             "telemetry", "templates", "types"],
            &["openraft", "rocksdb", "axum"]),
     arrows("oidc", &["outbound", "types"], &["openraft", "rocksdb", "axum", "tonic"]),
-    arrows("http-api", &["api", "audit-json", "gate", "ledger", "notifier", "oidc", "platform",
-             "policy", "telemetry", "tls", "traces", "types"],
+    arrows("http-api", &["api", "audit-json", "cluster-keys", "cluster-log", "gate", "ledger",
+             "notifier", "oidc", "payload-views", "payloads", "platform", "policy",
+             "policy-compiler", "telemetry", "tls", "traces", "types", "yaml-reader"],
            &["openraft", "rocksdb", "tonic"]),
     arrows("grpc-api", &["api", "platform", "proto", "sse", "tls", "types"],
            &["openraft", "rocksdb", "axum"]),
@@ -95,8 +105,8 @@ const TABLE: &[Arrows] = &[
            &["openraft", "rocksdb", "axum"]),
     arrows("witnesses", &["backoff", "gate", "ledger", "outbound", "telemetry", "tlog", "types"],
            &["openraft", "rocksdb", "axum"]),
-    arrows("replica", &["failpoints", "gate", "ledger", "platform", "proto", "store", "telemetry",
-             "tls", "types"],
+    arrows("replica", &["cluster-keys", "cluster-log", "failpoints", "ledger", "platform", "proto",
+             "store", "telemetry", "tls", "types"],
            &["rocksdb", "axum", "reqwest"]),
     arrows("client", &["api", "backoff", "sse"], &["openraft", "rocksdb", "axum"]),
     arrows("mcp", &["api", "backoff", "client", "oidc", "outbound", "sse", "traces"],
@@ -105,21 +115,23 @@ const TABLE: &[Arrows] = &[
     arrows("checker", &["types"], ENGINES),
     arrows("faulty-disk", &[], ENGINES),
     arrows("faulty-target", &["checker", "platform"], ENGINES),
-    arrows("sim", &["checker", "executor", "failpoints", "faulty-target", "gate", "http-api",
-             "outbound", "platform", "replica", "store", "types"],
+    arrows("sim", &["checker", "cluster-keys", "executor", "failpoints", "faulty-target", "gate",
+             "http-api", "outbound", "platform", "replica", "store", "types"],
            &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("tidy", &[], ENGINES),
-    arrows("qgate-terminal", &["api", "client", "gate", "policy", "tls", "traces", "types"],
+    arrows("qgate-terminal", &["api", "client", "cluster-keys", "ledger", "payloads", "tls",
+             "traces", "types"],
            ENGINES),
-    arrows("qgate-node", &["executor", "gate", "grpc-api", "http-api", "ledger", "notifier", "oidc",
-             "outbound", "platform", "policy", "qgate-terminal", "replica", "telemetry", "tlog",
-             "tls", "traces", "types", "witnesses"],
+    arrows("qgate-node", &["cluster-keys", "cluster-log", "documents", "executor", "gate",
+             "grpc-api", "http-api", "ledger", "notifier", "oidc", "outbound", "platform",
+             "qgate-terminal", "replica", "telemetry", "tlog", "tls", "traces", "types",
+             "witnesses", "yaml-reader"],
            ENGINES),
-    arrows("qgate-commands", &["api", "audit-json", "client", "executor", "gate", "http-api",
-             "ledger", "mcp", "policy", "qgate-terminal", "telemetry", "tlog", "tls", "types",
-             "verify"],
+    arrows("qgate-commands", &["api", "audit-json", "client", "documents", "executor", "gate",
+             "http-api", "ledger", "mcp", "payloads", "policy", "policy-compiler", "qgate-terminal",
+             "telemetry", "tlog", "tls", "types", "verify", "yaml-reader"],
            ENGINES),
-    arrows("qgate-demo", &["api", "client", "gate", "ledger", "outbound", "policy",
+    arrows("qgate-demo", &["api", "client", "cluster-keys", "ledger", "outbound", "policy-compiler",
              "qgate-commands", "qgate-node", "qgate-terminal", "tlog", "tls", "types"],
            ENGINES),
     arrows("qgate", ALL, ENGINES),
@@ -130,10 +142,14 @@ const NO_STD: &[(&str, &str)] = &[
     ("types", "#![no_std]"),
     ("tlog", "#![no_std]"),
     ("ledger", "#![no_std]"),
-    ("policy", "#![cfg_attr(not(feature = \"parse\"), no_std)]"),
+    ("policy", "#![no_std]"),
 ];
 
-/// What a pure crate must not name even where a feature lets `std` in.
+/// Pure crates whose parsers need the standard library.
+const PURE_WITH_STD: &[&str] =
+    &["payloads", "yaml-reader", "policy-compiler", "payload-views", "documents"];
+
+/// What a pure crate must not name even where it has `std`.
 const IMPURE_WORDS: &[&str] = &[
     "SystemTime",
     "Instant::now",
@@ -212,6 +228,9 @@ fn pure_crates_keep_the_world_out() {
         if !read(&folder.join("lib.rs")).lines().any(|found| found == *line) {
             faults.push(format!("crates/{name}/src/lib.rs lacks the line {line}"));
         }
+    }
+    for name in NO_STD.iter().map(|(name, _)| name).chain(PURE_WITH_STD) {
+        let folder = root().join("crates").join(name).join("src");
         for file in rust_files(&folder) {
             for (number, text) in numbered(&file) {
                 let code = text.split("//").next().unwrap_or_default();

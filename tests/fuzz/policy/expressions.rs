@@ -5,7 +5,9 @@
 
 use std::sync::Arc;
 
-use policy::{Engine, Finding, Inputs, Payload, SourceFile, Subject, compile};
+use payloads::{Inputs, Payload, Subject};
+use policy::Finding;
+use policy_compiler::{Engine, SourceFile, compile};
 use serde_json::json;
 use types::{LookupAnswer, LookupResult, NamespaceId, Outcome};
 

@@ -4,7 +4,8 @@
 
 use std::sync::Arc;
 
-use policy::{Engine, Inputs, Payload, SourceFile, Subject, compile};
+use payloads::{Inputs, Payload, Subject};
+use policy_compiler::{Engine, SourceFile, compile};
 use serde_json::json;
 use types::{NamespaceId, Outcome};
 

@@ -322,12 +322,12 @@ impl Round {
 mod tests {
     use std::sync::atomic::AtomicU64;
 
-    use futures::future::BoxFuture;
-    use gate::log::{
+    use cluster_keys::seal::DataKey;
+    use cluster_log::{
         CacheVersion, Change, ChangeError, Committed, Consistency, Log, Progress, ProposeError,
         Reach, ReadPoint, Status,
     };
-    use gate::seal::DataKey;
+    use futures::future::BoxFuture;
     use gate::{DocumentChecks, Settings};
     use ledger::{Fault, Read};
     use outbound::{AddressRule, Client, Roots, Secrets};

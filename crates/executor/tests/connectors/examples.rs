@@ -45,7 +45,7 @@ const EXAMPLES: [(&str, &str, &str); 4] = [
 fn example(name: &str, base: &str) -> Destination {
     let (_, address, text) = EXAMPLES.iter().find(|(known, ..)| *known == name).unwrap();
     let text = text.replace(address, base);
-    let destination = policy::documents::destination(name, text.as_bytes());
+    let destination = documents::destination(name, text.as_bytes());
     let destination = destination.unwrap_or_else(|why| panic!("{name}: {why:?}"));
     connectors::of(&destination.connector).check().unwrap();
     destination
@@ -270,7 +270,7 @@ async fn a_read_that_cannot_be_used_names_the_cause() {
         let base = serve(move |_| MockResponse::Reply(200, headers.into(), body.clone())).await;
         let url = format!("{{url: '{base}/{{{{ record.id }}}}'}}");
         let text = format!("kind: rest\nprecondition: etag\nread: {url}\nwrite: {url}\n");
-        let destination = policy::documents::destination("crm", text.as_bytes()).unwrap();
+        let destination = documents::destination("crm", text.as_bytes()).unwrap();
         match (carry_out(&destination, fixed("crm"), phones(&ids(1), &json!("7"))).await, cause) {
             (Outcome::Succeeded { .. }, None) => {}
             (Outcome::Failed { why, .. }, Some(cause)) if why.contains(cause) => {}

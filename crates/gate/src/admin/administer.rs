@@ -7,9 +7,10 @@ use ledger::{
     PolicySourceRow, RegisterAgent, Reply, RequestKey, RotateKey, SetAgentStatus, SetRole,
     SourceFile, query,
 };
-use policy::{Compiled, Problem};
+use policy_compiler::Compiled;
 use types::levels::TEMPORARY_NAMESPACES_LEVEL;
 use types::{AgentId, AgentStatus, KeyId, NamespaceId, Role};
+use yaml_reader::Problem;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -276,12 +277,15 @@ impl Gate {
         origin: Option<String>,
     ) -> Result<NewPolicies, GateError> {
         caller.need(Role::may_administer, "admin")?;
-        let sources: Vec<policy::SourceFile> = files
+        let sources: Vec<policy_compiler::SourceFile> = files
             .iter()
-            .map(|file| policy::SourceFile { name: file.name.clone(), bytes: file.bytes.clone() })
+            .map(|file| policy_compiler::SourceFile {
+                name: file.name.clone(),
+                bytes: file.bytes.clone(),
+            })
             .collect();
         // A hostile document can take long to compile, so this never runs on a request thread.
-        let compiled = self.pool().large(move || policy::compile(&sources)).await?;
+        let compiled = self.pool().large(move || policy_compiler::compile(&sources)).await?;
         let mut compiled = compiled.map_err(GateError::InvalidPolicy)?;
         let problems = self.review_policies(caller.namespace, &mut compiled).await?;
         if !problems.is_empty() {
@@ -309,9 +313,10 @@ impl Gate {
         namespace: NamespaceId,
         Compiled { set, warnings }: &mut Compiled,
     ) -> Result<Vec<Problem>, GateError> {
-        let mut problems = policy::beyond_level(set, self.feature_level()?);
+        let mut problems = policy_compiler::beyond_level(set, self.feature_level()?);
         if !problems.is_empty() {
-            problems = policy::beyond_level(set, self.level_for(ledger::FEATURE_LEVEL).await?);
+            problems =
+                policy_compiler::beyond_level(set, self.level_for(ledger::FEATURE_LEVEL).await?);
         }
         if problems.is_empty() {
             problems = self.beyond_groups(namespace, set).await?;

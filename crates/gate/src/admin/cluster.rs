@@ -6,6 +6,8 @@
 
 use std::time::Duration;
 
+use cluster_keys::join_token;
+use cluster_log::{Backup, Change, ChangeError};
 use ledger::{ChangeCluster, Command, NewNode, Reply, RequestKey, query};
 use types::levels::ENCRYPTION_LEVEL;
 use types::limits::{BACKUP_MS_MAX, CLUSTER_CHANGE_MS_MAX};
@@ -13,8 +15,6 @@ use types::{LogIndex, LogTime, NodeId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::join_token;
-use crate::log::{Backup, Change, ChangeError};
 use crate::people::caller::{Caller, CommandReply};
 
 /// A change that was applied, or that the ledger refused.

@@ -8,13 +8,13 @@ use std::sync::Arc;
 use ledger::{
     ApplyChannels, ApplyDestinations, Command, Fault, Read, Refusal, Reply, SetHead, query,
 };
-use policy::{Problem, documents};
 use types::levels::{
     BATCH_WILDCARDS_LEVEL, CONDITIONS_LEVEL, DESTINATION_OPTIONS_LEVEL, EXPIRY_LEVEL, PEOPLE_LEVEL,
     STATEMENTS_LEVEL,
 };
 use types::limits::POLICY_PROBLEMS_MAX;
 use types::{Channel, Destination, NamespaceId, Notice, Role, destination};
+use yaml_reader::Problem;
 
 use crate::admin::checks::DocumentChecks;
 use crate::errors::GateError;
@@ -212,7 +212,7 @@ impl Gate {
 /// Refuses documents that older nodes, which may still run, do not support.
 fn too_new<T: Setting>(document: &T, level: u32) -> Option<Problem> {
     let (word, needed) = document.newest_word().filter(|(_, needed)| *needed > level)?;
-    let message = policy::needs_level(word, needed, level);
+    let message = policy_compiler::needs_level(word, needed, level);
     Some(documents::problem_at(document.name(), document.source(), word, message))
 }
 

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 
 use policy::budgets::{AccountGroup, Order};
 use policy::declared::Lookup;
-use policy::{PolicySet, Problem, RuleKind, ScopeRef};
+use policy::{PolicySet, RuleKind, ScopeRef};
 use types::{Connector, Destination, LookupSource, NamespaceId};
+use yaml_reader::Problem;
 
 use crate::errors::GateError;
 use crate::handle::Gate;

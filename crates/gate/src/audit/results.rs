@@ -12,7 +12,7 @@ pub fn shown_reason<'a>(leaf: &Leaf, detail: &'a LeafDetail) -> Option<Cow<'a, s
     let reason = detail.reason.as_deref()?;
     Some(match leaf.body {
         LeafBody::Reported { .. } | LeafBody::ReportedLate(_) | LeafBody::DoubtBegan { .. } => {
-            policy::mask::stored(reason)
+            payloads::text::mask::stored(reason)
         }
         _ => reason.into(),
     })

@@ -11,10 +11,10 @@ use std::time::Duration;
 use ledger::{
     ApplySinks, Command, Fault, Read, ReportSink, SetHead, SinkRow, StreamedLeaf, TreeFault, query,
 };
-use policy::{Problem, documents};
 use telemetry::number;
 use types::limits::{SINK_BYTES_MAX, SINK_LEAVES_MAX};
 use types::{LogTime, NamespaceId, Sink};
+use yaml_reader::Problem;
 
 use crate::admin::checks::DocumentChecks;
 use crate::admin::settings::{NewSetting, NewSettings, Setting, SettingChange};

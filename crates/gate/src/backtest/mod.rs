@@ -13,7 +13,8 @@ mod report;
 use std::sync::Arc;
 
 use ledger::{Counters, Direction, Leaf, LeafBody, Read, Term, query};
-use policy::{Engine, PolicySet};
+use policy::PolicySet;
+use policy_compiler::Engine;
 use types::limits::{BACKTEST_ROWS_MAX, BACKTEST_STEP_BYTES_MAX, BACKTEST_STEP_LEAVES_MAX};
 use types::{LogTime, NamespaceId};
 

@@ -7,8 +7,9 @@ use ledger::{
     Command, DeliveryRow, DiffCounts, Head, Read, Receiver, RegisterWebhook, ReportDelivery,
     RequestDigests, RequestKey, query,
 };
-use policy::describe::{Audience, Description};
-use policy::{Payload, listing};
+use payload_views::describe::{Audience, Description};
+use payload_views::listing;
+use payloads::Payload;
 use types::levels::GUARDED_CALLS_LEVEL;
 use types::{
     Channel, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Proposal, Reason,
@@ -262,7 +263,7 @@ impl Gate {
                 query::content_and_payload(state, *namespace, head.id, head.revision)?;
             let set = query::policy_set(state, *namespace)?;
             let context = content.context.as_deref();
-            let context = context.and_then(|text| policy::json::parse_str(text).ok());
+            let context = context.and_then(|text| payloads::json::parse_str(text).ok());
             let (proposal, request) =
                 (&content.proposal, RequestDigests::new(head.agent, &content));
             let rejected = query::rejected_before(state, *namespace, &request, progress.time)?;

@@ -4,6 +4,7 @@
 //! Invariant: tokens enter the log only encrypted, with a key that needs both the data key and the
 //! refresh token of the configuration.
 
+use cluster_keys::seal::DataKey;
 use ledger::{ChangeTokens, Command, Fault, ReportSecrets, TokenChange, TokenRow, query};
 use types::levels::SECRETS_LEVEL;
 use types::{Digest, IntentId, LogIndex, NamespaceId};
@@ -11,7 +12,6 @@ use types::{Digest, IntentId, LogIndex, NamespaceId};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::read::Freshness;
-use crate::seal::DataKey;
 
 /// An OAuth grant, as a node's configuration names it.
 #[derive(Clone, Copy)]

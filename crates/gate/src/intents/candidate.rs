@@ -6,15 +6,18 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use cluster_keys::random;
 use ledger::{AgentRow, Command, Envelope, RequestKey, Submit, SubmitClaim, encode_command};
-use policy::{AgentView, Facts, Inputs, Outline, Payload, Subject};
+use payload_views::Outline;
+use payloads::{AgentView, Inputs, Payload, Subject};
+use policy::Facts;
 use serde_json::Value;
 use types::codec::encode;
 use types::limits::{INLINE_BYTES_MAX, LOG_COMMAND_BYTES_MAX, RECORDS_MAX};
 use types::{Digest, IntentId, LogTime, LookupAnswer, LookupRequest, Proposal, TraceContext};
 
 use crate::errors::GateError;
-use crate::ids::{random, salt, unix_ms};
+use crate::ids::{salt, unix_ms};
 use crate::intents::engines::InForce;
 use crate::intents::sameness::by_value;
 use crate::people::caller::Caller;
@@ -65,7 +68,7 @@ impl Candidate {
         proposal.payload_kind = payload.kind();
         proposal.payload_type = payload.payload_type();
         proposal.payload_digest = bytes.as_deref().map(Digest::of);
-        proposal.metadata = metadata.as_ref().map(policy::json::canonical);
+        proposal.metadata = metadata.as_ref().map(payloads::json::canonical);
         let (agent, now) = (caller.agent.clone(), LogTime(unix_ms()));
         let subject = Subject {
             namespace,
@@ -88,7 +91,7 @@ impl Candidate {
             .then(|| Outline::shape_of(&payload, metadata.as_ref()));
         let request_digest = request_digest(caller, &proposal, random());
         let (salt, joins) = (salt(), request.joins.then_some(true));
-        let said = context.as_ref().map(policy::json::canonical);
+        let said = context.as_ref().map(payloads::json::canonical);
         let submit = Submit {
             intent,
             request_digest,

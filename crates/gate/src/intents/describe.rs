@@ -1,8 +1,8 @@
 //! The description of a stored intent: its title, its key fields and its view.
 
 use ledger::Content;
+use payload_views::describe::{Audience, Described, Description};
 use policy::PolicySet;
-use policy::describe::{Audience, Described, Description};
 
 /// Describes a stored intent. `payload` is `None` if there is none, or if it was not read.
 #[must_use]

@@ -3,9 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+use cluster_log::Log;
 use ledger::{Read, StandingBounds, query};
 use parking_lot::Mutex;
-use policy::{CompiledBounds, Engine, Facts, PolicySet, Subject};
+use payloads::Subject;
+use policy::{Facts, PolicySet};
+use policy_compiler::{CompiledBounds, Engine};
 use types::limits::NAMESPACES_MAX;
 use types::{
     AgentId, Destination, Digest, LogIndex, LogTime, NamespaceId, StandingId, destination,
@@ -13,7 +16,6 @@ use types::{
 
 use crate::errors::GateError;
 use crate::ids::unix_ms;
-use crate::log::Log;
 
 /// Active versions by namespace, each with the log index of the last change; only the newest
 /// version is cached.

@@ -150,7 +150,7 @@ fn bounded(result: LookupResult, bytes: &mut usize) -> LookupResult {
         LookupResult::Found(text) if *bytes + text.len() > LOOKUP_ANSWERS_BYTES_MAX => {
             format!("the answers for this intent are longer than {LOOKUP_ANSWERS_BYTES_MAX} bytes")
         }
-        LookupResult::Found(text) => match policy::json::parse_str(&text) {
+        LookupResult::Found(text) => match payloads::json::parse_str(&text) {
             Ok(_) => {
                 *bytes += text.len();
                 return LookupResult::Found(text);

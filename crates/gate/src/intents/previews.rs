@@ -6,9 +6,9 @@ use ledger::{
     AffectedTable, Command, DiffCounts, EndReading, KeepRows, PreviewRow, Reading, Refusal, Reply,
     RequestKey, RowsRead, TargetRow, TargetRows, query,
 };
-use policy::Payload;
-use policy::diff::{needs_row, operation, record_changes};
-use policy::json::{is_dense, parse_str};
+use payload_views::diff::{needs_row, operation, record_changes};
+use payloads::Payload;
+use payloads::json::{is_dense, parse_str};
 use serde_json::{Map, Value};
 use types::codec::encode;
 use types::{Digest, IntentId, LogIndex, NamespaceId, Operation};

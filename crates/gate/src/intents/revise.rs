@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use ledger::{Command, PayloadChange, Refusal, Reply, RequestKey, Revise, query};
-use policy::Payload;
+use payloads::Payload;
 use types::levels::GUARDED_CALLS_LEVEL;
 use types::limits::RECORDS_MAX;
 use types::{Digest, IntentId};

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
+use cluster_log::ReadPoint;
 use ledger::{Content, Head, Read, Refusal, Reply, RequestKey, TargetRow, query};
-use policy::Payload;
+use payload_views::diff::{changes, operation};
+use payloads::Payload;
 use policy::coverage::ROLLBACK_TRIGGER;
-use policy::diff::{changes, operation};
 use serde_json::{Map, Value, json};
 use types::limits::EXPIRES_IN_MS_DEFAULT;
 use types::{IntentId, NamespaceId, Operation, PayloadKind, Proposal};
@@ -14,7 +15,6 @@ use types::{IntentId, NamespaceId, Operation, PayloadKind, Proposal};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::candidate::SubmitRequest;
-use crate::log::ReadPoint;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 

@@ -1,7 +1,7 @@
 //! When two intents are equal: an agent that retries while people decide submits several, and
 //! approving each of them would write the same several times.
 
-use policy::json::{digest_with_plain_numbers, text_with_plain_numbers};
+use payloads::json::{digest_with_plain_numbers, text_with_plain_numbers};
 use types::codec::encode;
 use types::{AgentId, Digest, PayloadKind, Proposal};
 

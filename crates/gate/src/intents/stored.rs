@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use ledger::{AgentRow, Content, Head, Read, TargetRow, query};
-use policy::{Facts, Inputs, Outline, Payload, Subject};
+use payload_views::Outline;
+use payloads::{Inputs, Payload, Subject};
+use policy::Facts;
 use serde_json::Value;
 use types::{
     IntentId, LogTime, LookupAnswer, NamespaceId, PayloadKind, Phase, Proposal, TraceContext,
@@ -215,8 +217,8 @@ fn stored_payload(kind: PayloadKind, bytes: Option<&[u8]>) -> Payload {
         PayloadKind::Absent => Payload::Absent,
         PayloadKind::Text => Payload::Text(text()),
         PayloadKind::Reference => Payload::Reference(text()),
-        PayloadKind::Json if policy::json::is_dense(bytes) => Payload::Dense(text()),
-        PayloadKind::Json => match policy::json::parse(bytes) {
+        PayloadKind::Json if payloads::json::is_dense(bytes) => Payload::Dense(text()),
+        PayloadKind::Json => match payloads::json::parse(bytes) {
             Ok(value) => Payload::Json(value),
             Err(_) => Payload::Text(text()),
         },

@@ -128,7 +128,7 @@ impl Gate {
         &self,
         state: &dyn ledger::Read,
         namespace: NamespaceId,
-    ) -> Result<Arc<policy::Engine>, GateError> {
+    ) -> Result<Arc<policy_compiler::Engine>, GateError> {
         self.engines.engine_in_view(state, namespace)
     }
 

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use cluster_log::ReadPoint;
 use ledger::{Effect, Head, query};
 use tokio::sync::broadcast;
 use types::{AgentId, IntentId, NamespaceId, Phase};
@@ -13,7 +14,6 @@ use types::{AgentId, IntentId, NamespaceId, Phase};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::waiters::Watched;
-use crate::log::ReadPoint;
 use crate::read::Freshness;
 
 /// What a long poll waits for.

@@ -4,7 +4,7 @@
 //! most a fifth of it. So is a value that cannot be read where most intents have a number.
 //! Invariant: totals are exact, and each is of one currency.
 
-use policy::{Figure, Number};
+use payload_views::{Figure, Number};
 
 use crate::people::summary::Summary;
 

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use cluster_log::ProposeError;
 use ledger::{
     Approve, Ballot, DelegationRow, Exclusion, Exclusions, Head, Identities, KeyRow, Read, Refusal,
     Roster, StandingRow, Tally, Vote, query,
@@ -14,7 +15,6 @@ use types::{AgentId, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::log::ProposeError;
 use crate::people::caller::Acting;
 use crate::people::persons::{Asker, Persons};
 use crate::read::Freshness;

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
+use cluster_log::{Committed, ProposeError};
 use ledger::{AgentRow, Reply};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 use types::{AgentId, KeyId, LogIndex, NamespaceId, Quota, QuotaSubject, Role};
 
 use crate::errors::GateError;
-use crate::log::{Committed, ProposeError};
 use crate::long_reads::Reader;
 use crate::meters::PendingCommand;
 

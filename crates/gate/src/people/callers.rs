@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use cluster_log::Log;
 use ledger::query;
 use parking_lot::Mutex;
 use types::limits::CALLERS_KEPT_MAX;
@@ -14,7 +15,6 @@ use types::{AgentStatus, Digest, LogIndex, LogTime};
 
 use crate::errors::GateError;
 use crate::ids::unix_ms;
-use crate::log::Log;
 use crate::people::caller::Caller;
 
 /// Cached callers by the hash of their key, valid for one version of the state.

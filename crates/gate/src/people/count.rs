@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 
 use ledger::{AgentRow, Ballot, Content, Head, Read, Roster, query};
-use policy::{
-    ApprovalRule, PolicySet, Problem, Seats, beyond_groups, beyond_people, people_needed,
-};
+use policy::{ApprovalRule, PolicySet, Seats};
+use policy_compiler::{beyond_groups, beyond_people, people_needed};
 use types::{AgentId, AgentStatus, LogTime, NamespaceId};
+use yaml_reader::Problem;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -88,7 +88,7 @@ fn people(state: &dyn Read, namespace: NamespaceId) -> Result<Option<u32>, GateE
     }
     let decides = |one: &&AgentRow| one.role.may_decide() && one.status == AgentStatus::Active;
     let who = |one: &AgentRow| {
-        one.owner.as_deref().map_or_else(|| one.id.to_string(), policy::person_name)
+        one.owner.as_deref().map_or_else(|| one.id.to_string(), payloads::text::person_name)
     };
     let people: BTreeSet<String> = all.iter().filter(decides).map(who).collect();
     Ok(u32::try_from(people.len()).ok())

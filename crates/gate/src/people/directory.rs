@@ -120,7 +120,7 @@ impl Directory {
                 left.name
             ));
         }
-        let namesakes = self.called.get(&policy::person_name(name)).into_iter().flatten();
+        let namesakes = self.called.get(&payloads::text::person_name(name)).into_iter().flatten();
         let is_other = |id: &&AgentId| !self.persons.are_same(person.id, **id);
         if namesakes.filter(is_other).any(|id| self.persons.decides(*id)) {
             return Some(format!(

@@ -4,6 +4,7 @@
 //! Invariant: a token grants what its reviewer, and the key that requested it, may do at that
 //! moment; the ledger checks both again at apply.
 
+use cluster_log::ReadPoint;
 use ledger::{Command, Content, DecideByLink, Head, IssueLink, LinkRow, Refusal, Reply, query};
 use types::IntentId;
 
@@ -12,7 +13,6 @@ use crate::handle::Gate;
 use crate::intents::stored::Answers;
 use crate::intents::submit::{DecideRequest, TRIES_MAX};
 use crate::keys;
-use crate::log::ReadPoint;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 

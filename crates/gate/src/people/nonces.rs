@@ -4,6 +4,8 @@
 //! and a truncated MAC (6 bytes) under a key that all nodes derive from the data key. So any node
 //! can verify them; whether one was used only the ledger knows.
 
+use cluster_keys::random;
+use cluster_keys::seal::{DataKey, has_mac, mac};
 use ledger::NonceClaim;
 use types::LogTime;
 use types::ids::ID_EPOCH_MS;
@@ -11,9 +13,8 @@ use types::limits::NONCE_MS;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::ids::{random, unix_ms};
+use crate::ids::unix_ms;
 use crate::keys;
-use crate::seal::{DataKey, has_mac, mac};
 
 const PREFIX: &str = "non_";
 

@@ -11,8 +11,9 @@ use std::sync::Arc;
 
 use ledger::query::{self, LeafSearch};
 use ledger::{Content, Direction, LeafBody, LeafPeople, REVIEW_LEVEL, Read, StandingRow, Term};
-use policy::json::parse;
-use policy::{Outline, Payload};
+use payload_views::Outline;
+use payloads::Payload;
+use payloads::json::parse;
 use types::limits::PAGE_LOOKS_MAX;
 use types::{Digest, NamespaceId, Proposal};
 
@@ -140,9 +141,9 @@ fn judged_by(
 ) -> (Digest, Option<Digest>) {
     let metadata = proposal.metadata.as_ref().and_then(|text| parse(text.as_bytes()).ok());
     let (payload, metadata) = (&Payload::Absent, metadata.as_ref());
-    let inputs = policy::Inputs::default();
+    let inputs = payloads::Inputs::default();
     let subject =
-        policy::Subject { namespace, proposal, payload, metadata, has_rows: false, inputs };
+        payloads::Subject { namespace, proposal, payload, metadata, has_rows: false, inputs };
     let destination = in_force.serving(&proposal.destination).map(|found| found.digest);
     (in_force.facts(&subject).rules_digest, destination)
 }

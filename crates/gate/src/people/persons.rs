@@ -17,7 +17,7 @@ pub(crate) struct Asker {
 
 impl Asker {
     pub(crate) fn of(head: &Head, on_behalf_of: Option<&str>) -> Self {
-        Self { agent: head.agent, for_whom: on_behalf_of.map(policy::person_name) }
+        Self { agent: head.agent, for_whom: on_behalf_of.map(payloads::text::person_name) }
     }
 
     pub(crate) fn is(&self, persons: &Persons, one: AgentId) -> bool {
@@ -53,10 +53,10 @@ impl Persons {
             let person = Person {
                 decides: row.role.may_decide() && row.status == AgentStatus::Active,
                 names: names
-                    .map(|name| policy::person_name(name))
+                    .map(|name| payloads::text::person_name(name))
                     .chain([row.id.to_string()])
                     .collect(),
-                owners: owners.map(|owner| policy::person_name(owner)).collect(),
+                owners: owners.map(|owner| payloads::text::person_name(owner)).collect(),
             };
             // One address of a person leads to their others.
             let addresses = person.owners.iter().filter(|_| person.owners.len() > 1);

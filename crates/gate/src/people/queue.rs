@@ -7,10 +7,10 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, OnceLock};
 
-use ledger::query::LeafSearch;
-use ledger::{Direction, Fault, Head, Read, RejectedRequests, Term, query};
+use ledger::query::{self, LeafSearch};
+use ledger::{Direction, Fault, Head, Read, RejectedRequests, Term};
 use parking_lot::Mutex;
-use policy::describe::Description;
+use payload_views::describe::Description;
 use types::codec::encode;
 use types::limits::QUEUE_INTENTS_MAX;
 use types::{Digest, IntentId, NamespaceId, Phase};

@@ -3,9 +3,10 @@
 use std::sync::OnceLock;
 
 use ledger::{Content, Head, KindOf, PreviewRow, Read, RequestDigests, query};
-use policy::describe::{Audience, Description};
-use policy::json::parse;
-use policy::{Figure, Outline, Payload};
+use payload_views::describe::{Audience, Description};
+use payload_views::{Figure, Outline};
+use payloads::Payload;
+use payloads::json::parse;
 use types::codec::encode;
 use types::{Digest, NamespaceId, Proposal, Reason};
 

@@ -83,7 +83,7 @@ fn read(mut fields: Fields, by_admin: bool) -> Result<NewPrincipal, Problem> {
         None => Role::Agent,
     };
     let metadata = fields.object(field!(RegisterRequest, metadata))?.map(Value::Object);
-    let metadata = metadata.as_ref().map(policy::json::canonical);
+    let metadata = metadata.as_ref().map(payloads::json::canonical);
     if metadata.as_ref().is_some_and(|text| text.len() > METADATA_BYTES_MAX) {
         let message = format!("longer than {METADATA_BYTES_MAX} bytes");
         return Err(Problem::invalid(field!(RegisterRequest, metadata), message));
@@ -169,7 +169,7 @@ pub(crate) async fn one(call: Authed) -> Result<Success, Problem> {
             Ok(api::Agent {
                 id: row.id.to_string(),
                 profile: profile(&row),
-                metadata: policy::json::parse_str(metadata).unwrap_or_default(),
+                metadata: payloads::json::parse_str(metadata).unwrap_or_default(),
                 namespace: query::namespace(state, namespace)?.map(|row| row.name),
                 keys: row.keys.iter().map(ToString::to_string).collect(),
             })

@@ -1,7 +1,7 @@
 //! The cluster as this node knows it; works without a quorum.
 
+use cluster_log::{Consistency, HandOver, Member, PeerStatus, ReadPoint, Status, Warning};
 use gate::Freshness;
-use gate::log::{Consistency, HandOver, Member, PeerStatus, ReadPoint, Status, Warning};
 use ledger::query;
 use types::{LogIndex, NamespaceId, NodeId, Role};
 

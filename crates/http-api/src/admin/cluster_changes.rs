@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use api::{Field, JoinTokenRequest, NodeRequest, RaiseLevelRequest, TransferLeaderRequest, field};
 use axum::extract::State;
-use gate::log::{Change, PeerStatus, ReadPoint};
+use cluster_log::{Change, PeerStatus, ReadPoint};
 use gate::{ChangedCluster, ErrorCode};
 use ledger::{Reply, RequestKey};
 use types::levels::ENCRYPTION_LEVEL;

@@ -6,7 +6,7 @@
 use api::{OptionalReason, field};
 use axum::extract::State;
 use axum::http::StatusCode;
-use gate::log::Consistency;
+use cluster_log::Consistency;
 use gate::{FreezeRequest, Freshness};
 use ledger::{FreezeRow, Read, Refusal, Reply, Running, Vote, query};
 use serde_json::Value;

@@ -4,8 +4,8 @@
 use api::{NamespaceRequest, field};
 use axum::extract::State;
 use axum::http::StatusCode;
+use cluster_log::Consistency;
 use gate::Freshness;
-use gate::log::Consistency;
 use ledger::{NamespaceRow, Refusal, Reply, query};
 use types::limits::NAMESPACE_NAME_CHARS_MAX;
 use types::{AgentId, LogIndex, NamespaceId, Role};

@@ -52,11 +52,11 @@ pub(crate) async fn put_all(
 pub(crate) fn documents(
     fields: &mut Fields,
     field: Field<impl Object>,
-) -> Result<Option<Vec<policy::SourceFile>>, Problem> {
+) -> Result<Option<Vec<policy_compiler::SourceFile>>, Problem> {
     let Some(members) = fields.object(field)? else { return Ok(None) };
     let file = |(id, yaml): (String, Value)| match yaml {
         Value::String(yaml) => {
-            Ok(policy::SourceFile { name: format!("{id}.yaml"), bytes: yaml.into_bytes() })
+            Ok(policy_compiler::SourceFile { name: format!("{id}.yaml"), bytes: yaml.into_bytes() })
         }
         other => Err(wrong_type(&format!("{field}.{id}"), "a string of YAML", &other)),
     };

@@ -201,7 +201,7 @@ pub(crate) async fn top(State(app): State<App>, mut call: Authed) -> Result<Succ
     all.sort_by_key(|(.., sent)| std::cmp::Reverse(weight(sent)));
     all.truncate(call.limit(PAGE_ROWS_DEFAULT)?);
     let stale = gate::Freshness {
-        consistency: gate::log::Consistency::Stale,
+        consistency: cluster_log::Consistency::Stale,
         min_index: types::LogIndex(0),
     };
     let named = call.read_at(stale, |state, _, _| {

@@ -1,7 +1,7 @@
 //! Reading destinations and channels: the active set, and one document as written.
 
 use axum::http::header::ETAG;
-use gate::log::ReadPoint;
+use cluster_log::ReadPoint;
 use ledger::{AgentRow, Read, SetHead, query};
 use serde::Serialize;
 use types::{Channel, Destination, NamespaceId, Role};

@@ -6,7 +6,7 @@ use api::legacy::aliases::{IGNORED_IN_DECISIONS, INTENT_ID, PROPOSAL_ID};
 use api::{Field, field};
 use axum::extract::State;
 use axum::http::StatusCode;
-use gate::log::Consistency;
+use cluster_log::Consistency;
 use gate::{DecideRequest, ErrorCode, Freshness, Gate};
 use ledger::{Refusal, Reply, Vote, query};
 use types::{Digest, IntentId, LogIndex, NamespaceId, Phase, Role};

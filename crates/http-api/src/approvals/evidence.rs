@@ -6,8 +6,8 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use cluster_keys::seal::{DataKey, mac};
 use gate::Gate;
-use gate::seal::{DataKey, mac};
 use ledger::{Content, Fault, Head, OrderRow, Read, Vote, query};
 use serde::Serialize;
 use serde_json::Number;
@@ -71,7 +71,7 @@ struct HashedIntent<'a> {
 }
 
 fn canonical(members: &impl Serialize) -> String {
-    policy::json::canonical(&serde_json::to_value(members).expect("it has only string keys"))
+    payloads::json::canonical(&serde_json::to_value(members).expect("it has only string keys"))
 }
 
 /// What people decided.

@@ -10,11 +10,11 @@ use axum::extract::{FromRequestParts, State};
 use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, Method, StatusCode};
-use gate::log::ReadPoint;
+use cluster_log::ReadPoint;
 use gate::{Audience, Credentials, Freshness, OpenedLink, RequestSubject, describe};
 use ledger::{Fault, LinkRow, Read, Refusal, Reply, query};
+use payload_views::listing::Placeholders;
 use policy::PolicySet;
-use policy::listing::Placeholders;
 use types::limits::PAGE_ROWS_MAX;
 use types::{LogTime, Role};
 

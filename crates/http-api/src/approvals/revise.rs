@@ -7,7 +7,7 @@ use api::legacy::aliases::{OF_REVISIONS, REVISED_RECORD_COUNT};
 use axum::extract::State;
 use gate::ReviseRequest;
 use ledger::{Content, PreviewRow, Reply, query};
-use policy::Payload;
+use payloads::Payload;
 use serde_json::Value;
 use types::limits::RECORD_COUNT_CLAIM_MAX;
 use types::{IntentId, Role};

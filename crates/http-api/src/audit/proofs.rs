@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use cluster_log::ReadPoint;
 use gate::ErrorCode;
-use gate::log::ReadPoint;
 use ledger::{
     AgentRow, CheckpointRow, ClusterRow, ProofError, ProvenLeaf, Read, Receipt, origin, query,
 };

@@ -61,7 +61,7 @@ pub(crate) async fn execute(
         reply => return Err(unexpected(reply)),
     };
     let fresh = gate::Freshness {
-        consistency: gate::log::Consistency::Stale,
+        consistency: cluster_log::Consistency::Stale,
         min_index: issued.answer.index,
     };
     let namespace = call.namespace();
@@ -105,7 +105,7 @@ pub(crate) async fn order(State(app): State<App>, call: Authed) -> Result<Succes
     let mut view = order_view(&order, &content, token.as_deref(), evidence);
     // The agent needs its result unchanged, because a repeated call returns it.
     if let Some(result) = view.result.as_mut().filter(|_| !is_own) {
-        policy::mask::value(result);
+        payloads::text::mask::value(result);
     }
     Ok(Success::ok(&view).at(point))
 }
@@ -264,14 +264,14 @@ fn read_report(execution: ExecutionId, body: Value) -> Result<ReportRequest, Pro
     // Unknown fields are ignored: refusing the report of an execution would leave it in doubt.
     fields.nothing_misspelled()?;
     let doubt = is_in_doubt.then(|| why_in_doubt(result.as_ref()));
-    let result = result.as_ref().map(policy::json::canonical);
+    let result = result.as_ref().map(payloads::json::canonical);
     Ok(ReportRequest { execution, succeeded, effect, result, executed_at, doubt })
 }
 
 /// The reason for people and channels; the whole result stays with the order.
 fn why_in_doubt(result: Option<&Value>) -> String {
     let reported = "the outcome was reported as unknown";
-    match result.and_then(|result| result["error"].as_str()).map(policy::mask::text) {
+    match result.and_then(|result| result["error"].as_str()).map(payloads::text::mask::text) {
         Some(error) => format!("{reported}: {error:.DOUBT_ERROR_CHARS_MAX$}"),
         None => reported.into(),
     }
@@ -287,7 +287,7 @@ async fn reported(app: &App, answer: &gate::CommandReply) -> Result<Success, Pro
     };
     traces::logs::note_intent(order.intent);
     let fresh =
-        gate::Freshness { consistency: gate::log::Consistency::Stale, min_index: answer.index };
+        gate::Freshness { consistency: cluster_log::Consistency::Stale, min_index: answer.index };
     let (found, _) = app
         .gate
         .read(fresh, |state, _| {

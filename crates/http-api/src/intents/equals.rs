@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use gate::log::Consistency;
+use cluster_log::Consistency;
 use gate::{ErrorCode, Freshness, Gate, GateError, may_approve};
 use ledger::{Content, Head, Read};
 use types::{IntentId, LogIndex, NamespaceId, Phase};

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
+use cluster_log::{Consistency, ReadPoint};
 use futures::{StreamExt as _, stream};
 use gate::Freshness;
-use gate::log::{Consistency, ReadPoint};
 use ledger::query::{self, FeedPage, PhaseChange};
 use tokio::time::{Instant, timeout_at};
 use types::limits::{PAGE_ROWS_DEFAULT, STREAM_SIGN_MS};

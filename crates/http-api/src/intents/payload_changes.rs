@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 
 use api::{PayloadChange, PayloadChanges};
-use policy::json::{canonical, is_dense};
+use payloads::json::{canonical, is_dense};
 use serde_json::Value;
 use types::PayloadKind;
 
@@ -28,7 +28,7 @@ struct Comparison {
 pub(crate) fn stored_value(kind: PayloadKind, bytes: Option<&[u8]>) -> Value {
     let Some(bytes) = bytes else { return Value::Null };
     let parsed =
-        (kind == PayloadKind::Json && !is_dense(bytes)).then(|| policy::json::parse(bytes).ok());
+        (kind == PayloadKind::Json && !is_dense(bytes)).then(|| payloads::json::parse(bytes).ok());
     parsed.flatten().unwrap_or_else(|| String::from_utf8_lossy(bytes).into())
 }
 

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use gate::log::Consistency;
+use cluster_log::Consistency;
 use gate::{Freshness, Until};
 use ledger::{AgentRow, Head, Read, query};
 use types::limits::PAGE_ROWS_MAX;

@@ -55,7 +55,7 @@ struct Scan<'s> {
 impl Search {
     /// Returns `None` if the request has none of the parameters.
     pub(super) fn from_call(call: &Call) -> Result<Option<Self>, Problem> {
-        let approver = call.query("approver")?.map(policy::person_name);
+        let approver = call.query("approver")?.map(payloads::text::person_name);
         let search = Self {
             text: call.query("search")?.and_then(SearchText::new),
             resource: call.query("resource")?.filter(|name| !name.is_empty()).map(Into::into),
@@ -134,7 +134,7 @@ impl Search {
     fn admits(&self, head: &Head) -> bool {
         let has_approved = |wanted: &String| {
             let is = |id: AgentId, name: &str| {
-                id.to_string() == *wanted || policy::person_name(name) == *wanted
+                id.to_string() == *wanted || payloads::text::person_name(name) == *wanted
             };
             head.approval.votes.iter().any(|vote| {
                 is(vote.agent, &vote.name)

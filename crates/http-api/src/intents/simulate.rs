@@ -13,11 +13,12 @@ use axum::extract::State;
 use gate::ids::unix_ms;
 use gate::{SubmitRequest, agent_view};
 use ledger::{AgentRow, Grounds, Read, Refusal, query};
-use policy::{
-    Context, Engine, Facts, Inputs, LedgerView, OpenWindow, Problem as PolicyProblem, Subject,
-};
+use payloads::{Inputs, Subject};
+use policy::{Context, Facts, LedgerView, OpenWindow};
+use policy_compiler::Engine;
 use serde_json::Value;
 use types::{Digest, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Role};
+use yaml_reader::Problem as PolicyProblem;
 
 use crate::admin::policy_changes::documents;
 use crate::intents::budgets::clock;
@@ -122,7 +123,9 @@ pub(crate) async fn simulate(
 }
 
 /// The intent, without the documents to evaluate.
-fn split(mut body: JsonBody) -> Result<(JsonBody, Option<Vec<policy::SourceFile>>), Problem> {
+fn split(
+    mut body: JsonBody,
+) -> Result<(JsonBody, Option<Vec<policy_compiler::SourceFile>>), Problem> {
     let field = field!(SimulateRequest, policies);
     let documents = match body.take(field) {
         Some(policies) => {
@@ -142,14 +145,14 @@ fn split(mut body: JsonBody) -> Result<(JsonBody, Option<Vec<policy::SourceFile>
 
 /// The caller's documents if it sent some, and otherwise the policies in force.
 fn rules(
-    candidate: Option<Vec<policy::SourceFile>>,
+    candidate: Option<Vec<policy_compiler::SourceFile>>,
     in_force: Arc<Engine>,
 ) -> Result<Rules, Problem> {
     let Some(files) = candidate else {
         let version = Some(in_force.version());
         return Ok(Rules { engine: in_force, version, warnings: Vec::new() });
     };
-    let compiled = policy::compile(&files).map_err(gate::GateError::InvalidPolicy)?;
+    let compiled = policy_compiler::compile(&files).map_err(gate::GateError::InvalidPolicy)?;
     let engine = Arc::new(Engine::new(Arc::new(compiled.set), 0));
     Ok(Rules { engine, version: None, warnings: compiled.warnings })
 }
@@ -160,7 +163,7 @@ fn described(mut trial: Trial) -> Trial {
     proposal.payload_kind = payload.kind();
     proposal.payload_digest = payload.digest();
     proposal.payload_type = payload.payload_type();
-    proposal.metadata = metadata.as_ref().map(policy::json::canonical);
+    proposal.metadata = metadata.as_ref().map(payloads::json::canonical);
     trial
 }
 

@@ -8,7 +8,7 @@ use axum::http::HeaderValue;
 use gate::{Gate, SubmitRequest};
 use ledger::Reply;
 use ledger::query::Holdup;
-use policy::Payload;
+use payloads::Payload;
 use serde_json::Value;
 use types::levels::CONTEXT_LEVEL;
 use types::limits::{
@@ -269,7 +269,7 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
     // The canonical form is never longer than what was sent, so small bodies need no check.
     if body_bytes > METADATA_BYTES_MAX
         && let Some(value) = &metadata
-        && policy::json::canonical(value).len() > METADATA_BYTES_MAX
+        && payloads::json::canonical(value).len() > METADATA_BYTES_MAX
     {
         let message = format!("longer than {METADATA_BYTES_MAX} bytes");
         return Err(Problem::invalid(field!(IntentFields, metadata), message));
@@ -373,7 +373,7 @@ fn read_target(fields: &mut Fields, aliases: bool) -> Result<Target, Problem> {
 fn read_context(fields: &mut Fields) -> Result<Option<Value>, Problem> {
     let has_members = |value: &Value| value.as_object().is_some_and(|members| !members.is_empty());
     let Some(context) = fields.value(CONTEXT).filter(has_members) else { return Ok(None) };
-    if policy::json::canonical(&context).len() > CONTEXT_BYTES_MAX {
+    if payloads::json::canonical(&context).len() > CONTEXT_BYTES_MAX {
         let message = format!("longer than {CONTEXT_BYTES_MAX} bytes; send only what rules need");
         return Err(Problem::field(fields.path(CONTEXT), message));
     }

@@ -208,7 +208,7 @@ fn full_answer(head: &Head, content: &Content) -> Box<api::SubmitAnswer> {
 /// The description of the action for people.
 pub(crate) fn profile_summary(proposal: &Proposal) -> Option<String> {
     let profile = proposal.profile.as_deref()?;
-    policy::profiles::summary(profile, profile_metadata(proposal).as_ref())
+    policy_compiler::profiles::summary(profile, profile_metadata(proposal).as_ref())
 }
 
 /// 409: a duplicate; the ids are those of the first intent.

@@ -123,7 +123,8 @@ pub(crate) fn profile_metadata(proposal: &Proposal) -> Option<Value> {
 /// Hash of the fields that the intent's typed profile requires.
 pub(crate) fn profile_fields_hash(proposal: &Proposal) -> Option<String> {
     let profile = proposal.profile.as_deref()?;
-    let hash = policy::profiles::fields_hash(profile, profile_metadata(proposal).as_ref())?;
+    let hash =
+        policy_compiler::profiles::fields_hash(profile, profile_metadata(proposal).as_ref())?;
     Some(hash.to_string())
 }
 

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use api::Field;
-use gate::log::Consistency;
+use cluster_log::Consistency;
 use gate::{CommandReply, Freshness, GrantRequest};
 use ledger::{Read, Roster};
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! The amounts of similar intents, and their outliers, as JSON.
 
 use gate::{AmountColumn, KindAmounts, Outlier, Summary};
-use policy::{Figure, Number};
+use payload_views::{Figure, Number};
 
 /// The totals and the range of each amount of a kind.
 pub(super) fn amounts_view(amounts: &KindAmounts) -> Vec<api::GroupAmount> {

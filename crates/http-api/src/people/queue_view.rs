@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use gate::{Gate, GateError, Held, Impact, KindAmounts, Part, Queue, Similar};
 use ledger::{Read, query};
-use policy::{Amount, Number, Sample, Shown};
+use payload_views::{Amount, Number, Sample, Shown};
 use serde_json::{Map, Value};
 use types::{AgentId, NamespaceId, Reason, RuleSource};
 

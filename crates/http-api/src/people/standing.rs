@@ -7,7 +7,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use gate::{Approver, CommandReply};
 use ledger::{Ballot, Reply, StandingBounds, StandingLimits, StandingRow, StandingTotal, query};
-use policy::budgets::Quantity;
+use policy_compiler::quantity_from_json;
 use serde_json::Value;
 use types::{AgentId, LogTime};
 
@@ -89,7 +89,7 @@ fn read_bounds(call: &Authed, fields: &mut Fields) -> Result<Option<StandingBoun
                     r#"expected `sum` and `max`, as in {"sum": "record.amount", "max": 5000}"#;
                 return Err(Problem::invalid(total_field, message));
             };
-            let max = Quantity::from_json(max)
+            let max = quantity_from_json(max)
                 .map_err(|why| Problem::invalid(total_field, format!("`max` {why}")))?;
             Some(StandingTotal { sum: expression(call, total_field, sum)?, max })
         }

@@ -13,7 +13,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use bytes::{Bytes, BytesMut};
 use futures::{StreamExt, TryFutureExt};
 use gate::{Charge, ErrorCode};
-use policy::json::JsonError;
+use payloads::json::JsonError;
 use serde_json::Value;
 use types::Digest;
 use types::limits::{BODY_BYTES_MAX, BODY_WAIT_MS_MAX, INTENT_BATCH_BYTES_MAX};
@@ -49,13 +49,13 @@ impl JsonBody {
 
     /// Parses a body or a line of a batch.
     pub(crate) fn parse(text: &[u8]) -> Result<Self, JsonError> {
-        let (value, dense_payload) = policy::json::parse_request(text)?;
+        let (value, dense_payload) = payloads::json::parse_request(text)?;
         Ok(Self { value, dense_payload, bytes: text.len(), digest: None })
     }
 
     /// The canonical form.
     pub(crate) fn canonical(&self) -> String {
-        policy::json::canonical_request(&self.value, self.dense_payload.as_deref())
+        payloads::json::canonical_request(&self.value, self.dense_payload.as_deref())
     }
 
     /// Removes a member, which changes the digest.

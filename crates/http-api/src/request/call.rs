@@ -11,7 +11,7 @@ use axum::extract::{FromRequestParts, Query};
 use axum::http::header::{AUTHORIZATION, IF_MATCH};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Uri};
-use gate::log::{Consistency, Progress, ProposeError, ReadPoint};
+use cluster_log::{Consistency, Progress, ProposeError, ReadPoint};
 use gate::{Caller, Credentials, ErrorCode, Freshness, GateError};
 use ledger::{AgentRow, Fault, Read, query};
 use tls::ClientName;

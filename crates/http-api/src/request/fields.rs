@@ -281,7 +281,7 @@ impl Fields {
         let text = match self.value(field) {
             None => return Ok(None),
             Some(Value::Number(number)) => {
-                policy::json::plain_number(number.as_str()).unwrap_or_default()
+                payloads::json::plain_number(number.as_str()).unwrap_or_default()
             }
             Some(Value::String(text)) => text,
             Some(other) => return Err(self.wrong_type(field, "a whole number", &other)),
@@ -342,7 +342,7 @@ pub(crate) fn misspelled(name: &str, meant: &str) -> Problem {
 
 /// Edit distance between two names, ignoring case and separators.
 fn edits(bare_name: &str, known: &str) -> usize {
-    policy::distance(bare_name, &bare(known))
+    yaml_reader::distance(bare_name, &bare(known))
 }
 
 fn bare(name: &str) -> String {
@@ -353,8 +353,8 @@ fn bare(name: &str) -> String {
 /// Whether two values are equal; a number equals any notation of it, also as text.
 fn same(one: &Value, other: &Value) -> bool {
     let number = |value: &Value| match value {
-        Value::Number(number) => policy::json::plain_number(&number.to_string()),
-        Value::String(text) => policy::json::plain_number(text),
+        Value::Number(number) => payloads::json::plain_number(&number.to_string()),
+        Value::String(text) => payloads::json::plain_number(text),
         _ => None,
     };
     let numbers = one.is_number() || other.is_number();

@@ -20,7 +20,7 @@ impl RequestId {
         }
         let mut text = *b"req_0000000000000000";
         let digits = text["req_".len()..].as_chunks_mut::<2>().0;
-        for (pair, byte) in digits.iter_mut().zip(gate::ids::random::<8>()) {
+        for (pair, byte) in digits.iter_mut().zip(cluster_keys::random::<8>()) {
             *pair = [byte >> 4, byte & 15].map(|half| b"0123456789abcdef"[usize::from(half)]);
         }
         Self(HeaderValue::from_bytes(&text).expect("hex digits are valid in a header"))

@@ -4,7 +4,7 @@
 //! handler also builds its response there.
 //! Invariant: as in any read, the caller's key, status and role are those of the view that is read.
 
-use gate::log::{Progress, ReadPoint};
+use cluster_log::{Progress, ReadPoint};
 use gate::{Freshness, GateError, Reader};
 use ledger::{AgentRow, Read};
 use platform::PoolShare;

@@ -101,7 +101,7 @@ fn plain_digest(body: &JsonBody) -> (Digest, Option<Digest>) {
     // A copy of the text takes a fraction of the memory of a copy of the values.
     let text = body.canonical();
     let as_sent = Digest::of(text.as_bytes());
-    match policy::json::digest_with_plain_numbers(text.as_bytes()) {
+    match payloads::json::digest_with_plain_numbers(text.as_bytes()) {
         Some(plain) => (plain, Some(as_sent)),
         None => (as_sent, None),
     }

@@ -1,10 +1,10 @@
 //! Durations in requests, with the limits of each field.
 
-use policy::duration::{parse_ms, parse_ms_or_count};
 use types::limits::{
     EXPIRES_IN_MS_DEFAULT, EXPIRES_IN_MS_MAX, LEASE_MS_MIN, NAMESPACE_LIFETIME_MS_MAX, ORDER_MS,
     WAIT_MS_MAX,
 };
+use yaml_reader::duration::{parse_ms, parse_ms_or_count};
 
 const SECOND_MS: u64 = 1_000;
 const HOUR_MS: u64 = 3_600 * SECOND_MS;

@@ -4,7 +4,7 @@ use axum::body::Body;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use gate::log::ReadPoint;
+use cluster_log::ReadPoint;
 use serde::Serialize;
 use types::LogIndex;
 

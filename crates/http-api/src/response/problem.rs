@@ -11,7 +11,7 @@ use api::{Field, SubmitRequest, field};
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use gate::log::{ChangeError, ProposeError, ReadPoint};
+use cluster_log::{ChangeError, ProposeError, ReadPoint};
 use gate::{ErrorCode, GateError};
 use ledger::TreeFault;
 use types::limits::LOG_COMMAND_BYTES_MAX;
@@ -382,7 +382,7 @@ pub(crate) fn uncovered(message: impl Into<String>) -> Problem {
 }
 
 /// 400 with the first problem at the top level, and all of them in a list.
-fn invalid(code: ErrorCode, problems: &[policy::Problem]) -> Problem {
+fn invalid(code: ErrorCode, problems: &[yaml_reader::Problem]) -> Problem {
     let message = match problems.first() {
         Some(first) => first.to_string(),
         None => "the documents are not valid".into(),
@@ -400,8 +400,8 @@ fn invalid(code: ErrorCode, problems: &[policy::Problem]) -> Problem {
 }
 
 /// Problems or warnings of documents as JSON.
-pub(crate) fn places(problems: &[policy::Problem]) -> Vec<api::Diagnostic> {
-    let place = |problem: &policy::Problem| api::Diagnostic {
+pub(crate) fn places(problems: &[yaml_reader::Problem]) -> Vec<api::Diagnostic> {
+    let place = |problem: &yaml_reader::Problem| api::Diagnostic {
         file: problem.file.clone(),
         line: problem.line,
         column: problem.column,

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use axum::extract::State;
 use axum::http::HeaderValue;
 use axum::http::header::ACCESS_CONTROL_ALLOW_ORIGIN;
+use cluster_log::Consistency;
 use gate::Freshness;
-use gate::log::Consistency;
 use ledger::{Factor, query};
 use policy::PolicySet;
 use types::limits::{
@@ -92,7 +92,7 @@ pub(crate) async fn well_known(State(app): State<App>) -> Result<Success, Proble
         },
         policy_features: set.as_deref().map(features).unwrap_or_default(),
         policies_available: set.map_or(0, |set| set.documents.len()),
-        action_profiles: policy::profiles::IDS.iter().map(ToString::to_string).collect(),
+        action_profiles: policy_compiler::profiles::IDS.iter().map(ToString::to_string).collect(),
         legacy: api::legacy::LegacyDiscovery {
             approval_providers: vec![PROVIDER.into()],
             approval_provider_capabilities: api::legacy::ProviderFactors {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::header::ACCESS_CONTROL_ALLOW_ORIGIN;
 use axum::http::{HeaderValue, StatusCode};
-use gate::log::Consistency;
+use cluster_log::Consistency;
 use ledger::query;
 use types::limits::READY_WAIT_MS_MAX;
 use types::{LogIndex, Phase};

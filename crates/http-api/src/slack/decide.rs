@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gate::log::{Consistency, ProposeError};
+use cluster_log::{Consistency, ProposeError};
 use gate::{DecideRequest, Freshness, Gate, GateError};
 use ledger::{Head, Reply, query};
 use notifier::Click;

@@ -6,16 +6,16 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use cluster_log::Consistency;
 use gate::Freshness;
-use gate::log::Consistency;
 use ledger::query::{self, LeafScan};
 use ledger::{AgentRow, Fault, Read};
-use policy::duration::parse_ms;
 use tokio::time::Instant;
 use types::limits::{
     PAGE_LOOKS_MAX, STATISTICS_ENTRIES_MAX, STATISTICS_INTERVALS_MAX, STATISTICS_MS_MAX,
 };
 use types::{LogTime, NamespaceId, Role};
+use yaml_reader::duration::parse_ms;
 
 use crate::audit::log::FORBIDDEN;
 use crate::audit::query::time;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use futures::FutureExt;
-use futures::future::BoxFuture;
-use gate::log::{
+use cluster_log::{
     CacheVersion, Change, ChangeError, Committed, Consistency, HandOver, Log, Member, PeerStatus,
     Progress, ProposeError, Reach, ReadPoint, Status, Warning,
 };
+use futures::FutureExt;
+use futures::future::BoxFuture;
 use ledger::{BatchHeader, Effect, Fault, MapState, Read, Session, encode_batch};
 use parking_lot::Mutex;
 use tokio::sync::{broadcast, oneshot, watch};

@@ -11,8 +11,8 @@ use std::sync::Arc;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderMap, Request, StatusCode};
-use gate::log::{Log as _, Reach};
-use gate::seal::DataKey;
+use cluster_keys::seal::DataKey;
+use cluster_log::{Log as _, Reach};
 use gate::{DocumentChecks, Gate, Settings};
 use http_api::{Exporter, HttpConfig};
 use serde_json::{Value, json};
@@ -127,7 +127,7 @@ impl TestApi {
     /// Processes what is due, as the leader does.
     pub(crate) async fn tick(&self) {
         let tick = ledger::Envelope {
-            request: gate::ids::random(),
+            request: cluster_keys::random(),
             credential: None,
             namespace: types::NamespaceId::CLUSTER,
             request_key: None,

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use gate::{Gate, GateError, ids, woken};
+use gate::{Gate, GateError, woken};
 use ledger::{Effect, ReportSink};
 use outbound::{Client, Secrets};
 use tokio::sync::watch;
@@ -237,7 +237,7 @@ impl Round {
                 if wants_secret {
                     self.meters.secret_unavailable();
                 }
-                let [drawn] = ids::random();
+                let [drawn] = cluster_keys::random();
                 if standing.failed(cut(&why, ERROR_CHARS_MAX), (drawn, wait), now) {
                     let namespace = namespace.0;
                     tracing::warn!(namespace, sink, why, detail, "a sink failed; retrying");

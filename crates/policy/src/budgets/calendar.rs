@@ -170,8 +170,7 @@ impl Zone {
     }
 
     /// A zone of the database, with its offsets from the year 2000 to the year 2100.
-    #[cfg(feature = "parse")]
-    pub(crate) fn compile(name: String, zone: &jiff::tz::TimeZone) -> Self {
+    pub fn compile(name: String, zone: &jiff::tz::TimeZone) -> Self {
         const FROM: Timestamp = Timestamp::constant(946_684_800, 0);
         const UNTIL: Timestamp = Timestamp::constant(4_102_444_800, 0);
         let changes = zone.following(FROM).take_while(|change| change.timestamp() < UNTIL);
@@ -193,8 +192,10 @@ pub fn shown_time(time: LogTime) -> String {
     format!("{date}T{:02}:{:02}:{:02}Z", time.hour(), time.minute(), time.second())
 }
 
-#[cfg(all(test, feature = "parse"))]
+#[cfg(test)]
 mod tests {
+    use alloc::borrow::ToOwned;
+
     use proptest::prelude::*;
 
     use super::*;

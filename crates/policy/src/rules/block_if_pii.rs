@@ -14,215 +14,25 @@ use minicbor::{Decode, Encode};
 pub struct BlockIfPii {
     /// Always spelled out, so that a later detector does not change a stored rule.
     #[n(0)]
-    detectors: Vec<Detector>,
+    pub detectors: Vec<Detector>,
 }
 
 /// A kind of data that is looked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 #[cbor(index_only)]
-enum Detector {
+pub enum Detector {
+    /// The number of a payment card.
     #[n(0)]
     CardNumber,
+    /// An international bank account number.
     #[n(1)]
     Iban,
+    /// An API key.
     #[n(2)]
     ApiKey,
 }
 
 impl BlockIfPii {
-    pub(super) const KEY: &'static str = "block_if_pii";
-}
-
-#[cfg(feature = "parse")]
-mod parse {
-    use serde_json::Value;
-
-    use super::{BlockIfPii, Detector};
-    use crate::compile::node::Node;
-    use crate::compile::report::Report;
-    use crate::facts::Finding;
-    use crate::payload::{Content, View};
-    use crate::reading::encoded::form_decoded;
-    use crate::text::path::Path;
-    use crate::text::walk::{self, Hits};
-    use crate::text::{html, pii};
-
-    const DETECTORS: [(&str, Detector); 3] = [
-        ("card_number", Detector::CardNumber),
-        ("iban", Detector::Iban),
-        ("api_key", Detector::ApiKey),
-    ];
-
-    /// Stands in a path for a key that must not be repeated.
-    const MASKED_KEY: &str = "****";
-
-    impl BlockIfPii {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
-            if node.flag() == Some(false) {
-                report.warn(node, "`block_if_pii: false` has no effect");
-                return None;
-            }
-            if node.flag() == Some(true) || node.is_null() {
-                return Some(Self { detectors: DETECTORS.map(|(_, detector)| detector).into() });
-            }
-            let names = DETECTORS.map(|(name, _)| name);
-            let Some(items) = node.list() else {
-                let (names, kind) = (names.join(", "), node.kind());
-                let message =
-                    format!("expected true or a list of detectors ({names}), found {kind}");
-                report.error(node, &message);
-                return None;
-            };
-            let mut detectors = Vec::new();
-            for (word, item) in report.text_list(node)?.iter().zip(items) {
-                let Some((_, detector)) = DETECTORS.iter().find(|(name, _)| name == word) else {
-                    report.unknown_word(item, "detector", word, &names);
-                    return None;
-                };
-                if !detectors.contains(detector) {
-                    detectors.push(*detector);
-                }
-            }
-            Some(Self { detectors })
-        }
-
-        pub(in crate::rules) fn facts(&self, view: &View<'_>) -> Finding {
-            let mut search = Search { rule: self, hits: Hits::default(), message: None };
-            match &view.content {
-                Content::Absent => return Finding::Silent,
-                Content::Text(text) => _ = search.text(text, &Path::Root),
-                Content::Opaque(name) => _ = search.text(name, &Path::Root),
-                Content::Json(value) => search.value(value, &Path::Root),
-            }
-            // Opening a text moves words apart, and digits may decode as hexadecimal by chance.
-            for opened in &view.texts.opened {
-                if search.message.is_none() {
-                    opened.place.with(&mut |path| _ = search.text(&opened.text, path));
-                }
-            }
-            if let Some(message) = search.message {
-                return Finding::Found(search.hits.found(message));
-            }
-            let is_opaque = matches!(view.content, Content::Opaque(_));
-            let opaque = is_opaque.then(|| "the payload's text cannot be read".to_owned());
-            let unread = opaque.or_else(|| view.unread.as_ref().map(ToString::to_string));
-            unread.map_or(Finding::Silent, |why| {
-                Finding::Failed(format!("{why}, so it cannot be checked for sensitive data"))
-            })
-        }
-
-        /// What the first detector finds in a text, or in the text without its escapes.
-        fn detect(&self, text: &str) -> Option<pii::Masked> {
-            if text.len() < pii::BYTES_MIN {
-                return None;
-            }
-            let in_text = |text: &str| {
-                let text = pii::normalized(text);
-                self.detectors.iter().find_map(|detector| match detector {
-                    Detector::CardNumber => pii::card_number(&text),
-                    Detector::Iban => pii::iban(&text),
-                    Detector::ApiKey => pii::api_key(&text),
-                })
-            };
-            let in_url = || text.contains(['%', '+']).then(|| form_decoded(text));
-            let unescaped = || text.contains("\\n").then(|| text.replace("\\n", "\n"));
-            in_text(text)
-                .or_else(|| in_text(&html::read(text)?))
-                .or_else(|| in_text(&in_url().filter(|_| !text.starts_with('+'))?))
-                .or_else(|| in_text(&unescaped()?))
-        }
-    }
-
-    struct Search<'a> {
-        rule: &'a BlockIfPii,
-        hits: Hits,
-        /// About the first hit.
-        message: Option<String>,
-    }
-
-    impl Search<'_> {
-        fn value(&mut self, value: &Value, path: &Path<'_>) {
-            match value {
-                Value::String(text) => _ = self.text(text, path),
-                Value::Number(number) => _ = self.text(number.as_str(), path),
-                Value::Object(members) => {
-                    for (name, member) in members {
-                        let masked = path.key(MASKED_KEY);
-                        let is_hit = self.text(name, &masked);
-                        self.value(member, &if is_hit { masked } else { path.key(name) });
-                    }
-                }
-                _ => walk::children(value, path, &mut |item, path| self.value(item, path)),
-            }
-        }
-
-        /// One hit per text; true if it has one.
-        fn text(&mut self, text: &str, path: &Path<'_>) -> bool {
-            let Some(pii::Masked { kind, shown }) = self.rule.detect(text) else {
-                return false;
-            };
-            self.hits.add(path, &shown);
-            let message = || format!("Payload contains {kind} ({shown}) in `{}`", path.shown());
-            self.message.get_or_insert_with(message);
-            true
-        }
-    }
-}
-
-#[cfg(all(test, feature = "parse"))]
-mod tests {
-    use base64::Engine as _;
-    use serde_json::json;
-    use types::Outcome::{Allow, Block, Hold};
-
-    use crate::Finding;
-    use crate::common::{Ask, gate, refused, says, warnings};
-
-    const CARD: &str = "4242424242424242";
-    const IBAN: &str = "DE89 3704 0044 0532 0130 00";
-
-    #[test]
-    #[rustfmt::skip]
-    fn detectors_are_named() {
-        refused(&[
-            ("block_if_pii: [passport]",
-             "1:16: no such detector: `passport`; known are card_number, iban, api_key"),
-            ("block_if_pii: iban",
-             "1:15: expected true or a list of detectors (card_number, iban, api_key), found text"),
-            ("block_if_pii: []", "1:15: expected 1 to 256 entries, found 0"),
-        ]);
-        let found = warnings("p.yaml", "block_if_pii: false\nrequire_approval: always");
-        assert_eq!(found, ["p.yaml:1:15: `block_if_pii: false` has no effect"]);
-        says(&gate("block_if_pii: [iban]"), &[
-            (CARD, Allow, ""),
-            (IBAN, Block, "Payload contains an IBAN (DE****3000) in `$`"),
-            ("{\"note\":\"hello\"}", Allow, ""),
-            ("leads.csv", Hold,
-             "the payload's text cannot be read, so it cannot be checked for sensitive data"),
-        ]);
-    }
-
-    #[test]
-    fn a_number_is_found_in_every_shape_and_never_repeated() {
-        let encoded = base64::engine::general_purpose::STANDARD
-            .encode(format!("Please charge my card {CARD} for the order."));
-        let payloads = [
-            json!({ "card": CARD }),
-            json!({ "card": 4_242_424_242_424_242_u64 }),
-            json!({ CARD: { "again": CARD } }),
-            json!({ "body": format!("Card:\\n{CARD}") }),
-            json!({ "html": "<b>4242</b>&nbsp;4242&nbsp;4242&nbsp;4242" }),
-            json!({ "body": "４242\u{a0}4242\u{a0}42\u{200b}42\u{a0}4242" }),
-            json!({ "url": "https://x.example/?q=4242%204242%204242%204242" }),
-            json!({ "content": encoded }),
-            json!(format!("name,card\nAnn,{CARD}\nBob,none\n")),
-        ];
-        let engine = gate("block_if_pii: true");
-        for payload in payloads {
-            let finding = Ask::under(&engine).json(&payload.to_string()).finding(&engine);
-            let Finding::Found(found) = finding else { panic!("{payload}: {finding:?}") };
-            assert!(found.message.starts_with("Payload contains a card number (****4242) in `$"));
-            assert!(!format!("{found:?}").contains("42424"), "{found:?}");
-        }
-    }
+    /// The rule's key in a document.
+    pub const KEY: &'static str = "block_if_pii";
 }

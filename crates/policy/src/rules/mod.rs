@@ -1,4 +1,5 @@
-//! The rules, one file each: how a rule is written, which facts it extracts, how it decides.
+//! The rules, one file each: the durable form of a rule and how it decides. The file of the same
+//! name in `policy-compiler` parses it, extracts its facts and has its tests.
 //!
 //! Invariant: a rule's durable number never changes, and a finding that does not belong to a rule
 //! holds.
@@ -9,7 +10,7 @@ mod auto_approve_under;
 mod block_if_pii;
 mod block_if_terms;
 mod destinations;
-pub(crate) mod environments;
+pub mod environments;
 mod expires_after;
 mod field_checks;
 mod hold_during;
@@ -26,9 +27,6 @@ mod require_profile;
 mod result;
 mod threshold;
 
-#[cfg(feature = "parse")]
-mod prepared;
-
 use alloc::boxed::Box;
 
 use minicbor::{Decode, Encode};
@@ -40,12 +38,12 @@ use types::levels::{
 pub use allowed_recipients::AllowedRecipients;
 pub use allowed_types::AllowedTypes;
 pub use auto_approve_under::AutoApproveUnder;
-pub use block_if_pii::BlockIfPii;
+pub use block_if_pii::{BlockIfPii, Detector};
 pub use block_if_terms::BlockIfTerms;
 pub use destinations::Destinations;
 pub use expires_after::ExpiresAfter;
 pub use field_checks::{FieldCheck, FieldChecks};
-pub use hold_during::HoldDuring;
+pub use hold_during::{HoldDuring, Period};
 pub use idempotency_key::{IdempotencyKey, Normalize};
 pub use rate_limits::RateLimits;
 pub use require_approval::RequireApproval;
@@ -54,14 +52,10 @@ pub use require_approval_if_changes_over::RequireApprovalIfChangesOver;
 pub use require_approval_if_clears::RequireApprovalIfClears;
 pub use require_approval_if_template_error::RequireApprovalIfTemplateError;
 pub use require_approval_over::RequireApprovalOver;
-pub use require_approvals::RequireApprovals;
-use require_approvals::{REQUIRE_DIGEST, REVISER_MAY_APPROVE};
+pub use require_approvals::{REQUIRE_DIGEST, REVISER_MAY_APPROVE, RequireApprovals};
 pub use require_profile::RequireProfile;
 pub(crate) use result::RuleResult;
 pub use threshold::Threshold;
-
-#[cfg(feature = "parse")]
-pub(crate) use prepared::{Prepared, RULE_KEYS, RuleScope, options_of, parse_rule};
 
 use crate::budgets::{BUDGETS, Budget, Order};
 use crate::declared::Condition;
@@ -240,7 +234,7 @@ impl RuleKind {
     }
 
     /// For a rule about the record count: the path it names, if any.
-    pub(crate) fn count_path(&self) -> Option<Option<&str>> {
+    pub fn count_path(&self) -> Option<Option<&str>> {
         match self {
             Self::RequireApprovalOver(rule) => Some(rule.threshold.count.as_deref()),
             Self::AutoApproveUnder(rule) => Some(rule.threshold.count.as_deref()),

@@ -2,7 +2,7 @@
 //! would be cleared; without `over` one is enough.
 //!
 //! A value is cleared if a record makes it null or blank and the record's own `before`, if it has
-//! one, does not say that it was empty. [`crate::reading::fields`] finds the fields of records.
+//! one, does not say that it was empty. `payloads::reading::fields` finds the fields of records.
 //! The count is the agent's claim (`claimed`) until the target's rows were read (`observed`).
 
 use alloc::format;
@@ -27,7 +27,8 @@ pub struct RequireApprovalIfClears {
 }
 
 impl RequireApprovalIfClears {
-    pub(super) const KEY: &'static str = "require_approval_if_clears";
+    /// The rule's key in a document.
+    pub const KEY: &'static str = "require_approval_if_clears";
 
     pub(super) fn judge(&self, found: &Objection) -> Option<RuleResult> {
         if found.total <= self.over {
@@ -37,170 +38,5 @@ impl RequireApprovalIfClears {
         let (total, over, known) = (found.total, self.over, &found.message);
         saying.message = format!("{total} values would be cleared ({known}), more than {over}");
         Some(saying)
-    }
-}
-
-#[cfg(feature = "parse")]
-mod parse {
-    use serde_json::Value;
-
-    use super::RequireApprovalIfClears;
-    use crate::compile::node::Node;
-    use crate::compile::report::Report;
-    use crate::facts::Finding;
-    use crate::payload::View;
-    use crate::reading::{fields, names};
-    use crate::text::path;
-    use crate::text::walk::Hits;
-
-    impl RequireApprovalIfClears {
-        pub(in crate::rules) fn parse(node: &Node, report: &mut Report<'_>) -> Option<Self> {
-            let mut rule = Self { over: 0, fields: None };
-            if node.is_null() {
-                return Some(rule);
-            }
-            let fields = report.fields(node, &["over", "fields"])?;
-            if let Some(over) = fields.get("over") {
-                rule.over = report.whole_number(over, u64::MAX)?;
-            }
-            if let Some(names) = fields.get("fields") {
-                rule.fields = Some(report.field_names(names)?);
-            }
-            Some(rule)
-        }
-
-        pub(in crate::rules) fn facts(&self, view: &View<'_>) -> Finding {
-            let value = match view.fields() {
-                Ok(None) => return Finding::Silent,
-                Ok(Some(value)) => value,
-                Err(why) => {
-                    return Finding::Failed(format!("{why}, so nobody can say what it clears"));
-                }
-            };
-            // A list is a value, and an empty one is none where the rule names it.
-            let is_cleared = |value: &Value| {
-                let is_empty = value.as_array().is_some_and(Vec::is_empty);
-                path::is_missing(value) || is_empty && self.fields.is_some()
-            };
-            let mut hits = Hits::default();
-            fields::visit(value, self.fields.as_ref(), &mut |name, place, after, before| {
-                // Odoo writes so for no value at all, and nobody's phone number is false.
-                let is_false =
-                    *after == Value::Bool(false) && names::Name::of(name).is_in(&names::IDENTITIES);
-                if (is_cleared(after) || is_false) && !before.is_some_and(&is_cleared) {
-                    hits.add(place, if after.is_null() { "null" } else { "\"\"" });
-                }
-            });
-            if let Some(gap) = view.unnamed.blank.as_ref().filter(|_| hits.total <= self.over) {
-                return Finding::Failed(format!("{gap}, so nobody can say what it clears"));
-            }
-            if hits.total == 0 {
-                return Finding::Silent;
-            }
-            if let Some(gap) = &view.gap {
-                let each = hits.total;
-                let message = format!("{each} values would be cleared in each record, and {gap}");
-                return Finding::Failed(message);
-            }
-            let known = if view.has_rows { "observed" } else { "claimed" };
-            Finding::Cleared(hits.found(known.into()))
-        }
-    }
-}
-
-#[cfg(all(test, feature = "parse"))]
-mod tests {
-    use types::Outcome::{Allow, Hold};
-
-    use crate::common::{Ask, gate, named, refused, says, says_of_counts};
-    use crate::facts::Finding;
-
-    const TWO: &str = "2 values would be cleared (claimed), more than 1";
-    const NOT_JSON: &str = "the payload is not JSON, so nobody can say what it clears";
-
-    #[test]
-    #[rustfmt::skip]
-    fn a_limit_and_names_are_all_it_takes() {
-        refused(&[
-            ("require_approval_if_clears: {over: few}\n",
-             "1:36: expected a whole number, found text"),
-            ("require_approval_if_clears: {fields: phone}\n",
-             "1:38: expected a list of texts, found text"),
-            ("require_approval_if_clears: {field: [phone]}\n",
-             "1:30: unknown key `field` (did you mean `fields`?)"),
-            ("require_approval_if_clears: 5\n",
-             "1:29: expected a mapping with `over`, `fields`, found a number"),
-        ]);
-    }
-
-    #[test]
-    #[rustfmt::skip]
-    fn values_that_become_empty_are_counted() {
-        let clears = gate("require_approval_if_clears: {over: 1, fields: [phone, mail]}");
-        says(&clears, &[
-            ("{\"records\":[{\"set\":{\"phone\":null,\"mail\":\"\"}}]}", Hold, TWO),
-            ("{\"records\":[{\"set\":{\"phone\":null,\"fax\":\"\"}}]}", Allow, ""),
-            ("{\"records\":[{\"set\":{\"phone\":null,\"mail\":\"\"},\"before\":{\"mail\":\"\"}}]}",
-             Allow, ""),
-            ("{\"x\":{\"set\":{\"phone\":null}},\"y\":[[{\"set\":{\"mail\":null}}]],\
-              \"decoy\":[{},{},{}]}", Hold, TWO),
-            ("[{\"phone\":\"\",\"mail\":null}]", Hold, TWO),
-            ("phone=", Hold, NOT_JSON),
-            ("leads.csv", Hold, NOT_JSON),
-        ]);
-        assert_eq!(Ask::to("r").judged(&clears).outcome, Allow, "nothing was sent");
-        let one = "1 values would be cleared (claimed), more than 0";
-        says(&gate("require_approval_if_clears: {fields: [phone]}"), &[
-            (r#"{"sql":"UPDATE c SET phone=$1 WHERE id=$2","params":[null,1]}"#, Hold, one),
-            (r#"{"sql":"UPDATE c SET phone=? WHERE id=?","args":[["",1]]}"#, Hold, one),
-            (r#"{"query":"mutation M($p: String) { updateContact(id: 5, phone: $p) { id } }",
-                 "variables":{"p":null}}"#, Hold, one),
-            (r#"{"sql":"UPDATE c SET phone=$1 WHERE id=$2","params":["5",1]}"#, Allow, ""),
-            (r#"{"Operations":[{"op":"Remove","path":"phone"}]}"#, Hold, one),
-            (r#"{"model":"res.partner","args":[[7],{"phone":false}]}"#, Hold, one),
-            (r#"{"$set":{"contact.phone":null}}"#, Hold, one),
-            (r#"{"phone":[{"value":""}]}"#, Hold, one),
-            (r#"{"changes":[{"field":"phone","old_value":"5","new_value":""}]}"#, Hold, one),
-            (r#"{"$unset":{"phone":1}}"#, Hold, one),
-            ("id;name;phone;limit\n1;Ann;;750,00\n2;Bob;555;20,00\n", Hold, one),
-            ("| id | phone |\n|---|---|\n| 5 |  |\n| 6 | 7 |\n", Hold, one),
-            (r#"{"text":"Order: 5\nPhone:\n"}"#, Hold, one),
-        ]);
-        says(&gate("require_approval_if_clears"), &[
-            ("[{\"fax\":null}]", Hold, "1 values would be cleared (claimed), more than 0"),
-            ("[{\"fax\":0,\"phone\":\"5\"}]", Allow, ""),
-            ("[{\"fax\":0,\"phone\":\" \u{3000}\"}]", Hold,
-             "1 values would be cleared (claimed), more than 0"),
-        ]);
-    }
-
-    /// Whatever step of the policy ended the others.
-    #[test]
-    fn a_named_policy_hears_it_besides_its_steps() {
-        let engine = named("auto_approve_under: 1\nrequire_approval_if_clears: {over: 1}");
-        let within = "Record count 1 is within auto-approve threshold (1)";
-        says_of_counts(
-            &engine,
-            &[
-                ("[{\"a\":null,\"b\":null}]", Some(1), Hold, TWO),
-                ("[{\"a\":null,\"b\":1}]", Some(1), Allow, within),
-                ("leads.csv", Some(1), Hold, NOT_JSON),
-            ],
-        );
-    }
-
-    /// The finding does not know the limit: judgement compares.
-    #[test]
-    fn fields_are_found_in_their_places() {
-        let engine = gate("require_approval_if_clears: {over: 1}");
-        let ask = Ask::to("r").json("[{\"set\":{\"a\":null,\"b\":1}},{\"set\":{\"c\":\"\"}}]");
-        let Finding::Cleared(found) = ask.finding(&engine) else {
-            panic!("{:?}", ask.finding(&engine));
-        };
-        let hits: Vec<_> =
-            found.hits.iter().map(|hit| (hit.path.as_str(), hit.excerpt.as_str())).collect();
-        assert_eq!(hits, [("$[0].set.a", "null"), ("$[1].set.c", "\"\"")]);
-        assert_eq!((found.total, found.message.as_str()), (2, "claimed"));
-        assert_eq!(Ask::to("r").json("[{\"a\":1}]").finding(&engine), Finding::Silent);
     }
 }

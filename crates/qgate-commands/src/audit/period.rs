@@ -121,7 +121,7 @@ fn named_zone(name: &str) -> Result<TimeZone, String> {
 }
 
 fn age(text: &str) -> Option<SignedDuration> {
-    i64::try_from(policy::duration::parse_ms(text)?).ok().map(SignedDuration::from_millis)
+    i64::try_from(yaml_reader::duration::parse_ms(text)?).ok().map(SignedDuration::from_millis)
 }
 
 fn instant(text: &str, zone: Option<&TimeZone>, now: Timestamp) -> Result<String, Failure> {

@@ -330,7 +330,7 @@ pub(crate) fn decided_by_another(id: &str, error: client::Error) -> Failure {
 
 /// `30s` or `1m`, at most the longest wait of the server.
 pub(crate) fn wait(text: &str) -> Result<Duration, String> {
-    let seconds = ::policy::duration::parse_seconds(text).ok_or("write it like 30s or 1m")?;
+    let seconds = yaml_reader::duration::parse_seconds(text).ok_or("write it like 30s or 1m")?;
     let most = WAIT_MS_MAX / 1_000;
     if seconds > most {
         return Err(format!("the server waits at most {most}s"));

@@ -127,7 +127,7 @@ fn payload_of(args: &ReviseArgs) -> Result<Value, Failure> {
     match (&args.file, &args.payload) {
         (Some(file), _) => read_json(file),
         (None, text) => {
-            ::policy::json::parse_str(text.as_deref().unwrap_or_default()).map_err(|error| {
+            payloads::json::parse_str(text.as_deref().unwrap_or_default()).map_err(|error| {
                 Failure::usage(format!("--payload is not JSON: {error}"))
                     .next("write it like '{\"lead_id\": \"lead-2\"}', and a text in double quotes")
             })

@@ -184,14 +184,14 @@ fn intent_of(args: SubmitArgs) -> Result<Value, Failure> {
         ..Default::default()
     };
     if let Some(text) = args.metadata {
-        let metadata = ::policy::json::parse_str(&text).map_err(|error| {
+        let metadata = payloads::json::parse_str(&text).map_err(|error| {
             Failure::usage(format!("--metadata is not JSON: {error}"))
                 .next("write it like '{\"environment\": \"staging\"}', in single quotes")
         })?;
         flags.metadata = Some(metadata);
     }
     if let Some(text) = args.context {
-        let context = ::policy::json::parse_str(&text).ok().filter(Value::is_object);
+        let context = payloads::json::parse_str(&text).ok().filter(Value::is_object);
         let context = context.ok_or_else(|| {
             Failure::usage("--context is not a JSON object").next(
                 "write it like '{\"reason\": \"the parcel was lost\"}', in single quotes; a saved \
@@ -210,7 +210,7 @@ fn intent_of(args: SubmitArgs) -> Result<Value, Failure> {
 }
 
 fn json_or_text(text: &str) -> Value {
-    ::policy::json::parse_str(text).unwrap_or_else(|_| Value::from(text))
+    payloads::json::parse_str(text).unwrap_or_else(|_| Value::from(text))
 }
 
 #[cfg(test)]

@@ -200,7 +200,7 @@ pub(super) fn time(
         format!("{}{}", ms / unit.1, unit.0)
     };
     move |text| {
-        let ms = ::policy::duration::parse_seconds(text).map(|seconds| seconds * 1_000);
+        let ms = yaml_reader::duration::parse_seconds(text).map(|seconds| seconds * 1_000);
         let ms = ms.filter(|ms| (least_ms..=most_ms).contains(ms));
         let bounds = || format!("write a time from {} to {}", shown(least_ms), shown(most_ms));
         ms.map(Duration::from_millis).ok_or_else(bounds)

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use client::{Client, Endpoint, Request, TypedBody, decode};
 use futures::future::join_all;
-use policy::Compiled;
+use policy_compiler::Compiled;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::{Global, PolicyDirectory};
 use qgate_terminal::output::{harmless, json, note};

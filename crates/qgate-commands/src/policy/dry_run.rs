@@ -5,7 +5,7 @@
 use client::Request;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
-use policy::Compiled;
+use policy_compiler::Compiled;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{harmless, json, line, note};

@@ -5,7 +5,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use policy::{PolicySet, Problem, beyond_people, reviser_notes};
+use policy::PolicySet;
+use yaml_reader::Problem;
+use policy_compiler::{beyond_people, reviser_notes};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
 use qgate_terminal::output::{Output, harmless, json as print_json, line};

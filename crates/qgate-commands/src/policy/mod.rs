@@ -15,7 +15,7 @@ mod testing;
 
 use clap::{Args, Subcommand};
 use client::{Client, Request, TypedBody};
-use policy::Problem;
+use yaml_reader::Problem;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::{Global, PolicyDirectory};
 use qgate_terminal::names::Names;
@@ -110,7 +110,7 @@ pub(crate) async fn run(global: &Global, command: PolicyCommand) -> Outcome {
 ///
 /// # Errors
 /// A failure with every problem already printed on stderr.
-pub fn checked(sources: &Sources) -> Result<policy::Compiled, Failure> {
+pub fn checked(sources: &Sources) -> Result<policy_compiler::Compiled, Failure> {
     sources.compile().map_err(|problems| {
         problems.iter().for_each(|problem| note(&shown(problem)));
         let place = sources.directory.display();

@@ -13,7 +13,9 @@ use gate::SubmitRequest;
 use gate::ids::unix_ms;
 use http_api::read_intent;
 use ledger::{Grounds, MapState, Refusal, query};
-use policy::{AgentView, Context, Engine, Inputs, LedgerView, OpenWindow, Subject};
+use payloads::{AgentView, Inputs, Subject};
+use policy::{Context, LedgerView, OpenWindow};
+use policy_compiler::Engine;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, Output, cell, harmless, note};
@@ -161,7 +163,7 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
     proposal.payload_kind = payload.kind();
     proposal.payload_digest = payload.digest();
     proposal.payload_type = payload.payload_type();
-    proposal.metadata = metadata.as_ref().map(::policy::json::canonical);
+    proposal.metadata = metadata.as_ref().map(payloads::json::canonical);
     let facts = engine.facts(&Subject {
         namespace: NamespaceId::DEFAULT,
         proposal: &proposal,

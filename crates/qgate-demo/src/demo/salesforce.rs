@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gate::ids;
 use hyper::{Method, StatusCode};
 use serde_json::{Map, Value, json};
 
@@ -88,7 +87,7 @@ impl Salesforce {
             let refused = json!({ "error": "invalid_client", "error_description": words });
             return (StatusCode::BAD_REQUEST, refused);
         }
-        let session = types::hex(&ids::random::<16>());
+        let session = types::hex(&cluster_keys::random::<16>());
         self.sessions += 1;
         self.open.insert(session.clone());
         (StatusCode::OK, json!({ "access_token": session, "token_type": "Bearer", "scope": "api" }))

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use gate::ids;
 use hyper::StatusCode;
 use qgate_node::config::secret_sources::Secret;
 use qgate_terminal::failure::Failure;
@@ -47,7 +46,7 @@ impl Targets {
     /// # Errors
     /// Errors of the operating system.
     pub(crate) async fn start() -> Result<Self, Failure> {
-        let secret = types::hex(&ids::random::<16>());
+        let secret = types::hex(&cluster_keys::random::<16>());
         Ok(Self {
             crm: Server::start(Salesforce::holding(fixtures::crm_rows(), secret)).await?,
             phone: Server::start(Phone::default()).await?,

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use gate::join_token;
-use gate::seal::DataKey;
+use cluster_keys::join_token;
+use cluster_keys::seal::DataKey;
 use qgate_node::config::Join;
 use qgate_node::keys::data_key;
 use qgate_terminal::authority_dir::PeerTls;
@@ -44,7 +44,7 @@ impl DevCluster {
         let id = match read(&file)? {
             Some(id) => id.trim().to_owned(),
             None => {
-                let id = types::hex(&gate::ids::random::<16>());
+                let id = types::hex(&cluster_keys::random::<16>());
                 write(&file, &format!("{id}\n"), Readable::All)?;
                 id
             }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use clap::Args;
 use client::{Client, Endpoint, Error, Request, Settings};
-use policy::{Compiled, beyond_level};
+use policy_compiler::{Compiled, beyond_level};
 use qgate_commands::{Sources, apply_set, checked, shown};
 use qgate_node::BIND_WITHIN;
 use qgate_node::config::secret_sources;

@@ -357,7 +357,7 @@ mod tests {
                 "kind: http\nrequest:\n  url: \"https://{host}/calls\"\n  \
                  headers: {{Authorization: \"Bearer ${{secret:t}}\"}}\n"
             );
-            let document = policy::documents::destination("phone", yaml.as_bytes()).unwrap();
+            let document = documents::destination("phone", yaml.as_bytes()).unwrap();
             checks.check_destination.as_ref().unwrap()(&document)
         };
         assert_eq!(destination("api.phone.example"), Ok(()));
@@ -365,7 +365,7 @@ mod tests {
         assert!(why.contains("`t` may not be sent to `crm.example`"), "{why}");
         let channel = |url: &str| {
             let yaml = format!("kind: webhook\nurl: \"{url}\"\nevents: [held]\n");
-            let document = policy::documents::channel("ops", yaml.as_bytes()).unwrap();
+            let document = documents::channel("ops", yaml.as_bytes()).unwrap();
             checks.check_channel.as_ref().unwrap()(&document)
         };
         assert_eq!(channel("https://api.phone.example/x?t=${secret:t}"), Ok(()));
@@ -379,7 +379,7 @@ mod tests {
         let yaml = "{sinks: {files: {audit: a}}, secrets: {t: {env: T, hosts: [siem.example]}}}";
         let checks = read(yaml).unwrap().checks();
         let check = |name: &str, namespace: &str, yaml: &str| {
-            let document = policy::documents::sink(name, yaml.as_bytes()).unwrap();
+            let document = documents::sink(name, yaml.as_bytes()).unwrap();
             checks.check_sink.as_ref().unwrap()(&document, namespace)
         };
         assert_eq!(check("audit", "default", "kind: file\n"), Ok(()));

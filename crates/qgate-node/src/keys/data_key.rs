@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use gate::seal::DataKey;
+use cluster_keys::seal::DataKey;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::key_file;
 

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use gate::log::HandOver;
+use cluster_log::HandOver;
 use parking_lot::Mutex;
 use telemetry::{Counter, Gauge, number};
 use types::NodeId;

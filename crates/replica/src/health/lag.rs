@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use gate::log::Warning;
+use cluster_log::Warning;
 use parking_lot::Mutex;
 use types::NodeId;
 

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use gate::log::{Change, PeerStatus, Warning};
+use cluster_log::{Change, PeerStatus, Warning};
 use tokio::task::JoinSet;
 use types::NodeId;
 

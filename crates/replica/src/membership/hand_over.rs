@@ -7,7 +7,7 @@
 
 use std::time::{Duration, Instant};
 
-use gate::log::ChangeError;
+use cluster_log::ChangeError;
 use openraft::raft::VoteRequest;
 use types::LogIndex;
 

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gate::join_token;
-use gate::log::{ProposeError, Reach};
+use cluster_keys::join_token;
+use cluster_log::{ProposeError, Reach};
 use ledger::{ChangeCluster, Command, Envelope, NewNode, query};
 use openraft::ChangeMembers;
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -243,7 +243,7 @@ impl Core {
     async fn admit(&self, node: u64, incarnation: [u8; 16]) -> Result<(), Status> {
         let admit = ChangeCluster::Admit(NewNode { id: NodeId(node), incarnation });
         let envelope = Envelope {
-            request: gate::ids::random(),
+            request: cluster_keys::random(),
             credential: None,
             namespace: NamespaceId::DEFAULT,
             request_key: None,

@@ -10,7 +10,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use gate::seal::UnsealError;
+use cluster_keys::seal::UnsealError;
 use ledger::{
     BatchHeader, Command, CopyOf, Effect, Envelope, Fault, NewNode, Read, Reply, RestoreCluster,
     query,
@@ -334,7 +334,7 @@ impl<'s> Writer<'s> {
 
     fn command(&mut self, command: Command) -> Result<Reply, RestoreError> {
         let envelope = Envelope {
-            request: gate::ids::random(),
+            request: cluster_keys::random(),
             credential: None,
             namespace: NamespaceId::DEFAULT,
             request_key: None,

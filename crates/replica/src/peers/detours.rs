@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cluster_log::Warning;
 use futures::future::{join, join_all};
-use gate::log::Warning;
 use types::NodeId;
 
 use crate::peers::connections::{At, Via};

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use gate::log::{Committed, ProposeError};
+use cluster_log::{Committed, ProposeError};
 use ledger::Reply;
 use parking_lot::Mutex;
 use proto::peer;

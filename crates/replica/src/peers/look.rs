@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use cluster_log::PeerStatus;
 use failpoints::Bug;
-use gate::log::PeerStatus;
 use parking_lot::Mutex;
 
 use crate::clock::{ClockAnchor, Reading};

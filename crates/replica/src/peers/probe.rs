@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use cluster_log::PeerStatus;
 use futures::future::join_all;
-use gate::log::PeerStatus;
 use ledger::WriteHash;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use proto::peer::{ProbeReply, ProbeRequest};

@@ -351,7 +351,7 @@ async fn bring(core: Arc<Core>, mut requests: Streaming<ForwardRequest>, replies
             if core.route.now().is_some_and(|route| route.is_here()) && core.is_healthy() {
                 core.queue.push_brought(command, place);
             } else {
-                place.fill(Err(gate::log::ProposeError::NoLeader));
+                place.fill(Err(cluster_log::ProposeError::NoLeader));
             }
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! Invariant: one at a time, and none of a state that differs from the majority's.
 
-use gate::log::{Backup, ChangeError};
+use cluster_log::{Backup, ChangeError};
 use types::LogIndex;
 
 use crate::membership::members::refused;

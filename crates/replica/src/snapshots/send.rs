@@ -207,8 +207,8 @@ mod tests {
     use std::fs::{self, OpenOptions};
     use std::path::PathBuf;
 
-    use gate::log::{Consistency, Log as _, Status as NodeStatus};
-    use gate::seal::DataKey;
+    use cluster_keys::seal::DataKey;
+    use cluster_log::{Consistency, Log as _, Status as NodeStatus};
     use openraft::impls::leader_id_adv::LeaderId;
     use platform::net::TcpListener;
     use store::state::StateStore;

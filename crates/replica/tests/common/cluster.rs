@@ -5,9 +5,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use gate::join_token;
-use gate::log::{Committed, Consistency, Log as _, Reach, Status};
-use gate::seal::DataKey;
+use cluster_keys::join_token;
+use cluster_keys::seal::DataKey;
+use cluster_log::{Committed, Consistency, Log as _, Reach, Status};
 use ledger::query;
 use replica::raft::NodeAddress;
 use replica::{Begin, Config, JoinPlan, Profile, Replica};

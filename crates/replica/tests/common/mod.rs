@@ -7,8 +7,8 @@ pub mod peer;
 use std::path::Path;
 use std::sync::Arc;
 
-use gate::log::{Committed, Log as _, Reach};
-use gate::seal::DataKey;
+use cluster_keys::seal::DataKey;
+use cluster_log::{Committed, Log as _, Reach};
 use ledger::{
     Bootstrap, ChangeCluster, Checkpoint, Command, CreateNamespace, EndorseKey, Envelope, FirstKey,
     KeepCheckpoint, Reply, SigningKey, Writes, origin, query, table,

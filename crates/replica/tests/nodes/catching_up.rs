@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use cluster_log::Log as _;
 use futures::future::join_all;
-use gate::log::Log as _;
 use replica::{Config, Replica};
 use store::log::{LogOptions, LogStore};
 use store::state::StateStore;

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
+use cluster_log::{Change, ChangeError, Consistency, Log as _, ProposeError, Reach};
 use futures::future::join_all;
-use gate::log::{Change, ChangeError, Consistency, Log as _, ProposeError, Reach};
 use ledger::table::{self, Meta};
 use ledger::{ChangeCluster, NewNode, Reply, WriteHash, Writes, query};
 use replica::Config;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use gate::join_token;
-use gate::log::{Log as _, Status};
+use cluster_keys::join_token;
+use cluster_log::{Log as _, Status};
 use proto::peer::join_reply::Reply;
 use proto::peer::{JoinRequest, ProbeRequest};
 use replica::{Begin, JoinPlan, Replica, StartError};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use gate::log::{Change, ChangeError, Log as _, Reach, Status};
+use cluster_log::{Change, ChangeError, Log as _, Reach, Status};
 use proto::peer::change_request::Change as Wire;
 use proto::peer::{ChangeRequest, TransferRequest, Vote};
 use replica::clock::{MachineTime, Reading, TimeSource};

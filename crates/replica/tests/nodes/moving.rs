@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gate::log::{Log as _, Status};
+use cluster_log::{Log as _, Status};
 use parking_lot::RwLock;
 use replica::Config;
 use store::log::BeforeSync;

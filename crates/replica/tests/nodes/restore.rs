@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use gate::log::Log as _;
+use cluster_log::Log as _;
 use ledger::{ChangeCluster, NewNode};
 use replica::clock::{MachineTime, Reading, TimeSource};
 use replica::{

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use cluster_keys::seal::DataKey;
+use cluster_log::{Consistency, Log as _, ProposeError, Reach};
 use futures::future::join_all;
-use gate::log::{Consistency, Log as _, ProposeError, Reach};
-use gate::seal::DataKey;
 use gate::{DocumentChecks, Gate, Settings};
 use ledger::{Reply, query};
 use replica::clock::{Reading, TimeSource};

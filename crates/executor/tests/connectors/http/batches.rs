@@ -11,7 +11,7 @@ fn checks(when: &str) -> Result<Option<Vec<AnswerCheck>>, String> {
         "kind: http\nrequest: {{url: 'https://a.example'}}\n\
          success: {{status: [200], when: {when}}}"
     );
-    let destination = policy::documents::destination("mail", text.as_bytes());
+    let destination = documents::destination("mail", text.as_bytes());
     match destination.map_err(|problems| format!("{problems:?}"))?.connector {
         Connector::Http(target) => Ok(target.success_when),
         other => panic!("{other:?}"),

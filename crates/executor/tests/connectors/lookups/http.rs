@@ -218,7 +218,7 @@ fn a_read_only_document_has_no_intent_to_fill_its_templates() {
     ];
     for (keys, expected) in cases {
         let yaml = format!("kind: http\n{keys}\n");
-        let destination = policy::documents::destination("a", yaml.as_bytes()).unwrap();
+        let destination = documents::destination("a", yaml.as_bytes()).unwrap();
         let why = executor::connectors::check(&destination).unwrap_err();
         assert!(why.starts_with(expected), "{why}");
     }

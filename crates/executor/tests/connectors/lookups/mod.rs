@@ -7,7 +7,7 @@ use types::{Destination, LookupRequest, LookupResult, LookupSource};
 
 #[track_caller]
 fn destination(yaml: &str) -> Destination {
-    let destination = policy::documents::destination("shop", yaml.as_bytes()).unwrap();
+    let destination = documents::destination("shop", yaml.as_bytes()).unwrap();
     executor::connectors::check(&destination).unwrap();
     destination
 }

@@ -8,9 +8,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use ledger::{Content, Fault, Head, PreviewRow, Read, TargetRow, TargetRows, query};
-use policy::Payload;
-use policy::diff::{needs_row, operation, record_changes};
-use policy::listing::{self, Listing, Placeholders};
+use payload_views::diff::{needs_row, operation, record_changes};
+use payload_views::listing::{self, Listing, Placeholders};
+use payloads::Payload;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
@@ -171,7 +171,7 @@ impl Source {
         // Updates are parsed one by one, so the payload may be dense as long as they fill it.
         let listed_bytes: usize = records.iter().map(|record| record.get().len() + 1).sum();
         let is_rest_small = payload.len().saturating_sub(listed_bytes) <= INLINE_BYTES_MAX;
-        let fits = || is_rest_small || !policy::json::is_dense(payload);
+        let fits = || is_rest_small || !payloads::json::is_dense(payload);
         let are_small = || records.iter().all(is_small) && fits();
         let are_updates = is_read || records.iter().any(has_set) && are_small();
         let updates = if are_updates { records } else { Vec::new() };
@@ -246,7 +246,7 @@ impl Source {
             serde_json::from_slice(bytes).unwrap_or_default();
         let others = members.into_iter().filter(|(name, _)| name != "records");
         let others: Map<String, Value> = others
-            .map(|(name, value)| (name, policy::json::parse_str(value.get()).unwrap_or_default()))
+            .map(|(name, value)| (name, payloads::json::parse_str(value.get()).unwrap_or_default()))
             .collect();
         if others.is_empty() { Payload::Absent } else { Payload::Json(others.into()) }
     }

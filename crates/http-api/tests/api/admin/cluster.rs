@@ -1,7 +1,7 @@
 //! Changes of the cluster: authorization, the order of record and change, and refusals.
 
-use gate::join_token;
-use gate::log::{Change, ChangeError};
+use cluster_keys::join_token;
+use cluster_log::{Change, ChangeError};
 use serde_json::{Value, json};
 use types::{LogTime, NodeId};
 

@@ -1,7 +1,7 @@
 //! Signed heads of the audit tree on demand, where a leader would sign every second.
 
+use cluster_log::{Log as _, Reach};
 use gate::Freshness;
-use gate::log::{Log as _, Reach};
 use ledger::{
     Checkpoint, Command, EndorseKey, Envelope, KeepCheckpoint, Reply, SigningKey, origin, query,
 };
@@ -28,7 +28,7 @@ pub(crate) async fn sign(api: &TestApi) -> Checkpoint {
 
 async fn command(api: &TestApi, command: Command) {
     let envelope = Envelope {
-        request: gate::ids::random(),
+        request: cluster_keys::random(),
         credential: None,
         namespace: NamespaceId::CLUSTER,
         request_key: None,

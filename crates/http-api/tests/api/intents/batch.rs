@@ -32,7 +32,7 @@ pub(crate) fn parsed(bytes: &[u8]) -> Vec<Value> {
     assert!(bytes.ends_with(b"\n"), "the last line is complete");
     let text = std::str::from_utf8(bytes).expect("text");
     let line = |line| {
-        let value: Value = policy::json::parse_str(line).expect("strict JSON");
+        let value: Value = payloads::json::parse_str(line).expect("strict JSON");
         assert!(line.starts_with("{\"status\":") && value["status"].is_u64(), "{line}");
         value
     };

@@ -66,7 +66,7 @@ async fn a_key_that_was_stored_with_the_context_in_its_digest_still_replays() {
     let caller = api.gate.authenticate(&api.agent).unwrap();
     let key = caller.key.0.to_be_bytes();
     let digest = Digest::of_parts(&[b"Idempotency-Key", &key, b"/v1/intents", b"old"]);
-    let whole = Digest::of(policy::json::canonical(&body).as_bytes());
+    let whole = Digest::of(payloads::json::canonical(&body).as_bytes());
     let request = gate::SubmitRequest {
         request_key: Some(ledger::RequestKey { digest, body: whole }),
         ..http_api::read_intent(basic(5).as_object().unwrap().clone()).unwrap()

@@ -42,7 +42,7 @@ async fn a_dense_payload_is_stored_shown_and_revised_as_json() {
 
     let at = |rest: &str| format!("/v1/intents/{}{rest}", first.text("intentId"));
     let diff = api.get(&at("/diff"), &api.reviewer).await.is(200);
-    assert!(diff.text("rest") == policy::json::canonical(&dense("first")));
+    assert!(diff.text("rest") == payloads::json::canonical(&dense("first")));
     let revision = json!({ "payload": dense("second") });
     let revised = api.post(&at("/revise"), &api.reviewer, revision).await.is(200);
     for (revision, note) in [("/revisions/1", "first"), ("/revisions/2", "second")] {

@@ -64,7 +64,7 @@ async fn a_request_that_an_older_build_remembers_is_still_the_same() {
         b"/v1/intents",
         b"old",
     ]);
-    let spelled = Digest::of(policy::json::canonical(&body).as_bytes());
+    let spelled = Digest::of(payloads::json::canonical(&body).as_bytes());
     let intent = http_api::read_intent(body.as_object().expect("an object").clone());
     let request = gate::SubmitRequest {
         request_key: Some(ledger::RequestKey { digest, body: spelled }),

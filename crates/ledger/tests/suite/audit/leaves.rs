@@ -141,12 +141,12 @@ fn a_settled_freeze_takes_as_many_leaves_as_it_needs() {
 fn policies(change: fn(&mut PolicySet, String), name: String) -> Command {
     let rules = "{policies: [{require_approval: always}]}";
     let gates = format!("gate: {{resources: {{\"crm.*\": {rules}}}}}\n{}", gates(0));
-    let file = |name: &str, text: &str| policy::SourceFile {
+    let file = |name: &str, text: &str| policy_compiler::SourceFile {
         name: name.into(),
         bytes: text.as_bytes().to_vec(),
     };
     let files = [file("gates.yaml", &gates), file("one.yaml", "require_approval: always\n")];
-    let mut compiled = policy::compile(&files).unwrap().set;
+    let mut compiled = policy_compiler::compile(&files).unwrap().set;
     change(&mut compiled, name);
     let (if_version, sources, origin) = (None, Vec::new(), None);
     Command::ApplyPolicies(Box::new(ApplyPolicies { if_version, sources, compiled, origin }))

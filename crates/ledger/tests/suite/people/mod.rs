@@ -12,7 +12,8 @@ mod sessions;
 mod standing;
 
 use ledger::*;
-use policy::{Outline, Payload};
+use payload_views::Outline;
+use payloads::Payload;
 use serde_json::{Value, json};
 use types::*;
 

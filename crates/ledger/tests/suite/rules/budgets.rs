@@ -155,7 +155,8 @@ fn intents_of_one_decision_count_against_each_other() {
 #[test]
 fn a_standing_approval_never_covers_an_exceeded_budget() {
     let mut scene = Scene::new(&format!("{LARGE}, {HUNDRED}"));
-    let shape = policy::Outline::shape_of(&policy::Payload::Json(json!({ "amount": 1 })), None);
+    let shape =
+        payload_views::Outline::shape_of(&payloads::Payload::Json(json!({ "amount": 1 })), None);
     let stand_like = |scene: &mut Scene, intent| {
         let facts =
             Some(policy::Facts { shape: Some(shape), ..scene.node.facts_of(intent) }.into());

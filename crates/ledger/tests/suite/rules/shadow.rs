@@ -54,10 +54,10 @@ fn counters_expire_and_verdicts_stay() {
 #[test]
 fn shadow_mode_waits_for_its_feature_level() {
     let set = query::policy_set(&scene().node.state, crate::support::NS).unwrap();
-    let problems = policy::beyond_level(&set, 12);
+    let problems = policy_compiler::beyond_level(&set, 12);
     assert!(
         problems[0].message.starts_with("`mode: shadow` needs feature level 13"),
         "{problems:?}"
     );
-    assert_eq!(policy::beyond_level(&set, 13), []);
+    assert_eq!(policy_compiler::beyond_level(&set, 13), []);
 }

@@ -13,7 +13,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ledger::*;
-use policy::{Engine, Finding, Payload, Subject};
+use payloads::{Payload, Subject};
+use policy::Finding;
+use policy_compiler::Engine;
 use serde_json::Value;
 use types::codec::encode;
 use types::*;
@@ -141,14 +143,14 @@ impl Node {
     }
 
     pub fn apply_policies(&mut self, files: &[(&str, &str)]) -> Reply {
-        let sources: Vec<policy::SourceFile> = files
+        let sources: Vec<policy_compiler::SourceFile> = files
             .iter()
-            .map(|(name, text)| policy::SourceFile {
+            .map(|(name, text)| policy_compiler::SourceFile {
                 name: (*name).into(),
                 bytes: text.as_bytes().to_vec(),
             })
             .collect();
-        let compiled = policy::compile(&sources).unwrap().set;
+        let compiled = policy_compiler::compile(&sources).unwrap().set;
         let sources =
             sources.into_iter().map(|f| SourceFile { name: f.name, bytes: f.bytes }).collect();
         let command = Command::ApplyPolicies(Box::new(ApplyPolicies {
@@ -263,7 +265,7 @@ impl Node {
     }
 
     fn shadow_facts(&self, proposal: &Proposal, payload: &Payload) -> Option<Box<policy::Facts>> {
-        let inputs = policy::Inputs { now: self.now, ..Default::default() };
+        let inputs = payloads::Inputs { now: self.now, ..Default::default() };
         let subject =
             Subject { namespace: NS, proposal, payload, metadata: None, has_rows: false, inputs };
         self.engine().shadow_facts(&subject, None).map(Box::new)
@@ -277,7 +279,8 @@ impl Node {
         let declared = serving.and_then(|found| found.environment.clone());
         let (engine, mut answers) = (self.engine(), Vec::new());
         let mut facts = loop {
-            let inputs = policy::Inputs { now: self.now, answers: &answers, ..Default::default() };
+            let inputs =
+                payloads::Inputs { now: self.now, answers: &answers, ..Default::default() };
             let subject =
                 Subject { namespace: NS, proposal, payload, metadata: None, has_rows, inputs };
             let facts = engine.facts_in(&subject, declared.as_deref());

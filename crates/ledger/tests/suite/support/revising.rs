@@ -1,7 +1,7 @@
 //! Revisions, and submits under an `Idempotency-Key`.
 
 use ledger::{Command, PayloadChange, Reply, RequestKey, Revise, query};
-use policy::Payload;
+use payloads::Payload;
 use serde_json::Value;
 use types::*;
 

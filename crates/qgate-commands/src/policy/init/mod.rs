@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use clap::builder::PossibleValuesParser;
 use clap::{ArgGroup, Args};
 use mcp::{ChildCommand, Server};
-use policy::SourceFile;
+use policy_compiler::SourceFile;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::output::{Output, harmless, json as print_json, line, note};
 use serde_json::json;
@@ -113,7 +113,7 @@ async fn from_server(args: &InitArgs) -> Result<SourceFile, Failure> {
     let bytes = tools::policy(&args.name, &listed).into_bytes();
     let file = SourceFile { name: format!("mcp-{}.yaml", args.name), bytes };
     if let Some(problem) =
-        policy::compile(std::slice::from_ref(&file)).err().iter().flatten().next()
+        policy_compiler::compile(std::slice::from_ref(&file)).err().iter().flatten().next()
     {
         let why = harmless(&problem.message);
         return Err(Failure::refused(format!("the server's tools make no valid policy: {why}"))

@@ -7,8 +7,10 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use policy::test_file::{self, TEST_FILE_BYTES_MAX, Test};
-use policy::{Compiled, PolicySet, Problem, SourceFile};
+use policy_compiler::test_file::{self, TEST_FILE_BYTES_MAX, Test};
+use policy_compiler::{Compiled, SourceFile};
+use policy::PolicySet;
+use yaml_reader::Problem;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files;
 use qgate_terminal::output::harmless;
@@ -78,7 +80,7 @@ impl Sources {
                 continue;
             }
             let text = name.to_string_lossy();
-            if policy::policy_id(&text).is_some() && !policy::is_policy_file(&text) {
+            if policy_compiler::policy_id(&text).is_some() && !policy_compiler::is_policy_file(&text) {
                 together.tests.push(name);
             } else {
                 together.read(name)?;
@@ -114,7 +116,7 @@ impl Sources {
     pub fn compile(&self) -> Result<Compiled, Vec<Problem>> {
         let placed = |problem| self.placed(problem);
         let (files, mut problems) = self.with_ids_of_their_own();
-        match policy::compile(&files) {
+        match policy_compiler::compile(&files) {
             Ok(mut compiled) if problems.is_empty() => {
                 compiled.warnings = compiled.warnings.into_iter().map(placed).collect();
                 compiled.warnings.extend(self.left_out.iter().cloned());
@@ -171,7 +173,7 @@ impl Sources {
     /// Files that lost their indentation, with it restored where that is certain.
     pub(crate) fn meant(&self) -> Vec<(PathBuf, String)> {
         let files = self.files.iter().zip(&self.paths);
-        let meant = files.filter_map(|(file, path)| Some((path, policy::reindented(file)?)));
+        let meant = files.filter_map(|(file, path)| Some((path, policy_compiler::reindented(file)?)));
         meant.map(|(path, text)| (self.directory.join(path), text)).collect()
     }
 
@@ -220,7 +222,7 @@ fn invalid_requests(file: &str, tests: &[Test]) -> Vec<Problem> {
         let test_file::Action::Submit(submission) = &step.action else { return None };
         // The gate's JSON reader is stricter than YAML: it refuses NUL, for example.
         let text = Value::Object(submission.body.clone()).to_string();
-        let message = match policy::json::parse_str(&text) {
+        let message = match payloads::json::parse_str(&text) {
             Ok(_) => http_api::read_intent(submission.body.clone()).err()?,
             Err(error) => format!("{} at {}", error.message, error.path),
         };
@@ -236,14 +238,14 @@ fn name_in_set(path: &Path) -> String {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let is_plain = path.components().count() == 1
         && [".yaml", ".yml"].iter().any(|ending| name.ends_with(ending));
-    match policy::policy_id(&name) {
+    match policy_compiler::policy_id(&name) {
         Some(id) if !is_plain => format!("{id}.yaml"),
         _ => name.into_owned(),
     }
 }
 
 fn id_of(file: &SourceFile) -> &str {
-    policy::policy_id(&file.name).unwrap_or(&file.name)
+    policy_compiler::policy_id(&file.name).unwrap_or(&file.name)
 }
 
 fn problem_at_top(path: &Path, message: String) -> Problem {

@@ -75,8 +75,8 @@ impl DirectoryListing {
         if is_left_behind(&name) {
             return Ok(());
         }
-        let is_policy = policy::is_policy_file(&name);
-        let is_read = policy::policy_id(&name).is_some();
+        let is_policy = policy_compiler::is_policy_file(&name);
+        let is_read = policy_compiler::policy_id(&name).is_some();
         let kind = match fs::metadata(&path) {
             Ok(kind) => kind,
             Err(error) if is_read => return Err(named(&path, &error)),

@@ -10,8 +10,9 @@ use std::sync::Arc;
 
 use api::legacy::aliases::RECORD_COUNT;
 use client::{Client, Request};
-use policy::test_file::{self, Action, LookupTable, Test};
-use policy::{Engine, PolicySet, SourceFile};
+use policy_compiler::test_file::{self, Action, LookupTable, Test};
+use policy_compiler::{Engine, SourceFile};
+use policy::PolicySet;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{harmless, json as print_json, line, note};
@@ -275,7 +276,7 @@ async fn policies_in_force(client: &Client) -> Option<PolicySet> {
         let document: api::Policy = client.get(&["v1", "policies", id]).await.ok()?.read().ok()?;
         files.push(SourceFile { name: format!("{id}.yaml"), bytes: document.yaml.into() });
     }
-    policy::compile(&files).ok().map(|compiled| compiled.set)
+    policy_compiler::compile(&files).ok().map(|compiled| compiled.set)
 }
 
 /// The request and the answers of a test of one step, to compare two spellings of it.

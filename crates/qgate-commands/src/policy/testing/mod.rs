@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use policy::Engine;
+use policy_compiler::Engine;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::{Global, intent_id};
 use qgate_terminal::output::{Output, json as print_json, line, note};

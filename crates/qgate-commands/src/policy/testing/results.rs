@@ -4,7 +4,7 @@
 
 use std::fmt::Write as _;
 
-use policy::Problem;
+use yaml_reader::Problem;
 use qgate_terminal::output::harmless;
 use serde_json::{Value, json};
 use types::{Reason, SourceLocation};

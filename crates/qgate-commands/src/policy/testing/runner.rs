@@ -11,8 +11,10 @@ use ledger::{
     AgentRow, Approve, Command, Duplicate, Head, IssueOrder, Refusal, Reject, Reply, ReportOrder,
     Submit, query,
 };
-use policy::test_file::{Action, Ending, Expectation, LookupTable, State, Step, Submission, Test};
-use policy::{Engine, Facts, Inputs, RuleKind, Subject};
+use policy_compiler::test_file::{Action, Ending, Expectation, LookupTable, State, Step, Submission, Test};
+use policy_compiler::Engine;
+use policy::{Facts, RuleKind};
+use payloads::{Inputs, Subject};
 use types::{
     Digest, Effect, ExecutionId, IntentId, LogTime, LookupAnswer, Outcome, Phase, Reason, Role,
     RuleSource, Salt, SourceLocation,
@@ -140,7 +142,7 @@ impl<'a> Runner<'a> {
         request.proposal.payload_kind = request.payload.kind();
         request.proposal.payload_type = request.payload.payload_type();
         request.proposal.payload_digest = payload.as_deref().map(Digest::of);
-        request.proposal.metadata = request.metadata.as_ref().map(policy::json::canonical);
+        request.proposal.metadata = request.metadata.as_ref().map(payloads::json::canonical);
         let agent = self.sandbox.principal(&submission.agent, Role::Agent)?;
         let sent = Sent { request, agent, at: self.sandbox.now() };
         let (facts, id) = (self.facts(&sent)?, IntentId(self.sandbox.new_id()));
@@ -156,7 +158,7 @@ impl<'a> Runner<'a> {
             refuses_twins: None,
             shadow: None,
             trace: None,
-            context: sent.request.context.as_ref().map(policy::json::canonical),
+            context: sent.request.context.as_ref().map(payloads::json::canonical),
         }));
         let reply = self.sandbox.send(Some(sent.agent.id), command)?;
         let (intent, observed) = match &reply {

@@ -10,7 +10,7 @@ use ledger::{
     Fault, FirstKey, GroupRow, MapState, PolicySet, RegisterAgent, Reply, Session, encode_batch,
     encode_command, query,
 };
-use policy::test_file::{Cast, TestAgent};
+use policy_compiler::test_file::{Cast, TestAgent};
 use types::{AgentId, Digest, KeyId, LogIndex, LogTime, NamespaceId, NodeId, Role};
 
 /// Where every test happens.

@@ -1,0 +1,12 @@
+//! Views of payloads for people: titles, key fields, listings of records, outlines and differences.
+//!
+//! They use the same readers as the rules do.
+
+pub mod describe;
+pub mod diff;
+pub mod listing;
+mod operations;
+mod outline;
+
+pub use expression::Number;
+pub use outline::{Amount, Amounts, Figure, Outline, Sample, Shown};

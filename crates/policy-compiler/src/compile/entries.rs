@@ -1,0 +1,79 @@
+//! Reading one entry of a list of rules, with its `message`.
+//!
+//! A message stands inside the rule's mapping or next to the rule. An entry is one rule, apart from
+//! `budgets`, which is a rule for each budget.
+
+use policy::budgets::{BUDGETS, HOLD_AFTER, REQUIRE_EARLIER};
+use policy::declared::{BLOCK_WHEN, Condition, REQUIRE_APPROVAL_WHEN};
+use policy::rules::RuleKind;
+use policy::set::Rule;
+use yaml_reader::{Node, Report};
+
+use super::budgets::{WINDOW, read_budget, read_order, read_short_form};
+use super::expressions::{MESSAGE, read_condition, read_message};
+use crate::rules::{Site, parse_rule};
+
+/// Reads the rules under one key. `shared` is the message that stands next to the key.
+pub(super) fn read_entry(
+    (key, name): (&Node, &str),
+    value: &Node,
+    shared: Option<&String>,
+    site: Site,
+    report: &mut Report<'_>,
+) -> Vec<Rule> {
+    let parts: Vec<(u32, &Node)> = match value.list() {
+        Some([]) if name == BUDGETS => {
+            report.error(value, "expected at least one budget");
+            Vec::new()
+        }
+        Some(budgets) if name == BUDGETS => budgets.iter().map(|one| (one.line, one)).collect(),
+        _ => vec![(key.line, value)],
+    };
+    let read = |(line, node)| {
+        let (node, own) = without_message(node, report)?;
+        let kind = read_kind(name, &node, site, report)?;
+        Some(Rule { line, kind, message: own.or_else(|| shared.cloned()) })
+    };
+    parts.into_iter().filter_map(read).collect()
+}
+
+/// Refuses two budgets of one name in a list: they would share their totals.
+pub(super) fn refuse_equal_budgets(rules: &[Rule], report: &mut Report<'_>) {
+    let mut names = std::collections::BTreeSet::new();
+    for rule in rules {
+        if let RuleKind::Budget(budget) = &rule.kind
+            && !names.insert(&budget.name)
+        {
+            let message = format!("there is already a budget `{}` here", budget.name);
+            report.error(&Node::at_line(rule.line), &message);
+        }
+    }
+}
+
+fn read_kind(name: &str, node: &Node, site: Site, report: &mut Report<'_>) -> Option<RuleKind> {
+    let is_window = |(key, _): &(Node, Node)| key.text().is_some_and(|key| WINDOW.contains(&key));
+    match name {
+        REQUIRE_APPROVAL_WHEN | BLOCK_WHEN => {
+            let (source, _) = read_condition(node, report)?;
+            Some(RuleKind::Condition(Condition { source, blocks: name == BLOCK_WHEN }))
+        }
+        BUDGETS => read_budget(node, report).map(|budget| RuleKind::Budget(budget.into())),
+        "require_approval_over" if node.map().is_some_and(|all| all.iter().any(is_window)) => {
+            read_short_form(node, report).map(|budget| RuleKind::Budget(budget.into()))
+        }
+        REQUIRE_EARLIER | HOLD_AFTER => {
+            read_order(node, name == REQUIRE_EARLIER, report).map(RuleKind::Order)
+        }
+        _ => parse_rule(name, node, site, report),
+    }
+}
+
+/// A rule's value without the member `message`, and that message.
+fn without_message(node: &Node, report: &mut Report<'_>) -> Option<(Node, Option<String>)> {
+    let members = node.map().unwrap_or_default().iter().cloned();
+    let (message, others): (Vec<_>, Vec<_>) =
+        members.partition(|(key, _)| key.text() == Some(MESSAGE));
+    let Some((_, message)) = message.first() else { return Some((node.clone(), None)) };
+    let rest = if others.is_empty() { Node::null_at(node) } else { Node::mapping_at(node, others) };
+    Some((rest, Some(read_message(message, report)?)))
+}

@@ -1,0 +1,184 @@
+//! Expressions, lists and look-ups, compiled once for each version of a policy set.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use expression::{Program, SortedList};
+use policy::declared::{Lookup, NamedList};
+use types::codec::encode;
+use types::limits::LOOKUP_CHAIN_MAX;
+
+/// The variables of every expression, apart from `lists.NAME` and `lookup.NAME`.
+#[rustfmt::skip]
+pub(crate) const VARIABLES: [&str; 12] = [
+    "payload", "record", "count", "metadata", "context", "agent", "before", "recipients", "now",
+    "sql", "shell", "user",
+];
+
+/// The fields of the variable `agent`.
+pub(crate) const AGENT_FIELDS: [&str; 6] =
+    ["id", "name", "owner", "framework", "risk_tier", "metadata"];
+
+/// The fields of the variable `user`.
+pub(crate) const USER_FIELDS: [&str; 3] = ["id", "verified", "on_behalf_of"];
+
+/// The variable that the keys of a look-up with `for_each` have in addition.
+pub(crate) const ITEM: &str = "item";
+
+/// A compiled expression, and what it depends on.
+pub(crate) struct Expression {
+    pub(super) source: String,
+    /// An error where this build cannot compile what another one accepted.
+    pub(super) program: Result<Program, String>,
+    /// Every variable that it uses, also through the keys of its look-ups.
+    uses: BTreeSet<String>,
+    /// The fields of `record` that it selects, also through the keys of its look-ups.
+    pub(super) record_fields: BTreeSet<String>,
+    is_per_record: bool,
+}
+
+/// A compiled look-up.
+pub(super) struct CompiledLookup {
+    pub(super) declared: Lookup,
+    pub(super) keys: Vec<Expression>,
+    pub(super) for_each: Option<Expression>,
+}
+
+/// The lists and look-ups of a set, under the names of their variables.
+#[derive(Default)]
+pub(crate) struct Declarations {
+    pub(super) lists: BTreeMap<String, SortedList>,
+    pub(super) lookups: BTreeMap<String, CompiledLookup>,
+    /// What each of them means, without its place in a file.
+    definitions: BTreeMap<String, Vec<u8>>,
+}
+
+impl Expression {
+    /// Whether it uses a variable, also through the keys of its look-ups.
+    pub(crate) fn uses(&self, variable: &str) -> bool {
+        self.uses.contains(variable)
+    }
+
+    /// Whether it names a look-up.
+    pub(crate) fn has_lookups(&self) -> bool {
+        self.uses.iter().any(|name| name.starts_with("lookup."))
+    }
+
+    /// Whether it is evaluated for each record.
+    pub(super) fn is_per_record(&self) -> bool {
+        self.is_per_record
+    }
+
+    /// The variables that it names itself.
+    pub(super) fn variables(&self) -> &[String] {
+        self.program.as_ref().map_or(&[], Program::variables)
+    }
+}
+
+impl CompiledLookup {
+    pub(super) fn expressions(&self) -> impl Iterator<Item = &Expression> {
+        self.for_each.iter().chain(&self.keys)
+    }
+}
+
+impl Declarations {
+    pub(crate) fn new(lists: &[NamedList], lookups: &[Lookup]) -> Self {
+        let mut all = Self::default();
+        for list in lists {
+            let name = format!("lists.{}", list.name);
+            // An unreadable list stays out, so that expressions which use it fail.
+            if let Ok(items) = serde_json::from_str(&list.items) {
+                all.lists.insert(name.clone(), SortedList::new(items));
+            }
+            all.definitions.insert(name, list.items.clone().into_bytes());
+        }
+        for lookup in lookups {
+            let placeless = Lookup { document: 0, line: 0, ..lookup.clone() };
+            all.definitions.insert(format!("lookup.{}", lookup.name), encode(&placeless));
+        }
+        // Each round adds the look-ups whose own look-ups are there. One in a cycle or in too long
+        // a chain never gets in.
+        let mut waiting: Vec<&Lookup> = lookups.iter().collect();
+        for _ in 0..LOOKUP_CHAIN_MAX {
+            let compiled = waiting.iter().map(|lookup| all.compile_lookup(lookup));
+            let ready: Vec<_> = compiled.filter(|lookup| all.has_inputs_of(lookup)).collect();
+            waiting.retain(|one| ready.iter().all(|other| other.declared.name != one.name));
+            let named = ready.into_iter().map(|one| (format!("lookup.{}", one.declared.name), one));
+            all.lookups.extend(named);
+        }
+        all
+    }
+
+    /// Whether a look-up can be read: it is in no cycle, and its chain is short enough.
+    pub(crate) fn can_read(&self, lookup: &Lookup) -> bool {
+        self.lookups.contains_key(&format!("lookup.{}", lookup.name))
+    }
+
+    /// Compiles an expression of a rule.
+    pub(crate) fn compile(&self, source: &str) -> Expression {
+        self.compile_with(source, None)
+    }
+
+    /// Why an expression does not compile, with the position.
+    pub(crate) fn fault(&self, source: &str) -> Option<String> {
+        let declared = self.definitions.keys().map(String::as_str);
+        let names: Vec<&str> = VARIABLES.into_iter().chain(declared).collect();
+        let error = Program::compile(source, &names).err()?;
+        Some(format!("line {}, column {}: {}", error.line, error.column, error.message))
+    }
+
+    /// The definitions of the lists and look-ups that an expression depends on.
+    pub(crate) fn definitions_of<'d>(
+        &'d self,
+        expression: &'d Expression,
+    ) -> impl Iterator<Item = &'d [u8]> {
+        expression.uses.iter().filter_map(|name| self.definitions.get(name).map(Vec::as_slice))
+    }
+
+    fn compile_lookup(&self, lookup: &Lookup) -> CompiledLookup {
+        let item = lookup.for_each.as_ref().map(|_| ITEM);
+        CompiledLookup {
+            declared: lookup.clone(),
+            keys: lookup.keys.iter().map(|key| self.compile_with(key, item)).collect(),
+            for_each: lookup.for_each.as_deref().map(|list| self.compile(list)),
+        }
+    }
+
+    fn has_inputs_of(&self, lookup: &CompiledLookup) -> bool {
+        let mut names = lookup.expressions().flat_map(Expression::variables);
+        names.all(|name| !name.starts_with("lookup.") || self.lookups.contains_key(name))
+    }
+
+    fn compile_with(&self, source: &str, item: Option<&str>) -> Expression {
+        let declared = self.definitions.keys().map(String::as_str);
+        let names: Vec<&str> = VARIABLES.into_iter().chain(item).chain(declared).collect();
+        let program = Program::compile(source, &names)
+            .map_err(|error| format!("this node cannot compile `{source}`: {}", error.message));
+        let mut expression = Expression {
+            source: source.to_owned(),
+            uses: program.iter().flat_map(Program::variables).cloned().collect(),
+            record_fields: selected_fields(source, "record"),
+            is_per_record: false,
+            program,
+        };
+        let lookups = expression.variables().iter().filter_map(|name| self.lookups.get(name));
+        for input in lookups.flat_map(CompiledLookup::expressions).collect::<Vec<_>>() {
+            expression.uses.extend(input.uses.iter().cloned());
+            expression.record_fields.extend(input.record_fields.iter().cloned());
+        }
+        expression.is_per_record = expression.uses("record") || expression.uses("before");
+        expression
+    }
+}
+
+/// The names that follow a variable and a dot in an expression.
+pub(crate) fn selected_fields(source: &str, variable: &str) -> BTreeSet<String> {
+    let prefix = format!("{variable}.");
+    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
+    let selections = source.match_indices(&prefix).filter_map(|(start, found)| {
+        let is_variable = !source[..start].ends_with(|letter| is_in_name(letter) || letter == '.');
+        let rest = source[start + found.len()..].trim_start_matches('?');
+        let (name, after) = rest.split_at(rest.find(|c| !is_in_name(c)).unwrap_or(rest.len()));
+        (is_variable && !name.is_empty() && !after.starts_with('(')).then(|| name.to_owned())
+    });
+    selections.collect()
+}

@@ -1,0 +1,406 @@
+//! Evaluates expressions for one intent, and resolves the look-ups that they name.
+//!
+//! Every look-up that an expression names is resolved before the expression runs, so a read that
+//! failed holds the intent whatever the rest of the expression says.
+
+use std::borrow::Cow;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use expression::{EvalError, Scope, Steps, Value as Operand};
+use payloads::text::path::Path;
+use payloads::text::walk::Hits;
+use payloads::{Inputs, View, json};
+use policy::facts::{Evidence, Finding, Objection};
+use serde_json::Value;
+use types::limits::{BODY_BYTES_MAX, HITS_MAX, LOOKUP_KEY_BYTES_MAX, LOOKUP_READS_MAX};
+use types::{LookupAnswer, LookupRequest, LookupResult};
+
+use super::compiled::{CompiledLookup, Declarations, Expression, ITEM};
+use super::records;
+use super::variables::{Variables, weight};
+
+/// The evaluation of all expressions for one intent.
+pub(crate) struct Evaluator<'a> {
+    declarations: &'a Declarations,
+    pub(super) variables: Variables<'a>,
+    /// Every read that an expression has needed, by the look-up's name and its keys.
+    reads: RefCell<BTreeMap<(&'a str, Vec<String>), Read<'a>>>,
+    /// The answers of look-ups whose keys are the same for every record.
+    constant: RefCell<BTreeMap<&'a str, Resolved>>,
+    /// The weight of the answers that were copied into lists.
+    copied: Cell<u64>,
+    pub(super) has_failed: Cell<bool>,
+}
+
+/// One read of a destination.
+enum Read<'a> {
+    Wanted(LookupRequest),
+    Answered(&'a LookupAnswer, Resolved),
+}
+
+/// The value of a look-up.
+type Resolved = Result<Rc<Value>, Unresolved>;
+
+#[derive(Clone)]
+enum Unresolved {
+    /// Its key could not be evaluated. This is an ordinary error of the expression, so that
+    /// `has(payload.id) && lookup.order != null` works without an id.
+    Key(EvalError),
+    /// It was not read.
+    Read(String),
+}
+
+/// The record and the item that an expression is evaluated for.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Position<'p> {
+    pub(super) record: Option<&'p Value>,
+    item: Option<&'p Value>,
+}
+
+/// Called for each record with its path. `Err` says why it could not be evaluated.
+pub(super) type ForRecord<'f> =
+    dyn FnMut(Position<'_>, &Path<'_>, &mut Steps) -> Result<(), String> + 'f;
+
+impl<'a> Evaluator<'a> {
+    pub(crate) fn new(
+        declarations: &'a Declarations,
+        view: &'a View<'a>,
+        inputs: Inputs<'a>,
+    ) -> Self {
+        Self {
+            declarations,
+            variables: Variables::new(view, inputs),
+            reads: RefCell::default(),
+            constant: RefCell::default(),
+            copied: Cell::new(0),
+            has_failed: Cell::new(false),
+        }
+    }
+
+    /// From now on `record` and `count` are those of this view of the same payload.
+    pub(crate) fn use_view(&self, view: &'a View<'a>) {
+        let other = self.variables.view.replace(view);
+        if !std::ptr::eq(other, view) {
+            // The keys of a look-up may depend on `count`.
+            self.constant.borrow_mut().clear();
+        }
+    }
+
+    /// What a condition finds. One record for which it is true suffices.
+    pub(crate) fn condition(&self, condition: &Expression) -> Finding {
+        let (mut hits, mut is_true) = (Hits::default(), false);
+        let fields = condition.is_per_record().then_some(&condition.record_fields);
+        let error = self.for_each(fields, &mut |position, path, steps| {
+            let is_hit = self.test(condition, position, steps)?;
+            is_true |= is_hit;
+            match position.record {
+                Some(record) if is_hit => {
+                    let is_shown = hits.total < HITS_MAX as u64;
+                    hits.add(path, &if is_shown { shown(record) } else { String::new() });
+                    Ok(())
+                }
+                Some(record) => records::check_nothing_hidden(record, &condition.record_fields),
+                None => Ok(()),
+            }
+        });
+        match error {
+            _ if is_true => {
+                let source = condition.source.split_whitespace().collect::<Vec<_>>().join(" ");
+                let found: Objection = hits.found(format!("The condition `{source}` is true"));
+                Finding::Found(found)
+            }
+            Some(why) => Finding::Failed(format!("The condition could not be evaluated: {why}")),
+            None => Finding::Silent,
+        }
+    }
+
+    /// Whether a look-up that an expression needs has no answer yet.
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.reads.borrow().values().any(|read| matches!(read, Read::Wanted(_)))
+    }
+
+    /// What the expressions saw besides the payload. It has no marks yet.
+    pub(crate) fn into_evidence(self) -> Evidence {
+        let (now, has_failed) = (self.variables.inputs.now, self.has_failed.get());
+        let mut evidence = Evidence { now, has_failed, ..Evidence::default() };
+        for read in self.reads.into_inner().into_values() {
+            match read {
+                Read::Wanted(request) => evidence.wanted.push(request),
+                Read::Answered(answer, _) => evidence.answers.push(answer.clone()),
+            }
+        }
+        evidence
+    }
+
+    /// Runs the expressions of one rule: for each record if they read `fields` of one, else once.
+    /// Returns the first error, after all records have had their turn.
+    pub(super) fn for_each(
+        &self,
+        fields: Option<&BTreeSet<String>>,
+        run: &mut ForRecord<'_>,
+    ) -> Option<String> {
+        let mut steps = Steps::new(self.variables.steps());
+        let result = match fields {
+            Some(fields) => {
+                records::visit(self.variables.view.get(), fields, &mut |record, path| {
+                    run(Position { record: Some(record), item: None }, path, &mut steps)
+                })
+            }
+            None => run(Position::default(), &Path::Root, &mut steps),
+        };
+        let error = result.err();
+        self.has_failed.set(self.has_failed.get() || error.is_some());
+        error
+    }
+
+    /// The value of an expression.
+    pub(super) fn value(
+        &self,
+        expression: &Expression,
+        position: Position<'_>,
+        steps: &mut Steps,
+    ) -> Result<Value, String> {
+        self.resolved_value(expression, position, steps).map_err(Unresolved::into_message)
+    }
+
+    /// What `convert` makes of the value of an expression, which is not copied into JSON first.
+    pub(super) fn converted<T>(
+        &self,
+        expression: &Expression,
+        position: Position<'_>,
+        steps: &mut Steps,
+        convert: impl FnOnce(&Operand<'_>, &mut Steps) -> Result<T, EvalError>,
+    ) -> Result<T, String> {
+        self.evaluate(expression, position, steps, convert).map_err(Unresolved::into_message)
+    }
+
+    pub(super) fn test(
+        &self,
+        expression: &Expression,
+        position: Position<'_>,
+        steps: &mut Steps,
+    ) -> Result<bool, String> {
+        let program = expression.program.as_ref().map_err(Clone::clone)?;
+        let lookups =
+            self.lookups(expression, position, steps).map_err(Unresolved::into_message)?;
+        let bindings = Bindings { evaluator: self, position, lookups: &lookups };
+        program.test(&bindings, steps).map_err(|error| error.to_string())
+    }
+
+    fn resolved_value(
+        &self,
+        expression: &Expression,
+        position: Position<'_>,
+        steps: &mut Steps,
+    ) -> Result<Value, Unresolved> {
+        self.evaluate(expression, position, steps, |value, steps| value.to_json(steps))
+    }
+
+    fn evaluate<T>(
+        &self,
+        expression: &Expression,
+        position: Position<'_>,
+        steps: &mut Steps,
+        convert: impl FnOnce(&Operand<'_>, &mut Steps) -> Result<T, EvalError>,
+    ) -> Result<T, Unresolved> {
+        let program = expression.program.as_ref().map_err(|why| Unresolved::Read(why.clone()))?;
+        let lookups = self.lookups(expression, position, steps)?;
+        let bindings = Bindings { evaluator: self, position, lookups: &lookups };
+        let value = program.evaluate(&bindings, steps).map_err(Unresolved::Key)?;
+        convert(&value, steps).map_err(Unresolved::Key)
+    }
+
+    /// The look-ups that an expression names. All are tried, so that all reads of one round are
+    /// wanted together.
+    fn lookups(
+        &self,
+        expression: &Expression,
+        position: Position<'_>,
+        steps: &mut Steps,
+    ) -> Result<Vec<(&'a str, Resolved)>, Unresolved> {
+        let declared = &self.declarations.lookups;
+        if declared.is_empty() {
+            return Ok(Vec::new());
+        }
+        let named = expression.variables().iter().filter_map(|name| declared.get_key_value(name));
+        let resolve = |(name, lookup): (&'a String, &'a CompiledLookup)| {
+            (name.as_str(), self.resolve(lookup, position, steps))
+        };
+        let all: Vec<_> = named.map(resolve).collect();
+        let unread = all.iter().find_map(|(_, resolved)| match resolved {
+            Err(unread @ Unresolved::Read(_)) => Some(unread.clone()),
+            _ => None,
+        });
+        unread.map_or(Ok(all), Err)
+    }
+
+    fn resolve(
+        &self,
+        lookup: &'a CompiledLookup,
+        position: Position<'_>,
+        steps: &mut Steps,
+    ) -> Resolved {
+        let name = lookup.declared.name.as_str();
+        if let Some(known) = self.constant.borrow().get(name) {
+            return known.clone();
+        }
+        let position = Position { item: None, ..position };
+        let resolved = match &lookup.for_each {
+            None => self.read(lookup, position, steps),
+            Some(list) => self.read_each(lookup, list, position, steps),
+        };
+        if !lookup.expressions().any(Expression::is_per_record) {
+            self.constant.borrow_mut().insert(name, resolved.clone());
+        }
+        resolved
+    }
+
+    /// The list of the answers for the items of a list, in their order.
+    fn read_each(
+        &self,
+        lookup: &'a CompiledLookup,
+        list: &Expression,
+        position: Position<'_>,
+        steps: &mut Steps,
+    ) -> Resolved {
+        let items = match self.resolved_value(list, position, steps)? {
+            Value::Array(items) if items.len() > LOOKUP_READS_MAX => return Err(too_many()),
+            Value::Array(items) => items,
+            Value::Null => return Ok(Rc::new(Value::Null)),
+            other => return Err(wrong_type(list, &other, "a list")),
+        };
+        let read = |item| self.read(lookup, Position { item: Some(item), ..position }, steps);
+        let answers: Vec<Resolved> = items.iter().map(read).collect();
+        let mut values = Vec::with_capacity(answers.len());
+        for answer in answers {
+            let answer = answer?;
+            // Many records may each list the same large answer.
+            if self.copied.get() > BODY_BYTES_MAX as u64 {
+                return Err(too_many());
+            }
+            self.copied.set(self.copied.get() + weight(&answer));
+            values.push(answer.as_ref().clone());
+        }
+        Ok(Rc::new(Value::Array(values)))
+    }
+
+    /// The answer for the keys at one position. A key that is null finds nothing.
+    fn read(
+        &self,
+        lookup: &'a CompiledLookup,
+        position: Position<'_>,
+        steps: &mut Steps,
+    ) -> Resolved {
+        let mut keys = Vec::with_capacity(lookup.keys.len());
+        for key in &lookup.keys {
+            let text = match self.resolved_value(key, position, steps)? {
+                Value::Null => return Ok(Rc::new(Value::Null)),
+                Value::String(text) => text,
+                plain @ (Value::Number(_) | Value::Bool(_)) => plain.to_string(),
+                other => return Err(wrong_type(key, &other, "a string or a number")),
+            };
+            if text.len() > LOOKUP_KEY_BYTES_MAX {
+                let why = format!("`{}` is longer than {LOOKUP_KEY_BYTES_MAX} bytes", key.source);
+                return Err(Unresolved::Read(why));
+            }
+            keys.push(text);
+        }
+        let (declared, mut reads) = (&lookup.declared, self.reads.borrow_mut());
+        let id = (declared.name.as_str(), keys);
+        if reads.len() >= LOOKUP_READS_MAX && !reads.contains_key(&id) {
+            return Err(too_many());
+        }
+        let read = reads.entry(id).or_insert_with_key(|(name, keys)| {
+            let (destination, source) = (declared.destination.clone(), declared.source.clone());
+            let (name, keys) = ((*name).to_owned(), keys.clone());
+            let request = LookupRequest { name, destination, source, keys };
+            match self.variables.inputs.answers.iter().find(|one| one.request == request) {
+                Some(answer) => Read::Answered(answer, parsed(answer)),
+                None => Read::Wanted(request),
+            }
+        });
+        match read {
+            Read::Answered(_, resolved) => resolved.clone(),
+            Read::Wanted(request) => {
+                Err(Unresolved::Read(format!("the look-up `{}` was not read", request.name)))
+            }
+        }
+    }
+}
+
+/// A record for a hit, without the values that were read from the target: its agent sees hits.
+fn shown(record: &Value) -> String {
+    let mut own = Cow::Borrowed(record);
+    if record.get("before").is_some()
+        && let Value::Object(members) = own.to_mut()
+    {
+        members.remove("before");
+    }
+    json::canonical(&own)
+}
+
+fn parsed(answer: &LookupAnswer) -> Resolved {
+    let value = match &answer.result {
+        LookupResult::Found(text) => json::parse_str(text).ok(),
+        LookupResult::NotFound => Some(Value::Null),
+        LookupResult::Failed(_) => None,
+    };
+    // The cause may quote the target, so it is only shown to reviewers.
+    let failed = || Unresolved::Read(format!("the look-up `{}` failed", answer.request.name));
+    value.map(Rc::new).ok_or_else(failed)
+}
+
+fn too_many() -> Unresolved {
+    Unresolved::Read(format!(
+        "the intent needs more than {LOOKUP_READS_MAX} look-ups; send fewer records at a time"
+    ))
+}
+
+fn wrong_type(expression: &Expression, value: &Value, expected: &str) -> Unresolved {
+    let found = Operand::from_json(value).type_name();
+    let message = format!("`{}` is {found}, but a look-up needs {expected}", expression.source);
+    Unresolved::Key(EvalError::new(message))
+}
+
+impl Unresolved {
+    fn into_message(self) -> String {
+        match self {
+            Self::Key(error) => error.to_string(),
+            Self::Read(why) => why,
+        }
+    }
+}
+
+/// The variables of one evaluation.
+struct Bindings<'b, 'a> {
+    evaluator: &'b Evaluator<'a>,
+    position: Position<'b>,
+    lookups: &'b [(&'a str, Resolved)],
+}
+
+impl<'b> Scope<'b> for Bindings<'b, '_> {
+    fn variable(&self, name: &str) -> Result<Operand<'b>, EvalError> {
+        let Position { record, item } = self.position;
+        let own = match name {
+            "record" => record,
+            "before" => record.and_then(|record| record.get("before")),
+            ITEM => item,
+            _ => {
+                if let Some((_, resolved)) = self.lookups.iter().find(|(known, _)| *known == name) {
+                    return match resolved {
+                        Ok(value) => Ok(Operand::from_json(value)),
+                        Err(Unresolved::Key(error)) => Err(error.clone()),
+                        Err(Unresolved::Read(why)) => Err(EvalError::new(why.clone())),
+                    };
+                }
+                return match self.evaluator.declarations.lists.get(name) {
+                    Some(list) => Ok(Operand::from_list(list)),
+                    None => self.evaluator.variables.get(name),
+                };
+            }
+        };
+        own.map(Operand::from_json).ok_or_else(|| EvalError::new(format!("`{name}` is missing")))
+    }
+}

@@ -1,0 +1,22 @@
+//! The facts of rules with expressions: conditions, budgets and order rules, and their look-ups.
+//!
+//! Everything here runs on the node that takes the request. Nothing is read from outside: a look-up
+//! without an answer is noted as wanted, and the caller extracts the facts again once it has one.
+//! Invariant: an expression that cannot be evaluated never allows, and no message contains a value
+//! that was looked up.
+
+mod amount;
+mod bounds;
+mod charges;
+mod compiled;
+mod evaluator;
+mod records;
+mod variables;
+
+pub use amount::quantity_from_json;
+pub use bounds::CompiledBounds;
+pub(crate) use charges::{CompiledBudget, CompiledOrder};
+pub(crate) use compiled::{
+    AGENT_FIELDS, Declarations, Expression, ITEM, USER_FIELDS, VARIABLES, selected_fields,
+};
+pub(crate) use evaluator::Evaluator;

@@ -1,0 +1,168 @@
+//! The values of an expression's variables for one intent, each computed when it is first used.
+
+use std::borrow::Cow;
+use std::cell::{Cell, OnceCell, RefCell};
+
+use expression::{EvalError, Value as Operand};
+use payloads::reading::sent;
+use payloads::{AgentView, Inputs, Payload, View, recipients, shell, sql};
+use serde_json::{Map, Value, json};
+use types::limits::{RULE_STEPS_BASE, RULE_STEPS_MAX, RULE_STEPS_PER_BYTE};
+use types::{LookupAnswer, LookupResult};
+
+use super::amount;
+
+/// The variables that are the same for every record of an intent.
+pub(super) struct Variables<'a> {
+    /// Gates that declare their records each have a view of their own.
+    pub(super) view: Cell<&'a View<'a>>,
+    pub(super) inputs: Inputs<'a>,
+    payload: OnceCell<Cow<'a, Value>>,
+    agent: OnceCell<Option<Value>>,
+    user: OnceCell<Value>,
+    recipients: OnceCell<Result<Value, String>>,
+    sql: OnceCell<Result<Value, String>>,
+    shell: OnceCell<Result<Value, String>>,
+    steps: OnceCell<u64>,
+    empty: OnceCell<Value>,
+    currencies: RefCell<Vec<(String, bool)>>,
+}
+
+impl<'a> Variables<'a> {
+    pub(super) fn new(view: &'a View<'a>, inputs: Inputs<'a>) -> Self {
+        Self {
+            view: Cell::new(view),
+            inputs,
+            payload: OnceCell::new(),
+            agent: OnceCell::new(),
+            user: OnceCell::new(),
+            recipients: OnceCell::new(),
+            sql: OnceCell::new(),
+            shell: OnceCell::new(),
+            steps: OnceCell::new(),
+            empty: OnceCell::new(),
+            currencies: RefCell::default(),
+        }
+    }
+
+    /// The value of a variable.
+    pub(super) fn get(&self, name: &str) -> Result<Operand<'_>, EvalError> {
+        // `has(context.ticket)` is false, and no error, where no context was sent.
+        let empty = || self.empty.get_or_init(|| Value::Object(Map::new()));
+        let value = match name {
+            "payload" | "shell" | "sql" if matches!(self.view.get().sent, Payload::Dense(_)) => {
+                let why = "the payload has more data than the gate reads";
+                return Err(EvalError::new(format!("`{name}` is unknown: {why}")));
+            }
+            "payload" => self.payload(),
+            "metadata" => self.view.get().metadata.unwrap_or_else(empty),
+            "context" => self.inputs.context.unwrap_or_else(empty),
+            "count" => return self.count().map(Operand::from_u64).map_err(EvalError::new),
+            "now" => {
+                let now_ms = i64::try_from(self.inputs.now.0).unwrap_or(i64::MAX);
+                return Ok(Operand::from_unix_ms(now_ms));
+            }
+            "agent" => {
+                let agent = self.agent.get_or_init(|| self.inputs.agent.map(agent_value));
+                agent.as_ref().ok_or_else(|| EvalError::new("`agent` is not known here"))?
+            }
+            "user" => self.user.get_or_init(|| user_value(self.view.get())),
+            "recipients" => known(self.recipients.get_or_init(|| recipients::of(self.view.get())))?,
+            "sql" => known(self.sql.get_or_init(|| sql::variable(self.payload())))?,
+            "shell" => known(self.shell.get_or_init(|| shell::variable(self.payload())))?,
+            _ => return Err(EvalError::new(format!("`{name}` is not available"))),
+        };
+        Ok(Operand::from_json(value))
+    }
+
+    /// The payload as it was sent. A text that is JSON as a whole is that JSON.
+    pub(super) fn payload(&self) -> &Value {
+        self.payload.get_or_init(|| {
+            sent::literal(self.view.get().sent).unwrap_or_else(|| match self.view.get().sent {
+                Payload::Absent | Payload::Dense(_) => Cow::Owned(Value::Null),
+                Payload::Json(value) => Cow::Borrowed(value),
+                Payload::Text(text) | Payload::Reference(text) => Cow::Owned(text.as_str().into()),
+            })
+        })
+    }
+
+    /// Whether the payload's own fields, around its records, name another currency. A payload may
+    /// have as many fields as records, so the answer is kept.
+    pub(super) fn names_other_currency(&self, currency: &str) -> bool {
+        let mut known = self.currencies.borrow_mut();
+        if let Some((_, is_other)) = known.iter().find(|(code, _)| code == currency) {
+            return *is_other;
+        }
+        let is_other = amount::has_other_currency(self.payload(), currency, false);
+        known.push((currency.to_owned(), is_other));
+        is_other
+    }
+
+    /// The steps that one rule may take. They grow with the intent, so that a rule whose work is
+    /// linear always finishes.
+    pub(super) fn steps(&self) -> u64 {
+        *self.steps.get_or_init(|| {
+            let answers = self.inputs.answers.iter().map(answer_bytes);
+            let size = answers.fold(weight(self.payload()), u64::saturating_add);
+            RULE_STEPS_PER_BYTE.saturating_mul(size).min(RULE_STEPS_MAX - RULE_STEPS_BASE)
+                + RULE_STEPS_BASE
+        })
+    }
+
+    /// The record count that `require_approval_over` sees.
+    fn count(&self) -> Result<u64, String> {
+        let view = self.view.get();
+        match &view.gap {
+            Some(gap) if !gap.is_file() || view.claim.is_none() => {
+                Err(format!("`count` is unknown: {gap}"))
+            }
+            _ => view.count.max(view.claim).ok_or_else(|| {
+                "`count` is unknown: there is nothing to count, and no count was sent".into()
+            }),
+        }
+    }
+}
+
+fn known(found: &Result<Value, String>) -> Result<&Value, EvalError> {
+    found.as_ref().map_err(|why| EvalError::new(why.clone()))
+}
+
+fn agent_value(agent: AgentView<'_>) -> Value {
+    let metadata = agent.metadata.and_then(|text| serde_json::from_str(text).ok());
+    json!({
+        "id": agent.id.to_string(),
+        "name": agent.name,
+        "owner": agent.owner,
+        "framework": agent.framework,
+        "risk_tier": agent.risk_tier,
+        "metadata": metadata.unwrap_or_else(|| Value::Object(Map::new())),
+    })
+}
+
+/// Only a verified user has an `id`, so a rule that reads it never relies on an agent's word.
+fn user_value(view: &View<'_>) -> Value {
+    let verified = view.verified_user.is_some();
+    let mut user = json!({ "on_behalf_of": view.on_behalf_of, "verified": verified });
+    if let Some(id) = view.verified_user {
+        user["id"] = id.into();
+    }
+    user
+}
+
+fn answer_bytes(answer: &LookupAnswer) -> u64 {
+    match &answer.result {
+        LookupResult::Found(text) => text.len() as u64,
+        LookupResult::NotFound | LookupResult::Failed(_) => 0,
+    }
+}
+
+/// The number of values and of bytes of text in a value.
+pub(super) fn weight(value: &Value) -> u64 {
+    let member = |(name, value): (&String, &Value)| name.len() as u64 + weight(value);
+    1 + match value {
+        Value::String(text) => text.len() as u64,
+        Value::Array(items) => items.iter().map(weight).sum(),
+        Value::Object(members) => members.iter().map(member).sum(),
+        _ => 0,
+    }
+}

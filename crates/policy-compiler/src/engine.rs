@@ -1,0 +1,419 @@
+//! The engine: a policy set prepared once, and the extraction of facts from intents with it.
+//!
+//! Facts are a pure function of payload, proposal, metadata, set and version. Patterns and regular
+//! expressions are compiled when the engine is made, never per intent.
+
+mod prepared;
+
+use std::sync::Arc;
+
+use payloads::{Subject, View};
+use policy::coverage::{Coverage, coverage, shadow_coverage};
+use policy::facts::{Applies, Evidence, Facts, Finding, ScopeFacts, ScopeRef};
+use policy::rules::RuleKind;
+use policy::set::{PolicySet, Rule, RuleList};
+use serde_json::Value;
+use types::limits::ENVIRONMENT_CHARS_MAX;
+use types::{Digest, Proposal, StandingId};
+
+use self::prepared::{PreparedList, PreparedRule, PreparedRules, digest_of};
+use crate::conditions::{CompiledBounds, Declarations, Evaluator, Expression};
+use crate::expressions::Watchers;
+use crate::near::{self, NearMatch, WatchedNames};
+use crate::rules::RuleScope;
+use crate::{profiles, risk};
+
+/// A policy set, prepared for the extraction of facts.
+pub struct Engine {
+    set: Arc<PolicySet>,
+    version: u64,
+    gates: Vec<PreparedList>,
+    resources: Vec<PreparedList>,
+    default_policy: Option<PreparedList>,
+    named: Vec<PreparedList>,
+    shadow_gates: Vec<PreparedList>,
+    watched: WatchedNames,
+    declarations: Declarations,
+    watchers: Watchers,
+    shadow_watchers: Watchers,
+}
+
+/// The part of a set that facts are extracted for.
+struct Selection<'e> {
+    coverage: Coverage,
+    near: Vec<NearMatch>,
+    watchers: &'e Watchers,
+}
+
+impl Engine {
+    /// Prepares a set.
+    #[must_use]
+    pub fn new(set: Arc<PolicySet>, version: u64) -> Self {
+        let declarations = Declarations::new(&set.named_lists, &set.lookups);
+        let (mut gates, mut resources, mut named) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut default_policy, mut shadow_gates) = (None, Vec::new());
+        for scope in set.scopes().chain(set.shadow_scopes()) {
+            let list = PreparedList::new(&set, scope, &declarations);
+            match scope {
+                ScopeRef::Gate(_) => gates.push(list),
+                ScopeRef::Resource(_) => resources.push(list),
+                ScopeRef::Default => default_policy = Some(list),
+                ScopeRef::Named(_) => named.push(list),
+                ScopeRef::Shadow(_) => shadow_gates.push(list),
+            }
+        }
+        let watched = WatchedNames::of(&set);
+        let watchers = Watchers::new(set.lists().flat_map(RuleList::all), &declarations);
+        let shadow_rules = set.shadow_scopes().flat_map(|scope| set.rules_of(scope));
+        let shadow_watchers = Watchers::new(shadow_rules, &declarations);
+        Self {
+            version,
+            gates,
+            resources,
+            default_policy,
+            named,
+            shadow_gates,
+            shadow_watchers,
+            watched,
+            declarations,
+            watchers,
+            set,
+        }
+    }
+
+    /// The set.
+    #[must_use]
+    pub fn set(&self) -> &Arc<PolicySet> {
+        &self.set
+    }
+
+    /// The version that facts are stamped with.
+    #[must_use]
+    pub fn version(&self) -> u64 {
+        self.version
+    }
+
+    /// The gates, entries and policies that apply to a proposal by its names.
+    #[must_use]
+    pub fn coverage(&self, proposal: &Proposal) -> Coverage {
+        let (trigger, policy) = (proposal.trigger.as_deref(), proposal.policy.as_deref());
+        coverage(&self.set, &proposal.destination, trigger, policy)
+    }
+
+    /// Extracts the facts; the environment is the one in the agent's metadata.
+    #[must_use]
+    pub fn facts(&self, subject: &Subject<'_>) -> Facts {
+        self.facts_in(subject, None)
+    }
+
+    /// Extracts the facts in the environment that the destination declares, which overrides the
+    /// agent's.
+    #[must_use]
+    pub fn facts_in(&self, subject: &Subject<'_>, declared: Option<&str>) -> Facts {
+        self.facts_with_bounds(subject, declared, &[])
+    }
+
+    /// Why an expression cannot be compiled with the lists and look-ups of this set.
+    #[must_use]
+    pub fn expression_fault(&self, source: &str) -> Option<String> {
+        self.declarations.fault(source)
+    }
+
+    /// Compiles the condition and the summed amount of a standing approval.
+    #[must_use]
+    pub fn bounds(&self, id: StandingId, sources: (Option<&str>, Option<&str>)) -> CompiledBounds {
+        CompiledBounds::new(id, sources, &self.declarations)
+    }
+
+    /// Extracts the facts like [`Self::facts_in`], and checks the bounds of standing approvals.
+    #[must_use]
+    pub fn facts_with_bounds(
+        &self,
+        subject: &Subject<'_>,
+        declared: Option<&str>,
+        bounds: &[&CompiledBounds],
+    ) -> Facts {
+        let proposal = subject.proposal;
+        let near = self.watched.near(&self.set, &proposal.destination);
+        let mut coverage = self.coverage(proposal);
+        if !near.is_empty() {
+            // The default is for names that no gate or entry watches.
+            coverage.scopes.retain(|scope| *scope != ScopeRef::Default);
+        }
+        let selection = Selection { coverage, near, watchers: &self.watchers };
+        self.extract(subject, declared, selection, bounds)
+    }
+
+    /// Extracts the facts of the gates in shadow mode. There are none unless such a gate matches
+    /// the intent, or has an order rule that watches its resource.
+    #[must_use]
+    pub fn shadow_facts(&self, subject: &Subject<'_>, declared: Option<&str>) -> Option<Facts> {
+        let Proposal { destination, trigger, .. } = subject.proposal;
+        let coverage = shadow_coverage(&self.set, destination, trigger.as_deref());
+        if coverage.scopes.is_empty() && !self.shadow_watchers.watch(destination) {
+            return None;
+        }
+        let selection = Selection { coverage, near: Vec::new(), watchers: &self.shadow_watchers };
+        Some(Facts { peer_uncovered: false, ..self.extract(subject, declared, selection, &[]) })
+    }
+
+    fn extract(
+        &self,
+        subject: &Subject<'_>,
+        declared: Option<&str>,
+        Selection { coverage, near, watchers }: Selection<'_>,
+        bounds: &[&CompiledBounds],
+    ) -> Facts {
+        let (view, proposal) = (View::of(subject), subject.proposal);
+        let sent = subject.metadata.and_then(|metadata| metadata.get("environment"));
+        let sent = sent.and_then(Value::as_str);
+        let environment = declared.or(sent);
+        let declared =
+            |scope: &ScopeRef| Some((*scope, view.as_declared(self.set.records(*scope)?)));
+        let declared: Vec<_> = coverage.scopes.iter().filter_map(declared).collect();
+        let evaluator = Evaluator::new(&self.declarations, &view, subject.inputs);
+        let scopes = coverage.scopes.len() + near.len();
+        let (mut findings, mut digests) = (Vec::with_capacity(scopes), Vec::with_capacity(scopes));
+        let (mut needs_evidence, mut uses_before) = (false, false);
+        for scope in &coverage.scopes {
+            let Some(in_force) = self.in_force(*scope, environment) else { continue };
+            let own = declared.iter().find(|(gate, _)| gate == scope).map_or(&view, |(_, own)| own);
+            evaluator.use_view(own);
+            findings.push(self.scope_facts(*scope, &in_force, own, &evaluator));
+            digests.push(in_force.ready.digest);
+            needs_evidence |= in_force.ready.needs_evidence;
+            uses_before |= in_force.ready.wants_rows;
+        }
+        let counting = self.counting_view(&view, &declared, &findings);
+        evaluator.use_view(counting);
+        let bounds: Vec<_> = bounds.iter().map(|bounds| bounds.check(&evaluator)).collect();
+        evaluator.use_view(&view);
+        let evidence = evidence(evaluator, watchers, &proposal.destination, needs_evidence);
+        let required = self.required_profiles(&findings);
+        let wants_rows = !subject.has_rows && (uses_before || self.wants_rows(&findings));
+        for near in &near {
+            if let Some((facts, digest)) = self.near_facts(near, environment) {
+                findings.push(facts);
+                digests.push(digest);
+            }
+        }
+        let rules_digest = match coverage.scopes.as_slice() {
+            // The usual case, which is precomputed.
+            [only]
+                if near.is_empty() && !coverage.trigger_unmatched && !coverage.policy_missing =>
+            {
+                self.in_force(*only, environment).map(|in_force| in_force.ready.digest_alone)
+            }
+            _ => None,
+        };
+        let rules_digest = rules_digest.unwrap_or_else(|| self::rules_digest(digests, &coverage));
+        let policy_missing = proposal.policy.clone().filter(|_| coverage.policy_missing);
+        let is_covered = coverage.is_covered() || !near.is_empty();
+        Facts {
+            policy_version: self.version,
+            set_digest: self.set.digest,
+            rules_digest,
+            record_count: counting.count,
+            claimed_count: proposal.record_count_claim,
+            covered: is_covered,
+            peer_uncovered: proposal.peer_spelling && proposal.policy.is_none() && !is_covered,
+            trigger_unmatched: coverage.trigger_unmatched,
+            policy_missing,
+            risk: risk::score(proposal, counting),
+            payload_fault: view.texts.fault.clone(),
+            profile_fault: profiles::fault(proposal, subject.metadata, &required),
+            wants_rows,
+            findings,
+            destinations_version: None,
+            order_key: None,
+            shape: None,
+            environment: sent.filter(|name| name.len() <= ENVIRONMENT_CHARS_MAX).map(Into::into),
+            evidence,
+            counted: counting.counted(),
+            bounds: (!bounds.is_empty()).then_some(bounds),
+            by_value: None,
+        }
+    }
+
+    /// The view whose count is that of the intent: the highest among the gates that apply and
+    /// declare their records, and among the scopes that limit the count without a declaration.
+    fn counting_view<'v>(
+        &self,
+        plain: &'v View<'v>,
+        declared: &'v [(ScopeRef, View<'v>)],
+        scopes: &[ScopeFacts],
+    ) -> &'v View<'v> {
+        let applying = scopes.iter().filter(|scope| scope.applies != Some(Applies::No));
+        let views = applying.filter(|_| !declared.is_empty()).filter_map(|scope| {
+            let own = declared.iter().find(|(gate, _)| *gate == scope.scope).map(|(_, own)| own);
+            let mut rules = self.rules(std::slice::from_ref(scope));
+            own.or_else(|| rules.any(|rule| rule.kind.count_path() == Some(None)).then_some(plain))
+        });
+        views.max_by_key(|view| view.count.unwrap_or(u64::MAX)).unwrap_or(plain)
+    }
+
+    /// Every rule in force.
+    fn rules(&self, scopes: &[ScopeFacts]) -> impl Iterator<Item = &Rule> {
+        let applying = scopes.iter().filter(|scope| scope.applies != Some(Applies::No));
+        let lists = applying.filter_map(|scope| {
+            self.set.list(scope.scope).and_then(|list| list.in_force(scope.environment))
+        });
+        lists.flatten()
+    }
+
+    /// Whether one of them depends on the target's current values.
+    fn wants_rows(&self, scopes: &[ScopeFacts]) -> bool {
+        self.rules(scopes).any(|rule| rule.kind.wants_rows())
+    }
+
+    /// The profiles that rules in force ask for.
+    fn required_profiles(&self, scopes: &[ScopeFacts]) -> Vec<&str> {
+        let required = self.rules(scopes).filter_map(|rule| match &rule.kind {
+            RuleKind::RequireProfile(rule) => Some(rule.profile.as_str()),
+            _ => None,
+        });
+        required.collect()
+    }
+
+    fn scope_facts(
+        &self,
+        scope: ScopeRef,
+        in_force: &InForce<'_>,
+        view: &View<'_>,
+        evaluator: &Evaluator<'_>,
+    ) -> ScopeFacts {
+        let environment = in_force.environment;
+        let applies = match in_force.when.map(|when| evaluator.condition(when)) {
+            Some(Finding::Silent) => {
+                let applies = Some(Applies::No);
+                return ScopeFacts { scope, environment, findings: Vec::new(), applies };
+            }
+            Some(Finding::Failed(why)) => Some(Applies::Unknown(why)),
+            _ => None,
+        };
+        // The look-ups of the rules are not read before it is known that the gate applies.
+        let is_waiting = applies.is_some()
+            && in_force.when.is_some_and(Expression::has_lookups)
+            && evaluator.is_waiting();
+        let place = RuleScope { scope, name: self.set.name(scope).unwrap_or_default() };
+        let find = |(rule, ready): (&Rule, &Arc<PreparedRule>)| match ready.as_ref() {
+            _ if is_waiting => near::nothing(&rule.kind),
+            PreparedRule::Plain(ready) => ready.facts(&rule.kind, view, place),
+            PreparedRule::Expressions(ready) => ready.facts(&rule.kind, evaluator),
+        };
+        let findings = in_force.rules.iter().zip(&in_force.ready.rules).map(find).collect();
+        ScopeFacts { scope, environment, findings, applies }
+    }
+
+    /// Facts by which judgement holds in the name of a gate that the resource nearly matches. Its
+    /// first rule says why; the others are evaluated only for an intent with the exact name.
+    fn near_facts(
+        &self,
+        near: &NearMatch,
+        environment: Option<&str>,
+    ) -> Option<(ScopeFacts, Digest)> {
+        let in_force = self.in_force(near.scope, environment)?;
+        let mut findings: Vec<Finding> =
+            in_force.rules.iter().map(|rule| near::nothing(&rule.kind)).collect();
+        *findings.first_mut()? = Finding::Failed(near.message.clone());
+        let environment = in_force.environment;
+        let digest = Digest::of_parts(&[b"near", &in_force.ready.digest.0]);
+        Some((ScopeFacts { scope: near.scope, environment, findings, applies: None }, digest))
+    }
+
+    fn in_force(&self, scope: ScopeRef, environment: Option<&str>) -> Option<InForce<'_>> {
+        let list = self.set.list(scope)?;
+        let prepared = match scope {
+            ScopeRef::Gate(index) => self.gates.get(index as usize)?,
+            ScopeRef::Resource(index) => self.resources.get(index as usize)?,
+            ScopeRef::Default => self.default_policy.as_ref()?,
+            ScopeRef::Named(index) => self.named.get(index as usize)?,
+            ScopeRef::Shadow(index) => self.shadow_gates.get(index as usize)?,
+        };
+        let overlay = environment.and_then(|name| {
+            list.environments.iter().position(|environment| environment.name == name)
+        });
+        let (rules, ready) = match overlay {
+            None => (&list.rules, &prepared.base),
+            Some(index) => (&list.environments[index].rules, &prepared.environments[index]),
+        };
+        let environment = overlay.and_then(|index| u32::try_from(index).ok());
+        Some(InForce { when: prepared.when.as_ref(), rules, ready, environment })
+    }
+}
+
+/// The rules in force in a scope, of an environment or of the base.
+struct InForce<'a> {
+    when: Option<&'a Expression>,
+    rules: &'a [Rule],
+    ready: &'a PreparedRules,
+    environment: Option<u32>,
+}
+
+/// What expressions have seen, and the marks that the intent leaves for order rules.
+fn evidence(
+    evaluator: Evaluator<'_>,
+    watchers: &Watchers,
+    resource: &str,
+    is_needed: bool,
+) -> Option<Box<Evidence>> {
+    let marks = watchers.marks(resource, &evaluator);
+    let evidence = Evidence { marks, ..evaluator.into_evidence() };
+    let has_reads = !evidence.wanted.is_empty() || !evidence.answers.is_empty();
+    (is_needed || has_reads || !evidence.marks.is_empty()).then(|| Box::new(evidence))
+}
+
+fn rules_digest(digests: Vec<Digest>, coverage: &Coverage) -> Digest {
+    digest_of(digests, [coverage.trigger_unmatched, coverage.policy_missing])
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use payloads::Payload;
+    use types::{NamespaceId, PayloadKind};
+
+    use super::*;
+
+    /// Hands a proposal and the view of a text payload to a test.
+    pub(crate) fn view_of<T>(
+        destination: &str,
+        text: &str,
+        test: impl FnOnce(&mut Proposal, &View<'_>) -> T,
+    ) -> T {
+        let payload = Payload::of_text(text.into());
+        let proposal = proposal(destination);
+        let subject = Subject {
+            namespace: NamespaceId::DEFAULT,
+            proposal: &proposal,
+            payload: &payload,
+            metadata: None,
+            has_rows: false,
+            inputs: payloads::Inputs::default(),
+        };
+        let view = View::of(&subject);
+        test(&mut proposal.clone(), &view)
+    }
+
+    fn proposal(destination: &str) -> Proposal {
+        Proposal {
+            destination: destination.into(),
+            action: destination.into(),
+            trigger: None,
+            policy: None,
+            payload_kind: PayloadKind::Text,
+            payload_digest: None,
+            payload_type: None,
+            record_count_claim: None,
+            value_usd_micros: None,
+            sensitivity_tags: Vec::new(),
+            idempotency_key: None,
+            on_behalf_of: None,
+            expires_in_ms: 0,
+            metadata: None,
+            profile: None,
+            peer_spelling: false,
+            undoes: None,
+            on_behalf_of_verified: None,
+        }
+    }
+}

@@ -1,0 +1,27 @@
+//! Policy from the outside: documents in, judgements out.
+#![cfg(test)]
+
+#[path = "../common/mod.rs"]
+mod common;
+
+mod bounds;
+mod conditions;
+mod describe;
+mod documents;
+mod gates;
+mod golden;
+mod incidents;
+mod indentation;
+mod json;
+mod keys;
+mod lookups;
+mod manual;
+mod merge_tags;
+mod named;
+mod near;
+mod reference;
+mod released;
+mod shapes;
+mod shell;
+mod sql;
+mod words;
