@@ -21,10 +21,18 @@ pub struct Schemas {
 impl Schemas {
     /// Adds a type and the types that it contains, and returns a reference to it.
     pub fn add<T: ToSchema>(&mut self) -> RefOr<Schema> {
-        let name = T::name().into_owned();
+        self.add_named(T::name().into_owned(), T::schema, T::schemas)
+    }
+
+    fn add_named(
+        &mut self,
+        name: String,
+        schema: fn() -> RefOr<Schema>,
+        add_contained: fn(&mut Vec<(String, RefOr<Schema>)>),
+    ) -> RefOr<Schema> {
         if !self.derived.contains_key(&name) {
-            let mut found = vec![(name.clone(), T::schema())];
-            T::schemas(&mut found);
+            let mut found = vec![(name.clone(), schema())];
+            add_contained(&mut found);
             self.derived.extend(found.into_iter().map(|(name, schema)| (name, json!(schema))));
         }
         self.added.push(name.clone());

@@ -35,6 +35,18 @@ impl Gate {
         read: impl FnOnce(&dyn Read, Progress) -> Result<T, GateError>,
     ) -> Result<(T, ReadPoint), GateError> {
         let point = self.log.read_point(freshness.consistency, freshness.min_index).await?;
+        self.read_at(point, read)
+    }
+
+    /// The second half of [`Gate::read`], for a caller that has waited for the read point itself.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`] if state cannot be read, and the errors of `read`.
+    pub fn read_at<T>(
+        &self,
+        point: ReadPoint,
+        read: impl FnOnce(&dyn Read, Progress) -> Result<T, GateError>,
+    ) -> Result<(T, ReadPoint), GateError> {
         let (value, progress) = self.look(read)?;
         Ok((value, ReadPoint { index: progress.index.max(point.index), term: point.term }))
     }

@@ -28,14 +28,26 @@ pub use open_files::OpenFiles;
 
 #[cfg(not(feature = "simulated"))]
 mod blocking {
-    use tokio::task::{JoinHandle, spawn_blocking};
+    use std::any::Any;
+
+    use tokio::task::{JoinError, JoinHandle, spawn_blocking};
+
+    type Output = Box<dyn Any + Send>;
 
     /// Runs slow or blocking work on a separate thread. It runs to its end even if nobody waits for
     /// it.
     ///
     /// # Errors
     /// If the work panicked, or the runtime ends.
-    pub fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
+    pub fn blocking<T: Send + 'static>(
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> impl Future<Output = Result<T, JoinError>> + Send {
+        let running = spawn(Box::new(|| Box::new(work())));
+        async { Ok(*running.await?.downcast().expect("the work returned this type")) }
+    }
+
+    /// Not generic, because tokio's code for a task is compiled again for each type of closure.
+    fn spawn(work: Box<dyn FnOnce() -> Output + Send>) -> JoinHandle<Output> {
         spawn_blocking(work)
     }
 }

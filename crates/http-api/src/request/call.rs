@@ -214,6 +214,10 @@ impl Call {
             Ok((Err(problem), point)) => problem.at(point),
             Err(problem) => problem,
         };
+        Err(self.check_for_damage(problem).await)
+    }
+
+    async fn check_for_damage(&self, problem: Problem) -> Problem {
         let log = self.app.gate.log();
         if let Some(what) = problem.damage() {
             log.found_damage(what);
@@ -221,10 +225,19 @@ impl Call {
             // The store may have detected damage.
             let now = log.read_point(Consistency::Stale, LogIndex(0)).await;
             if now == Err(ProposeError::OutOfService) {
-                return Err(Problem::damaged(problem.cause().unwrap_or_default()));
+                return Problem::damaged(problem.cause().unwrap_or_default());
             }
         }
-        Err(problem)
+        problem
+    }
+
+    /// Waits until this node's state is fresh enough. Unlike the reads, it is compiled only once.
+    pub(super) async fn read_point(&self, freshness: Freshness) -> Result<ReadPoint, Problem> {
+        let fresh = self.app.gate.log().read_point(freshness.consistency, freshness.min_index);
+        match bounded(async { Ok(fresh.await?) }).await {
+            Ok(point) => Ok(point),
+            Err(problem) => Err(self.check_for_damage(problem).await),
+        }
     }
 
     /// Authenticates the caller.
@@ -426,12 +439,12 @@ impl Authed {
         freshness: Freshness,
         read: impl FnOnce(&dyn Read, &AgentRow, Progress) -> Result<T, Problem>,
     ) -> Result<(T, ReadPoint), Problem> {
-        let gate = &self.call.app.gate;
-        let found = gate.read(freshness, |state, progress| {
+        let point = self.read_point(freshness).await?;
+        let found = self.call.app.gate.read_at(point, |state, progress| {
             let agent = agent_at(state, progress, (self.caller.key, self.key_hash))?;
             Ok(read(state, &agent, progress))
         });
-        self.or_elsewhere(bounded(found).await).await
+        self.or_elsewhere(found.map_err(read_problem)).await
     }
 }
 

@@ -12,12 +12,14 @@ use serde::Serialize;
 use types::NamespaceId;
 use types::limits::INLINE_BYTES_MAX;
 
-use crate::request::call::{Authed, Call, agent_at, bounded, enter_without_key};
+use crate::request::call::{Authed, Call, agent_at, enter_without_key};
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
 
 /// The outer error is about the caller or the state, and the inner one is the handler's own.
 type Checked<T> = Result<Result<T, Problem>, GateError>;
+/// Boxed, so that the code around it is compiled for each type of result, not for each handler.
+type LongRead<T> = Box<dyn FnOnce(&dyn Read, Progress) -> Checked<T> + Send>;
 
 impl Call {
     /// As [`Call::read_openly`], as a long read. All such requests share the turns of one caller.
@@ -27,27 +29,22 @@ impl Call {
     ) -> Result<T, Problem> {
         let _place = enter_without_key(&self.app)?;
         let anybody = (NamespaceId::CLUSTER, None);
-        let found = self.long_read(anybody, self.freshness()?, move |state, _| Ok(read(state)));
-        Ok(found.await?.0)
+        let read: LongRead<T> = Box::new(move |state, _| Ok(read(state)));
+        Ok(self.long_read(anybody, self.freshness()?, read).await?.0)
     }
 
     async fn long_read<T: Send + 'static>(
         &self,
         reader: Reader,
-        Freshness { consistency, min_index }: Freshness,
-        read: impl FnOnce(&dyn Read, Progress) -> Checked<T> + Send + 'static,
+        freshness: Freshness,
+        read: LongRead<T>,
     ) -> Result<(T, ReadPoint), Problem> {
-        let gate = &self.app.gate;
-        let found = async {
-            let fresh = gate.log().read_point(consistency, min_index);
-            let point = bounded(async { Ok(fresh.await?) }).await?;
-            let found = gate.read_aside(reader, move |_, state, progress| {
-                let index = progress.index.max(point.index);
-                Ok((read(state, progress)?, ReadPoint { index, term: point.term }))
-            });
-            Ok(found.await?)
-        };
-        self.or_elsewhere(found.await).await
+        let point = self.read_point(freshness).await?;
+        let found = self.app.gate.read_aside(reader, move |_, state, progress| {
+            let index = progress.index.max(point.index);
+            Ok((read(state, progress)?, ReadPoint { index, term: point.term }))
+        });
+        self.or_elsewhere(found.await.map_err(Problem::from)).await
     }
 }
 
@@ -64,10 +61,10 @@ impl Authed {
         read: impl FnOnce(&dyn Read, &AgentRow, Progress) -> Result<T, Problem> + Send + 'static,
     ) -> Result<(T, ReadPoint), Problem> {
         let key = (self.caller.key, self.key_hash);
-        let found = self.long_read(self.caller.reader(), freshness, move |state, progress| {
+        let read: LongRead<T> = Box::new(move |state, progress| {
             Ok(read(state, &agent_at(state, progress, key)?, progress))
         });
-        found.await
+        self.long_read(self.caller.reader(), freshness, read).await
     }
 
     /// Answers with the result of a long read that has the requested freshness.

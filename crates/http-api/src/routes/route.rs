@@ -56,11 +56,12 @@ pub(crate) struct Route {
 }
 
 impl Route {
-    fn new<H, T>(method: Method, path: &'static str, handler: H, summary: &'static str) -> Self
-    where
-        H: Handler<T, App>,
-        T: 'static,
-    {
+    fn new(
+        method: Method,
+        path: &'static str,
+        handler: BoxedHandler<App>,
+        summary: &'static str,
+    ) -> Self {
         Self {
             method,
             path,
@@ -72,7 +73,7 @@ impl Route {
             body: None,
             answers: Vec::new(),
             query: &[],
-            handler: boxed(handler),
+            handler,
         }
     }
 
@@ -157,7 +158,7 @@ pub(crate) fn get<H: Handler<T, App>, T: 'static>(
     handler: H,
     summary: &'static str,
 ) -> Route {
-    Route::new(Method::GET, path, handler, summary)
+    Route::new(Method::GET, path, boxed(handler), summary)
 }
 
 pub(crate) fn put<H: Handler<T, App>, T: 'static>(
@@ -165,7 +166,7 @@ pub(crate) fn put<H: Handler<T, App>, T: 'static>(
     handler: H,
     summary: &'static str,
 ) -> Route {
-    Route::new(Method::PUT, path, handler, summary)
+    Route::new(Method::PUT, path, boxed(handler), summary)
 }
 
 pub(crate) fn delete<H: Handler<T, App>, T: 'static>(
@@ -173,7 +174,7 @@ pub(crate) fn delete<H: Handler<T, App>, T: 'static>(
     handler: H,
     summary: &'static str,
 ) -> Route {
-    Route::new(Method::DELETE, path, handler, summary)
+    Route::new(Method::DELETE, path, boxed(handler), summary)
 }
 
 pub(crate) fn post<H: Handler<T, App>, T: 'static>(
@@ -181,5 +182,5 @@ pub(crate) fn post<H: Handler<T, App>, T: 'static>(
     handler: H,
     summary: &'static str,
 ) -> Route {
-    Route::new(Method::POST, path, handler, summary)
+    Route::new(Method::POST, path, boxed(handler), summary)
 }

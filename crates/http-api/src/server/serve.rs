@@ -5,6 +5,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
+use futures::future::BoxFuture;
 use hyper::server::conn::{http1, http2};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::graceful::{GracefulShutdown, Watcher};
@@ -46,7 +47,7 @@ impl HttpServer {
             regular: table::router(self.0.clone()),
             excess: excess::router(self.0.clone()),
         };
-        connections((listener, entrance), routers, shutdown, || self.0.stop()).await;
+        connections((listener, entrance), routers, Box::pin(shutdown), &|| self.0.stop()).await;
         Ok(())
     }
 }
@@ -59,16 +60,27 @@ pub(crate) struct Routers {
 }
 
 /// Serves one listener; `stop` is called when no more connections are accepted.
-pub(crate) async fn connections(
+///
+/// The future is boxed so that hyper's servers are compiled once, here, and not in each caller.
+pub(crate) fn connections<'a>(
     (listener, entrance): (LimitedListener, Entrance),
     routers: Routers,
-    shutdown: impl Future<Output = ()> + Send + 'static,
-    stop: impl FnOnce(),
+    shutdown: BoxFuture<'a, ()>,
+    stop: &'a (dyn Fn() + Sync),
+) -> BoxFuture<'a, ()> {
+    Box::pin(accept_connections(listener, entrance, routers, shutdown, stop))
+}
+
+async fn accept_connections(
+    listener: LimitedListener,
+    entrance: Entrance,
+    routers: Routers,
+    mut shutdown: BoxFuture<'_, ()>,
+    stop: &(dyn Fn() + Sync),
 ) {
     let graceful = GracefulShutdown::new();
     let closing = watch::Sender::new(());
     let mut connections = JoinSet::new();
-    tokio::pin!(shutdown);
     loop {
         let accepted = tokio::select! {
             () = &mut shutdown => break,
