@@ -38,104 +38,108 @@ markdown_extensions:
 
 # The hooks generate the pages below repository/ from files outside docs/.
 nav:
-  - Start: README.md
-  - Overview and installation: repository/README.md
-  - start/tutorial.md
-  - start/concepts.md
-  - tools/command-line.md
-  - Write agents:
-      - agents.md
-      - agents/arguments.md
-      - agents/failures.md
-      - agents/identity.md
-      - agents/typescript.md
-      - agents/mcp.md
-      - agents/mcp-oauth.md
-      - agents/hook.md
-      - http.md
-      - batch.md
-      - grpc.md
-      - workers.md
-  - Write policy:
-      - rules/conditions.md
-      - rules/packs.md
-      - rules/lookups.md
-      - rules/budgets.md
-      - rules/records.md
-      - rules/sql.md
-      - rules/shell.md
-      - people/titles.md
-      - rules/testing.md
-      - rules/changing.md
-      - policies.md
-      - tools/editors.md
-  - Review:
-      - review.md
-      - previews.md
-      - people/approvals.md
-      - people/standing.md
-      - freezes.md
-  - Operate:
-      - deployment.md
-      - deployment/kubernetes.md
-      - configuration.md
-      - cluster.md
-      - operations.md
-      - deployment/encryption.md
-      - deployment/traces.md
-      - recovery.md
-      - compatibility.md
-      - destinations.md
-      - channels.md
-      - people/sign-in.md
-      - people/workloads.md
-  - Audit:
-      - audit.md
-      - audit/page.md
-      - audit/statistics.md
-      - audit/questions.md
-      - audit/refusals.md
-      - audit/outsiders.md
-      - sinks.md
-      - retention.md
+  - Contents: README.md
+  - Start:
+      - Overview and installation: repository/README.md
+      - start/tutorial.md
+      - start/command-line.md
+  - Concepts:
+      - concepts/README.md
+  - Guides:
+      - Write agents:
+          - guides/agents/python.md
+          - guides/agents/arguments.md
+          - guides/agents/failures.md
+          - guides/agents/identity.md
+          - guides/agents/typescript.md
+          - guides/agents/mcp.md
+          - guides/agents/mcp-oauth.md
+          - guides/agents/hook.md
+          - guides/agents/http.md
+          - guides/agents/batch.md
+          - guides/agents/grpc.md
+          - guides/agents/workers.md
+      - Write policy:
+          - guides/policy/conditions.md
+          - guides/policy/packs.md
+          - guides/policy/lookups.md
+          - guides/policy/budgets.md
+          - guides/policy/records.md
+          - guides/policy/sql.md
+          - guides/policy/shell.md
+          - guides/policy/titles.md
+          - guides/policy/testing.md
+          - guides/policy/changing.md
+          - guides/policy/editors.md
+          - guides/policy/files.md
+          - guides/policy/expressions.md
+      - Review:
+          - guides/review/page.md
+          - guides/review/previews.md
+          - guides/review/approvals.md
+          - guides/review/standing.md
+          - guides/review/freezes.md
+      - Connect your systems:
+          - guides/destinations/README.md
+      - Operate:
+          - guides/operate/deployment.md
+          - guides/operate/kubernetes.md
+          - guides/operate/configuration.md
+          - guides/operate/cluster.md
+          - guides/operate/operations.md
+          - guides/operate/encryption.md
+          - guides/operate/traces.md
+          - guides/operate/recovery.md
+          - guides/operate/channels.md
+          - guides/operate/sign-in.md
+          - guides/operate/workloads.md
+      - Audit:
+          - guides/audit/log.md
+          - guides/audit/page.md
+          - guides/audit/statistics.md
+          - guides/audit/questions.md
+          - guides/audit/refusals.md
+          - guides/audit/outsiders.md
+          - guides/audit/sinks.md
+          - guides/audit/retention.md
   - Reference:
       - reference/cli.md
       - reference/http.md
       - reference/configuration.md
-      - rules/expressions.md
       - errors/README.md
-      - limits.md
-      - metrics.md
-      - glossary.md
-  - Change the code:
+      - reference/limits.md
+      - reference/metrics.md
+      - reference/glossary.md
+      - reference/compatibility.md
+      - repository/CHANGELOG.md
+  - Development:
       - repository/ARCHITECTURE.md
       - repository/CONTRIBUTING.md
-      - repository/CHANGELOG.md
       - development/faults.md
-      - benchmarks.md
+      - development/benchmarks.md
       - Design decisions:
-          - decisions/0001-openraft-line.md
-          - decisions/0002-serde-yaml-line.md
-          - decisions/0003-state-in-rocksdb-behind-read.md
-          - decisions/0004-facts-and-judgement.md
-          - decisions/0005-rocksdb-build.md
-          - decisions/0006-durable-encoding.md
-          - decisions/0007-who-counts-and-what-a-claim-holds.md
-          - decisions/0008-what-leaves-a-node.md
-          - decisions/0009-log-files-are-written-again.md
-          - decisions/0010-what-a-submit-costs.md
-          - decisions/0011-between-nodes.md
-          - decisions/0012-when-a-disk-or-a-way-is-bad.md
-          - decisions/0014-fault-injection.md
-          - decisions/0016-replies-take-turns.md
-          - decisions/0017-freezes.md
-          - decisions/0018-mail.md
-          - decisions/0019-once-in-a-database.md
-          - decisions/0020-previews.md
-          - decisions/0021-records-over-http.md
-          - decisions/0022-leaves-that-others-can-read.md
-          - decisions/0024-restoring-a-cluster.md
-          - decisions/0026-mcp-proxy.md
-          - decisions/0027-sessions.md
-          - decisions/0028-own-cel-evaluator.md
-          - decisions/0029-budgets-in-the-log.md
+          - development/decisions/0001-openraft-line.md
+          - development/decisions/0002-serde-yaml-line.md
+          - development/decisions/0003-state-in-rocksdb-behind-read.md
+          - development/decisions/0004-facts-and-judgement.md
+          - development/decisions/0005-rocksdb-build.md
+          - development/decisions/0006-durable-encoding.md
+          - development/decisions/0007-who-counts-and-what-a-claim-holds.md
+          - development/decisions/0008-what-leaves-a-node.md
+          - development/decisions/0009-log-files-are-written-again.md
+          - development/decisions/0010-what-a-submit-costs.md
+          - development/decisions/0011-between-nodes.md
+          - development/decisions/0012-when-a-disk-or-a-way-is-bad.md
+          - development/decisions/0014-fault-injection.md
+          - development/decisions/0016-replies-take-turns.md
+          - development/decisions/0017-freezes.md
+          - development/decisions/0018-mail.md
+          - development/decisions/0019-once-in-a-database.md
+          - development/decisions/0020-previews.md
+          - development/decisions/0021-records-over-http.md
+          - development/decisions/0022-leaves-that-others-can-read.md
+          - development/decisions/0024-restoring-a-cluster.md
+          - development/decisions/0026-mcp-proxy.md
+          - development/decisions/0027-sessions.md
+          - development/decisions/0028-own-cel-evaluator.md
+          - development/decisions/0029-budgets-in-the-log.md
