@@ -45,6 +45,7 @@ nav:
       - start/command-line.md
   - Concepts:
       - concepts/README.md
+      - concepts/guarantees.md
   - Guides:
       - Write agents:
           - guides/agents/python.md
@@ -81,10 +82,19 @@ nav:
           - guides/review/freezes.md
       - Connect your systems:
           - guides/destinations/README.md
+          - guides/destinations/http.md
+          - guides/destinations/rest.md
+          - guides/destinations/postgres.md
+          - guides/destinations/smtp.md
+          - guides/destinations/lookups.md
+          - guides/destinations/templates.md
+          - guides/destinations/secrets.md
+          - guides/destinations/outcomes.md
       - Operate:
           - guides/operate/deployment.md
           - guides/operate/kubernetes.md
           - guides/operate/configuration.md
+          - guides/operate/outbound-proxy.md
           - guides/operate/cluster.md
           - guides/operate/operations.md
           - guides/operate/encryption.md
