@@ -121,6 +121,8 @@ nav:
       - reference/metrics.md
       - reference/glossary.md
       - reference/compatibility.md
+      - reference/formats.md
+      - reference/zehrava-gate.md
       - repository/CHANGELOG.md
   - Development:
       - repository/ARCHITECTURE.md
