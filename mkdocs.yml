@@ -99,6 +99,7 @@ nav:
           - guides/operate/operations.md
           - guides/operate/encryption.md
           - guides/operate/traces.md
+          - guides/operate/load-testing.md
           - guides/operate/recovery.md
           - guides/operate/channels.md
           - guides/operate/sign-in.md
