@@ -5,6 +5,21 @@ use_directory_urls: false
 exclude_docs: /site/
 hooks: [docs/site/hooks.py]
 
+# Messages, help texts and alerts name these paths, also in released builds. Each only points to its
+# page. The SDKs print the path of errors/README.md, so that page must not move either.
+not_in_nav: |
+  /audit.md
+  /benchmarks.md
+  /cluster.md
+  /deployment.md
+  /destinations.md
+  /glossary.md
+  /grpc.md
+  /operations.md
+  /policies.md
+  /recovery.md
+  /rules/testing.md
+
 strict: true
 validation:
   omitted_files: warn
