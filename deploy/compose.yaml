@@ -6,8 +6,8 @@
 #
 # `setup` creates certificates and keys, once; node 1 creates the cluster; `join` asks it for a
 # token, with which nodes 2 and 3 join. Later starts reuse all of that. Three nodes on one machine
-# survive the failure of a process, not of the machine: docs/deployment.md describes a production
-# cluster.
+# survive the failure of a process, not of the machine: docs/guides/operate/deployment.md describes
+# a production cluster.
 #
 # Callers are served plain text, on loopback alone. QGATE_TARGET=runtime-prebuilt uses the binary
 # of `make dist` instead of building one, which saves half an hour.

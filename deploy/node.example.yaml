@@ -1,5 +1,6 @@
 # One node of a cluster of three, each in a region of its own. This is node 1, which creates the
-# cluster; comments say what differs on nodes 2 and 3. docs/deployment.md explains it.
+# cluster; comments say what differs on nodes 2 and 3. docs/guides/operate/deployment.md explains
+# it.
 #
 # Check a configuration without starting anything:  qgate serve --config node.yaml --check
 # Unknown keys are errors, with their line. Relative paths are relative to this file.
@@ -36,7 +37,7 @@ http:
   advertise: "gate-1.example:443"
   # tls: {certificate: /etc/quorum-gate/http.pem, key: /etc/quorum-gate/http.key}
 
-# The same over gRPC (docs/grpc.md); without this section there is no gRPC.
+# The same over gRPC (docs/guides/agents/grpc.md); without this section there is no gRPC.
 grpc:
   listen: "127.0.0.1:4001"
 
@@ -74,7 +75,7 @@ cluster:
   # log_kept_entries: 20000
 
 # Sign-in by OpenID Connect for people, and the provider's JWTs as bearer tokens for programs
-# (docs/people/sign-in.md). The same on all nodes; declare the secret `oidc` below.
+# (docs/guides/operate/sign-in.md). The same on all nodes; declare the secret `oidc` below.
 # oidc:
 #   issuer: https://login.example/realms/staff
 #   client_id: quorum-gate
@@ -84,10 +85,10 @@ cluster:
 #   roles:
 #     - {when: {groups: gate-reviewers}, role: reviewer}
 #     - {when: {client_id: crm-bot}, role: agent, owner: sales-ops}
-# Tokens of Kubernetes or GitHub Actions: `workload_issuers` (docs/people/workloads.md).
+# Tokens of Kubernetes or GitHub Actions: `workload_issuers` (docs/guides/operate/workloads.md).
 
 # Lets everybody read the hashes and signed heads of the audit tree over HTTP, without a key, never
-# the content of its leaves (docs/audit.md). By default a key is needed.
+# the content of its leaves (docs/guides/audit/log.md). By default a key is needed.
 # audit: {public: true}
 # Outside witnesses that cosign the tree: `witnesses: [{key: "NAME+ID+KEY", url: "https://..."}]`
 # below the same key.
@@ -105,7 +106,8 @@ secrets:
   crm_key: {file: /etc/quorum-gate/secrets/crm.key, hosts: ["*.crm.example"]}
   slack_url: {env: SLACK_URL, hosts: ["hooks.slack.com"], namespaces: [default]}
 
-# Files that sinks of kind `file` write the audit log to, by the name of the sink (docs/sinks.md).
+# Files that sinks of kind `file` write the audit log to, by the name of the sink
+# (docs/guides/audit/sinks.md).
 # sinks: {files: {archive: /var/log/quorum-gate/audit.ndjson}}
 
 # How long calls in flight may continue when the node is told to stop. The service manager must wait

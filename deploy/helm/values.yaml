@@ -1,4 +1,4 @@
-# The values of the chart, with their defaults. docs/deployment/kubernetes.md is the guide.
+# The values of the chart, with their defaults. docs/guides/operate/kubernetes.md is the guide.
 # RELEASE stands for the name of the Helm release, after which all objects are named.
 
 image:
@@ -68,8 +68,8 @@ policies:
 #   crm_key: {secretName: crm, key: token, hosts: ["*.crm.example"], namespaces: [default]}
 secrets: {}
 
-# Settings of every node, as in docs/configuration.md. The chart sets the node's id, its paths, its
-# listeners and how it joins the cluster.
+# Settings of every node, as in docs/guides/operate/configuration.md. The chart sets the node's id,
+# its paths, its listeners and how it joins the cluster.
 config:
   cluster: {profile: lan}
   log: {format: json}
@@ -96,7 +96,8 @@ podSecurityContext:
 serviceAccount:
   # An existing service account for the nodes. It needs no Kubernetes role.
   name: ""
-  # Set this to accept workload tokens of this Kubernetes cluster (docs/people/workloads.md).
+  # Set this to accept workload tokens of this Kubernetes cluster
+  # (docs/guides/operate/workloads.md).
   automountToken: false
 
 # With `required`, each node needs a machine of its own. Use `preferred` only for a trial.

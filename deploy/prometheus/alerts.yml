@@ -1,5 +1,5 @@
-# Alerts of Quorum Gate. docs/deployment.md says what to do about each; every alert has a test
-# in alerts.test.yml. Check both with: scripts/check-alerts
+# Alerts of Quorum Gate. docs/guides/operate/deployment.md says what to do about each; every alert
+# has a test in alerts.test.yml. Check both with: scripts/check-alerts
 #
 # severity: critical  act at once: the gate is unavailable, or soon will be
 #           warning   act today

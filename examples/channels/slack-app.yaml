@@ -1,4 +1,5 @@
-# Messages with Approve and Reject in Slack. docs/channels.md says what to set up there.
+# Messages with Approve and Reject in Slack. docs/guides/operate/channels.md says what to set up
+# there.
 kind: slack_app
 token: ${secret:slack_token}
 signing_secret: ${secret:slack_signing}

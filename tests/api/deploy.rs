@@ -128,7 +128,8 @@ fn names_that_are_not_there_are_found() {
     }
 }
 
-/// Each alert has a summary, a test in which it fires, and its row in docs/deployment.md.
+/// Each alert has a summary, a test in which it fires, and its row in
+/// docs/guides/operate/deployment.md.
 #[test]
 fn every_alert_has_a_test_and_a_row() {
     let rules = rules();
@@ -149,11 +150,14 @@ fn every_alert_has_a_test_and_a_row() {
         let fires = expected.contains(&format!("alertname=\\\"{}\\\"", text(test, "name")));
         assert!(fires, "{}", text(test, "name"));
     }
-    let page = read("docs/deployment.md");
+    let page = read("docs/guides/operate/deployment.md");
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `Gate"));
     let listed: Vec<String> =
         rows.filter_map(|row| Some(format!("Gate{}", row.split_once('`')?.0))).collect();
-    assert_eq!(listed, names, "docs/deployment.md has one row for each alert, in their order");
+    assert_eq!(
+        listed, names,
+        "docs/guides/operate/deployment.md has one row for each alert, in their order"
+    );
 }
 
 #[test]

@@ -39,16 +39,19 @@ async fn the_examples_run_in_order_also_without_the_first_node() {
         assert!(done.status.success(), "{script}\n{done:?}");
         String::from_utf8(done.stdout).unwrap()
     };
-    let submit = format!(". .qgate/dev/env\n{}", block("docs/http.md", "ID=$(curl"));
-    let approve = block("docs/http.md", "/approve");
+    let submit = format!(". .qgate/dev/env\n{}", block("docs/guides/agents/http.md", "ID=$(curl"));
+    let approve = block("docs/guides/agents/http.md", "/approve");
     assert!(shell(&(submit + &approve)).contains("\"approved\""));
 
     cluster.signal(1, Signal::KILL);
     cluster.gone(1);
-    assert!(shell(&block("docs/workers.md", "agent register")).contains("\"execution_token\""));
+    assert!(
+        shell(&block("docs/guides/agents/workers.md", "agent register"))
+            .contains("\"execution_token\"")
+    );
     let phone = json!({ "destinations": { "leads.outbound_call": "kind: worker" } });
     cluster.client("/admin_key", 1).put(&["v1", "destinations"], &phone).await.unwrap();
-    let bench = block("docs/benchmarks.md", "qgate bench --intent")
+    let bench = block("docs/guides/operate/load-testing.md", "qgate bench --intent")
         .replace("--rate 500 --seconds 10", "--closed --seconds 1 --warm-up 0")
         .replace(":4003", &format!(":{}", port + 13));
     assert!(shell(&bench).contains("throughput"));

@@ -63,7 +63,7 @@ fn run_steps(directory: &Path, steps: &[&str], words: &[&str]) -> (i32, String) 
 
 #[test]
 fn the_example_of_the_manual_prints_what_the_manual_says() {
-    let page = include_str!("../../docs/rules/testing.md");
+    let page = include_str!("../../docs/guides/policy/testing.md");
     let blocks: Vec<&str> = page.split("```").skip(1).step_by(2).collect();
     let body = |number: usize| blocks[number].split_once('\n').unwrap().1;
     let files = [("refunds.yaml", body(0)), ("refunds.test.yaml", body(1))];

@@ -1,5 +1,5 @@
-//! The worker of docs/workers.md, verbatim, against a real gate: it claims what is allowed, carries
-//! it out and reports.
+//! The worker of docs/guides/agents/workers.md, verbatim, against a real gate: it claims what is
+//! allowed, carries it out and reports.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use crate::support::ports::base_port;
 use crate::support::{Dev, log_file, pid};
 
-const PAGE: &str = include_str!("../../docs/workers.md");
+const PAGE: &str = include_str!("../../docs/guides/agents/workers.md");
 /// Succeeds or fails as the payload says, and records it.
 const CARRY_OUT: &str = "#!/bin/sh\ntee -a done.txt | grep --quiet '\"lead\": \"good\"'\n";
 

@@ -13,21 +13,21 @@ INTRODUCTION = """\
 
 This page lists every route and every body of the HTTP API. Each node serves the same information at
 `GET /openapi.json`, from which you can generate a client. For examples, see the
-[HTTP guide](../http.md).
+[HTTP guide](../guides/agents/http.md).
 
 Send your API key in the header `Authorization: Bearer KEY`. Bodies are JSON unless a route lists
 another media type. Any route can fail with a [Problem](#problem), which has one of the
 [error codes](../errors/README.md).
 
-A response can have the headers [`Gate-Index`](../http.md#consistency) and
-[`Idempotency-Replayed`](../http.md#retries).
+A response can have the headers [`Gate-Index`](../guides/agents/http.md#consistency) and
+[`Idempotency-Replayed`](../guides/agents/http.md#retries).
 
 An optional field can be absent, which is different from null. Times are in RFC 3339 format, for
 example `2026-11-22T09:30:00.000Z`. Later releases can add fields, so ignore any that you do not
 recognise.
 
 An *intent* is an agent's request to make one write. A *principal* is an agent, a worker or a person
-who calls the API. The [glossary](../glossary.md) defines the other terms."""
+who calls the API. The [glossary](glossary.md) defines the other terms."""
 
 
 def render(document: Document) -> str:

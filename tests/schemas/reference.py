@@ -12,7 +12,8 @@ INTRODUCTION = """\
 
 <!-- Generated from schemas/node.schema.json by `scripts/test-schemas --update`. Do not edit. -->
 
-This page lists every key of a node's configuration file. The [guide](../configuration.md) has
+This page lists every key of a node's configuration file.
+The [guide](../guides/operate/configuration.md) has
 examples. A required key within an optional section is required only if that section is present.
 In a key, `NAME` stands for a name that you choose, and `[]` for each item of a list."""
 

@@ -80,7 +80,7 @@ pub(crate) fn released_cluster(home: &TempDir, old: Build) -> Cluster {
     Cluster::start(&old.binary(), home.path(), &fixture(""), 3, base_port())
 }
 
-/// Starts a stopped node with a build, and waits as docs/operations.md says.
+/// Starts a stopped node with a build, and waits as docs/guides/operate/operations.md says.
 pub(crate) async fn start_as(cluster: &mut Cluster, node: u64, build: Build) {
     cluster.use_gate(&build.binary());
     cluster.start_again(node);

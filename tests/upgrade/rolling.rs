@@ -1,4 +1,5 @@
-//! The steps of docs/operations.md under load: forward, back, forward again, and the new level.
+//! The steps of docs/guides/operate/operations.md under load: forward, back, forward again, and the
+//! new level.
 //! No request of a client that retries by key fails, and nothing is lost or doubled.
 
 use std::process::{Command, Output};

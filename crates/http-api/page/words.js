@@ -1,4 +1,4 @@
-// Numbers, times and the terms of docs/glossary.md, as people read them.
+// Numbers, times and the terms of docs/reference/glossary.md, as people read them.
 
 import { el } from "./dom.js";
 

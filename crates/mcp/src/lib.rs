@@ -2,7 +2,7 @@
 //!
 //! `serve` accepts messages, `proxy` decides what becomes of them, `upstream` reaches the server
 //! and `gate` the gate. `users` verifies the tokens of clients, and `credentials` gets those for
-//! the server. JSON is relayed as it came (docs/decisions).
+//! the server. JSON is relayed as it came (docs/development/decisions).
 //! Invariant: a tool that is not named as reading runs only under an order of the gate, with the
 //! arguments of that order.
 

@@ -1,13 +1,13 @@
-//! Generates the tables of metrics in `docs/metrics.md`.
+//! Generates the tables of metrics in `docs/reference/metrics.md`.
 //!
-//! `UPDATE_GOLDEN=1 cargo quick --lib metrics_reference` rewrites them, and keeps the other text.
+//! `UPDATE_GOLDEN=1 cargo test --lib metrics_reference` rewrites them, and keeps the other text.
 
 use std::fs;
 
 use crate::Metric;
 use crate::table::SECTIONS;
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/metrics.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/metrics.md");
 const TABLE_HEAD: &str = "\n| metric | type | description |\n|---|---|---|\n";
 
 #[test]
@@ -21,7 +21,10 @@ fn the_metrics_reference_is_current() {
         fs::write(PAGE, &page).unwrap();
     }
     let is_current = fs::read_to_string(PAGE).is_ok_and(|text| text == page);
-    assert!(is_current, "docs/metrics.md is out of date: run this test with UPDATE_GOLDEN=1");
+    assert!(
+        is_current,
+        "docs/reference/metrics.md is out of date: run this test with UPDATE_GOLDEN=1"
+    );
 }
 
 /// Replaces the table of metrics in one section of the page.

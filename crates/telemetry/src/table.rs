@@ -1,5 +1,5 @@
 //! The table of metrics. Each comment becomes the metric's help text and its description in
-//! `docs/metrics.md`, under the heading that is given in brackets.
+//! `docs/reference/metrics.md`, under the heading that is given in brackets.
 //!
 //! Invariant: every row is in [`ALL`], because both come from the same line.
 

@@ -1,5 +1,5 @@
-//! Every limit of the gate, in one place. Those that users meet are in docs/limits.md; a test
-//! compares.
+//! Every limit of the gate, in one place. Those that users meet are in docs/reference/limits.md; a
+//! test compares.
 
 mod access;
 mod backtests;

@@ -56,7 +56,7 @@ def test_each_command_prints_what_the_tutorial_shows(
         if command.startswith(". "):
             sourced += command + "\n"
 
-    assert (tmp_path / "refunds.csv").read_text() == "A-1,ada,40\nA-2,ada,350\n"
+    assert (tmp_path / "refunds.csv").read_text() == "A-1,ada,40\nA-2,ada,350\nA-3,ada,110\n"
 
 
 def test_the_readme_policy_decides_as_described(shared_gate: DevGate, tmp_path: Path) -> None:

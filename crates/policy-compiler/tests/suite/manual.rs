@@ -4,12 +4,12 @@ use policy_compiler::{SourceFile, compile};
 
 use crate::common;
 
-const PAGE: &str = include_str!("../../../../docs/policies.md");
+const PAGE: &str = include_str!("../../../../docs/guides/policy/files.md");
 const GUIDE: [(&str, &str); 4] = [
-    ("records.md", include_str!("../../../../docs/rules/records.md")),
-    ("conditions.md", include_str!("../../../../docs/rules/conditions.md")),
-    ("lookups.md", include_str!("../../../../docs/rules/lookups.md")),
-    ("budgets.md", include_str!("../../../../docs/rules/budgets.md")),
+    ("records.md", include_str!("../../../../docs/guides/policy/records.md")),
+    ("conditions.md", include_str!("../../../../docs/guides/policy/conditions.md")),
+    ("lookups.md", include_str!("../../../../docs/guides/policy/lookups.md")),
+    ("budgets.md", include_str!("../../../../docs/guides/policy/budgets.md")),
 ];
 
 /// Line of each example in the page, and the example.
@@ -44,8 +44,8 @@ fn every_example_of_the_page_loads_without_a_warning() {
     for (line, text) in examples {
         let file = SourceFile { name: "example.yaml".into(), bytes: text.into_bytes() };
         match compile(&[file]) {
-            Ok(compiled) => assert_eq!(compiled.warnings, [], "docs/policies.md:{line}"),
-            Err(problems) => panic!("docs/policies.md:{line}: {problems:?}"),
+            Ok(compiled) => assert_eq!(compiled.warnings, [], "docs/guides/policy/files.md:{line}"),
+            Err(problems) => panic!("docs/guides/policy/files.md:{line}: {problems:?}"),
         }
     }
 }
@@ -55,7 +55,7 @@ fn every_example_of_the_guide_loads_without_a_warning() {
     for (page, text) in GUIDE {
         for (line, text) in examples_of(text) {
             let warnings = compile(&[common::file("example.yaml", &text)]).map(|set| set.warnings);
-            assert_eq!(warnings, Ok(Vec::new()), "docs/rules/{page}:{line}");
+            assert_eq!(warnings, Ok(Vec::new()), "docs/guides/policy/{page}:{line}");
         }
     }
 }

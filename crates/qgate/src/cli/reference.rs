@@ -1,6 +1,6 @@
 //! Generates `docs/reference/cli.md` from the definition of the command line.
 //!
-//! `UPDATE_GOLDEN=1 cargo quick --bin qgate reference` rewrites the page.
+//! `UPDATE_GOLDEN=1 cargo test --bin qgate reference` rewrites the page.
 
 use std::fs;
 use std::path::Path;
@@ -10,11 +10,11 @@ use clap::{Arg, Command};
 const INTRODUCTION: &str = "\
 # Command-line reference
 
-<!-- Generated. To update it, run: UPDATE_GOLDEN=1 cargo quick --bin qgate reference -->
+<!-- Generated. To update it, run: UPDATE_GOLDEN=1 cargo test --bin qgate reference -->
 
 This page lists every command and option of `qgate`. Every command accepts the
 [options of `qgate` itself](#qgate). For an introduction, see
-[The command line](../tools/command-line.md).
+[The command line](../start/command-line.md).
 ";
 
 #[test]

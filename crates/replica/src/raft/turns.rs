@@ -6,7 +6,7 @@
 //! announces a commit, ends where the one before it ended: the reply to that one, read only now,
 //! would count for both. A leader that was suspended for a while (its process was stopped, say)
 //! would believe in a leadership that it has lost, and serve stale reads
-//! (docs/decisions/0016-replies-take-turns.md).
+//! (docs/development/decisions/0016-replies-take-turns.md).
 //!
 //! Invariant: when Raft reads a reply, no later request ends at the same entry, and none is made
 //! until it has read it. A reply that must not count is left out: the next one says as much.

@@ -25,7 +25,7 @@ const REPLACE_ROUNDS_MAX: usize = 8;
 
 /// Creates WAL files that are already full, so that later appends overwrite allocated blocks: a
 /// sync then writes the data alone, where a growing file needs the file system's journal as well
-/// (docs/decisions/0009-log-files-are-written-again.md).
+/// (docs/development/decisions/0009-log-files-are-written-again.md).
 ///
 /// They improve speed alone: a disk that is nearly full keeps its free space.
 pub(super) fn fill(db: &DB, dir: &Path, memtable_bytes: usize) -> Result<(), StoreError> {

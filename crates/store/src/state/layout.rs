@@ -3,7 +3,7 @@
 //! A row has one of three [`Form`]s, each with its own range of keys. The ledger sees none of
 //! this: its rows, and so the hash of the state, are the same in every format.
 //! Invariant: the form of a row follows from its key alone, and a table is encrypted unless it is
-//! listed in [`PLAIN`]. docs/decisions/0010-what-a-submit-costs.md gives the reasons.
+//! listed in [`PLAIN`]. docs/development/decisions/0010-what-a-submit-costs.md gives the reasons.
 
 use ledger::table::Table;
 

@@ -14,7 +14,7 @@ const LIMITS: &str = concat!(
     include_str!("../../../../types/src/limits/rules.rs"),
     include_str!("../../../../types/src/limits/statistics.rs"),
 );
-const PAGE: &str = include_str!("../../../../../docs/limits.md");
+const PAGE: &str = include_str!("../../../../../docs/reference/limits.md");
 
 #[tokio::test]
 async fn nothing_of_the_first_release_is_gone() {

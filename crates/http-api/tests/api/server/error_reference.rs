@@ -1,6 +1,6 @@
 //! Generates the headings and statuses in `docs/errors/README.md` from the table of error codes.
 //!
-//! `UPDATE_GOLDEN=1 cargo quick --test api error_reference` rewrites the page. It keeps the
+//! `UPDATE_GOLDEN=1 cargo test --test api error_reference` rewrites the page. It keeps the
 //! introduction and the advice under each heading, which are written by hand.
 
 use std::collections::BTreeMap;

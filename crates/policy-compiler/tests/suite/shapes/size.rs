@@ -1,5 +1,6 @@
 //! Size bounds the count: a collection of N entries counts as at least N or as unknown, whatever it
-//! is called and wherever it is. The exceptions of `docs/rules/records.md` end at their bounds.
+//! is called and wherever it is. The exceptions of `docs/guides/policy/records.md` end at their
+//! bounds.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
