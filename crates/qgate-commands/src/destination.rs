@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use yaml_reader::Problem;
 use qgate_terminal::failure::Outcome;
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell, harmless, note};
+use yaml_reader::Problem;
 
 use crate::setting;
 use crate::setting::Kind;

@@ -8,7 +8,6 @@ use std::io::Read;
 use std::path::Path;
 
 use client::{Client, Method, NewerMember, Page, Request};
-use yaml_reader::Problem;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
 use qgate_terminal::global::Global;
@@ -17,6 +16,7 @@ use qgate_terminal::output::{
 };
 use serde::de::DeserializeOwned;
 use types::limits::SETTING_BYTES_MAX;
+use yaml_reader::Problem;
 
 use crate::policy::sources::shown;
 

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use executor::lookups::{self, Lookups};
 use cluster_log::Log as _;
+use executor::lookups::{self, Lookups};
 use gate::{Freshness, Gate, Settings};
 use http_api::HttpConfig;
 use ledger::query;

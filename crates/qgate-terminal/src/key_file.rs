@@ -6,8 +6,8 @@
 use std::io;
 use std::path::Path;
 
-use ledger::SigningKey;
 use cluster_keys::seal::DataKey;
+use ledger::SigningKey;
 
 use crate::failure::Failure;
 use crate::files;

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use common::cluster::LONG;
 use cluster_keys::join_token;
 use cluster_keys::seal::DataKey;
 use cluster_log::{Consistency, Log, ProposeError, Reach, Status, Warning};
+use common::cluster::LONG;
 use common::{bootstrap, create_large_namespace, create_namespace};
 use futures::future::join_all;
 use replica::raft::NodeAddress;

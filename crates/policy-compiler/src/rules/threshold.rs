@@ -72,7 +72,7 @@ pub(super) fn facts(threshold: &Threshold, view: &View<'_>, named: bool) -> Find
         return of_count_path(threshold, view, count_path, named).unwrap_or_else(Finding::Failed);
     }
     let value = view.lookup(count_path).or_else(|| view.only(count_path)).map(plain);
-    match value.and_then(|value| of_records(threshold, value, count_path)) {
+    match value.and_then(|value| of_records(value, count_path)) {
         Some(Finding::Count(count)) if !named && count > threshold.limit => {
             Finding::Failed(exceeds(threshold, count_path, &count.to_string()))
         }
@@ -85,7 +85,7 @@ fn exceeds(threshold: &Threshold, path: &str, shown: &str) -> String {
     format!("'{path}' is {shown} and exceeds auto-approve threshold ({})", threshold.shown())
 }
 
-fn of_records(threshold: &Threshold, value: &Value, path: &str) -> Option<Finding> {
+fn of_records(value: &Value, path: &str) -> Option<Finding> {
     let found = records::count(value, RecordDeclaration::NONE);
     if let Some(gap) = found.unknown {
         let what = gap.what();

@@ -6,12 +6,12 @@ use std::path::PathBuf;
 
 use clap::Args;
 use policy::PolicySet;
-use yaml_reader::Problem;
 use policy_compiler::{beyond_people, reviser_notes};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
 use qgate_terminal::output::{Output, harmless, json as print_json, line};
 use serde_json::{Value, json};
+use yaml_reader::Problem;
 
 use crate::policy::sources::{Sources, as_json, shown};
 

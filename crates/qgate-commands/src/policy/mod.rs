@@ -15,11 +15,11 @@ mod testing;
 
 use clap::{Args, Subcommand};
 use client::{Client, Request, TypedBody};
-use yaml_reader::Problem;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::{Global, PolicyDirectory};
 use qgate_terminal::names::Names;
 use qgate_terminal::output::{Column, cell, harmless, json as print_json, line, note};
+use yaml_reader::Problem;
 
 use crate::policy::init::InitArgs;
 use crate::policy::lint::LintArgs;

@@ -3,9 +3,9 @@
 //! Every key is parsed by its type, so the parser knows what it expected; this adds the key, the
 //! value found, and the correction where that is certain.
 
+use serde_yaml::{Error, Location};
 use yaml_reader::duration::parse_seconds;
 use yaml_reader::{nearest, plain_yaml};
-use serde_yaml::{Error, Location};
 
 /// `line:column: message` of a YAML error, on one line.
 pub(super) fn placed(error: &Error, text: &str) -> String {

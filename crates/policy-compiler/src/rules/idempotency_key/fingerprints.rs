@@ -15,10 +15,11 @@ use payloads::text::{excerpt, key, walk};
 use payloads::{Content, View};
 use policy::facts::{Finding, KeyFact};
 use policy::rules::IdempotencyKey;
-use policy::rules::prepared::RuleScope;
 use serde_json::Value;
 use types::Digest;
 use types::limits::WINDOWS_PER_INTENT_MAX;
+
+use crate::rules::RuleScope;
 
 /// The value of each path of the rule.
 type Lookup<'l, 'v> = &'l dyn Fn(&str) -> Option<Cow<'v, Value>>;

@@ -7,16 +7,16 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use policy::PolicySet;
 use policy_compiler::test_file::{self, TEST_FILE_BYTES_MAX, Test};
 use policy_compiler::{Compiled, SourceFile};
-use policy::PolicySet;
-use yaml_reader::Problem;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files;
 use qgate_terminal::output::harmless;
 use serde_json::{Map, Value, json};
 use types::limits::POLICY_BYTES_MAX;
 use types::text;
+use yaml_reader::Problem;
 
 mod walk;
 
@@ -80,7 +80,9 @@ impl Sources {
                 continue;
             }
             let text = name.to_string_lossy();
-            if policy_compiler::policy_id(&text).is_some() && !policy_compiler::is_policy_file(&text) {
+            if policy_compiler::policy_id(&text).is_some()
+                && !policy_compiler::is_policy_file(&text)
+            {
                 together.tests.push(name);
             } else {
                 together.read(name)?;
@@ -173,7 +175,8 @@ impl Sources {
     /// Files that lost their indentation, with it restored where that is certain.
     pub(crate) fn meant(&self) -> Vec<(PathBuf, String)> {
         let files = self.files.iter().zip(&self.paths);
-        let meant = files.filter_map(|(file, path)| Some((path, policy_compiler::reindented(file)?)));
+        let meant =
+            files.filter_map(|(file, path)| Some((path, policy_compiler::reindented(file)?)));
         meant.map(|(path, text)| (self.directory.join(path), text)).collect()
     }
 

@@ -10,9 +10,9 @@ use std::sync::Arc;
 
 use api::legacy::aliases::RECORD_COUNT;
 use client::{Client, Request};
+use policy::PolicySet;
 use policy_compiler::test_file::{self, Action, LookupTable, Test};
 use policy_compiler::{Engine, SourceFile};
-use policy::PolicySet;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{harmless, json as print_json, line, note};

@@ -4,10 +4,10 @@
 
 use std::fmt::Write as _;
 
-use yaml_reader::Problem;
 use qgate_terminal::output::harmless;
 use serde_json::{Value, json};
 use types::{Reason, SourceLocation};
+use yaml_reader::Problem;
 
 use super::coverage::Unreached;
 use super::runner::{StepFailure, gate_of};

@@ -11,10 +11,12 @@ use ledger::{
     AgentRow, Approve, Command, Duplicate, Head, IssueOrder, Refusal, Reject, Reply, ReportOrder,
     Submit, query,
 };
-use policy_compiler::test_file::{Action, Ending, Expectation, LookupTable, State, Step, Submission, Test};
-use policy_compiler::Engine;
-use policy::{Facts, RuleKind};
 use payloads::{Inputs, Subject};
+use policy::{Facts, RuleKind};
+use policy_compiler::Engine;
+use policy_compiler::test_file::{
+    Action, Ending, Expectation, LookupTable, State, Step, Submission, Test,
+};
 use types::{
     Digest, Effect, ExecutionId, IntentId, LogTime, LookupAnswer, Outcome, Phase, Reason, Role,
     RuleSource, Salt, SourceLocation,
