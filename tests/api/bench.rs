@@ -76,7 +76,6 @@ fn adds_up(printed: &Value) {
 
 #[test]
 fn dev_and_bench_report_a_development_build() {
-    let _turn = turns::together();
     let data = TempDir::new().unwrap();
     let dev = Dev::start(data.path(), &fixture(""), base_port());
     let call = fixture("duplicate-call.json");
