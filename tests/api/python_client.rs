@@ -36,7 +36,7 @@ fn python_with_client() -> PathBuf {
     let mut venv = Command::new("python3");
     let made = venv.args(["-m", "venv", "--clear"]).arg(&home).output();
     let made = made.unwrap_or_else(|error| panic!("python3 cannot be run: {error}"));
-    succeeded(&made, "no virtual environment: run scripts/install-tools, it installs python3-venv");
+    succeeded(&made, "no virtual environment: run `scripts/install-tools python`");
     let mut pip = Command::new(&interpreter);
     pip.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--no-input"]);
     pip.args(["--no-deps", "--only-binary=:all:", "--require-hashes", "--requirement"]);

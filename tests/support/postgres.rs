@@ -171,7 +171,7 @@ fn programs() -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let mut all = versions.into_iter().rev().chain(std::env::split_paths(&path));
     let found = all.find(|folder| folder.join("initdb").exists());
-    found.expect("PostgreSQL is installed by scripts/install-tools")
+    found.expect("no PostgreSQL: run `scripts/install-tools postgresql`")
 }
 
 fn is_root() -> bool {

@@ -228,8 +228,8 @@ mod tests {
         let serving = tokio::spawn(crate::server::serve::connections(
             (platform::LimitedListener::new(listener, 1), tls::Entrance::plain("http")),
             crate::server::serve::Routers { regular: router.clone(), excess: router },
-            told,
-            || {},
+            Box::pin(told),
+            &|| {},
         ));
         let bytes = 16 * 1024 * 1024 + 1;
         let said = tokio::task::spawn_blocking(move || post(address, bytes)).await;
