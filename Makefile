@@ -34,7 +34,8 @@ demo: build ## replay three incidents on a real gate with real targets, and chec
 
 # Each has a script in scripts/. The longest come first, so that the others run alongside them.
 SUITES := $(addprefix test-,browser sdk mcp adapters typescript audit contract traces examples schemas)
-TEST_JOBS ?= 2
+# They mostly wait, so several run at once.
+TEST_JOBS ?= 3
 # The Rust tests record their HTTP answers here, and the contract tests validate them.
 ANSWERS := $(abspath $(TARGET))/answers.jsonl
 
