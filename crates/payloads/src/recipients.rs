@@ -72,7 +72,7 @@ pub fn find(view: &View<'_>) -> Recipients {
     let mails = view.texts.opened.iter().filter(|opened| opened.is_lossy).filter_map(|opened| {
         let text = opened.text.trim_matches(is_blank);
         // The reader also opens multipart forms as mails, but those have no headers.
-        mail::opened(text).filter(|_| !text.starts_with("--"))?;
+        mail::opened(text)?.ok().filter(|_| !text.starts_with("--"))?;
         Some((std::ptr::from_ref(opened.place.find(payload)?), text))
     });
     let mut search = Search {

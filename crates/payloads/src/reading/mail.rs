@@ -14,6 +14,12 @@ const HEADERS: [&str; 9] =
 
 /// The parser takes up to a kilobyte for each header and part.
 const HEADERS_AND_PARTS_MAX: usize = 20_000;
+/// Levels of mails that are attached to each other. Reading them takes stack for each level.
+const DEPTH_MAX: usize = 32;
+
+/// Attached mails are nested more than [`DEPTH_MAX`] levels deep.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct TooDeep;
 
 /// Whether a text is a mail or a multipart body with too many headers and parts to be parsed.
 pub(super) fn is_too_large(text: &str) -> bool {
@@ -22,20 +28,40 @@ pub(super) fn is_too_large(text: &str) -> bool {
 }
 
 /// The mail that a text is.
-pub(crate) fn opened(text: &str) -> Option<Value> {
+pub(crate) fn opened(text: &str) -> Option<Result<Value, TooDeep>> {
     if !is_mail(text) {
         return upload(text);
     }
-    MessageParser::default().parse(text).map(|mail| Value::Object(members(&mail)))
+    Some(parse(text)?.map(|mail| Value::Object(members(&mail))))
+}
+
+fn parse(text: &str) -> Option<Result<Message<'_>, TooDeep>> {
+    let mail = MessageParser::default().parse(text)?;
+    if fits_depth(&mail, DEPTH_MAX) {
+        return Some(Ok(mail));
+    }
+    // Dropping the mail as a whole would recurse through all its levels.
+    let mut parts = mail.parts;
+    while let Some(part) = parts.pop() {
+        if let PartType::Message(inner) = part.body {
+            parts.extend(inner.parts);
+        }
+    }
+    Some(Err(TooDeep))
+}
+
+fn fits_depth(mail: &Message<'_>, levels: usize) -> bool {
+    let mut attached = mail.parts.iter().filter_map(|part| part.message());
+    attached.all(|inner| levels > 0 && fits_depth(inner, levels - 1))
 }
 
 /// The fields of a multipart body. Its files are what it is about, unlike those of a mail.
-fn upload(text: &str) -> Option<Value> {
+fn upload(text: &str) -> Option<Result<Value, TooDeep>> {
     let (boundary, part) = text.strip_prefix("--")?.split_once('\n')?;
     part.get(..8).filter(|name| name.eq_ignore_ascii_case("content-"))?;
     let boundary = boundary.trim_end();
     let whole = format!("Content-Type: multipart/mixed; boundary=\"{boundary}\"\r\n\r\n{text}");
-    let form = MessageParser::default().parse(&whole)?;
+    let Ok(form) = parse(&whole)? else { return Some(Err(TooDeep)) };
     let mut fields = Map::new();
     for (at, part) in form.parts.iter().enumerate().filter(|(_, part)| !part.is_multipart()) {
         let name = part.content_disposition().and_then(|header| header.attribute("name"));
@@ -43,7 +69,7 @@ fn upload(text: &str) -> Option<Value> {
         let value = file_content(part.contents());
         fields.insert(name.map_or_else(|| format!("part {at}"), str::to_owned), value);
     }
-    (!fields.is_empty()).then_some(Value::Object(fields))
+    (!fields.is_empty()).then_some(Ok(Value::Object(fields)))
 }
 
 /// Decodes encoded words and quoted-printable text of mails: `=?utf-8?B?…?=`, `=7B=7Bname=7D=7D`.
@@ -149,6 +175,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn deeply_nested_mails_are_not_read() {
+        let level = "To: a@x.example\r\nContent-Type: message/rfc822\r\n\r\n";
+        let nested = |depth| level.repeat(depth) + "Subject: last\r\n\r\nhi";
+        assert!(matches!(opened(&nested(DEPTH_MAX)), Some(Ok(_))));
+        for depth in [DEPTH_MAX + 1, HEADERS_AND_PARTS_MAX] {
+            assert_eq!(opened(&nested(depth)), Some(Err(TooDeep)), "{depth}");
+            let form = format!("--cut\r\nContent-Length: 1\r\n{}", nested(depth));
+            assert_eq!(opened(&form), Some(Err(TooDeep)), "{depth} in a form");
+        }
+    }
+
+    #[test]
     fn a_mail_reads_as_its_parts() {
         let mail = "From: crm@x.example\r\nTo: Ann <a@x.example>, b@x.example\r\n\
             Subject: =?utf-8?B?SGVsbG8ge3tuYW1lfX0=?=\r\nMIME-Version: 1.0\r\n\
@@ -165,7 +203,7 @@ mod tests {
             "text": "Hello {{name}}",
             "attachments": [{ "filename": "leads.csv", "content": "id,phone\nc1,\nc2,\n" }],
         });
-        assert_eq!(opened(mail), Some(expected));
+        assert_eq!(opened(mail), Some(Ok(expected)));
         let plain = [
             ("=?utf-8?B?V2UgZ3VhcmFudGVl?=", Some("We guarantee")),
             ("Hi =7B=7Bname=7D=7D, we guaran=\ntee", Some("Hi {{name}}, we guarantee")),

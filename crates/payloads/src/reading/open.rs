@@ -227,7 +227,7 @@ fn meaning_of(text: &str, is_list: bool) -> Meaning {
         return Meaning::Unread(TOO_LARGE);
     }
     if let Some(mail) = mail::opened(body) {
-        return Meaning::Part(mail);
+        return mail.map_or(Meaning::Unread(TOO_LARGE), Meaning::Part);
     }
     if let Some(text) = mail::unquoted(body) {
         return Meaning::Part(text.into());
