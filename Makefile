@@ -48,7 +48,7 @@ test: tools-test test-rust ## run all tests that need neither root nor the git h
 test-rust: tools-test-rust ## run only the Rust tests; NEXTEST_FLAGS adds to cargo-nextest's options
 	@$(STAGE) build-tests cargo test $(BUILD) --tests --no-run
 	@rm -f $(ANSWERS)
-	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) rust-tests $(NEXTEST) $(NEXTEST_FLAGS)
+	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) rust-tests $(NEXTEST) --final-status-level skip $(NEXTEST_FLAGS)
 	@$(STAGE) crash-tests $(NEXTEST) --features store/crash-points --test crash
 	@$(STAGE) doc-tests cargo test $(BUILD) --doc --quiet
 
@@ -71,6 +71,7 @@ test-old-upgrades: tools-test-rust tools-agents
 lint: tidy clippy lint-python lint-javascript alerts docs ## run all linters and type checkers
 
 tidy: ## check the repository's structure and the formatting of Rust
+	@# This package has no dependencies, so it can be built alone.
 	@$(STAGE) tidy cargo test $(BUILD) --package tidy --lib --quiet
 	@$(STAGE) format cargo fmt --all --check
 
