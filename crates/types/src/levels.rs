@@ -4,7 +4,7 @@
 //! Invariant: a released number never changes, because old logs must replay to the same state.
 
 /// The newest feature level that this build knows.
-pub const FEATURE_LEVEL: u32 = 15;
+pub const FEATURE_LEVEL: u32 = 16;
 
 /// The level of a cluster whose first command names none, as older builds knew no other.
 pub const FIRST_FEATURE_LEVEL: u32 = 1;
@@ -56,3 +56,11 @@ pub const TRACES_LEVEL: u32 = 14;
 pub const VERIFIED_USERS_LEVEL: u32 = 14;
 /// Nodes encrypt their log and their state, which has format 11, and their keys can be rotated.
 pub const ENCRYPTION_LEVEL: u32 = 15;
+/// Votes, blocking rules, look-ups and order rules are checked wherever a write is released.
+pub const RELEASE_CHECKS_LEVEL: u32 = 16;
+/// Look-ups can pin values, and declare how incomplete answers are read.
+pub const LOOKUP_OPTIONS_LEVEL: u32 = 16;
+/// A gate can state its former name.
+pub const FORMER_NAMES_LEVEL: u32 = 16;
+/// Waiting for a preview is recorded apart from waiting for approval.
+pub const PREVIEW_WAIT_LEVEL: u32 = 16;
