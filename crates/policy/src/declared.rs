@@ -140,4 +140,8 @@ pub struct Lookup {
     /// Line, from 1.
     #[n(6)]
     pub line: u32,
+    /// `pin`: the dot paths of the values that an approval is bound to. A path continues into every
+    /// item of a list, and the empty path is the whole answer.
+    #[cbor(n(7), skip_if = "Vec::is_empty")]
+    pub pins: Vec<String>,
 }

@@ -1,9 +1,9 @@
 # Together, these documents use every key of the schema.
 lists: {vendors: [ACME-7]}
 lookups:
-  order: {destination: shop, id: payload.order}
+  order: {destination: shop, id: payload.order, pin: [payee.iban, total]}
   flights: {destination: shop, for_each: payload.flights, path: "/flights/{item}"}
-  lines: {destination: shop, query: select * from lines where id = $1, params: [payload.id], rows: all}
+  lines: {destination: shop, query: select * from lines where id = $1, params: [payload.id], rows: all, pin: all}
 gates:
   - name: refunds
     resource: billing.refund

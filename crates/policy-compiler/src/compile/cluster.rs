@@ -7,8 +7,8 @@ use policy::ApprovalRule;
 use policy::rules::RuleKind;
 use policy::set::{PolicySet, Rule, RuleList};
 use types::levels::{
-    CONDITIONS_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL, SHADOW_LEVEL, STATEMENTS_LEVEL,
-    VERIFIED_USERS_LEVEL,
+    CONDITIONS_LEVEL, LOOKUP_OPTIONS_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL, SHADOW_LEVEL,
+    STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL,
 };
 
 use super::Problem;
@@ -70,10 +70,13 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
         set.quotas.iter().map(|quotas| ("quotas", QUOTAS_LEVEL, quotas.document, quotas.line));
     let lists =
         set.named_lists.iter().map(|list| ("lists", CONDITIONS_LEVEL, list.document, list.line));
-    let lookups = set
-        .lookups
-        .iter()
-        .map(|lookup| ("lookups", CONDITIONS_LEVEL, lookup.document, lookup.line));
+    let lookups = set.lookups.iter().map(|lookup| {
+        let (key, needed) = match lookup {
+            _ if !lookup.pins.is_empty() => ("pin", LOOKUP_OPTIONS_LEVEL),
+            _ => ("lookups", CONDITIONS_LEVEL),
+        };
+        (key, needed, lookup.document, lookup.line)
+    });
     let conditions = set.gates.iter().filter_map(|gate| {
         Some(("when", CONDITIONS_LEVEL, gate.rules.document, gate.when.as_ref()?.line))
     });

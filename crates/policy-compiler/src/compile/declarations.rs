@@ -14,7 +14,8 @@ pub(super) const LISTS: &str = "lists";
 /// The key of the look-ups.
 pub(super) const LOOKUPS: &str = "lookups";
 
-const LOOKUP: [&str; 7] = ["destination", "id", "path", "query", "params", "rows", "for_each"];
+const LOOKUP: [&str; 8] =
+    ["destination", "id", "path", "query", "params", "rows", "for_each", "pin"];
 
 /// The variables that a document declares, such as `lists.own_domains` and `lookup.order`.
 pub(super) fn variables(root: &Node) -> Vec<String> {
@@ -139,7 +140,28 @@ fn read_lookup(
             return None;
         }
     };
-    Some(Lookup { name, destination, source, keys, for_each, document, line })
+    let pins = fields.get("pin").map_or(Some(Vec::new()), |pin| read_pins(pin, report))?;
+    Some(Lookup { name, destination, source, keys, for_each, document, line, pins })
+}
+
+/// Reads `all`, or a list such as `[payee.iban, total]`.
+fn read_pins(node: &Node, report: &mut Report<'_>) -> Option<Vec<String>> {
+    if node.text() == Some("all") {
+        return Some(vec![String::new()]);
+    }
+    let Some(items) = node.list() else {
+        report.error(node, "expected `all`, or a list of dot paths such as `[payee.iban, total]`");
+        return None;
+    };
+    let selects_items =
+        |item: &&Node| item.text().is_some_and(|path| path.contains(['[', ']', '*']));
+    if let Some(item) = items.iter().find(selects_items) {
+        let message = "a pinned path has no brackets or `*`; write `lines.price` to pin the price \
+                       of every item of `lines`";
+        report.error(item, message);
+        return None;
+    }
+    report.paths(node)
 }
 
 /// Reads `/flights/{item.number}/{item.date}`.

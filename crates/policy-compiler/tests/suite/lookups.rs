@@ -4,7 +4,7 @@ use policy_compiler::Engine;
 use types::Outcome::{Allow, Block, Hold};
 use types::{LookupAnswer, LookupResult, Outcome};
 
-use crate::common::{Ask, engine, refused, verdict};
+use crate::common::{Ask, compiled, engine, refused, verdict};
 
 const LOOKUPS: &str = r#"
 lookups:
@@ -108,5 +108,29 @@ fn a_declaration_that_cannot_work_is_refused() {
         ("lists: {own-domains: [a]}",
          "1:9: expressions cannot refer to `own-domains`: a name has letters, digits and `_`, and \
           begins with a letter"),
+    ]);
+}
+
+#[test]
+fn pins_are_stored_as_paths_and_need_feature_level_16() {
+    for (pin, expected) in [("all", &[""][..]), ("[payee.iban, all]", &["payee.iban", "all"])] {
+        let text = format!("lookups: {{a: {{destination: d, id: payload.id, pin: {pin}}}}}");
+        let set = compiled(&[("p.yaml", &text)]).set;
+        assert_eq!(set.lookups[0].pins, expected);
+        assert_eq!([15, 16].map(|level| policy_compiler::beyond_level(&set, level).len()), [1, 0]);
+    }
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_pin_that_is_not_a_dot_path_is_refused() {
+    refused(&[
+        ("lookups: {a: {destination: d, path: /a, pin: total}}",
+         "1:46: expected `all`, or a list of dot paths such as `[payee.iban, total]`"),
+        ("lookups: {a: {destination: d, path: /a, pin: [a..b]}}",
+         "1:47: expected a dot path such as `customer.id`"),
+        ("lookups: {a: {destination: d, path: /a, pin: [a.*.b]}}",
+         "1:47: a pinned path has no brackets or `*`; write `lines.price` to pin the price of \
+          every item of `lines`"),
     ]);
 }
