@@ -10,7 +10,7 @@ import { HOLD_ALL, startGate } from "./support/gate.mjs";
 import { openIntent, reads, textOf, visit } from "./support/intents.mjs";
 
 const POLICY = `lookups:
-  order: { destination: shop-orders, path: "/orders/{payload.order_id}" }
+  order: { destination: shop-orders, path: "/orders/{payload.order_id}", pin: [card.number] }
 gates:
   - name: refunds
     resource: billing.refund
@@ -29,7 +29,7 @@ const MARKUP = "<img src=x onerror=alert(1)>";
 
 /** The orders that the gate looks up, by id. The order `broken` answers with an error. */
 async function startShop(t, gate) {
-    const orders = new Map([["A-1", { total: 900, status: "delivered", note: MARKUP }]]);
+    const orders = new Map([["A-1", { total: 900, status: "delivered", note: MARKUP, card: { number: "1111" } }]]);
     const server = http.createServer(({ url }, response) => {
         const id = url.split("/").at(-1), status = id === "broken" ? 500 : orders.has(id) ? 200 : 404;
         response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(orders.get(id) ?? {}));
@@ -87,6 +87,8 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await reads(part(page, "What the gate looked up"), "order for A-404 at shop-orders not found");
         await visit(page, await refund("bob", 5, "broken"));
         await reads(part(page, "What the gate looked up"), /order for broken at shop-orders failed .*500/);
+        await reads(page, /Nobody can approve this .* The rule says: Refund at most the order's total/);
+        await shoot(page, "rules-unchecked");
         assert.doesNotMatch(await textOf(page), /The agent’s (reason|context)/);
     });
 
@@ -102,6 +104,19 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await reads(page, "You approved it.");
     });
 
+    await t.test("a pinned value is marked, and its change is shown when people are asked again", async () => {
+        const id = await refund("flo", 220);
+        await visit(page, id);
+        await reads(part(page, "What the gate looked up"), `bound to these values card.number "1111"`);
+        await approve();
+        await reads(page, "You approved it.");
+        orders.get("A-1").card.number = "2222";
+        assert.equal((await execute(id)).body.error, "policy_changed");
+        await page.reload();
+        await reads(part(page, "What the gate looked up"), `Changed card.number "1111" → "2222"`);
+        await checkScreen(page, "rules-pinned");
+    });
+
     await t.test("look-ups that change before the run are shown, and may leave only a rejection", async () => {
         const [harmless, blocked] = [await refund("di", 210), await refund("eve", 300)];
         for (const id of [harmless, blocked]) {
@@ -111,12 +126,12 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         assert.equal((await execute(harmless)).status, 201);
         await visit(page, harmless);
         await reads(part(page, "What the gate looked up"), "total 900");
-        await reads(part(page, "Looked up again before the run"), /changed .*total 250/);
+        await reads(part(page, "Looked up again before the run"), /changed .*total 900 → 250/);
         await shoot(page, "rules-before-run");
 
         assert.equal((await execute(blocked)).body.error, "policy_changed");
         await visit(page, blocked);
-        await reads(page.locator("#notices"), "because its look-ups, read again before the run");
+        await reads(page.locator("#notices"), "because its look-ups were read again");
         await reads(part(page, "Why it cannot be approved"), /Blocked Condition: Refund at most.* Look-ups changed:/);
         await reads(part(page, "Decision"), "A rule blocks it now.");
         await checkScreen(page, "rules-blocked-now");

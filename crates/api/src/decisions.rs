@@ -214,6 +214,9 @@ pub struct Lookups {
     pub leaf: u64,
     /// The result of each look-up.
     pub answers: Vec<Lookup>,
+    /// If the intent was held again with other results, the results that it had before.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub previous: Vec<Lookup>,
 }
 
 /// The result of one look-up.
@@ -233,6 +236,10 @@ pub struct Lookup {
     /// Why the read failed.
     #[schema(required)]
     pub error: Option<String>,
+    /// JSON pointers to the parts of `value` that an approval is bound to. If one of them changes
+    /// before the intent runs, people are asked again.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub bound: Vec<String>,
 }
 
 /// The usage of a budget for one budget key, such as one customer. Amounts are exact decimal

@@ -142,7 +142,7 @@ impl<'a> From<&'a LeafPeople> for PeopleMetadata<'a> {
             LeafPeople::StandingRevoked(id, _) => {
                 Self::StandingRevoked { standing_approval_id: id.to_string() }
             }
-            LeafPeople::StandingApplied(id, used, records) => Self::StandingApplied {
+            LeafPeople::StandingApplied(id, used, records, _) => Self::StandingApplied {
                 standing_approval_id: id.to_string(),
                 use_number: *used,
                 records: *records,

@@ -4,6 +4,7 @@
 
 use crate::error::{EvalError, Outcome};
 use crate::limits::BYTES_PER_STEP;
+use crate::reads::Reads;
 
 /// What an operation costs that allocates several times: long arithmetic, parsing, calendars.
 pub(crate) const SLOW_STEPS: usize = 32;
@@ -13,12 +14,14 @@ pub(crate) const SLOW_STEPS: usize = 32;
 pub struct Steps {
     limit: u64,
     remaining: u64,
+    /// While this is set, evaluations add the JSON that they read to it.
+    pub reads: Option<Reads>,
 }
 
 impl Steps {
     /// A budget of `limit` steps.
     pub fn new(limit: u64) -> Self {
-        Steps { limit, remaining: limit }
+        Steps { limit, remaining: limit, reads: None }
     }
 
     /// The steps used so far.

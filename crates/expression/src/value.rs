@@ -187,6 +187,9 @@ impl<'a> Value<'a> {
 
     /// Borrows an item or a field, and charges for reading the digits of a long number.
     fn read(json: &'a Json, steps: &mut Steps) -> Outcome<Self> {
+        if let Some(reads) = &mut steps.reads {
+            reads.insert(json);
+        }
         let value = Value::from_json(json);
         if let Json::Number(digits) = json {
             steps.charge(value.steps() + digits.as_str().len() / 8)?;

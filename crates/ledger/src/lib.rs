@@ -25,6 +25,7 @@ mod quota;
 mod read;
 mod record;
 mod refusal;
+mod release;
 mod reply;
 mod retention;
 mod rows;

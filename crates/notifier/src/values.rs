@@ -18,13 +18,15 @@ const BAR: &str = "│ ";
 /// Begins the further lines of one value.
 const CONTINUED: &str = "\n│ ┆ ";
 /// The rules whose explanations have counts and placeholders, but no values of the payload.
-const RULES_WITHOUT_VALUES: [&str; 6] = [
+const RULES_WITHOUT_VALUES: [&str; 8] = [
+    "block_unchecked",
     "destination_changed",
     "lookups_changed",
     "require_approval",
     "require_approval_if_clears",
     "require_approval_if_template_error",
     "revised",
+    "rules_changed",
 ];
 
 /// What a message says about the action.

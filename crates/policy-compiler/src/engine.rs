@@ -8,13 +8,14 @@ mod prepared;
 use std::sync::Arc;
 
 use payloads::{Subject, View};
+use policy::bindings::BoundBy;
 use policy::coverage::{Coverage, coverage, shadow_coverage};
 use policy::facts::{Applies, Evidence, Facts, Finding, ScopeFacts, ScopeRef};
 use policy::rules::RuleKind;
 use policy::set::{PolicySet, Rule, RuleList};
 use serde_json::Value;
 use types::limits::ENVIRONMENT_CHARS_MAX;
-use types::{Digest, Proposal, StandingId};
+use types::{Digest, Proposal, RuleSource, StandingId};
 
 use self::prepared::{PreparedList, PreparedRule, PreparedRules, digest_of};
 use crate::conditions::{CompiledBounds, Declarations, Evaluator, Expression};
@@ -282,11 +283,15 @@ impl Engine {
         view: &View<'_>,
         evaluator: &Evaluator<'_>,
     ) -> ScopeFacts {
-        let environment = in_force.environment;
-        let applies = match in_force.when.map(|when| evaluator.condition(when)) {
+        let (environment, is_near_match) = (in_force.environment, false);
+        let source = || self.set.source(scope).unwrap_or(RuleSource::System);
+        let when = in_force.when.map(|when| evaluator.condition(when)).inspect(|finding| {
+            evaluator.end_rule(*finding != Finding::Silent, || BoundBy::When(source()));
+        });
+        let applies = match when {
             Some(Finding::Silent) => {
-                let applies = Some(Applies::No);
-                return ScopeFacts { scope, environment, findings: Vec::new(), applies };
+                let (findings, applies) = (Vec::new(), Some(Applies::No));
+                return ScopeFacts { scope, environment, findings, applies, is_near_match };
             }
             Some(Finding::Failed(why)) => Some(Applies::Unknown(why)),
             _ => None,
@@ -299,10 +304,16 @@ impl Engine {
         let find = |(rule, ready): (&Rule, &Arc<PreparedRule>)| match ready.as_ref() {
             _ if is_waiting => near::nothing(&rule.kind),
             PreparedRule::Plain(ready) => ready.facts(&rule.kind, view, place),
-            PreparedRule::Expressions(ready) => ready.facts(&rule.kind, evaluator),
+            PreparedRule::Expressions(ready) => {
+                let finding = ready.facts(&rule.kind, evaluator);
+                let (key, line) = (rule.kind.key(), rule.line);
+                let by = || BoundBy::Rule { source: source(), key: key.into(), line };
+                evaluator.end_rule(finding != Finding::Silent, by);
+                finding
+            }
         };
         let findings = in_force.rules.iter().zip(&in_force.ready.rules).map(find).collect();
-        ScopeFacts { scope, environment, findings, applies }
+        ScopeFacts { scope, environment, findings, applies, is_near_match }
     }
 
     /// Facts by which judgement holds in the name of a gate that the resource nearly matches. Its
@@ -318,7 +329,8 @@ impl Engine {
         *findings.first_mut()? = Finding::Failed(near.message.clone());
         let environment = in_force.environment;
         let digest = Digest::of_parts(&[b"near", &in_force.ready.digest.0]);
-        Some((ScopeFacts { scope: near.scope, environment, findings, applies: None }, digest))
+        let (scope, is_near_match) = (near.scope, true);
+        Some((ScopeFacts { scope, environment, findings, applies: None, is_near_match }, digest))
     }
 
     fn in_force(&self, scope: ScopeRef, environment: Option<&str>) -> Option<InForce<'_>> {

@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{Digest, Hit, LogTime, LookupAnswer, LookupRequest, Risk, StandingId};
 
+use crate::bindings::Binding;
 use crate::budgets::{Charge, Mark, Quantity};
 
 /// What the rules asked of one intent.
@@ -114,6 +115,9 @@ pub struct Evidence {
     /// What the intent leaves behind for order rules.
     #[cbor(n(3), skip_if = "Vec::is_empty")]
     pub marks: Vec<Mark>,
+    /// The looked-up values that an approval may be bound to.
+    #[cbor(n(4), skip_if = "Vec::is_empty")]
+    pub bindings: Vec<Binding>,
     /// Look-ups without an answer. Until the facts are extracted again with these answers, the
     /// rules that need them hold.
     #[cbor(skip)]
@@ -235,6 +239,9 @@ pub struct ScopeFacts {
     /// Set if the scope is a gate whose `when` is not plainly true.
     #[n(3)]
     pub applies: Option<Applies>,
+    /// The resource only resembles the name that the scope watches, so no rule was evaluated.
+    #[cbor(n(4), skip_if = "types::codec::is_false")]
+    pub is_near_match: bool,
 }
 
 /// Whether a gate with a `when` applies.

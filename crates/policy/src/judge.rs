@@ -69,6 +69,8 @@ pub struct Judgement {
     /// Of every rule with a result: most severe first, then in order of documents and lines, the
     /// gate's own rules last.
     pub reasons: Vec<Reason>,
+    /// A [`BLOCK_UNCHECKED`] reason for each blocking rule that could not be evaluated.
+    pub unchecked: Vec<Reason>,
     /// Windows to open if the intent is stored; empty for block and duplicate.
     pub windows: Vec<WindowToOpen>,
     /// Whose approval allows it if it is held.
@@ -135,6 +137,9 @@ pub fn with_message(message: &str, details: &str) -> String {
     format!("{message} ({details})")
 }
 
+/// The rule of the reason for which nobody can approve an intent.
+pub const BLOCK_UNCHECKED: &str = "block_unchecked";
+
 /// Code of the hold for facts that were made for another set.
 const FACTS_MISMATCH: &str = "facts_mismatch";
 
@@ -146,6 +151,7 @@ pub(crate) struct Evaluation<'a, W> {
     set: &'a PolicySet,
     /// With the document's index, for the order; `u32::MAX` for the gate's own.
     said: Vec<(u32, Reason)>,
+    unchecked: Vec<Reason>,
     windows: Vec<WindowToOpen>,
     /// With document and line of the rule, for the order.
     duplicates: Vec<(u32, u32, DuplicateOf)>,
@@ -163,6 +169,7 @@ pub(crate) struct RulePlace<'a> {
     line: u32,
     /// False if the gate's `when` could not be evaluated, so that its rules may not apply at all.
     may_block: bool,
+    is_near_match: bool,
 }
 
 impl RulePlace<'_> {
@@ -180,6 +187,7 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             world,
             set,
             said: Vec::new(),
+            unchecked: Vec::new(),
             windows: Vec::new(),
             duplicates: Vec::new(),
             approvals: ApprovalRule::default(),
@@ -203,8 +211,9 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             self.misfit();
             return Ok(());
         }
-        let may_block = scope.applies.is_none();
-        let rule_place = RulePlace { scope: scope.scope, list, line: list.line, may_block };
+        let (may_block, is_near_match) = (scope.applies.is_none(), scope.is_near_match);
+        let rule_place =
+            RulePlace { scope: scope.scope, list, line: list.line, may_block, is_near_match };
         if let Some(Applies::Unknown(why)) = &scope.applies {
             let line = self.set.when(scope.scope).map_or(list.line, |when| when.line);
             let result = RuleResult::new(Outcome::Hold, why.clone());
@@ -278,6 +287,10 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         let spoke = saying.is_some();
         if let Some(mut saying) = saying {
             let own = self.set.message(rule_place.scope, rule);
+            let is_certain = saying.outcome == Outcome::Block && rule_place.may_block;
+            if rule.kind.blocks() && !is_certain && !rule_place.is_near_match {
+                self.note_unchecked(rule_place, rule.kind.key(), own);
+            }
             if let Some(own) = own.filter(|_| saying.outcome > Outcome::Allow) {
                 saying.message = match (&rule.kind, finding) {
                     (RuleKind::Condition(_), Finding::Found(_)) => own.into(),
@@ -393,6 +406,21 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         self.said.push((rule_place.list.document, reason));
     }
 
+    fn note_unchecked(&mut self, rule_place: RulePlace<'_>, rule: &str, message: Option<&str>) {
+        let says = message.map(|message| format!(". The rule says: {message}")).unwrap_or_default();
+        let has_lookups = !self.facts.answers().is_empty();
+        let retry = if has_lookups { "; trying to approve repeats the look-ups" } else { "" };
+        self.unchecked.push(Reason {
+            source: RuleSource::System,
+            rule: BLOCK_UNCHECKED.into(),
+            outcome: Outcome::Hold,
+            message: format!("Nobody can approve this until `{rule}` can be checked{retry}{says}"),
+            place: self.set.place(rule_place.list.document, rule_place.line),
+            hits: Vec::new(),
+            hits_total: 0,
+        });
+    }
+
     fn say_own(&mut self, outcome: Outcome, rule: &str, message: String) {
         let reason = Reason {
             source: RuleSource::System,
@@ -427,6 +455,7 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         Judgement {
             outcome,
             reasons,
+            unchecked: self.unchecked,
             windows: self.windows,
             approvals: self.approvals,
             expires_after_ms: self.expires_after_ms,

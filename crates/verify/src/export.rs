@@ -58,6 +58,7 @@ pub(crate) fn check(
     let mut findings = Findings::new(format!(
         "leaves {from} to {last} of {origin}, {intents} intents, foreign: {foreign}{restored}"
     ));
+    findings.warnings.extend(log.meaning.warnings());
     if end < signed.size {
         findings.summary.push_str(&format!(", later leaves not exported: {}", signed.size - end));
     }

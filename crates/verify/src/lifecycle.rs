@@ -27,6 +27,8 @@ pub(crate) struct Lifecycles {
     /// The newest leaf of a submit or a revision: the next leaf may continue it.
     submitted: Option<u64>,
     standing: StandingApprovals,
+    /// The intents that a standing approval allowed with too few votes, below feature level 16.
+    short_of_votes: Vec<IntentId>,
     begun: u64,
     /// Every life cycle begins here: no earlier leaf was left out.
     is_whole: bool,
@@ -38,6 +40,8 @@ struct Lifecycle {
     agent: Option<AgentId>,
     /// The number of required approvals, once a leaf has stated it.
     needed: Option<u32>,
+    /// That number at the submit.
+    first_needed: u32,
     /// The digest that people approve, once a leaf has it unsalted: the first leaf has a
     /// commitment.
     digest: Option<Digest>,
@@ -62,6 +66,16 @@ impl Lifecycles {
 
     pub(crate) fn begun(&self) -> u64 {
         self.begun
+    }
+
+    /// What older builds did wrong. Their logs are genuine, so they still verify.
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.short_of_votes.iter().map(|id| {
+            format!(
+                "{id} was allowed by a standing approval with fewer approvals than its own rule \
+                 required, which feature levels below 16 permit; check that write"
+            )
+        })
     }
 
     /// Continues the life cycle that a leaf belongs to.
@@ -117,6 +131,7 @@ impl Lifecycles {
             let life = Lifecycle {
                 agent: leaf.actor,
                 needed: Some((*approvals_needed).max(1)),
+                first_needed: *approvals_needed,
                 digest: None,
                 approvers: BTreeMap::new(),
                 delegators: BTreeMap::new(),
@@ -140,6 +155,16 @@ impl Lifecycles {
             let is_missing = self.is_whole && is_a_step(&leaf.body);
             return if is_missing { Err(wrong("never submitted")) } else { Ok(()) };
         };
+        if let LeafBody::People(people) = &leaf.body
+            && let LeafPeople::StandingApplied(standing, _, _, required) = **people
+            && let Some(votes) = self.standing.votes(standing)
+            && votes < life.needed.max(required).unwrap_or(life.first_needed)
+        {
+            if required.is_some() {
+                return Err(wrong("its standing approval has fewer approvals than it requires"));
+            }
+            self.short_of_votes.push(id);
+        }
         match life.step(leaf) {
             Ok(true) => Ok(()),
             Ok(false) => {

@@ -49,6 +49,10 @@ impl LogChecker {
         self.lives.take(leaf)
     }
 
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.lives.warnings()
+    }
+
     pub(crate) fn intents(&self) -> u64 {
         self.lives.begun()
     }

@@ -22,6 +22,11 @@ struct Grant {
 }
 
 impl StandingApprovals {
+    /// How many approvals one has, if its creation was seen.
+    pub(crate) fn votes(&self, id: StandingId) -> Option<u32> {
+        self.0.get(&id).map(|grant| grant.votes)
+    }
+
     /// Continues with a leaf of this time; the error says what is wrong with it.
     pub(crate) fn take(&mut self, leaf: &LeafPeople, at: LogTime) -> Result<(), String> {
         let id = match *leaf {
@@ -50,7 +55,7 @@ impl Grant {
             }
             LeafPeople::StandingApproved(_, votes, ..) => self.votes = votes,
             LeafPeople::StandingRevoked(..) => self.is_revoked = true,
-            LeafPeople::StandingApplied(_, _, records) => {
+            LeafPeople::StandingApplied(_, _, records, _) => {
                 self.intents = self.intents.saturating_add(1);
                 self.records = self.records.saturating_add(records);
                 let StandingLimits { intents, records, until } = self.limits;
@@ -88,7 +93,7 @@ mod tests {
             reason: None,
         };
         let vote = |votes| LeafPeople::StandingApproved(id, votes, KeyId(1), None);
-        let used = |records| LeafPeople::StandingApplied(id, 0, records);
+        let used = |records| LeafPeople::StandingApplied(id, 0, records, None);
         let cases = [
             (vec![vote(1), used(5), used(5)], 99, None),
             (vec![used(1)], 0, Some("used without the required approvals")),

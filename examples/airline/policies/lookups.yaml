@@ -6,6 +6,7 @@ lookups:
   reservation:
     destination: airline-api
     path: /reservations/{payload.reservation_id}
+    pin: [user_id]  # who gets a refund
   owner:
     destination: airline-api
     path: /users/{lookup.reservation.user_id}

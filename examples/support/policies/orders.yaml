@@ -6,6 +6,7 @@ lookups:
     destination: shop-db
     query: select customer_id, total, placed_at from orders where id = $1
     params: [payload.order_id]
+    pin: [customer_id]  # who gets the refund
   customer:
     destination: shop-db
     query: select email from customers where id = $1

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use cluster_log::Log;
-use ledger::{Read, StandingBounds, query};
+use ledger::{Read, StandingBounds, StandingRow, query};
 use parking_lot::Mutex;
 use payloads::Subject;
 use policy::{Facts, PolicySet};
@@ -49,10 +49,14 @@ struct StandingCondition {
 
 impl StandingCondition {
     fn compiled(&self, engine: &Engine) -> Option<&CompiledBounds> {
-        let StandingBounds { condition, total } = self.bounds.as_ref()?;
-        let sources = (condition.as_deref(), total.as_ref().map(|total| total.sum.as_str()));
-        Some(self.compiled.get_or_init(|| engine.bounds(self.id, sources)))
+        let bounds = self.bounds.as_ref()?;
+        Some(self.compiled.get_or_init(|| compile(engine, self.id, bounds)))
     }
+}
+
+fn compile(engine: &Engine, id: StandingId, bounds: &StandingBounds) -> CompiledBounds {
+    let StandingBounds { condition, total } = bounds;
+    engine.bounds(id, (condition.as_deref(), total.as_ref().map(|total| total.sum.as_str())))
 }
 
 impl InForce {
@@ -130,9 +134,19 @@ impl InForce {
         let resource = &subject.proposal.destination;
         let standing = agent.into_iter().flat_map(|agent| self.standing_of(agent, resource));
         let bounds: Vec<_> = standing.filter_map(|one| one.compiled(&self.engine)).collect();
+        self.facts_with_bounds(subject, &bounds)
+    }
+
+    /// Extracts the facts of an intent that a standing approval allowed. That may have ended since.
+    pub(crate) fn facts_under(&self, subject: &Subject<'_>, standing: &StandingRow) -> Facts {
+        let bounds = standing.bounds.as_ref().map(|one| compile(&self.engine, standing.id, one));
+        self.facts_with_bounds(subject, bounds.as_ref().as_slice())
+    }
+
+    fn facts_with_bounds(&self, subject: &Subject<'_>, bounds: &[&CompiledBounds]) -> Facts {
         let serving = self.serving(&subject.proposal.destination);
         let declared = serving.and_then(|found| found.environment.as_deref());
-        let mut facts = self.engine.facts_with_bounds(subject, declared, &bounds);
+        let mut facts = self.engine.facts_with_bounds(subject, declared, bounds);
         facts.destinations_version = self.versions().1;
         facts.order_key = serving.and_then(|found| order_key(found, subject));
         facts

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ledger::{AgentRow, Content, Head, Read, TargetRow, query};
+use ledger::{AgentRow, Content, Head, Read, StandingRow, TargetRow, query};
 use payload_views::Outline;
 use payloads::{Inputs, Payload, Subject};
 use policy::Facts;
@@ -30,6 +30,8 @@ pub(crate) struct Material {
     has_rows: bool,
     /// Whether it is held, so that a standing approval may cover it once its rows are read.
     is_held: bool,
+    /// The standing approval that allowed it, whose bounds may depend on look-ups.
+    standing: Option<StandingRow>,
     /// Whether the stated count is that of a statement's preview, and not the agent's.
     is_count_measured: bool,
     /// Look-ups that are read again belong to the trace of the submit.
@@ -61,7 +63,8 @@ impl Reading {
 /// Which answers of look-ups new facts are made with.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Answers {
-    /// Those that the intent was judged with. Only what they lack is read.
+    /// Those that the intent was judged with. Only what they lack is read, unless a blocking rule
+    /// could not be evaluated with them.
     Stored,
     /// All are read now.
     Fresh,
@@ -76,8 +79,14 @@ impl Material {
         content: Content,
     ) -> Result<Self, GateError> {
         let parsed = |text: Option<&str>| serde_json::from_str(text?).ok();
+        let mut standing = None;
+        if let Some(id) = head.standing.filter(|_| content.decision.lookups().is_some()) {
+            let all = query::standing_approvals(state, namespace, Some(head.agent))?;
+            standing = all.into_iter().find(|row| row.id == id);
+        }
         Ok(Self {
             namespace,
+            standing,
             payload: Payload::Absent,
             metadata: parsed(content.proposal.metadata.as_deref()),
             context: parsed(content.context.as_deref()),
@@ -123,7 +132,10 @@ impl Material {
             inputs: Inputs { now: self.now, agent, context, answers },
         };
         let covered = self.agent.as_ref().filter(|_| self.is_held && self.has_rows);
-        let mut facts = in_force.facts_for(&subject, covered.map(|agent| agent.id));
+        let mut facts = match &self.standing {
+            Some(standing) => in_force.facts_under(&subject, standing),
+            None => in_force.facts_for(&subject, covered.map(|agent| agent.id)),
+        };
         if self.is_count_measured {
             // A statement that lists more ids than exist has not understated anything.
             facts.claimed_count = facts.count();
@@ -162,7 +174,8 @@ impl Gate {
             let reading = chunks.map(|chunks| Reading::read(state, namespace, intent, chunks));
             let (content, payload) =
                 query::content_and_payload(state, namespace, intent, head.revision)?;
-            let known = match content.decision.lookups().filter(|_| answers == Answers::Stored) {
+            let are_kept = answers == Answers::Stored && !content.decision.retries_lookups();
+            let known = match content.decision.lookups().filter(|_| are_kept) {
                 Some(digest) => query::lookups(state, namespace, intent, Some(digest))?,
                 None => None,
             };

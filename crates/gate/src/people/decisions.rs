@@ -112,7 +112,8 @@ impl Gate {
                 let version = query::policy_head(state, namespace)?.map_or(0, |head| head.version);
                 let serving = query::serving(state, namespace, &content.proposal.destination)?;
                 let judged_by = (content.decision.policy_version, content.decision.destination);
-                Ok(judged_by == (version, serving.map(|found| found.digest)))
+                Ok(judged_by == (version, serving.map(|found| found.digest))
+                    && !content.decision.retries_lookups())
             })?;
             if !is_current {
                 selected.facts = self

@@ -44,7 +44,7 @@ pub struct Summary {
     pub outline: Outline,
     /// What it would do.
     pub impact: Impact,
-    /// Whether policy has blocked it since it was held, so that it can only be rejected.
+    /// Whether a rule blocks it or may block it, so that no approval can succeed.
     pub is_blocked: bool,
     /// Whether a standing approval can cover intents of its kind, as long as its rules are current.
     pub is_coverable: bool,
@@ -156,7 +156,8 @@ impl Summary {
             description,
             outline,
             impact,
-            is_blocked: content.decision.outcome == types::Outcome::Block,
+            is_blocked: content.decision.outcome == types::Outcome::Block
+                || (content.decision.unchecked().is_some() && !content.decision.retries_lookups()),
             sameness: Sameness::of(head.agent, &content.proposal, stored.as_deref()).by_value,
             request: RequestDigests::new(head.agent, &content),
             preview,

@@ -27,8 +27,8 @@ export function context({ intent: { context: claimed } }) {
 /** The look-ups of the decision, and those before the run if their answers were others. */
 export function lookups({ intent: { lookups: judged, lookups_before_run: later } }) {
     return [
-        judged && reading("lookups", "What the gate looked up", judged),
-        later && reading("lookups-before-run", "Looked up again before the run", later, judged),
+        judged && reading("lookups", "What the gate looked up", judged, judged.previous),
+        later && reading("lookups-before-run", "Looked up again before the run", later, judged?.answers),
     ];
 }
 
@@ -61,13 +61,15 @@ function budget({ gate, budget: name, window, key, used, asked, max, unit, excee
 export const lookupName = ({ name, keys }) => (keys.length > 0 ? `${name}(${keys.join(", ")})` : name);
 
 function reading(id, title, { read_at: at, answers }, earlier) {
-    const known = new Set(earlier?.answers.map(exact));
-    const isChanged = (answer) => Boolean(earlier) && !known.has(exact(answer));
+    const known = new Map(earlier?.map((answer) => [lookupName(answer), answer]));
+    const before = (answer) => known.get(lookupName(answer));
+    const result = (answer) => answer && exact([answer.status, answer.value]);
+    const isChanged = (answer) => Boolean(earlier) && result(answer) !== result(before(answer));
     // What needs attention must not end up among the folded ones.
     const rank = (answer) => (answer.status === "failed" ? 0 : isChanged(answer) ? 1
         : answer.status === "not_found" ? 2 : 3);
     const items = answers.toSorted((one, other) => rank(one) - rank(other))
-        .map((answer, place) => lookup(`${id}-${place}`, answer, isChanged(answer)));
+        .map((answer, place) => lookup(`${id}-${place}`, answer, isChanged(answer), before(answer)));
     const list = (some) => el("ul", { class: "reasons lookups" }, some);
     return el("section", { "aria-labelledby": id },
         el("h2", { id }, title),
@@ -77,7 +79,7 @@ function reading(id, title, { read_at: at, answers }, earlier) {
             el("summary", null, counted(items.length - ROWS_SHOWN, "more look-up")), list(items.slice(ROWS_SHOWN))));
 }
 
-function lookup(id, { name, destination, keys, status, value, error }, isChanged) {
+function lookup(id, { name, destination, keys, status, value, error, bound = [] }, isChanged, before) {
     const mark = (tone, text) => [" ", el("span", { class: `mark ${tone}` }, text)];
     return el("li", null,
         el("p", null, el("strong", null, name),
@@ -86,11 +88,45 @@ function lookup(id, { name, destination, keys, status, value, error }, isChanged
             status === "not_found" && mark("warn", "not found"), status === "failed" && mark("bad", "failed"),
             isChanged && mark("warn", "changed")),
         status === "failed" && el("p", null, prose(error)),
+        status === "found" && before?.status === "found" && fieldList(`${id}-changed`, "Changed",
+            changes(before.value, value).map(({ path, from, to }) => [path, [code(from), " → ", code(to)]])),
+        status === "found" && fieldList(`${id}-bound`, "An approval is bound to these values",
+            bound.map(segments).map((path) => [path, code(path.reduce(child, value))])),
+        status === "found" && (isChanged || bound.length > 0) && el("p", { class: "quiet" }, "The answer"),
         status === "found" && (isObject(value) && Object.keys(value).length > 0
             ? members(id, `The whole answer of ${lookupName({ name, keys })}`, value) : el("p", null, code(value))));
 }
 
-const code = (value) => el("code", null, long(exact(value), VALUE_CHARS));
+const code = (value) => (value === undefined ? el("em", null, "missing")
+    : el("code", null, long(exact(value), VALUE_CHARS)));
+
+const hasChildren = (value) => isObject(value) || Array.isArray(value);
+const child = (value, name) => (hasChildren(value) && Object.hasOwn(value, name) ? value[name] : undefined);
+
+/** The names in a JSON pointer. */
+const segments = (pointer) => pointer.split("/").slice(1)
+    .map((name) => name.replaceAll("~1", "/").replaceAll("~0", "~"));
+
+/** The innermost values in which two answers differ. */
+function changes(from, to, path = []) {
+    if (!hasChildren(from) || !hasChildren(to)) {
+        return from !== undefined && to !== undefined && exact(from) === exact(to) ? [] : [{ path, from, to }];
+    }
+    return [...new Set([...Object.keys(from), ...Object.keys(to)])]
+        .flatMap((name) => changes(child(from, name), child(to, name), [...path, name]));
+}
+
+/** Places in an answer, each with what is shown of it. */
+function fieldList(id, title, rows) {
+    const list = (some) => el("div", { "data-sent": true },
+        facts(some.map(([path, shown]) => [long(path.join(".") || "everything", NAME_CHARS), shown])));
+    const rest = rows.slice(MEMBERS_SHOWN);
+    return rows.length > 0 && el("div", { id },
+        el("p", null, el("span", { class: "mark warn" }, title)),
+        list(rows.slice(0, MEMBERS_SHOWN)),
+        rest.length > 0 && el("details", { id: `more-${id}` },
+            el("summary", null, counted(rest.length, "more value")), list(rest)));
+}
 
 /** The first names and values; `whole` can be expanded if there are more. */
 function members(id, title, object, whole = object) {

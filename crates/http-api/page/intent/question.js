@@ -31,6 +31,8 @@ const RULES = {
     hold_during: "Restricted hours",
     allowed_recipients: "Recipients",
     block_if_pii: "Sensitive data",
+    block_unchecked: "Cannot be approved",
+    rules_changed: "Rules changed",
     lookups_changed: "Look-ups changed",
 };
 

@@ -185,7 +185,7 @@ export function judgedAgain({ intent, events }) {
     if (intent.phase !== "held" || last?.event_type !== "policy_changed") return null;
     // The audit entry has no cause: only look-ups and the destination leave a reason of their own.
     const has = (name) => intent.reasons.some(({ rule }) => rule === name);
-    const cause = has("lookups_changed") ? "its look-ups, read again before the run, led to another result"
+    const cause = has("lookups_changed") ? "its look-ups were read again and had changed"
         : has("destination_changed") ? "its destination changed"
             : "the policy changed, or a budget or an order rule began to object";
     return el("div", { class: "notice warn" }, el("p", null, "It was judged again ", when(last.created_at),

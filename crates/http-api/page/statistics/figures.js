@@ -22,6 +22,8 @@ const UNWRITTEN = {
     destination_changed: "The destination changed",
     destination_not_allowed: "The agent may not use the resource",
     idempotency_key: "The idempotency key was already used",
+    block_unchecked: "A blocking rule could not be checked",
+    rules_changed: "The rules changed",
     lookups_changed: "A look-up changed",
     no_policy: "No policy covers the resource",
     payload: "The payload cannot be read safely",

@@ -3,12 +3,15 @@
 //! Invariant: only roles that may read all get any of this. An agent gets a rule's message, never
 //! the records that the gate has read.
 
+use std::collections::BTreeSet;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ledger::query::TrailPage;
 use ledger::{BudgetState, Content, Fault, Head, LeafBody, LookupsRow, Read, ShadowVerdict, query};
+use policy::bindings::BoundField;
 use types::limits::BUDGET_KEYS_MAX;
-use types::{LogTime, LookupAnswer, LookupResult, NamespaceId};
+use types::{LogTime, LookupAnswer, LookupResult, NamespaceId, Outcome};
 
 use crate::intents::budgets::budget_view;
 use crate::intents::view::reason_views;
@@ -22,6 +25,10 @@ pub(crate) struct GroundsRows {
     lookups: Option<LookupsRow>,
     /// A newer reading with other answers.
     lookups_before_run: Option<LookupsRow>,
+    /// The reading of the decision before, if it had other answers.
+    previous: Option<LookupsRow>,
+    /// The values that an approval is bound to.
+    bound: BTreeSet<BoundField>,
     budgets: Vec<BudgetState>,
     shadow: Option<ShadowVerdict>,
 }
@@ -48,7 +55,16 @@ impl GroundsRows {
             Some(used) => (query::lookups(state, namespace, head.id, Some(used))?, newest),
             None => (None, newest.filter(|row| row.at > decision.at)),
         };
+        let previous = match decision.grounds.as_ref().and_then(|one| one.previous_lookups) {
+            Some(digest) => query::lookups(state, namespace, head.id, Some(digest))?,
+            None => None,
+        };
+        let bindings = decision.grounds.iter().flat_map(|grounds| &grounds.bindings);
+        let bound = bindings
+            .filter(|one| decision.outcome == Outcome::Hold && one.binds(&decision.reasons));
         Ok(Self {
+            previous,
+            bound: bound.flat_map(|binding| binding.fields.clone()).collect(),
             judged_at: decision.grounds.as_ref().map(|grounds| grounds.now),
             lookups,
             lookups_before_run,
@@ -63,7 +79,14 @@ impl GroundsRows {
     }
 
     pub(crate) fn lookups(&self) -> Option<api::Lookups> {
-        self.lookups.as_ref().map(|row| self.reading_view(row))
+        let previous = self.previous.iter().flat_map(|row| &row.answers);
+        let mut view = self.reading_view(self.lookups.as_ref()?);
+        view.previous = previous.map(lookup_view).collect();
+        for answer in &mut view.answers {
+            let own = self.bound.iter().filter(|field| field.lookup == answer.name);
+            answer.bound = own.map(|field| field.pointer.clone()).collect();
+        }
+        Some(view)
     }
 
     pub(crate) fn lookups_before_run(&self) -> Option<api::Lookups> {
@@ -102,7 +125,7 @@ impl GroundsRows {
             LookupResult::Found(text) => text.len(),
             LookupResult::NotFound | LookupResult::Failed(_) => 0,
         };
-        self.readings().flat_map(|row| &row.answers).map(size).sum()
+        self.readings().chain(&self.previous).flat_map(|row| &row.answers).map(size).sum()
     }
 
     fn reading_view(&self, row: &LookupsRow) -> api::Lookups {
@@ -112,6 +135,7 @@ impl GroundsRows {
             digest: row.digest.to_string(),
             leaf: row.leaf,
             answers: row.answers.iter().map(lookup_view).collect(),
+            previous: Vec::new(),
         }
     }
 
@@ -133,5 +157,6 @@ fn lookup_view(LookupAnswer { request, result }: &LookupAnswer) -> api::Lookup {
         status: status.into(),
         value: value.unwrap_or_default(),
         error,
+        bound: Vec::new(),
     }
 }

@@ -85,6 +85,10 @@ fn sentence(refusal: &Refusal) -> String {
             format!("You {why}. Another reviewer must approve it.")
         }
         Refusal::PolicyBlocks { .. } => "The current policy blocks this intent.".into(),
+        Refusal::RuleBlocks(refusal) if refusal.cause == ledger::RuleCause::Unchecked => {
+            "A blocking rule cannot be checked, so nobody can approve this. Revise or reject it."
+                .into()
+        }
         Refusal::PreviewPending { .. } => {
             "The gate is still reading what this intent would change.".into()
         }

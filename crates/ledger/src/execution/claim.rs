@@ -26,15 +26,14 @@ use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::execution::doubt::{doubt, interrupted, is_forgotten, not_started, repeats};
 use crate::intents::expired::{expired, too_late};
-use crate::intents::rejudge::judged_by_changed_policy;
 use crate::intents::{preview, turn};
 use crate::query::{state, windows};
 use crate::read::{Direction, Read};
+use crate::release::{self, Claimant, Context, Request, Stored, Verdict};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::Head;
 use crate::rows::order::{ExecutorClaim, Interruption, OrderReport, OrderRow, OrderStatus};
 use crate::rows::outward::ExecutorRow;
-use crate::rules::verdict;
 use crate::table;
 use crate::table::Table;
 use crate::transition::{Stop, Transition};
@@ -128,16 +127,20 @@ pub(crate) fn claim(
     let Some(destination) = destination.filter(|found| found.has_connector()) else {
         return Ok(not_run(&head));
     };
+    let mut evidence = None;
     if again {
         let may = repeats(ledger, namespace, &head, &destination)?;
         if !may || is_forgotten(ledger, namespace, &head, &destination, stamp.time)? {
             return Ok(not_run(&head));
         }
     } else {
-        let facts = command.facts.as_ref();
-        if let Some(changed) = judged_by_changed_policy(ledger, stamp, namespace, &head, facts)? {
-            return Ok(changed);
-        }
+        let intent = Stored { head: &head, facts: command.facts.as_ref() };
+        let request = Request::Claim { intent, by: Claimant::Executor };
+        evidence = match release::decide(&Context { ledger, namespace, stamp }, request)? {
+            Verdict::Released(evidence) => evidence,
+            Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
+            Verdict::Instead(instead) => return Ok(instead),
+        };
         if windows::window_holder(ledger, namespace, &head, stamp.time)?.is_some() {
             return Ok(not_run(&head));
         }
@@ -162,7 +165,7 @@ pub(crate) fn claim(
     let issued = Event::OrderIssued { order: Box::new(order.clone()), name: EXECUTOR.into() };
     Ok(Transition {
         reply: Reply::Claimed(Box::new(order), Box::new((*destination).clone())),
-        events: verdict::after_evidence(id, command.facts.as_ref().filter(|_| !again), issued),
+        events: evidence.into_iter().chain([issued]).collect(),
         effects: alloc::vec![Effect::PhaseChanged(id)],
     })
 }
@@ -195,13 +198,18 @@ fn begin(
     if turn::before_it(ledger, namespace, head)?.is_some() {
         return Err(not_now.into());
     }
-    let facts = command.facts.as_ref();
-    if let Some(mut changed) = judged_by_changed_policy(ledger, stamp, namespace, head, facts)? {
-        if !changed.events.is_empty() {
-            changed.events.splice(0..0, back("policies changed before anybody was called"));
+    let intent = Stored { head, facts: command.facts.as_ref() };
+    let request = Request::Claim { intent, by: Claimant::Executor };
+    let evidence = match release::decide(&Context { ledger, namespace, stamp }, request)? {
+        Verdict::Released(evidence) => evidence,
+        Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
+        Verdict::Instead(mut instead) => {
+            if matches!(instead.reply, Reply::PolicyChanged { .. }) {
+                instead.events.splice(0..0, back("policies changed before anybody was called"));
+            }
+            return Ok(instead);
         }
-        return Ok(changed);
-    }
+    };
     let content = state::content(ledger, namespace, head.id, head.revision)?;
     let asked_for = order.executor.map(|claim| claim.destination);
     let destination = serving(ledger, namespace, &content.proposal.destination)?
@@ -220,7 +228,7 @@ fn begin(
     let event = Event::ExecutionClaimed { order: Box::new(begun.clone()) };
     Ok(Transition {
         reply: Reply::Claimed(Box::new(begun), Box::new((*destination).clone())),
-        events: verdict::after_evidence(head.id, facts, event),
+        events: evidence.into_iter().chain([event]).collect(),
         effects: alloc::vec![Effect::PhaseChanged(head.id)],
     })
 }

@@ -21,14 +21,13 @@ use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::execution::{claim, doubt};
 use crate::intents::expired::too_late;
-use crate::intents::rejudge::judged_by_changed_policy;
 use crate::query::{outward, state, windows};
 use crate::read::{Fault, Read};
+use crate::release::{self, Claimant, Context, Request, Stored, Verdict};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::order::{Lease, OrderReport, OrderRow, OrderStatus};
 use crate::rows::outward::ExecutorRow;
 use crate::rows::{AgentRow, Decided, Head};
-use crate::rules::verdict;
 use crate::transition::{Stop, Transition};
 
 /// Hands an allowed intent to a caller that names its id.
@@ -74,10 +73,13 @@ pub(crate) fn hand_out(
     }
     submitter_acts(ledger, namespace, head)?;
     freeze::not_frozen(ledger, stamp.time, namespace, head)?;
-    let facts = command.facts.as_ref();
-    if let Some(changed) = judged_by_changed_policy(ledger, stamp, namespace, head, facts)? {
-        return Ok(changed);
-    }
+    let intent = Stored { head, facts: command.facts.as_ref() };
+    let request = Request::Claim { intent, by: Claimant::Caller };
+    let evidence = match release::decide(&Context { ledger, namespace, stamp }, request)? {
+        Verdict::Released(evidence) => evidence,
+        Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
+        Verdict::Instead(instead) => return Ok(instead),
+    };
     if let Some(first) = windows::window_holder(ledger, namespace, head, stamp.time)? {
         return Err(Refusal::WindowHeld { id, first }.into());
     }
@@ -98,7 +100,7 @@ pub(crate) fn hand_out(
     let issued = Event::OrderIssued { order: Box::new(order.clone()), name: caller.name.clone() };
     Ok(Transition {
         reply: Reply::Order(Box::new(order)),
-        events: verdict::after_evidence(id, facts, issued),
+        events: evidence.into_iter().chain([issued]).collect(),
         effects: alloc::vec![Effect::PhaseChanged(id)],
     })
 }

@@ -25,18 +25,17 @@ use crate::intents::expired::too_late;
 use crate::intents::guard;
 use crate::intents::origin::{VoteChannel, VoteOrigin};
 use crate::intents::preview;
-use crate::intents::rejudge::judged_by_changed_policy;
 use crate::people::events::{Actor, PeopleEvent};
 use crate::people::queries;
 use crate::people::refusals::PeopleRefusal;
 use crate::people::roster::{Ballot, Roster, Tally};
 use crate::query::state;
 use crate::read::{Fault, Read};
+use crate::release::{self, Context, Request, Stored, Verdict};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::link::{Factor, LINK_NAME};
 use crate::rows::{AgentRow, Decided, Head};
 use crate::rules::check::Pending;
-use crate::rules::verdict::{self, LastVote};
 use crate::transition::{Stop, Transition};
 
 /// Records one approval. The last one needed allows the intent.
@@ -157,9 +156,8 @@ pub(crate) fn cast(
         Some(principal) => Some(delegation(ledger, stamp, namespace, (&head, voter), principal)?),
         None => None,
     };
-    if let Some(changed) =
-        judged_by_changed_policy(ledger, stamp, namespace, &head, command.facts.as_ref())?
-    {
+    let intent = Stored { head: &head, facts: command.facts.as_ref() };
+    if let Some(changed) = release::before_vote(&Context { ledger, namespace, stamp }, intent)? {
         return Ok(changed);
     }
     let mut done =
@@ -331,17 +329,17 @@ fn vote(
         required,
         reason: said,
     });
-    if !seats.are_full() {
-        return Ok(Transition {
-            reply: recorded(head, &votes, required),
-            events,
-            effects: Vec::new(),
-        });
-    }
-    let facts = command.facts.as_ref();
-    match verdict::at_last_vote(ledger, stamp, (namespace, head), facts, pending)? {
-        LastVote::Allows(replaced) => _ = events.splice(0..0, replaced),
-        LastVote::AsksAgain(again) => return Ok(again),
+    let intent = Stored { head, facts: command.facts.as_ref() };
+    let request = Request::Votes { intent, votes: &votes, pending };
+    match release::decide(&Context { ledger, namespace, stamp }, request)? {
+        Verdict::Released(first) => _ = events.splice(0..0, first),
+        Verdict::Withheld => {
+            return Ok(Transition {
+                events,
+                ..Transition::reply(recorded(head, &votes, required))
+            });
+        }
+        Verdict::Instead(again) => return Ok(again),
     }
     let (by, name) = (Some(person.id), voter.shown_name());
     let decided = Decided { at: stamp.time, by, name, reason, rejection: None };

@@ -9,11 +9,12 @@ use policy::{
     ApprovalRule, Context, DuplicateOf, Facts, LedgerView, OpenWindow, PolicySet, WindowToOpen,
 };
 use types::codec::{decode, encode};
+use types::levels::RELEASE_CHECKS_LEVEL;
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::decoded;
 use crate::intents::windows;
-use crate::query::intents;
+use crate::query::{intents, state};
 use crate::quota::rates::Counted;
 use crate::read::{Fault, Read};
 use crate::rows::{AgentRow, Content, Decided, Decision, Head, PolicyHead, WindowRow};
@@ -33,6 +34,8 @@ pub(crate) struct PolicyInForce {
 pub(crate) struct Judged {
     pub(crate) outcome: Outcome,
     pub(crate) reasons: Vec<Reason>,
+    /// The reasons of blocking rules that could not be evaluated.
+    pub(crate) unchecked: Vec<Reason>,
     pub(crate) windows: Vec<WindowToOpen>,
     pub(crate) approvals: ApprovalRule,
     /// How long it waits for people if it is held; `None` leaves it to the agent.
@@ -49,6 +52,25 @@ pub(crate) struct Judged {
 }
 
 impl Judged {
+    /// Adds what an enforced decision has from [`RELEASE_CHECKS_LEVEL`] on.
+    fn enforced(mut self, ledger: &impl Read, facts: &Facts) -> Result<Self, Fault> {
+        if self.unchecked.is_empty() && facts.answers().is_empty() {
+            return Ok(self);
+        }
+        if state::feature_level(ledger)? < RELEASE_CHECKS_LEVEL {
+            self.unchecked.clear();
+            return Ok(self);
+        }
+        if self.outcome == Outcome::Hold {
+            let holding = self.reasons.partition_point(|reason| reason.outcome > Outcome::Allow);
+            self.reasons.splice(holding..holding, self.unchecked.clone());
+        }
+        if let Some((grounds, evidence)) = self.grounds.as_mut().zip(facts.evidence.as_ref()) {
+            grounds.bindings.clone_from(&evidence.bindings);
+        }
+        Ok(self)
+    }
+
     /// Adds what budgets and order rules say of an intent that is not booked. A duplicate is not
     /// checked: the first intent may be what has used the budget up.
     pub(crate) fn check_accounts(
@@ -101,17 +123,18 @@ pub(crate) fn judge(
     facts: &Facts,
 ) -> Result<Judged, Fault> {
     let world = LedgerWorld { ledger, namespace, agent: agent.id, now };
-    run(&world, agent.id, now, policy, facts)
+    run(&world, agent.id, now, policy, facts)?.enforced(ledger, facts)
 }
 
 /// Judges a stored intent again: its own windows and submits do not count against it.
 pub(crate) fn judge_again(
+    ledger: &impl Read,
     agent: AgentId,
     now: LogTime,
     policy: &PolicyInForce,
     facts: &Facts,
 ) -> Result<Judged, Fault> {
-    run(&Nothing, agent, now, policy, facts)
+    run(&Nothing, agent, now, policy, facts)?.enforced(ledger, facts)
 }
 
 /// Judges a new payload of an intent: the windows of others count, its own and its rates do not.
@@ -124,7 +147,8 @@ pub(crate) fn judge_revision(
     facts: &Facts,
 ) -> Result<Judged, Fault> {
     let world = LedgerWorld { ledger, namespace, agent: head.agent, now };
-    run(&OtherIntents { world, own: head.id }, head.agent, now, policy, facts)
+    run(&OtherIntents { world, own: head.id }, head.agent, now, policy, facts)?
+        .enforced(ledger, facts)
 }
 
 pub(crate) fn run<W: LedgerView<Error = Fault>>(
@@ -140,6 +164,7 @@ pub(crate) fn run<W: LedgerView<Error = Fault>>(
         order_key: facts.order_key,
         outcome: judgement.outcome,
         reasons: judgement.reasons,
+        unchecked: judgement.unchecked,
         windows: judgement.windows,
         approvals: judgement.approvals,
         expires_after_ms: judgement.expires_after_ms,
@@ -200,7 +225,8 @@ impl<R: Read> LedgerView for OtherIntents<'_, R> {
     }
 }
 
-struct Nothing;
+/// A ledger without windows and submits.
+pub(crate) struct Nothing;
 
 impl LedgerView for Nothing {
     type Error = Fault;

@@ -12,7 +12,6 @@ pub(crate) mod judge;
 pub(crate) mod link;
 pub(crate) mod origin;
 pub(crate) mod preview;
-pub(crate) mod rejudge;
 pub(crate) mod request_keys;
 pub(crate) mod revise;
 pub(crate) mod rollback;

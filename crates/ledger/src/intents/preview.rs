@@ -31,6 +31,7 @@ use crate::people::standing_use::{self, Cover};
 use crate::query::previews::next_preview_number;
 use crate::query::state;
 use crate::read::{Fault, Read};
+use crate::release::{self, Context, Request};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::preview::{EarlierPreview, PreviewRow, RowsRead, RowsWanted};
 use crate::rows::{ApprovalState, Content, Decision, Head};
@@ -258,19 +259,20 @@ pub(crate) fn end(
     };
     // Rows that have changed since a decision are for people to see.
     let is_first = wanted.may_allow && before.number == 0;
-    let mut used = None;
+    let (context, mut used) = (Context { ledger, namespace, stamp }, None);
+    let is_released = release::decide(&context, Request::Policy(&judged.decision))?.is_released();
     if let Some(facts) = command.facts.as_ref().filter(|_| is_first) {
         let counts = command.rows.map(|rows| rows.counts);
         let kind =
             KindOf { decision: &judged.decision, ..KindOf::stored(head.agent, &content, counts) };
         if let Cover::By(covering) =
-            standing_use::cover(ledger, stamp.time, namespace, (kind, &content, facts))?
+            standing_use::cover(&context, kind, &content, facts, &judged.rule)?
         {
             covering.allow(&mut judged.decision);
             used = Some(covering.event(head.id));
         }
     }
-    let is_allowed = wanted.may_allow && judged.decision.outcome == Outcome::Allow;
+    let is_allowed = wanted.may_allow && (is_released || used.is_some());
     let has_other_lookups = judged.decision.lookups() != content.decision.lookups();
     let mut events =
         alloc::vec![judged.event(namespace, &head, &content, (&before, row), is_allowed)];
@@ -308,7 +310,7 @@ impl Judged {
             return Ok(Err(policy.version));
         };
         let serving = settings::serving(ledger, namespace, &content.proposal.destination)?;
-        let mut judged = judge_again(head.agent, stamp.time, &policy, facts)?;
+        let mut judged = judge_again(ledger, head.agent, stamp.time, &policy, facts)?;
         judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
         if head.has_windows {
             mind_unknown_windows(ledger, stamp.time, &policy.set, &mut judged)?;

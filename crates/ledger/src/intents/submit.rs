@@ -36,6 +36,7 @@ use crate::query::state;
 use crate::quota;
 use crate::quota::forms::QuotaEvent;
 use crate::read::{Fault, Read};
+use crate::release::{self, Context, Request};
 use crate::reply::{Duplicate, Effect, Refusal, Reply};
 use crate::rows::preview::RowsWanted;
 use crate::rows::{AgentRow, ApprovalState, Content, Decision, Head, IdempotencyKeyRow, KeyRow};
@@ -142,7 +143,9 @@ fn admitted(
         content.by_value = rejections::by_value(ledger, facts)?;
     }
     let kind = KindOf::stored(agent.id, &content, None);
-    let used = match standing_use::cover(ledger, stamp.time, namespace, (kind, &content, facts))? {
+    let context = Context { ledger, namespace, stamp };
+    let is_allowed = release::decide(&context, Request::Policy(&content.decision))?.is_released();
+    let used = match standing_use::cover(&context, kind, &content, facts, &judged.approvals)? {
         Cover::FactsNeeded => {
             return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
         }
@@ -154,7 +157,12 @@ fn admitted(
     }
     let runs_by = serving.filter(|found| found.runs_on_approval()).map(|found| found.digest);
     let standing = used.as_ref().map(|used| used.row.id);
-    let new = NewIntent { content, reads_rows, bound_key, runs_by, standing };
+    let phase = match content.decision.outcome {
+        _ if is_allowed || used.is_some() => Phase::Allowed,
+        Outcome::Block => Phase::Blocked,
+        _ => Phase::Held,
+    };
+    let new = NewIntent { content, phase, reads_rows, bound_key, runs_by, standing };
     let mut done = accepted(stamp, namespace, command, (agent, key), judged, new);
     done.events.extend(evidence(command));
     done.events.extend(used.map(|used| used.event(command.intent)));
@@ -196,7 +204,7 @@ fn judgement(
         None => judge(ledger, namespace, agent, stamp.time, policy, facts)?,
         // It opens no window and matches none.
         Some(first) => {
-            let judged = judge_again(agent.id, stamp.time, policy, facts)?;
+            let judged = judge_again(ledger, agent.id, stamp.time, policy, facts)?;
             // Its payload has only records, and it runs in the order of the intent that it rolls
             // back.
             let order_key = state::expect_head(ledger, namespace, first)?.order_key;
@@ -343,6 +351,7 @@ fn scope_reasons(agent: &AgentRow, command: &Submit) -> Vec<Reason> {
 /// An intent that is about to be stored.
 struct NewIntent {
     content: Content,
+    phase: Phase,
     /// Its target is read before anybody decides.
     reads_rows: bool,
     bound_key: Option<Digest>,
@@ -397,13 +406,8 @@ fn accepted(
     command: &Submit,
     (agent, key): (&AgentRow, &KeyRow),
     judged: Judged,
-    NewIntent { content, reads_rows, bound_key, runs_by, standing }: NewIntent,
+    NewIntent { content, phase, reads_rows, bound_key, runs_by, standing }: NewIntent,
 ) -> Transition {
-    let phase = match content.decision.outcome {
-        Outcome::Allow => Phase::Allowed,
-        Outcome::Block => Phase::Blocked,
-        Outcome::Hold | Outcome::Duplicate => Phase::Held,
-    };
     let runs_by = runs_by.filter(|_| phase == Phase::Allowed);
     let has_windows = phase != Phase::Blocked && !judged.windows.is_empty();
     let by_policy = judged.expires_after_ms.filter(|_| phase == Phase::Held);

@@ -40,7 +40,7 @@ pub fn before_it(
 }
 
 /// The intent that has the turn of a key.
-fn running(
+pub(crate) fn running(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     key: &Digest,
@@ -52,7 +52,7 @@ fn running(
 }
 
 impl<R: Read> Recorder<R> {
-    /// An intent is running from now on.
+    /// An intent is running from now on, or its look-ups are being read for that.
     pub(crate) fn take_turn(&mut self, namespace: NamespaceId, head: &Head) {
         if let Some(key) = &head.order_key {
             self.ledger.put(table::turn_taken(namespace, key), encode(&head.id));

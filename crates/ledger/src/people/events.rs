@@ -28,8 +28,8 @@ pub enum PeopleEvent {
     StandingApproved(StandingRow, Actor, KeyId),
     /// It was revoked.
     StandingRevoked(StandingRow, Actor),
-    /// It has allowed an intent of this many records.
-    StandingApplied(StandingRow, IntentId, u64),
+    /// It has allowed an intent of this many records, which required this many approvals.
+    StandingApplied(StandingRow, IntentId, u64, Option<u32>),
     /// A delegation was created.
     DelegationCreated(DelegationRow, Actor),
     /// It was revoked.
@@ -102,9 +102,10 @@ pub enum LeafPeople {
     /// It was revoked; a commitment to the reason.
     #[n(4)]
     StandingRevoked(#[n(0)] StandingId, #[n(1)] Option<Digest>),
-    /// It has allowed the leaf's intent: which use that is, from 1, and the intent's records.
+    /// It has allowed the leaf's intent: which use that is, from 1, the intent's records, and from
+    /// feature level 16 on the approvals that the intent's own rule requires.
     #[n(5)]
-    StandingApplied(#[n(0)] StandingId, #[n(1)] u64, #[n(2)] u64),
+    StandingApplied(#[n(0)] StandingId, #[n(1)] u64, #[n(2)] u64, #[n(3)] Option<u32>),
     /// The leaf's actor has delegated.
     #[n(6)]
     DelegationCreated {

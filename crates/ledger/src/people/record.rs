@@ -117,11 +117,11 @@ impl<R: Read> Recorder<R> {
         event: &PeopleEvent,
     ) -> Result<Option<Entry>, Fault> {
         Ok(Some(match event {
-            PeopleEvent::StandingApplied(row, intent, records) => {
+            PeopleEvent::StandingApplied(row, intent, records, required) => {
                 self.ledger.put_encoded(row.key(namespace), row);
                 self.change_head(namespace, *intent, |head| head.standing = Some(row.id))?;
                 (
-                    LeafPeople::StandingApplied(row.id, row.used_intents, *records),
+                    LeafPeople::StandingApplied(row.id, row.used_intents, *records, *required),
                     None,
                     Some(*intent),
                 )

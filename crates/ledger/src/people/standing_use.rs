@@ -6,8 +6,8 @@
 use alloc::boxed::Box;
 use alloc::format;
 
-use policy::Facts;
-use types::levels::REVIEW_LEVEL;
+use policy::{ApprovalRule, Facts};
+use types::levels::{RELEASE_CHECKS_LEVEL, REVIEW_LEVEL};
 use types::{IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::event::Event;
@@ -16,11 +16,12 @@ use crate::people::events::PeopleEvent;
 use crate::people::kind::KindOf;
 use crate::people::queries::standing_approvals;
 use crate::people::rejections::{RequestDigests, rejected_before, rejected_requests};
-use crate::people::roster::{Ballot, Roster};
 use crate::people::rows::StandingRow;
 use crate::query::state;
 use crate::read::{Fault, Read};
+use crate::release::{self, Context, Request};
 use crate::rows::{Content, Decision};
+use crate::transition::Stop;
 
 /// The rule of the reason that names a standing approval.
 pub const STANDING_RULE: &str = "standing_approval";
@@ -39,16 +40,20 @@ pub(crate) enum Cover {
 pub(crate) struct Use {
     pub(crate) row: StandingRow,
     records: u64,
+    /// The approvals that the intent's own rule requires, where the audit log records that.
+    required: Option<u32>,
 }
 
 /// The oldest standing approval that covers a held intent, has room for it, and whose approvals
-/// still meet its rule.
+/// meet the intent's `rule`.
 pub(crate) fn cover(
-    ledger: &impl Read,
-    now: LogTime,
-    namespace: NamespaceId,
-    (kind, content, facts): (KindOf<'_>, &Content, &Facts),
-) -> Result<Cover, Fault> {
+    context: &Context<'_, impl Read>,
+    kind: KindOf<'_>,
+    content: &Content,
+    facts: &Facts,
+    rule: &ApprovalRule,
+) -> Result<Cover, Stop> {
+    let (ledger, namespace, now) = (context.ledger, context.namespace, context.stamp.time);
     if kind.needs_people().is_some() {
         return Ok(Cover::None);
     }
@@ -66,7 +71,7 @@ pub(crate) fn cover(
         return Ok(Cover::None);
     }
     let records = facts.count().unwrap_or(u64::MAX).max(1);
-    let mut roster = Roster::new(ledger, namespace);
+    let required = (level >= RELEASE_CHECKS_LEVEL).then_some(rule.count);
     for mut row in open {
         if row.bounds.is_some() {
             let check = facts.bounds.iter().flatten().find(|check| check.standing == row.id);
@@ -76,11 +81,11 @@ pub(crate) fn cover(
         }
         row.used_intents = row.used_intents.saturating_add(1);
         row.used_records = row.used_records.saturating_add(records);
-        let ballot = Ballot { rule: &row.rule, since: None, votes: &row.votes };
+        let request = Request::Standing { rule, grant: &row };
         let has_room = row.limits.records.is_none_or(|max| row.used_records <= max)
             && row.total().is_none_or(|total| row.used_total <= Some(total.max));
-        if has_room && roster.tally(ballot, now)?.seats.are_full() {
-            return Ok(Cover::By(Box::new(Use { row, records })));
+        if has_room && release::decide(context, request)?.is_released() {
+            return Ok(Cover::By(Box::new(Use { row, records, required })));
         }
     }
     Ok(Cover::None)
@@ -117,6 +122,7 @@ impl Use {
     }
 
     pub(crate) fn event(self, intent: IntentId) -> Event {
-        Event::People(Box::new(PeopleEvent::StandingApplied(self.row, intent, self.records)))
+        let Self { row, records, required } = self;
+        Event::People(Box::new(PeopleEvent::StandingApplied(row, intent, records, required)))
     }
 }

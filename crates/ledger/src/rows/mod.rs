@@ -230,7 +230,12 @@ pub struct Head {
 impl Head {
     /// Whether people have decided it, one by one or by a standing approval.
     pub(crate) fn is_decided_by_people(&self) -> bool {
-        self.standing.is_some() || self.decided.as_ref().is_some_and(|decided| decided.by.is_some())
+        self.standing.is_some() || self.is_approved()
+    }
+
+    /// For an allowed intent, whether people voted on this very one.
+    pub(crate) fn is_approved(&self) -> bool {
+        self.decided.as_ref().is_some_and(|decided| decided.by.is_some())
     }
 
     /// Whether it was carried out, at least partially.
@@ -327,6 +332,18 @@ impl Decision {
     #[must_use]
     pub fn lookups(&self) -> Option<Digest> {
         self.grounds.as_ref()?.lookups
+    }
+
+    /// The reason that names the first blocking rule that could not be evaluated.
+    #[must_use]
+    pub fn unchecked(&self) -> Option<&Reason> {
+        self.reasons.iter().find(|reason| reason.rule == policy::judge::BLOCK_UNCHECKED)
+    }
+
+    /// Whether a vote reads the look-ups again, since a blocking rule may be evaluated then.
+    #[must_use]
+    pub fn retries_lookups(&self) -> bool {
+        self.unchecked().is_some() && self.lookups().is_some()
     }
 }
 

@@ -202,7 +202,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             },
         };
         // Another earlier intent is another objection, which people have not seen.
-        let id = Digest::of_parts(&[&charge.account.0, &last.0.to_be_bytes()]);
+        let id = order_objection(&charge.account, last);
         Ok(Some((id, format!("An intent to `{resource}`{key} was allowed {window}"))))
     }
 
@@ -266,6 +266,11 @@ impl Pending {
         self.values.extend(other.values);
         self.marks.extend(other.marks);
     }
+}
+
+/// Identifies the objection of a `hold_after` to one earlier intent.
+pub(crate) fn order_objection(account: &Digest, earlier: IntentId) -> Digest {
+    Digest::of_parts(&[&account.0, &earlier.0.to_be_bytes()])
 }
 
 /// What adds nothing always fits.

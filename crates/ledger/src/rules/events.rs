@@ -27,6 +27,9 @@ pub enum RulesEvent {
         /// What it asks of the newer rules.
         grounds: Option<Box<Grounds>>,
     },
+    /// An intent takes the turn of its ordering key before its look-ups are read again, so that no
+    /// other write with that key comes between the reading and its own. No leaf.
+    TurnTaken(IntentId),
     /// Gates in shadow mode have judged an intent that was just submitted.
     ShadowJudged(ShadowJudged),
     /// Bookings of an account may have expired. No leaf.

@@ -5,8 +5,9 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
+use policy::bindings::Binding;
 use policy::budgets::{Charge, Mark};
-use policy::{Facts, Finding, PolicySet, Rule, RuleKind, ScopeRef};
+use policy::{Facts, Finding, PolicySet, Rule, ScopeRef};
 use types::codec::encode;
 use types::{Digest, LogTime, LookupAnswer, LookupResult, SourceLocation};
 
@@ -38,6 +39,13 @@ pub struct Grounds {
     /// Whether a look-up failed, so that reading it again may complete the stakes.
     #[cbor(n(7), skip_if = "types::codec::is_false")]
     pub has_failed_lookup: bool,
+    /// The looked-up values that an approval may be bound to; from feature level 16 on.
+    #[cbor(n(8), skip_if = "Vec::is_empty")]
+    pub bindings: Vec<Binding>,
+    /// The digest of the look-ups of the decision that this one replaced, if they differed;
+    /// from feature level 16 on.
+    #[n(9)]
+    pub previous_lookups: Option<Digest>,
 }
 
 /// What an intent asks of one rule.
@@ -86,6 +94,8 @@ impl Grounds {
             lookups: answers_digest(&evidence.answers),
             marks: evidence.marks.clone(),
             objections: Vec::new(),
+            bindings: Vec::new(),
+            previous_lookups: None,
             has_failed_lookup: evidence
                 .answers
                 .iter()
@@ -121,11 +131,7 @@ impl Grounds {
 impl Stake {
     /// Whether its rule blocks instead of holding.
     pub(crate) fn blocks(&self, set: &PolicySet) -> bool {
-        match self.rule(set).map(|rule| &rule.kind) {
-            Some(RuleKind::Budget(budget)) => budget.blocks,
-            Some(RuleKind::Order(order)) => order.blocks,
-            _ => false,
-        }
+        self.rule(set).is_some_and(|rule| rule.kind.blocks())
     }
 
     /// Its rule in the set of [`Grounds::policy_version`].

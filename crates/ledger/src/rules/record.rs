@@ -61,6 +61,10 @@ impl<R: Read> Recorder<R> {
                 self.ledger.put_encoded(table::content(namespace, *intent, head.revision), &row);
                 Ok(())
             }
+            RulesEvent::TurnTaken(intent) => {
+                self.take_turn(namespace, &state::expect_head(&self.ledger, namespace, *intent)?);
+                Ok(())
+            }
             RulesEvent::ShadowJudged(judged) => self.record_shadow(stamp, namespace, judged),
             RulesEvent::AccountDue(account) => self.sweep_account(stamp.time, (namespace, account)),
             RulesEvent::ValueDue(value) => self.sweep_value(stamp.time, (namespace, value)),

@@ -1,4 +1,4 @@
-//! Why a budget or an order rule does not let an approval count.
+//! Why a rule does not let an approval count.
 
 use core::fmt;
 
@@ -26,7 +26,7 @@ pub enum RuleCause {
     /// A rule that blocks objects now.
     #[n(0)]
     Objects,
-    /// A rule that blocks cannot read the intent's amount or key.
+    /// A rule that blocks cannot be evaluated.
     #[n(1)]
     Unchecked,
     /// The intent fits alone, but not with those before it in the same decision.
@@ -46,8 +46,8 @@ impl fmt::Display for RuleRefusal {
             ),
             RuleCause::Unchecked => write!(
                 f,
-                "sets a limit that nobody may pass, and cannot be checked for {intent}; revise its \
-                 payload, or reject it"
+                "may block {intent} and cannot be checked, so nobody can approve it; revise its \
+                 payload, reject it, or try again once the rule or its look-up is repaired"
             ),
             RuleCause::Together => write!(
                 f,

@@ -1,15 +1,12 @@
-//! Whether an approval still stands: at the last vote for budgets and order rules, and before the
-//! intent runs for its look-ups.
+//! Whether an approval still stands against budgets and order rules, and holding an intent again.
 //!
 //! Invariant: an approval overrules the objections that people saw. Any other needs a new approval.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use policy::budgets::Charge;
-use policy::{ApprovalRule, Facts, PolicySet, RuleKind};
-use types::{IntentId, NamespaceId, Outcome, Reason, Stamp};
+use policy::{ApprovalRule, Facts, PolicySet};
+use types::{IntentId, NamespaceId, Outcome, Stamp};
 
 use crate::event::Event;
 use crate::intents::involved::Involved;
@@ -54,6 +51,8 @@ pub(crate) fn at_last_vote(
             // People voted with the earlier answers and objections in view.
             grounds.lookups = shown.and_then(|shown| shown.lookups);
             grounds.objections = shown.map(|shown| shown.objections.clone()).unwrap_or_default();
+            grounds.bindings = shown.map(|shown| shown.bindings.clone()).unwrap_or_default();
+            grounds.previous_lookups = shown.and_then(|shown| shown.previous_lookups);
             grounds
         }),
         None => content.decision.grounds.clone(),
@@ -69,7 +68,7 @@ pub(crate) fn at_last_vote(
     let refused = |place, cause| {
         Err(Refusal::RuleBlocks(RuleRefusal { intent: head.id, place, cause }).into())
     };
-    // A look-up that failed is read again before the intent runs, and the rule is checked then.
+    // Below feature level 16, a rule whose look-up failed is checked only before the intent runs.
     if let Some(place) = grounds.unchecked(&set).filter(|_| !grounds.has_failed_lookup) {
         return refused(place, RuleCause::Unchecked);
     }
@@ -138,51 +137,4 @@ pub(crate) fn check_again(
 pub(crate) fn evidence(intent: IntentId, facts: Option<&Facts>) -> Option<Event> {
     let answers = facts.map(Facts::answers).filter(|answers| !answers.is_empty())?.to_vec();
     Some(Event::Rules(Box::new(RulesEvent::EvidenceRecorded { intent, answers })))
-}
-
-/// The event of a claim, after that of the look-ups that were read again for it.
-pub(crate) fn after_evidence(intent: IntentId, facts: Option<&Facts>, claim: Event) -> Vec<Event> {
-    evidence(intent, facts).into_iter().chain([claim]).collect()
-}
-
-/// Whether look-ups that were read again lead to something that people have not approved: another
-/// objection, another amount or key, or a lower limit that the account exceeds. A rule that
-/// blocks and still cannot be checked counts as such.
-pub(crate) fn has_changed(
-    ledger: &impl Read,
-    (namespace, stamp): (NamespaceId, Stamp),
-    approved: &Decision,
-    (set, reasons, grounds): (&PolicySet, &[Reason], &Grounds),
-) -> Result<bool, Fault> {
-    let was_shown = |reason: &Reason| {
-        let is_it =
-            |shown: &Reason| *shown == Reason { place: shown.place.clone(), ..reason.clone() };
-        approved.reasons.iter().any(is_it)
-    };
-    if reasons.iter().any(|reason| reason.outcome > Outcome::Allow && !was_shown(reason)) {
-        return Ok(true);
-    }
-    if grounds.unchecked(set).is_some() {
-        return Ok(true);
-    }
-    let Some(booked) = approved.grounds.as_deref() else { return Ok(false) };
-    let earlier = booked.stakes.iter().flat_map(|stake| &stake.charges);
-    let earlier: BTreeMap<_, _> = earlier.map(|charge| (charge.account, charge)).collect();
-    let accounts = Accounts { ledger, namespace };
-    for stake in &grounds.stakes {
-        for charge in &stake.charges {
-            let is_same =
-                |old: &&&Charge| (old.amount, &old.values) == (charge.amount, &charge.values);
-            let Some(old) = earlier.get(&charge.account).filter(is_same) else { return Ok(true) };
-            let is_lower = |max: &_| old.max.is_none_or(|old| *max < old);
-            if let Some(max) = charge.max.filter(is_lower)
-                && let Some(RuleKind::Budget(budget)) = stake.rule(set).map(|rule| &rule.kind)
-                && let Some(row) = accounts.row(&charge.account)?
-                && accounts.used((&charge.account, &row), budget.window.at(stamp.time).since)? > max
-            {
-                return Ok(true);
-            }
-        }
-    }
-    Ok(grounds.marks.iter().any(|mark| booked.marks.iter().all(|old| old.account != mark.account)))
 }

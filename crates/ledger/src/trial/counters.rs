@@ -12,7 +12,7 @@ use types::{AgentId, Digest, IntentId, LogIndex, LogTime, NamespaceId, NodeId, P
 
 use crate::event::parts::namespace_of;
 use crate::intents::expire::tick;
-use crate::intents::judge::{LedgerWorld, PolicyInForce, judge_again, run};
+use crate::intents::judge::{LedgerWorld, Nothing, PolicyInForce, run};
 use crate::read::{Direction, Fault, MapState, Overlay, Read, Visit};
 use crate::record::Recorder;
 use crate::reply::Reply;
@@ -124,7 +124,7 @@ impl CounterSession<'_> {
         let world = World(LedgerWorld { ledger, namespace: NAMESPACE, agent, now }, head.id);
         let mut judged = match occasion {
             Occasion::Submit => run(&world, agent, now, policy, facts)?,
-            Occasion::Rollback | Occasion::Again => judge_again(agent, now, policy, facts)?,
+            Occasion::Rollback | Occasion::Again => run(&Nothing, agent, now, policy, facts)?,
         };
         judged.check_accounts(ledger, (NAMESPACE, now), &policy.set)?;
         Ok(TrialVerdict::new(judged, facts, occasion == Occasion::Rollback))

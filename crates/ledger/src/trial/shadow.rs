@@ -13,7 +13,7 @@ use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafLists, LeafReason, LeafShadow};
 use crate::command::Submit;
 use crate::event::Event;
-use crate::intents::judge::{LedgerWorld, PolicyInForce, judge_again, run};
+use crate::intents::judge::{LedgerWorld, Nothing, PolicyInForce, run};
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::Recorder;
@@ -60,7 +60,7 @@ pub(crate) fn judged(
     };
     let is_rollback = command.proposal.undoes.is_some();
     let mut judged = match is_rollback {
-        true => judge_again(agent, now, policy, facts)?,
+        true => run(&Nothing, agent, now, policy, facts)?,
         false => run(&LedgerWorld { ledger, namespace, agent, now }, agent, now, policy, facts)?,
     };
     judged.check_accounts(ledger, (namespace, now), &policy.set)?;

@@ -3,6 +3,7 @@
 //! Invariant: an intent is within the bounds only if the condition is true for every record and
 //! every amount is known. An error here never changes what policy says about the intent.
 
+use policy::bindings::BoundBy;
 use policy::budgets::Quantity;
 use policy::facts::BoundsCheck;
 use types::StandingId;
@@ -35,6 +36,7 @@ impl CompiledBounds {
         let is_met = self.condition.as_ref().is_none_or(|condition| is_true(condition, evaluator));
         let amount = self.sum.as_ref().map_or(Some(Quantity::ZERO), |sum| total(sum, evaluator));
         evaluator.has_failed.set(had_failed);
+        evaluator.end_rule(true, || BoundBy::Standing(self.standing));
         BoundsCheck { standing: self.standing, amount: amount.filter(|_| is_met) }
     }
 }

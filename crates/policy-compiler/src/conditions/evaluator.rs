@@ -8,17 +8,20 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use expression::{EvalError, Scope, Steps, Value as Operand};
+use expression::{EvalError, Program, Scope, Steps, Value as Operand};
 use payloads::text::path::Path;
 use payloads::text::walk::Hits;
 use payloads::{Inputs, View, json};
+use policy::bindings::{Binding, BoundBy};
 use policy::facts::{Evidence, Finding, Objection};
 use serde_json::Value;
 use types::limits::{BODY_BYTES_MAX, HITS_MAX, LOOKUP_KEY_BYTES_MAX, LOOKUP_READS_MAX};
 use types::{LookupAnswer, LookupRequest, LookupResult};
 
+use super::bindings::{BoundValues, Part};
 use super::compiled::{CompiledLookup, Declarations, Expression, ITEM};
 use super::records;
+use super::trace::Trace;
 use super::variables::{Variables, weight};
 
 /// The evaluation of all expressions for one intent.
@@ -32,6 +35,9 @@ pub(crate) struct Evaluator<'a> {
     /// The weight of the answers that were copied into lists.
     copied: Cell<u64>,
     pub(super) has_failed: Cell<bool>,
+    /// What the current rule has read of look-ups.
+    trace: RefCell<Trace<'a>>,
+    bindings: RefCell<Vec<Binding>>,
 }
 
 /// One read of a destination.
@@ -76,6 +82,8 @@ impl<'a> Evaluator<'a> {
             constant: RefCell::default(),
             copied: Cell::new(0),
             has_failed: Cell::new(false),
+            trace: RefCell::default(),
+            bindings: RefCell::default(),
         }
     }
 
@@ -121,10 +129,45 @@ impl<'a> Evaluator<'a> {
         self.reads.borrow().values().any(|read| matches!(read, Read::Wanted(_)))
     }
 
+    /// Ends a rule. If it `matters`, the looked-up values that it has read become a binding.
+    pub(crate) fn end_rule(&self, matters: bool, by: impl FnOnce() -> BoundBy) {
+        let trace = self.trace.take();
+        if !matters {
+            return;
+        }
+        let (mut values, names) = (trace.values(), trace.names());
+        // The same values in another record are not what people saw.
+        for (_, keys) in self.reads.borrow().keys().filter(|(name, _)| names.contains(name)) {
+            keys.iter().for_each(|key| values.add_text(key));
+        }
+        self.bindings.borrow_mut().extend(values.finish(by));
+    }
+
+    /// The values that one look-up pins, in all of its answers.
+    fn pinned(&self, lookup: &CompiledLookup) -> Option<Binding> {
+        let (declared, mut values) = (&lookup.declared, BoundValues::default());
+        let reads = self.reads.borrow();
+        for path in &declared.pins {
+            for ((name, keys), read) in reads.iter().filter(|((name, _), _)| *name == declared.name)
+            {
+                keys.iter().for_each(|key| values.add_text(key));
+                match read {
+                    Read::Answered(_, Ok(answer)) => {
+                        values.add_answer(name, answer, Part::Pinned(path));
+                    }
+                    _ => values.add_text("unread"),
+                }
+            }
+        }
+        values.finish(|| BoundBy::Pin)
+    }
+
     /// What the expressions saw besides the payload. It has no marks yet.
     pub(crate) fn into_evidence(self) -> Evidence {
         let (now, has_failed) = (self.variables.inputs.now, self.has_failed.get());
-        let mut evidence = Evidence { now, has_failed, ..Evidence::default() };
+        let mut bindings = self.bindings.take();
+        bindings.extend(self.declarations.lookups.values().filter_map(|one| self.pinned(one)));
+        let mut evidence = Evidence { now, has_failed, bindings, ..Evidence::default() };
         for read in self.reads.into_inner().into_values() {
             match read {
                 Read::Wanted(request) => evidence.wanted.push(request),
@@ -162,7 +205,7 @@ impl<'a> Evaluator<'a> {
         position: Position<'_>,
         steps: &mut Steps,
     ) -> Result<Value, String> {
-        self.resolved_value(expression, position, steps).map_err(Unresolved::into_message)
+        self.converted(expression, position, steps, |value, steps| value.to_json(steps))
     }
 
     /// What `convert` makes of the value of an expression, which is not copied into JSON first.
@@ -173,7 +216,9 @@ impl<'a> Evaluator<'a> {
         steps: &mut Steps,
         convert: impl FnOnce(&Operand<'_>, &mut Steps) -> Result<T, EvalError>,
     ) -> Result<T, String> {
-        self.evaluate(expression, position, steps, convert).map_err(Unresolved::into_message)
+        self.traced(expression, position, steps, |program, scope, steps| {
+            convert(&program.evaluate(scope, steps)?, steps)
+        })
     }
 
     pub(super) fn test(
@@ -182,34 +227,43 @@ impl<'a> Evaluator<'a> {
         position: Position<'_>,
         steps: &mut Steps,
     ) -> Result<bool, String> {
+        self.traced(expression, position, steps, |program, scope, steps| program.test(scope, steps))
+    }
+
+    /// Runs an expression of a rule, and adds what it reads of look-ups to the trace.
+    fn traced<T>(
+        &self,
+        expression: &Expression,
+        position: Position<'_>,
+        steps: &mut Steps,
+        run: impl for<'b> FnOnce(&'b Program, &dyn Scope<'b>, &mut Steps) -> Result<T, EvalError>,
+    ) -> Result<T, String> {
         let program = expression.program.as_ref().map_err(Clone::clone)?;
         let lookups =
             self.lookups(expression, position, steps).map_err(Unresolved::into_message)?;
-        let bindings = Bindings { evaluator: self, position, lookups: &lookups };
-        program.test(&bindings, steps).map_err(|error| error.to_string())
+        let is_traced = !lookups.is_empty();
+        steps.reads = is_traced.then(|| std::mem::take(&mut self.trace.borrow_mut().reads));
+        let scope = EvaluationScope { evaluator: self, position, lookups: &lookups, is_traced };
+        let result = run(program, &scope, steps);
+        if let Some(reads) = steps.reads.take() {
+            self.trace.borrow_mut().reads = reads;
+        }
+        result.map_err(|error| error.to_string())
     }
 
+    /// The value of a look-up's key or list.
     fn resolved_value(
         &self,
         expression: &Expression,
         position: Position<'_>,
         steps: &mut Steps,
     ) -> Result<Value, Unresolved> {
-        self.evaluate(expression, position, steps, |value, steps| value.to_json(steps))
-    }
-
-    fn evaluate<T>(
-        &self,
-        expression: &Expression,
-        position: Position<'_>,
-        steps: &mut Steps,
-        convert: impl FnOnce(&Operand<'_>, &mut Steps) -> Result<T, EvalError>,
-    ) -> Result<T, Unresolved> {
         let program = expression.program.as_ref().map_err(|why| Unresolved::Read(why.clone()))?;
         let lookups = self.lookups(expression, position, steps)?;
-        let bindings = Bindings { evaluator: self, position, lookups: &lookups };
-        let value = program.evaluate(&bindings, steps).map_err(Unresolved::Key)?;
-        convert(&value, steps).map_err(Unresolved::Key)
+        let scope =
+            EvaluationScope { evaluator: self, position, lookups: &lookups, is_traced: false };
+        let value = program.evaluate(&scope, steps).map_err(Unresolved::Key)?;
+        value.to_json(steps).map_err(Unresolved::Key)
     }
 
     /// The look-ups that an expression names. All are tried, so that all reads of one round are
@@ -374,13 +428,14 @@ impl Unresolved {
 }
 
 /// The variables of one evaluation.
-struct Bindings<'b, 'a> {
+struct EvaluationScope<'b, 'a> {
     evaluator: &'b Evaluator<'a>,
     position: Position<'b>,
     lookups: &'b [(&'a str, Resolved)],
+    is_traced: bool,
 }
 
-impl<'b> Scope<'b> for Bindings<'b, '_> {
+impl<'b> Scope<'b> for EvaluationScope<'b, '_> {
     fn variable(&self, name: &str) -> Result<Operand<'b>, EvalError> {
         let Position { record, item } = self.position;
         let own = match name {
@@ -390,7 +445,13 @@ impl<'b> Scope<'b> for Bindings<'b, '_> {
             _ => {
                 if let Some((_, resolved)) = self.lookups.iter().find(|(known, _)| *known == name) {
                     return match resolved {
-                        Ok(value) => Ok(Operand::from_json(value)),
+                        Ok(value) => {
+                            if self.is_traced {
+                                let lookup = &self.evaluator.declarations.lookups[name].declared;
+                                self.evaluator.trace.borrow_mut().reach(lookup, value);
+                            }
+                            Ok(Operand::from_json(value))
+                        }
                         Err(Unresolved::Key(error)) => Err(error.clone()),
                         Err(Unresolved::Read(why)) => Err(EvalError::new(why.clone())),
                     };

@@ -6,11 +6,13 @@
 //! that was looked up.
 
 mod amount;
+mod bindings;
 mod bounds;
 mod charges;
 mod compiled;
 mod evaluator;
 mod records;
+mod trace;
 mod variables;
 
 pub use amount::quantity_from_json;

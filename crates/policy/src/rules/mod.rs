@@ -191,6 +191,37 @@ impl RuleKind {
         }
     }
 
+    /// Whether it blocks an intent that breaks it, so that no approval can overrule it.
+    #[must_use]
+    pub fn blocks(&self) -> bool {
+        match self {
+            Self::Condition(rule) => rule.blocks,
+            Self::Budget(rule) => rule.blocks,
+            Self::Order(rule) => rule.blocks,
+            Self::Destinations(_)
+            | Self::AllowedTypes(_)
+            | Self::FieldChecks(_)
+            | Self::BlockIfTerms(_)
+            | Self::RateLimits(_)
+            | Self::RequireProfile(_)
+            | Self::AllowedRecipients(_)
+            | Self::BlockIfPii(_) => true,
+            Self::RequireApproval(_)
+            | Self::RequireApprovalOver(_)
+            | Self::AutoApproveUnder(_)
+            | Self::RequireApprovalFor(_)
+            | Self::RequireApprovals(_)
+            | Self::IdempotencyKey(_)
+            | Self::RequireApprovalIfTemplateError(_)
+            | Self::RequireApprovalIfClears(_)
+            | Self::RequireApprovalIfChangesOver(_)
+            | Self::ExpiresAfter(_)
+            | Self::HoldDuring(_)
+            | Self::ReviserMayApprove(_)
+            | Self::RequireDigest(_) => false,
+        }
+    }
+
     /// It depends on the target's current values.
     #[must_use]
     pub fn wants_rows(&self) -> bool {

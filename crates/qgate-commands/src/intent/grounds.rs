@@ -1,5 +1,7 @@
 //! What an intent was judged with besides its payload: the agent's context, look-ups and budgets.
 
+use std::collections::BTreeSet;
+
 use qgate_terminal::output::{Column, Output, cell, harmless, table_of};
 use serde_json::json;
 
@@ -21,12 +23,25 @@ pub(super) fn print(output: Output, intent: &api::Intent, all: &str) {
     for (lookups, title) in
         [(&intent.lookups, "read at"), (&intent.lookups_before_run, "read again at")]
     {
-        let Some(Some(api::Lookups { answers, read_at, .. })) = lookups else { continue };
-        let read_at = harmless(read_at);
-        output.say(&format!("\nlook-ups, {title} {read_at}"));
-        let rows: Vec<_> =
-            answers.iter().map(|answer| (answer.clone(), lookup(answer, all))).collect();
-        output.say(&table_of(&rows, LOOKUPS));
+        let Some(Some(api::Lookups { answers, previous, read_at, .. })) = lookups else { continue };
+        let table = |answers: &[api::Lookup]| {
+            let rows: Vec<_> = answers.iter().map(|one| (one.clone(), lookup(one, all))).collect();
+            table_of(&rows, LOOKUPS)
+        };
+        output.say(&format!("\nlook-ups, {title} {}", harmless(read_at)));
+        output.say(&table(answers));
+        let bound: BTreeSet<String> = answers
+            .iter()
+            .flat_map(|one| one.bound.iter().map(|pointer| format!("{}{pointer}", one.name)))
+            .collect();
+        if !bound.is_empty() {
+            let bound = Vec::from_iter(bound).join(", ");
+            output.say(&format!("an approval is bound to {}", harmless(&bound)));
+        }
+        if !previous.is_empty() {
+            output.say("\nlook-ups before it was held again");
+            output.say(&table(previous));
+        }
     }
     if let Some(budgets) = intent.budgets.as_ref().filter(|budgets| !budgets.is_empty()) {
         output.say("\nbudgets");

@@ -37,7 +37,7 @@ fn step(intent: IntentId, actor: Option<AgentId>, body: LeafBody) -> Step {
     Step { intent: Some(intent), actor, body }
 }
 
-fn made() -> Step {
+pub(crate) fn made() -> Step {
     let (cluster_id, admin, key) = ("c0".into(), AgentId(9), KeyId(9));
     let body = LeafBody::Bootstrapped { cluster_id, admin, key, node: None };
     Step { intent: None, actor: None, body }
@@ -47,7 +47,7 @@ pub(crate) fn held(needed: u32, windows: usize) -> Step {
     submitted(HELD, Phase::Held, needed, windows)
 }
 
-fn submitted(intent: IntentId, phase: Phase, needed: u32, windows: usize) -> Step {
+pub(crate) fn submitted(intent: IntentId, phase: Phase, needed: u32, windows: usize) -> Step {
     let body = LeafBody::Submitted {
         phase,
         destination: "crm".into(),

@@ -5,6 +5,7 @@ mod heads;
 mod log;
 mod restore;
 mod saved;
+mod standing;
 mod stream;
 
 use std::fs;

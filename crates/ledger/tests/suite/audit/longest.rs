@@ -290,7 +290,7 @@ fn of_people() -> Vec<LeafBody> {
             Some(policy::budgets::Quantity::from_units(u128::MAX)),
         ),
         LeafPeople::StandingRevoked(standing, SOME),
-        LeafPeople::StandingApplied(standing, u64::MAX, u64::MAX),
+        LeafPeople::StandingApplied(standing, u64::MAX, u64::MAX, Some(u32::MAX)),
         LeafPeople::DelegationCreated {
             id: delegation,
             to: AGENT,

@@ -28,7 +28,10 @@ fn its_limits_are_exact_and_each_use_names_it() {
     assert_eq!(scene.phases(&[1]), ["held"]);
     assert_eq!(scene.node.head(last).standing, Some(id));
     let trail = query::trail(&scene.node.state, NS, last, None, 9).unwrap().entries;
-    assert_eq!(trail[1].0.body, LeafBody::People(LeafPeople::StandingApplied(id, 3, 1).into()));
+    assert_eq!(
+        trail[1].0.body,
+        LeafBody::People(LeafPeople::StandingApplied(id, 3, 1, None).into())
+    );
 
     scene.standing(2, None);
     let entry: Vec<_> = (0..5).map(|_| scene.submission(&records(900))).collect();
@@ -184,5 +187,29 @@ fn nobody_adds_an_approval_once_the_example_is_revised_or_rejected() {
         change(&mut scene, like);
         let approve = ChangeStanding::Approve(id, Identities::default(), None);
         assert_eq!(scene.send(1, Command::ChangeStanding(approve.into())), "refused: NotCoverable");
+    }
+}
+
+#[test]
+fn its_votes_must_meet_the_rule_of_each_intent() {
+    let cases = [
+        // The feature level, the rule for large intents, and the phase of a large one.
+        (15, "2", "allowed"),
+        (16, "2", "held"),
+        (16, "{group: others, count: 1}", "held"),
+        (16, "{group: own, count: 1}", "allowed"),
+    ];
+    for (level, rule, large) in cases {
+        let mut scene = Scene::new("1");
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
+        scene.group("own", &[0], &[]);
+        scene.group("others", &[1], &[]);
+        let stricter = format!(
+            "gates: [{{name: large, resource: crm, when: count > 5, \
+             policies: [{{require_approvals: {rule}}}]}}]"
+        );
+        scene.node.apply_policies(&[("gates.yaml", &gates("1")), ("large.yaml", &stricter)]);
+        scene.standing(9, None);
+        assert_eq!(scene.phases(&[5, 6]), ["allowed", large], "{rule} at level {level}");
     }
 }

@@ -292,6 +292,9 @@ impl Node {
         facts.destinations_version = version;
         // Older nodes did not explain the count, and the golden logs have their facts.
         facts.counted = None;
+        if query::feature_level(&self.state).unwrap() < levels::RELEASE_CHECKS_LEVEL {
+            facts.evidence.iter_mut().for_each(|evidence| evidence.bindings.clear());
+        }
         // In the facts of older nodes, judgement describes what exceeds a limit.
         for finding in facts.findings.iter_mut().flat_map(|scope| &mut scope.findings) {
             if matches!(finding, Finding::Failed(message) if message.starts_with("Record count ")) {

@@ -1,0 +1,100 @@
+//! The one place that decides whether a write may run.
+//!
+//! Every way to the phase `allowed`, and the first claim of every intent, calls [`decide`]. Callers
+//! check who may ask and whether now is the time (roles, expiry, freezes, turns), and record the
+//! verdict. A retry after a doubt repeats a write that was released, and is not decided again.
+//!
+//! Invariant: nothing is released that a rule blocks or may block, and what policy holds is
+//! released only by votes that meet the intent's own rule.
+
+mod changes;
+mod context;
+mod rejudge;
+
+use policy::ApprovalRule;
+use types::Outcome;
+
+pub(crate) use context::{Context, Stored};
+pub(crate) use rejudge::{Claimant, before_vote};
+
+use crate::event::Event;
+use crate::identities::Vote;
+use crate::people::roster::{Ballot, Roster};
+use crate::people::rows::StandingRow;
+use crate::read::{Fault, Read};
+use crate::rows::Decision;
+use crate::rules::check::Pending;
+use crate::rules::verdict::{self, LastVote};
+use crate::transition::{Stop, Transition};
+
+/// What asks for the release of an intent.
+pub(crate) enum Request<'r> {
+    /// Policy has just made this decision.
+    Policy(&'r Decision),
+    /// Only rules that a standing approval can overrule hold it, and one of its kind has room for
+    /// it. `rule` is that of the intent.
+    Standing { rule: &'r ApprovalRule, grant: &'r StandingRow },
+    /// People have cast these votes. The last one has just passed [`before_vote`].
+    Votes { intent: Stored<'r>, votes: &'r [Vote], pending: &'r mut Pending },
+    /// It was allowed, and is claimed for its first attempt.
+    Claim { intent: Stored<'r>, by: Claimant },
+}
+
+/// The answer to a [`Request`].
+pub(crate) enum Verdict {
+    /// It may run, once this event is recorded.
+    Released(Option<Event>),
+    /// It stays as it is.
+    Withheld,
+    /// This takes the place of the request: facts are asked for, or the intent is held again.
+    Instead(Transition),
+}
+
+/// Decides whether an intent may run.
+///
+/// # Errors
+/// Refused if a budget or an order rule that blocks objects to the last vote.
+pub(crate) fn decide(
+    context: &Context<'_, impl Read>,
+    request: Request<'_>,
+) -> Result<Verdict, Stop> {
+    Ok(match request {
+        Request::Policy(decision) => Verdict::released_if(decision.outcome == Outcome::Allow),
+        Request::Standing { rule, grant } => {
+            let meets = |rule| is_met(context, Ballot { rule, since: None, votes: &grant.votes });
+            let counts_own_rule = context.has_release_checks()?;
+            Verdict::released_if(meets(&grant.rule)? && (!counts_own_rule || meets(rule)?))
+        }
+        Request::Votes { intent, votes, pending } => {
+            if !is_met(context, Ballot { votes, ..Ballot::of(intent.head) })? {
+                return Ok(Verdict::Withheld);
+            }
+            let Context { ledger, namespace, stamp } = *context;
+            let Stored { head, facts, .. } = intent;
+            match verdict::at_last_vote(ledger, stamp, (namespace, head), facts, pending)? {
+                LastVote::Allows(replaced) => Verdict::Released(replaced),
+                LastVote::AsksAgain(again) => Verdict::Instead(again),
+            }
+        }
+        Request::Claim { intent, by } => match rejudge::before_claim(context, intent, by)? {
+            Some(instead) => Verdict::Instead(instead),
+            None => Verdict::Released(verdict::evidence(intent.head.id, intent.facts)),
+        },
+    })
+}
+
+/// Whether the votes that still count fill every seat of a rule.
+fn is_met(context: &Context<'_, impl Read>, ballot: Ballot<'_>) -> Result<bool, Fault> {
+    let mut roster = Roster::new(context.ledger, context.namespace);
+    Ok(roster.tally(ballot, context.stamp.time)?.seats.are_full())
+}
+
+impl Verdict {
+    fn released_if(may_run: bool) -> Self {
+        if may_run { Self::Released(None) } else { Self::Withheld }
+    }
+
+    pub(crate) fn is_released(&self) -> bool {
+        matches!(self, Self::Released(_))
+    }
+}

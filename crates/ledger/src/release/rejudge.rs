@@ -1,0 +1,247 @@
+//! Judging a stored intent again, before a vote or its first attempt.
+//!
+//! Invariant: this may hold an intent again or ask for more people, but it never allows one.
+
+use alloc::boxed::Box;
+
+use policy::{Facts, PolicySet};
+use types::{Digest, Outcome, Phase};
+
+use crate::admin::settings;
+use crate::event::Event;
+use crate::intents::exclusions::replace_rule;
+use crate::intents::judge::{Judged, judge_again, policy_in_force};
+use crate::intents::{preview, turn};
+use crate::query::state;
+use crate::read::{Fault, Read};
+use crate::release::changes::{Comparison, has_other_groups};
+use crate::release::context::{Context, Stored};
+use crate::reply::{Refusal, Reply};
+use crate::rows::preview::RowsWanted;
+use crate::rows::{Content, Decision, Head};
+use crate::rules::events::RulesEvent;
+use crate::rules::refusal::{RuleCause, RuleRefusal};
+use crate::rules::verdict;
+use crate::transition::Transition;
+
+/// An intent that runs within this time of its submit does not repeat its look-ups.
+const LOOKUPS_FRESH_MS: u64 = 5_000;
+
+const DESTINATION_CHANGED: &str =
+    "The destination's document changed since this was held: look again";
+const LOOKUPS_CHANGED: &str = "The look-ups were read again before the intent ran, and the \
+                               approval does not cover what the rules say now";
+const VALUES_CHANGED: &str = "Looked-up values have changed since this was last judged";
+const RULES_CHANGED: &str = "The rules have changed since this was last judged";
+
+/// Who claims an intent.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Claimant {
+    /// An agent or a worker.
+    Caller,
+    /// The gate itself, which has waited for the turn of the intent's ordering key.
+    Executor,
+}
+
+/// An intent that is looked at again.
+struct Review<'r, R> {
+    context: &'r Context<'r, R>,
+    head: &'r Head,
+    content: Content,
+    has_release_checks: bool,
+    /// Whether its look-ups are read again.
+    reads_again: bool,
+    /// The destination that serves it now.
+    destination: Option<Digest>,
+    /// Whether that is another one, whose rows nobody has seen.
+    has_new_rows: bool,
+}
+
+/// The transition that takes the place of a vote; `None` if the vote may be counted.
+pub(crate) fn before_vote(
+    context: &Context<'_, impl Read>,
+    intent: Stored<'_>,
+) -> Result<Option<Transition>, Fault> {
+    let mut review = Review::new(context, intent.head)?;
+    review.reads_again = review.content.decision.retries_lookups();
+    review.run(intent.facts)
+}
+
+/// The transition that takes the place of a claim; `None` if the intent may run.
+pub(super) fn before_claim(
+    context: &Context<'_, impl Read>,
+    Stored { head, facts }: Stored<'_>,
+    by: Claimant,
+) -> Result<Option<Transition>, Fault> {
+    let mut review = Review::new(context, head)?;
+    let has_new_answers = facts.is_some_and(|facts| !facts.answers().is_empty());
+    if review.content.decision.lookups().is_none() && !has_new_answers {
+        return review.run(facts);
+    }
+    review.reads_again = head.is_approved();
+    if !review.has_release_checks {
+        return review.run(facts);
+    }
+    let order_key = head.order_key.filter(|_| by == Claimant::Executor);
+    if let Some(key) = &order_key
+        && turn::running(context.ledger, context.namespace, key)? != Some(head.id)
+    {
+        // Answers from before its turn may lack the effect of another write with its key.
+        let version = policy_in_force(context.ledger, context.namespace)?.version;
+        let events = alloc::vec![Event::Rules(Box::new(RulesEvent::TurnTaken(head.id)))];
+        return Ok(Some(Transition {
+            events,
+            ..Transition::reply(Reply::FactsNeeded { version })
+        }));
+    }
+    let is_old = context.stamp.time.since_ms(head.submitted_at) > LOOKUPS_FRESH_MS;
+    review.reads_again |= is_old || order_key.is_some() || has_new_answers;
+    review.run(facts)
+}
+
+impl<'r, R: Read> Review<'r, R> {
+    fn new(context: &'r Context<'r, R>, head: &'r Head) -> Result<Self, Fault> {
+        let Context { ledger, namespace, .. } = *context;
+        let content = state::content(ledger, namespace, head.id, head.revision)?;
+        let serving = settings::serving(ledger, namespace, &content.proposal.destination)?;
+        let destination = serving.as_ref().map(|serving| serving.digest);
+        Ok(Self {
+            context,
+            head,
+            has_release_checks: context.has_release_checks()?,
+            reads_again: false,
+            destination,
+            has_new_rows: destination != content.decision.destination
+                && serving.is_some_and(|serving| serving.reads_rows()),
+            content,
+        })
+    }
+
+    fn run(&self, facts: Option<&Facts>) -> Result<Option<Transition>, Fault> {
+        let Context { ledger, namespace, stamp } = *self.context;
+        let (head, earlier) = (self.head, &self.content.decision);
+        let comparison = Comparison { context: self.context, head, earlier };
+        let checks_order = self.has_release_checks && head.phase != Phase::Held;
+        let must_judge = self.reads_again
+            || (checks_order && comparison.breaks_order(earlier.grounds.as_deref())?);
+        let policy = policy_in_force(ledger, namespace)?;
+        let has_same_versions =
+            policy.version == earlier.policy_version && self.destination == earlier.destination;
+        if has_same_versions && !must_judge {
+            return Ok(self.refusal());
+        }
+        let made_for = (policy.version, settings::destinations_version(ledger, namespace)?);
+        let Some(facts) = facts.filter(|f| (f.policy_version, f.destinations_version) == made_for)
+        else {
+            return Ok(Some(Transition::reply(Reply::FactsNeeded { version: policy.version })));
+        };
+        let has_other_rules = facts.rules_digest != earlier.rules_digest;
+        if !has_other_rules && !self.has_unseen_destination() && !must_judge {
+            return Ok(self.refusal());
+        }
+        let mut judged = judge_again(ledger, head.agent, stamp.time, &policy, facts)?;
+        let mut has_other_values =
+            self.reads_again && comparison.has_new_objection(&policy.set, &judged)?;
+        let is_void = if !self.has_release_checks {
+            judged.outcome > earlier.outcome || comparison.asks_for_more(&judged)
+        } else if self.refusal().is_some() {
+            // Nobody could approve the earlier decision, so whatever may have cured it replaces it.
+            let is_unchecked = judged.outcome == Outcome::Hold && !judged.unchecked.is_empty();
+            has_other_values = self.reads_again && !is_unchecked && !has_other_rules;
+            has_other_rules
+        } else {
+            has_other_values |= self.reads_again && comparison.has_other_bound_values(&judged);
+            comparison.is_stricter(&judged, has_other_rules)
+                || (checks_order && comparison.breaks_order(judged.grounds.as_deref())?)
+        };
+        if !is_void && !has_other_values && !self.has_unseen_destination() {
+            return Ok(self.refusal().filter(|_| self.has_release_checks));
+        }
+        if has_other_values {
+            let message = if self.has_release_checks { VALUES_CHANGED } else { LOOKUPS_CHANGED };
+            judged.reasons.push(preview::reason("lookups_changed", message.into()));
+        }
+        let decision = self.new_decision(&policy.set, &mut judged, facts)?;
+        self.hold_again(decision, judged, facts).map(Some)
+    }
+
+    /// Whether people approved, or are about to, under another document of the destination.
+    fn has_unseen_destination(&self) -> bool {
+        let involves_people = self.head.phase == Phase::Held || self.head.is_decided_by_people();
+        self.has_new_rows
+            || (involves_people && self.destination != self.content.decision.destination)
+    }
+
+    /// The refusal of an intent that a rule blocks or may block. It can still be rejected.
+    fn refusal(&self) -> Option<Transition> {
+        let (intent, decision) = (self.head.id, &self.content.decision);
+        let refusal = if decision.outcome == Outcome::Block {
+            Refusal::PolicyBlocks { id: intent }
+        } else {
+            let place = decision.unchecked()?.place.clone();
+            Refusal::RuleBlocks(RuleRefusal { intent, place, cause: RuleCause::Unchecked })
+        };
+        Some(Transition::reply(Reply::Refused(refusal)))
+    }
+
+    /// The decision that replaces the earlier one. It has the same rows in view.
+    fn new_decision(
+        &self,
+        set: &PolicySet,
+        judged: &mut Judged,
+        facts: &Facts,
+    ) -> Result<Decision, Fault> {
+        let Context { ledger, namespace, stamp } = *self.context;
+        let (head, earlier) = (self.head, &self.content.decision);
+        verdict::check_again(ledger, (namespace, stamp), (head, earlier), (set, judged))?;
+        if self.has_unseen_destination() {
+            judged.reasons.push(preview::reason("destination_changed", DESTINATION_CHANGED.into()));
+        }
+        if self.has_release_checks {
+            if judged.reasons.iter().all(|reason| reason.outcome == Outcome::Allow) {
+                judged.reasons.insert(0, preview::reason("rules_changed", RULES_CHANGED.into()));
+            }
+            if let Some(grounds) = &mut judged.grounds {
+                grounds.previous_lookups =
+                    earlier.lookups().filter(|digest| Some(*digest) != grounds.lookups);
+            }
+        }
+        let is_held = self.has_release_checks
+            || self.has_unseen_destination()
+            || self.reads_again
+            || has_other_groups(judged, head);
+        Ok(Decision {
+            outcome: if is_held { judged.outcome.max(Outcome::Hold) } else { judged.outcome },
+            reasons: core::mem::take(&mut judged.reasons),
+            policy_version: judged.policy_version,
+            policy_digest: judged.policy_digest,
+            rules_digest: facts.rules_digest,
+            at: stamp.time,
+            destination: self.destination,
+            rows: earlier.rows,
+            rate_limit_ends_at: None,
+            grounds: judged.grounds.take(),
+        })
+    }
+
+    fn hold_again(
+        &self,
+        decision: Decision,
+        judged: Judged,
+        facts: &Facts,
+    ) -> Result<Transition, Fault> {
+        let Context { ledger, namespace, .. } = *self.context;
+        let (head, earlier) = (self.head, &self.content.decision);
+        let rule =
+            replace_rule(ledger, (namespace, head), (earlier, &decision), judged.approvals, None)?;
+        let has_other_lookups = decision.lookups() != earlier.lookups();
+        let mut done = verdict::ask_again(namespace, (head, &self.content), decision, rule);
+        done.events.extend(verdict::evidence(head.id, Some(facts).filter(|_| has_other_lookups)));
+        if self.has_new_rows {
+            let may_allow = head.phase != Phase::Held && !head.is_decided_by_people();
+            let wanted = RowsWanted { may_allow, is_void: true };
+            done.events.push(Event::RowsWanted { intent: head.id, wanted, by: None });
+        }
+        Ok(done)
+    }
+}

@@ -1,0 +1,50 @@
+//! What the expressions of one rule have read of look-ups.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use expression::Reads;
+use policy::declared::Lookup;
+use serde_json::Value;
+
+use super::bindings::{BoundValues, Part};
+
+/// The look-ups that were reached, and what was read inside them.
+#[derive(Default)]
+pub(super) struct Trace<'a> {
+    pub(super) reads: Reads,
+    /// Keeping the values alive keeps the addresses in `reads` valid.
+    reached: Vec<(&'a Lookup, Rc<Value>)>,
+    known: Reads,
+}
+
+impl<'a> Trace<'a> {
+    /// Notes that an expression has reached the variable of a look-up.
+    pub(super) fn reach(&mut self, lookup: &'a Lookup, value: &Rc<Value>) {
+        if self.known.insert(value) {
+            self.reached.push((lookup, value.clone()));
+        }
+    }
+
+    /// The names of the look-ups that were reached.
+    pub(super) fn names(&self) -> BTreeSet<&'a str> {
+        self.reached.iter().map(|(lookup, _)| lookup.name.as_str()).collect()
+    }
+
+    /// The values that were read.
+    pub(super) fn values(&self) -> BoundValues {
+        let mut values = BoundValues::default();
+        for (lookup, value) in &self.reached {
+            let part = Part::Read(&self.reads);
+            match value.as_array().filter(|_| lookup.for_each.is_some()) {
+                None => values.add_answer(&lookup.name, value, part),
+                Some(answers) => {
+                    for answer in answers.iter().filter(|answer| self.reads.contains(answer)) {
+                        values.add_answer(&lookup.name, answer, part);
+                    }
+                }
+            }
+        }
+        values
+    }
+}
