@@ -6,8 +6,9 @@ use std::cmp::Ordering;
 
 use crate::error::Outcome;
 use crate::json::check_depth;
+use crate::number::Number;
 use crate::operand::Operand;
-use crate::steps::Steps;
+use crate::steps::{SLOW_STEPS, Steps};
 use crate::value::{Data, List, Map, Value};
 
 /// The outcome of comparing two values.
@@ -53,6 +54,27 @@ pub(crate) fn order(
         (Data::Duration(left), Data::Duration(right)) => Some(left.cmp(right)),
         _ => left.as_text().zip(right.as_text()).map(|(left, right)| left.cmp(right)),
     })
+}
+
+/// Whether two strings spell numbers that are not known to be in the same order as their text.
+pub(crate) fn is_misordered(
+    left: &Value<'_>,
+    right: &Value<'_>,
+    steps: &mut Steps,
+) -> Outcome<bool> {
+    let Some((left, right)) = left.as_text().zip(right.as_text()) else { return Ok(false) };
+    steps.charge_bytes(left.len() + right.len())?;
+    if left == right || !spells_number(left) || !spells_number(right) {
+        return Ok(false);
+    }
+    let numbers = Number::parse(left.trim()).zip(Number::parse(right.trim()));
+    steps.charge(numbers.as_ref().map_or(SLOW_STEPS, |(a, b)| a.steps() + b.steps()))?;
+    Ok(numbers.is_none_or(|(a, b)| a.cmp(&b) != left.cmp(right)))
+}
+
+/// This includes numbers beyond the limits, so padding an amount with zeros does not make it text.
+fn spells_number(text: &str) -> bool {
+    text.trim().parse::<f64>().is_ok() && text.bytes().any(|byte| byte.is_ascii_digit())
 }
 
 /// `item in collection`. Like `exists`, it is true if any item is equal, whatever the others are.

@@ -7,6 +7,8 @@ use crate::number::Number;
 use crate::value::{Data, List, Value};
 
 pub(crate) const NUMBER_RANGE: &str = "cannot be represented exactly: it has too many digits";
+pub(crate) const MISORDERED: &str =
+    "numbers in strings, which would be ordered as text; convert them with `decimal()`";
 
 #[derive(Debug)]
 pub(crate) struct Operand<'a> {

@@ -7,7 +7,7 @@ use jiff::SignedDuration;
 use crate::compare;
 use crate::error::Outcome;
 use crate::number::Number;
-use crate::operand::{NUMBER_RANGE, Operand, error};
+use crate::operand::{MISORDERED, NUMBER_RANGE, Operand, error};
 use crate::steps::{SLOW_STEPS, Steps};
 use crate::time::{self, DURATION_RANGE, TIMESTAMP_RANGE};
 use crate::value::{Data, Value};
@@ -144,6 +144,9 @@ fn index<'a>(
 }
 
 fn order(left: &Operand<'_>, right: &Operand<'_>, steps: &mut Steps) -> Outcome<Ordering> {
+    if compare::is_misordered(&left.value, &right.value, steps)? {
+        return Err(left.error(&format!("and `{}` are {MISORDERED}", right.quote)));
+    }
     compare::order(&left.value, &right.value, steps)?.ok_or_else(|| match left.value.type_name() {
         name if name == right.value.type_name() => {
             left.error(&format!("is {name}, which has no order"))

@@ -43,7 +43,7 @@ gates:
                 "silver":  {"basic_economy": 1, "economy": 2, "business": 3},
                 "gold":    {"basic_economy": 2, "economy": 3, "business": 3}
               }[lookup.customer.membership][payload.cabin] * size(payload.passengers),
-              payload.nonfree_baggages != math.greatest(payload.total_baggages - free, 0))
+              decimal(payload.nonfree_baggages) != math.greatest(decimal(payload.total_baggages) - free, 0))
           message: >
             Set nonfree_baggages to the number of bags above the free allowance, and correct the
             price. In basic economy, economy and business, each passenger has 0, 1 and 2 free bags

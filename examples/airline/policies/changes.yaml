@@ -51,7 +51,7 @@ gates:
       - block_when: *payment_not_in_profile
 
       - block_when:
-          if: payload.total_baggages < lookup.reservation.total_baggages
+          if: decimal(payload.total_baggages) < decimal(lookup.reservation.total_baggages)
           message: Bags can be added but not removed. total_baggages includes those already booked.
 
       - block_when:
@@ -61,7 +61,7 @@ gates:
                 "silver":  {"basic_economy": 1, "economy": 2, "business": 3},
                 "gold":    {"basic_economy": 2, "economy": 3, "business": 3}
               }[lookup.owner.membership][lookup.reservation.cabin] * size(lookup.reservation.passengers),
-              payload.nonfree_baggages != math.greatest(payload.total_baggages - free, 0))
+              decimal(payload.nonfree_baggages) != math.greatest(decimal(payload.total_baggages) - free, 0))
           message: >
             Set nonfree_baggages to the number of bags above the free allowance. In basic economy,
             economy and business, each passenger has 0, 1 and 2 free bags with a regular

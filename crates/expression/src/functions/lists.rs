@@ -7,7 +7,7 @@ use super::call::Call;
 use crate::compare;
 use crate::error::{EvalError, Outcome};
 use crate::json::check_depth;
-use crate::operand::Operand;
+use crate::operand::{MISORDERED, Operand};
 use crate::operators::{duration, exact};
 use crate::steps::{Steps, search_depth};
 use crate::value::{Data, List, Value};
@@ -112,6 +112,9 @@ fn extreme<'a>(of: &Operand<'a>, wanted: Ordering, steps: &mut Steps) -> Outcome
     // The first item is compared with itself, which finds a type that has no order.
     for position in 0..list.len() {
         let item = list.item(position, steps)?;
+        if compare::is_misordered(&item, &best, steps)? {
+            return Err(of.error(&format!("contains {MISORDERED}")));
+        }
         match compare::order(&item, &best, steps)? {
             Some(order) if order == wanted => best = item,
             Some(_) => {}

@@ -1,6 +1,6 @@
 //! The wording of errors during evaluation.
 
-use crate::check;
+use crate::{Inputs, check};
 
 #[test]
 #[rustfmt::skip]
@@ -93,5 +93,36 @@ fn quotes_are_balanced_and_short() {
         ("(true ? [] : {}) + 1", "`true ? [] : {}` is a list, but `1` is a number"),
         (&format!("'{}'.x", "é".repeat(200)),
          &format!("`'{}…{}'` is a string, so it has no field `x`", "é".repeat(39), "é".repeat(38))),
+    ]);
+}
+
+#[test]
+fn numbers_in_strings_are_never_ordered_wrongly() {
+    let padded = format!("1000.{}", "0".repeat(1000));
+    let pairs = [
+        ("1000.00", "180.00"),
+        ("20.00", "180.00"),
+        ("-1", "-2"),
+        ("5.0", "5"),
+        ("+9", "1"),
+        (" 900", "180"),
+        ("1E+3", "180"),
+        (padded.as_str(), "180"),
+    ];
+    for (a, b) in pairs {
+        let inputs = Inputs::new(serde_json::json!([a, b]));
+        let operators = ["<", "<=", ">", ">="].map(|sign| format!("record[0] {sign} record[1]"));
+        let functions = ["record.min()", "record.max()", "math.least(record)"];
+        for source in operators.iter().map(String::as_str).chain(functions) {
+            let outcome = inputs.outcome(source);
+            assert!(outcome.ends_with("with `decimal()`"), "{source} of {a}, {b}: {outcome}");
+        }
+    }
+    check(&[
+        ("'170.00' < '180.00'", "true"),
+        ("'2026-05-01' > '2026'", "true"),
+        ("'inf' < 'nan'", "true"),
+        ("'5.0' == '5' || '20' in ['180']", "false"),
+        ("['007', '010'].max()", r#""010""#),
     ]);
 }
