@@ -144,7 +144,10 @@ fn equality(
         (Data::Null, _) | (_, Data::Null) => left.is_null() && right.is_null(),
         (Data::Type(left), Data::Type(right)) => left == right,
         (Data::List(left), Data::List(right)) => return lists(left, right, depth + 1, steps),
-        (Data::Map(left), Data::Map(right)) => return maps(left, right, depth + 1, steps),
+        (Data::Map(left), Data::Map(right)) => {
+            let before = steps.allocated_bytes();
+            return maps(left, right, depth + 1, steps).inspect(|_| steps.release_to(before));
+        }
         _ => match order(left, right, steps)? {
             Some(order) => order.is_eq(),
             None => return Ok(unlike()),

@@ -21,6 +21,7 @@ pub struct EvalError(Cause);
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Cause {
     StepLimit(u64),
+    MemoryLimit(usize),
     Message(Arc<str>),
 }
 
@@ -46,9 +47,13 @@ impl EvalError {
         EvalError(Cause::Message(message.into().into()))
     }
 
-    /// Whether the evaluation has used up its steps. No operator absorbs this error.
-    pub fn is_step_limit(&self) -> bool {
-        matches!(self.0, Cause::StepLimit(_))
+    /// Whether the evaluation has used up its steps or its memory. No operator absorbs this error.
+    pub fn is_limit(&self) -> bool {
+        matches!(self.0, Cause::StepLimit(_) | Cause::MemoryLimit(_))
+    }
+
+    pub(crate) fn memory_limit(bytes: usize) -> Self {
+        EvalError(Cause::MemoryLimit(bytes))
     }
 
     pub(crate) fn step_limit(limit: u64) -> Self {
@@ -66,6 +71,9 @@ impl fmt::Display for EvalError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
             Cause::StepLimit(limit) => write!(f, "the limit of {limit} steps is exceeded"),
+            Cause::MemoryLimit(bytes) => {
+                write!(f, "the limit of {} MiB of memory is exceeded", bytes >> 20)
+            }
             Cause::Message(message) => f.write_str(message),
         }
     }

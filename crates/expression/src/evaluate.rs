@@ -1,6 +1,6 @@
 //! Walks a checked tree.
 //!
-//! Invariant: every node costs a step, and no operator absorbs the error of the step limit.
+//! Invariant: every node costs a step, and no operator absorbs the error of a limit.
 
 use crate::error::{EvalError, Outcome};
 use crate::functions::{ARGUMENTS_MAX, Call, Function};
@@ -66,7 +66,7 @@ impl<'a, 'e> Evaluator<'a, 'e> {
             }
             Kind::Fallback { unwraps, operands } => self.fallback(*unwraps, operands),
             Kind::Bind(parts) => match self.value(&parts[0]) {
-                Err(error) if error.is_step_limit() => Err(error),
+                Err(error) if error.is_limit() => Err(error),
                 bound => self.with_local(bound, |this| this.value(&parts[1])),
             },
             Kind::Loop(body) => self.iterate(body),
@@ -74,7 +74,12 @@ impl<'a, 'e> Evaluator<'a, 'e> {
     }
 
     fn operand(&mut self, node: &'a Node) -> Outcome<Operand<'a>> {
-        Ok(Operand { value: self.value(node)?, quote: &node.quote })
+        let before = self.steps.allocated_bytes();
+        let value = self.value(node);
+        // Whatever was built on the way to this value has been dropped.
+        let retained = value.as_ref().map_or(0, Value::retained_bytes);
+        self.steps.release_to(before.saturating_add(retained));
+        Ok(Operand { value: value?, quote: &node.quote })
     }
 
     fn binary(&mut self, operator: Operator, quote: &str, of: &'a [Node; 2]) -> Outcome<Value<'a>> {
@@ -83,7 +88,8 @@ impl<'a, 'e> Evaluator<'a, 'e> {
     }
 
     fn list(&mut self, items: &'a [Node]) -> Outcome<Value<'a>> {
-        items.iter().map(|item| self.value(item)).collect::<Outcome<_>>().map(Value::from_items)
+        let values = items.iter().map(|item| self.value(item)?.stored(self.steps));
+        values.collect::<Outcome<_>>().map(Value::from_items)
     }
 
     fn map(&mut self, quote: &str, nodes: &'a [(Node, Node)]) -> Outcome<Value<'a>> {
@@ -96,7 +102,7 @@ impl<'a, 'e> Evaluator<'a, 'e> {
                 _ => return Err(key.expected("a string, a whole number or a bool")),
             }
             self.steps.charge(search_depth(nodes.len()) * (1 + key.value.steps()))?;
-            entries.push((key.value, self.value(value)?));
+            entries.push((key.value.stored(self.steps)?, self.value(value)?.stored(self.steps)?));
         }
         entries.sort_by(|left, right| key_order(&left.0, &right.0));
         if entries.windows(2).any(|pair| key_order(&pair[0].0, &pair[1].0).is_eq()) {
@@ -139,7 +145,7 @@ impl<'a, 'e> Evaluator<'a, 'e> {
             match term(self, index) {
                 Ok(value) if value == decisive => return Ok(Value::from_bool(decisive)),
                 Ok(_) => {}
-                Err(error) if error.is_step_limit() => return Err(error),
+                Err(error) if error.is_limit() => return Err(error),
                 Err(error) => {
                     self.steps.charge(ERROR_STEPS)?;
                     first_error.get_or_insert(error);
@@ -168,10 +174,11 @@ impl<'a, 'e> Evaluator<'a, 'e> {
         for position in 0..items.len() {
             let item = items.item(position, self.steps)?;
             if self.accepts(body, item.clone())? {
-                results.push(match &body.transform {
+                let result = match &body.transform {
                     Some(transform) => self.with_local(Ok(item), |this| this.value(transform))?,
                     None => item,
-                });
+                };
+                results.push(result.stored(self.steps)?);
             }
         }
         Ok(match body.kind {

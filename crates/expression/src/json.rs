@@ -23,6 +23,7 @@ impl Value<'_> {
 /// The text of a bool, number, string, timestamp or duration.
 pub(crate) fn scalar_text(value: &Value<'_>, steps: &mut Steps) -> Outcome<Option<String>> {
     steps.charge(1 + value.steps())?;
+    steps.allocate_text(value.as_text().map_or(0, str::len))?;
     Ok(match &value.0 {
         Data::Bool(value) => Some(value.to_string()),
         Data::Number(number) => Some(number.to_string()),
@@ -42,16 +43,20 @@ pub(crate) fn check_depth(depth: usize) -> Outcome<()> {
 fn convert(value: &Value<'_>, depth: usize, steps: &mut Steps) -> Outcome<Json> {
     check_depth(depth)?;
     steps.charge(1)?;
+    steps.allocate(size_of::<Json>())?;
     let unfit = || EvalError::new(format!("the result contains {}", value.type_name()));
     Ok(match &value.0 {
         Data::Null => Json::Null,
         Data::Bool(value) => Json::Bool(*value),
         Data::Number(number) => {
             steps.charge(number.steps())?;
-            Json::Number(number.to_string().parse().map_err(|_| unfit())?)
+            let digits = number.to_string();
+            steps.allocate_text(digits.len())?;
+            Json::Number(digits.parse().map_err(|_| unfit())?)
         }
         Data::Bytes(bytes) => {
             steps.charge_bytes(bytes.len())?;
+            steps.allocate_text(bytes.len().div_ceil(3) * 4)?;
             Json::String(base64::engine::general_purpose::STANDARD.encode(bytes))
         }
         Data::Type(name) => Json::from(*name),
@@ -60,7 +65,8 @@ fn convert(value: &Value<'_>, depth: usize, steps: &mut Steps) -> Outcome<Json> 
             Json::Array((0..list.len()).map(item).collect::<Outcome<_>>()?)
         }
         Data::Map(map) => {
-            let mut fields = serde_json::Map::new();
+            steps.allocate(map.len() * size_of::<String>())?;
+            let mut fields = serde_json::Map::with_capacity(map.len());
             for (key, value) in map.entries(steps)?.iter() {
                 let name = scalar_text(key, steps)?.ok_or_else(unfit)?;
                 if fields.insert(name, convert(value, depth + 1, steps)?).is_some() {

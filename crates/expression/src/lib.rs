@@ -1,7 +1,7 @@
 //! Conditions of policies: a subset of CEL, which `docs/guides/policy/expressions.md` describes.
 //!
 //! The crate `cel` parses the source. This crate checks the tree and evaluates it with exact
-//! decimals, strict comparisons and a step limit. It reads no clock and no file.
+//! decimals, strict comparisons and limits on steps and memory. It reads no clock and no file.
 //! Invariant: an error quotes the source and names types, but never contains a runtime value.
 
 mod compare;
@@ -26,7 +26,7 @@ pub use evaluate::Scope;
 pub use limits::*;
 pub use number::Number;
 pub use reads::Reads;
-pub use steps::Steps;
+pub use steps::{Limits, Steps};
 pub use time::{time_zone, time_zone_names};
 pub use value::{SortedList, Value, member};
 
@@ -64,6 +64,7 @@ impl Program {
         scope: &dyn Scope<'a>,
         steps: &mut Steps,
     ) -> Result<Value<'a>, EvalError> {
+        steps.release_to(0);
         Evaluator::new(scope, steps).value(&self.root)
     }
 
@@ -72,6 +73,7 @@ impl Program {
     /// # Errors
     /// As [`Program::evaluate`], and also if the result is not a bool.
     pub fn test<'a>(&'a self, scope: &dyn Scope<'a>, steps: &mut Steps) -> Result<bool, EvalError> {
+        steps.release_to(0);
         Evaluator::new(scope, steps).test(&self.root)
     }
 }

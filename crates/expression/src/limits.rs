@@ -20,3 +20,8 @@ pub const PATTERNS_MAX: usize = 32;
 pub const PATTERN_BYTES_MAX: usize = 256 * 1024;
 /// Reading or writing this many bytes costs one step.
 pub const BYTES_PER_STEP: usize = 16;
+/// The bytes that the values built by one evaluation may take, however small its input is.
+pub const MEMORY_BYTES_BASE: usize = 16 * 1024 * 1024;
+/// Further bytes for each byte of input. A value briefly takes up to three times its size while it
+/// is built.
+pub const MEMORY_BYTES_PER_INPUT_BYTE: usize = 6;

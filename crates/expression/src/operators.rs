@@ -188,7 +188,10 @@ fn arithmetic<'a>(
         (Subtract, Data::Timestamp(a), Data::Timestamp(b)) => {
             duration(quote, i64::try_from(a.as_nanos() - b.as_nanos()).ok())
         }
-        (Add, Data::Bytes(a), Data::Bytes(b)) => Ok(Value(Data::Bytes([&**a, b].concat().into()))),
+        (Add, Data::Bytes(a), Data::Bytes(b)) => {
+            steps.allocate_text(a.len() + b.len())?;
+            Ok(Value(Data::Bytes([&**a, b].concat().into())))
+        }
         (Add, Data::List(a), Data::List(b)) => {
             let mut items = Vec::new();
             a.append_to(&mut items, steps)?;
@@ -197,7 +200,10 @@ fn arithmetic<'a>(
         }
         (Add, Data::Timestamp(_), _) => Err(right.expected("a duration")),
         _ => match (operator, left.value.as_text(), right.value.as_text()) {
-            (Add, Some(a), Some(b)) => Ok(Value::from_copied_text(&[a, b].concat())),
+            (Add, Some(a), Some(b)) => {
+                steps.allocate_text(a.len() + b.len())?;
+                Ok(Value::from_copied_text(&[a, b].concat()))
+            }
             (Add | Subtract, ..) if left.value.type_name() != right.value.type_name() => {
                 Err(left.unlike(right))
             }

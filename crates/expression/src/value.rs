@@ -10,7 +10,10 @@ use serde_json::Value as Json;
 
 use crate::error::Outcome;
 use crate::number::Number;
-use crate::steps::{Steps, search_depth};
+use crate::steps::{ALLOCATION_BYTES, Steps, search_depth};
+
+/// The most that a long number takes on the heap, even inside an optional.
+const BOXED_BYTES: usize = 192;
 
 /// The value of a variable or of an expression.
 #[derive(Clone, Debug)]
@@ -185,6 +188,33 @@ impl<'a> Value<'a> {
         bytes / crate::limits::BYTES_PER_STEP
     }
 
+    /// Charges for the memory that this value takes as an item of a new collection. The contents of
+    /// strings and collections were charged when they were built.
+    pub(crate) fn stored(self, steps: &mut Steps) -> Outcome<Self> {
+        let boxed_bytes = match &self.0 {
+            Data::Number(number) if number.steps() > 0 => BOXED_BYTES,
+            Data::Optional(Some(_)) => BOXED_BYTES,
+            Data::List(List::Built(_)) | Data::Map(Map::Built(_)) => ALLOCATION_BYTES,
+            _ => 0,
+        };
+        steps.allocate(size_of::<Self>() + boxed_bytes).map(|()| self)
+    }
+
+    /// An upper bound on the charged memory that this value keeps in use.
+    pub(crate) fn retained_bytes(&self) -> usize {
+        match &self.0 {
+            Data::SharedText(text) => ALLOCATION_BYTES + text.len(),
+            Data::Bytes(bytes) => ALLOCATION_BYTES + bytes.len(),
+            Data::List(List::Built(_)) | Data::Map(Map::Built(_)) | Data::Optional(_) => usize::MAX,
+            _ => 0,
+        }
+    }
+
+    /// A copy of a string, charged to `steps`.
+    pub(crate) fn copy_text(text: &str, steps: &mut Steps) -> Outcome<Self> {
+        steps.allocate_text(text.len()).map(|()| Self::from_copied_text(text))
+    }
+
     /// Borrows an item or a field, and charges for reading the digits of a long number.
     fn read(json: &'a Json, steps: &mut Steps) -> Outcome<Self> {
         if let Some(reads) = &mut steps.reads {
@@ -266,7 +296,7 @@ impl<'a> List<'a> {
 
     pub(crate) fn append_to(&self, items: &mut Vec<Value<'a>>, steps: &mut Steps) -> Outcome<()> {
         for position in 0..self.len() {
-            items.push(self.item(position, steps)?);
+            items.push(self.item(position, steps)?.stored(steps)?);
         }
         Ok(())
     }
@@ -327,7 +357,7 @@ impl<'a> Map<'a> {
         for (name, json) in fields {
             let key = Value::from_text(name);
             steps.charge(depth * (1 + key.steps()))?;
-            entries.push((key, Value::read(json, steps)?));
+            entries.push((key.stored(steps)?, Value::read(json, steps)?.stored(steps)?));
         }
         entries.sort_by(|left, right| key_order(&left.0, &right.0));
         Ok(entries.into())

@@ -49,7 +49,9 @@ pub(super) fn bytes<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<Value
         return Ok(call[0].value.clone());
     }
     steps.charge(call[0].value.steps())?;
-    Ok(Value(Data::Bytes(call[0].text()?.as_bytes().into())))
+    let text = call[0].text()?;
+    steps.allocate_text(text.len())?;
+    Ok(Value(Data::Bytes(text.as_bytes().into())))
 }
 
 pub(super) fn string<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<Value<'a>> {
@@ -58,10 +60,10 @@ pub(super) fn string<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<Valu
         Data::Bytes(bytes) => {
             steps.charge_bytes(bytes.len())?;
             let text = str::from_utf8(bytes).map_err(|_| call[0].error("is not valid UTF-8"))?;
-            Ok(Value::from_copied_text(text))
+            Value::copy_text(text, steps)
         }
         _ => match scalar_text(&call[0].value, steps)? {
-            Some(text) => Ok(Value::from_copied_text(&text)),
+            Some(text) => Value::copy_text(&text, steps),
             None => {
                 let found = call[0].value.type_name();
                 Err(call[0].error(&format!("is {found}, which `string()` cannot convert")))

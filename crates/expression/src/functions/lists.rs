@@ -65,6 +65,7 @@ pub(super) fn join<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<Value<
         let item = list.item(position, steps)?;
         let text = item.as_text().ok_or_else(|| call[0].expected_items(&item, "a string"))?;
         steps.charge_bytes(separator.len() + text.len())?;
+        steps.allocate(separator.len() + text.len())?;
         joined.extend([if position == 0 { "" } else { separator }, text]);
     }
     Ok(Value::from_copied_text(&joined))
@@ -90,14 +91,18 @@ pub(super) fn distinct<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<Va
                 return Err(mixed(&call[0], first_type, item.type_name()));
             }
         }
+        let before = steps.allocated_bytes();
         let key = match item.to_json(steps) {
-            Ok(json) => json.to_string(),
-            Err(error) if error.is_step_limit() => return Err(error),
+            Ok(json) => json.to_string().into_boxed_str(),
+            Err(error) if error.is_limit() => return Err(error),
             Err(_) => return Err(call[0].error("has an item that cannot be compared")),
         };
         steps.charge_bytes(search_depth(seen.len()) * (key.len() + 8))?;
+        steps.release_to(before);
+        let key_bytes = size_of::<String>() + key.len();
         if seen.insert(key) {
-            items.push(item);
+            steps.allocate(key_bytes)?;
+            items.push(item.stored(steps)?);
         }
     }
     Ok(Value::from_items(items))
@@ -140,7 +145,7 @@ fn flatten_into<'a>(
             Value(Data::List(inner)) if depth < levels => {
                 flatten_into(items, &inner, depth + 1, levels, steps)?;
             }
-            item => items.push(item),
+            item => items.push(item.stored(steps)?),
         }
     }
     Ok(())

@@ -86,7 +86,9 @@ pub(crate) static FUNCTIONS: &[Function] = &[
     global("math.least", 1, |call, steps| math::extreme(call, steps, lists::min)),
 
     global("optional.none", 0, |_, _| Ok(Value::from_option(None))),
-    global("optional.of", 1, |call, _| Ok(Value::from_option(Some(call[0].value.clone())))),
+    global("optional.of", 1, |call, steps| {
+        Ok(Value::from_option(Some(call[0].value.clone().stored(steps)?)))
+    }),
     method("hasValue", 0, 0, |call, _| Ok(Value::from_bool(call[0].optional()?.is_some()))),
     method("value", 0, 0, |call, _| {
         call[0].optional()?.cloned().ok_or_else(|| call[0].error("has no value"))

@@ -5,7 +5,7 @@ use crate::error::Outcome;
 use crate::number::Number;
 use crate::operand::Operand;
 use crate::steps::Steps;
-use crate::value::Value;
+use crate::value::{Data, Value};
 
 pub(super) fn contains<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<Value<'a>> {
     Ok(Value::from_bool(read(&call[0], steps)?.contains(read(&call[1], steps)?)))
@@ -26,7 +26,9 @@ pub(super) fn edit<'a>(
     steps: &mut Steps,
     change: fn(&str) -> String,
 ) -> Outcome<Value<'a>> {
-    Ok(Value::from_copied_text(&change(read(&call[0], steps)?)))
+    let text = read(&call[0], steps)?;
+    steps.allocate_text(text.len())?;
+    Ok(Value::from_copied_text(&change(text)))
 }
 
 pub(super) fn index_of<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<Value<'a>> {
@@ -43,19 +45,16 @@ pub(super) fn substring<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<V
     let start = offset(&call[0], &call[1])?;
     let end = call.get(2).map_or(Ok(text.len()), |end| offset(&call[0], end))?;
     let part = text.get(start..end).ok_or_else(|| call[1].error("is after the end position"))?;
-    Ok(Value::from_copied_text(part))
+    Value::copy_text(part, steps)
 }
 
 pub(super) fn replace<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<Value<'a>> {
     let (text, old, new) = (read(&call[0], steps)?, read(&call[1], steps)?, call[2].text()?);
-    let (mut result, mut copied) = (String::new(), 0);
-    for (start, _) in text.match_indices(old).take(count(call.get(3))?) {
-        steps.charge(1 + call[2].value.steps())?;
-        result.extend([&text[copied..start], new]);
-        copied = start + old.len();
-    }
-    result.push_str(&text[copied..]);
-    Ok(Value::from_copied_text(&result))
+    let found = text.matches(old).take(count(call.get(3))?).count();
+    steps.charge(found.saturating_mul(1 + call[2].value.steps()))?;
+    let unchanged_bytes = text.len() - found * old.len();
+    steps.allocate_text(found.saturating_mul(new.len()).saturating_add(unchanged_bytes))?;
+    Ok(Value::from_copied_text(&text.replacen(old, new, found)))
 }
 
 pub(super) fn split<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<Value<'a>> {
@@ -69,7 +68,11 @@ pub(super) fn split<'a>(call: &Call<'_, 'a>, steps: &mut Steps) -> Outcome<Value
     let cuts = cuts.filter(|cut| !separator.is_empty() || (1..text.len()).contains(cut));
     for cut in cuts.take(most - 1).chain([text.len()]) {
         steps.charge(2)?;
-        parts.push(Value::from_copied_text(&text[start..cut]));
+        let part = match call[0].value.0 {
+            Data::Text(borrowed) => Value::from_text(&borrowed[start..cut]),
+            _ => Value::copy_text(&text[start..cut], steps)?,
+        };
+        parts.push(part.stored(steps)?);
         start = cut + separator.len();
     }
     Ok(Value::from_items(parts))

@@ -1,6 +1,6 @@
 //! No source and no input can use unbounded stack, time or memory.
 
-use expression::{DEPTH_MAX, PATTERNS_MAX, Program, SOURCE_BYTES_MAX, SortedList, Steps};
+use expression::{DEPTH_MAX, Limits, PATTERNS_MAX, Program, SOURCE_BYTES_MAX, SortedList, Steps};
 use serde_json::json;
 
 use crate::{Inputs, STEPS, VARIABLES};
@@ -102,7 +102,7 @@ fn no_operator_absorbs_the_step_limit() {
         let program = Program::compile(&format!("{source} || true"), VARIABLES).unwrap();
         let mut steps = Steps::new(STEPS / 10);
         let error = program.test(&&inputs, &mut steps).expect_err(&source);
-        assert!(error.is_step_limit(), "{source}: {error}");
+        assert!(error.is_limit(), "{source}: {error}");
         assert_eq!(error.to_string(), "the limit of 100000 steps is exceeded");
     }
 }
@@ -123,5 +123,54 @@ fn deep_values_are_refused() {
     let inputs = Inputs::new((0..200).fold(json!(1), |inner, _| json!([inner])));
     for source in ["record", "record == record", "record.flatten(999)"] {
         assert_eq!(inputs.outcome(source), "a value has more than 128 levels");
+    }
+}
+
+/// Evaluates `source` twice with one budget, on a text of 1 MiB, with any number of steps.
+fn with_large_text(source: &str, input_bytes: u64) -> Result<(), String> {
+    let list = Vec::from_iter(0..40);
+    let record = json!({ "text": "a".repeat(1 << 20), "list": list, "long": vec![true; 30_000] });
+    let (inputs, program) = (Inputs::new(record), Program::compile(source, VARIABLES).unwrap());
+    let mut steps = Steps::new(Limits { steps: u64::MAX, input_bytes });
+    for _ in 0..2 {
+        let value = program.evaluate(&&inputs, &mut steps);
+        value.and_then(|value| value.to_json(&mut steps)).map_err(|error| error.to_string())?;
+    }
+    Ok(())
+}
+
+#[test]
+fn every_way_to_build_a_value_is_limited_in_memory() {
+    let exceeded = Err("the limit of 16 MiB of memory is exceeded".to_owned());
+    for item in [
+        "record.text.replace('a', record.text)",
+        "record.text + 'b'",
+        "record.text.trim()",
+        "record.text.substring(0)",
+        "record.text.split('')",
+        "bytes(record.text)",
+        "[record.text].join()",
+        "optional.of({1: [record.text + 'b']})",
+        "record.long + record.long",
+        "record.long.filter(x, x)",
+        "[record.long].flatten()",
+        "[record.list.map(m, record.text)].distinct()",
+    ] {
+        let source = format!("size(record.list.map(n, {item})) > 0 || true");
+        assert_eq!(with_large_text(&source, 0), exceeded, "{item}");
+    }
+    let copies = "record.list.map(n, record.text)";
+    assert_eq!(with_large_text(copies, 0), exceeded);
+    assert_eq!(with_large_text(copies, 5 << 20), Ok(()));
+}
+
+#[test]
+fn dropped_values_do_not_count_as_memory() {
+    for source in [
+        "record.list.all(n, (record.text + 'b').startsWith('a'))",
+        "record.list.map(n, n < 10, record.text)",
+        &format!("record.text{}", ".trim()".repeat(20)),
+    ] {
+        assert_eq!(with_large_text(source, 0), Ok(()), "{source}");
     }
 }

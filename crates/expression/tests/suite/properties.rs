@@ -108,7 +108,7 @@ proptest! {
         let Ok(program) = Program::compile(&source, VARIABLES) else { return Ok(()) };
         let _ = program.evaluate(&&inputs, &mut steps);
         let short = program.evaluate(&&inputs, &mut Steps::new(steps.used() - 1));
-        prop_assert!(short.is_err_and(|error| error.is_step_limit()));
+        prop_assert!(short.is_err_and(|error| error.is_limit()));
     }
 
     #[test]

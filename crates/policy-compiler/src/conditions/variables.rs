@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::cell::{Cell, OnceCell, RefCell};
 
-use expression::{EvalError, Value as Operand};
+use expression::{EvalError, Limits, Value as Operand};
 use payloads::reading::sent;
 use payloads::{AgentView, Inputs, Payload, View, recipients, shell, sql};
 use serde_json::{Map, Value, json};
@@ -23,7 +23,7 @@ pub(super) struct Variables<'a> {
     recipients: OnceCell<Result<Value, String>>,
     sql: OnceCell<Result<Value, String>>,
     shell: OnceCell<Result<Value, String>>,
-    steps: OnceCell<u64>,
+    steps: OnceCell<Limits>,
     empty: OnceCell<Value>,
     currencies: RefCell<Vec<(String, bool)>>,
 }
@@ -98,14 +98,16 @@ impl<'a> Variables<'a> {
         is_other
     }
 
-    /// The steps that one rule may take. They grow with the intent, so that a rule whose work is
-    /// linear always finishes.
-    pub(super) fn steps(&self) -> u64 {
+    /// The steps and the memory that one rule may take. They grow with the intent, so that a rule
+    /// whose work is linear always finishes.
+    pub(super) fn steps(&self) -> Limits {
         *self.steps.get_or_init(|| {
             let answers = self.inputs.answers.iter().map(answer_bytes);
             let size = answers.fold(weight(self.payload()), u64::saturating_add);
-            RULE_STEPS_PER_BYTE.saturating_mul(size).min(RULE_STEPS_MAX - RULE_STEPS_BASE)
-                + RULE_STEPS_BASE
+            let steps =
+                RULE_STEPS_PER_BYTE.saturating_mul(size).min(RULE_STEPS_MAX - RULE_STEPS_BASE)
+                    + RULE_STEPS_BASE;
+            Limits { steps, input_bytes: size }
         })
     }
 
