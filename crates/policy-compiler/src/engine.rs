@@ -300,7 +300,8 @@ impl Engine {
         let is_waiting = applies.is_some()
             && in_force.when.is_some_and(Expression::has_lookups)
             && evaluator.is_waiting();
-        let place = RuleScope { scope, name: self.set.name(scope).unwrap_or_default() };
+        let history_name = self.set.history_name(scope).unwrap_or_default();
+        let place = RuleScope { scope, history_name };
         let find = |(rule, ready): (&Rule, &Arc<PreparedRule>)| match ready.as_ref() {
             _ if is_waiting => near::nothing(&rule.kind),
             PreparedRule::Plain(ready) => ready.facts(&rule.kind, view, place),

@@ -131,6 +131,17 @@ pub struct GateRules {
     /// Its `title` and `key_fields`; from feature level 11 on.
     #[n(6)]
     pub presentation: Option<Presentation>,
+    /// The name that it had before it was renamed; from feature level 16 on.
+    #[n(7)]
+    pub formerly: Option<String>,
+}
+
+impl GateRules {
+    /// The name under which its dedup windows, budgets and rate limits are stored.
+    #[must_use]
+    pub fn history_name(&self) -> &str {
+        self.formerly.as_deref().unwrap_or(&self.name)
+    }
 }
 
 /// One entry below `gate.resources`.
@@ -388,12 +399,18 @@ impl PolicySet {
         }
     }
 
+    /// The name under which the dedup windows, budgets and rate limits of a scope are stored.
+    #[must_use]
+    pub fn history_name(&self, scope: ScopeRef) -> Option<&str> {
+        self.gate(scope).map(GateRules::history_name).or_else(|| self.name(scope))
+    }
+
     /// Identifies a scope in every version of the set that has it.
     #[must_use]
     pub fn scope_digest(&self, scope: ScopeRef) -> Digest {
         Digest::of_parts(&[
             scope.kind().as_bytes(),
-            self.name(scope).unwrap_or_default().as_bytes(),
+            self.history_name(scope).unwrap_or_default().as_bytes(),
         ])
     }
 

@@ -6,6 +6,7 @@ lookups:
   lines: {destination: shop, query: select * from lines where id = $1, params: [payload.id], rows: all, pin: all}
 gates:
   - name: refunds
+    formerly: credits
     resource: billing.refund
     trigger: write
     when: {if: payload.amount > 5, message: Ask first.}

@@ -4,5 +4,6 @@ pub(crate) mod administer;
 pub(crate) mod checks;
 pub(crate) mod cluster;
 pub(crate) mod freezes;
+mod history;
 pub(crate) mod settings;
 mod warnings;

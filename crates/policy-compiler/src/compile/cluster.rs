@@ -7,8 +7,8 @@ use policy::ApprovalRule;
 use policy::rules::RuleKind;
 use policy::set::{PolicySet, Rule, RuleList};
 use types::levels::{
-    CONDITIONS_LEVEL, LOOKUP_OPTIONS_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL, SHADOW_LEVEL,
-    STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL,
+    CONDITIONS_LEVEL, FORMER_NAMES_LEVEL, LOOKUP_OPTIONS_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL,
+    SHADOW_LEVEL, STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL,
 };
 
 use super::Problem;
@@ -93,6 +93,10 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
     let shadows = shadows.map(|list| ("mode: shadow", SHADOW_LEVEL, list.document, list.line));
     let others = quotas.chain(lists).chain(lookups).chain(conditions).chain(shadows);
     let others = others.chain(declarations).chain(presentations).chain(newer_variables(set));
+    let renamed = set.gates.iter().chain(&set.shadow_gates).filter(|gate| gate.formerly.is_some());
+    let renamed =
+        renamed.map(|gate| ("formerly", FORMER_NAMES_LEVEL, gate.rules.document, gate.rules.line));
+    let others = others.chain(renamed);
     for (word, needed, document, line) in others.filter(|(_, needed, ..)| *needed > level) {
         let (file, message) = (set.place(document, line).file, needs_level(word, needed, level));
         problems.push(Problem { file, line, column: 1, message, nearest: None });

@@ -131,7 +131,7 @@ fn read_gates(node: &Node, document: u32, contents: &mut Contents, report: &mut 
 #[rustfmt::skip]
 const GATE: &[&str] = &[
     "name", "trigger", "resource", "policies", WHEN, "records", "one_record", "parts", "keys",
-    "title", "key_fields", "mode",
+    "title", "key_fields", "mode", "formerly",
 ];
 
 /// The values of a gate's `mode`.
@@ -157,6 +157,7 @@ fn read_gate(
 ) -> Option<(GateRules, Node)> {
     let name_node = report.required(node, fields, "name")?;
     let name = report.name(name_node, "the gate's name")?;
+    let formerly = fields.get("formerly").and_then(|node| report.name(node, "the former name"));
     let trigger = match fields.get("trigger") {
         Some(trigger) => Some(report.name(trigger, "the trigger")?),
         None => None,
@@ -180,7 +181,7 @@ fn read_gate(
     let records = read_declaration(fields, report)?;
     let records = Some(records).filter(|declared| declared != RecordDeclaration::NONE);
     let presentation = read_presentation(fields, report);
-    let gate = GateRules { name, trigger, resource, rules, when, records, presentation };
+    let gate = GateRules { name, trigger, resource, rules, when, records, presentation, formerly };
     Some((gate, name_node.clone()))
 }
 

@@ -242,6 +242,7 @@ impl Building {
     fn finish(mut self, files: &[&SourceFile]) -> Result<Compiled, Vec<Problem>> {
         self.refuse_equal_names();
         if self.problems.is_empty() {
+            self.refuse_shared_history();
             self.refuse_unreadable_lookups();
         }
         if !self.problems.is_empty() {
@@ -275,6 +276,23 @@ impl Building {
         }
         set.named.sort_by(|one, other| one.id.cmp(&other.id));
         Ok(Compiled { set, warnings: self.warnings })
+    }
+
+    /// Gates whose `formerly` would have them count in the same windows and budgets.
+    fn refuse_shared_history(&mut self) {
+        let gates = self.contents.iter().flat_map(|one| one.gates.iter().chain(&one.shadow_gates));
+        let mut owners = BTreeMap::new();
+        for (gate, node) in gates {
+            let (name, history) = (&gate.name, gate.history_name());
+            let Some(other) = owners.insert(history, name) else { continue };
+            let message = format!(
+                "the gates `{other}` and `{name}` cannot both have the history of `{history}`; \
+                 remove a `formerly`, or choose another name"
+            );
+            let file = self.documents[gate.rules.document as usize].file.clone();
+            let (line, column) = (node.line, node.column);
+            self.problems.push(Problem { file, line, column, message, nearest: None });
+        }
     }
 
     /// Look-ups that are too many, that need their own answer, or that end too long a chain.

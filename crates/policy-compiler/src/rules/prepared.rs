@@ -32,7 +32,7 @@ use crate::rules::Site;
 #[derive(Clone, Copy)]
 pub(crate) struct RuleScope<'a> {
     pub(crate) scope: ScopeRef,
-    pub(crate) name: &'a str,
+    pub(crate) history_name: &'a str,
 }
 
 impl RuleScope<'_> {

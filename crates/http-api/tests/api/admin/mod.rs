@@ -3,6 +3,7 @@
 pub(crate) mod agents;
 pub(crate) mod cluster;
 pub(crate) mod freezes;
+pub(crate) mod history;
 pub(crate) mod levels;
 pub(crate) mod policies;
 pub(crate) mod quotas;

@@ -278,7 +278,7 @@ async fn new_policies_warn_of_empty_totals_and_of_lookups_that_will_fail() {
     let query = "query: 'select $1', params: [payload.order]";
     let cases = [
         (REFUNDS.replace("max: 150", "max: 200"), None),
-        (REFUNDS.replace("USD", "EUR"), Some("has another measure, currency or calendar")),
+        (REFUNDS.replace("USD", "EUR"), Some("measure, currency or calendar")),
         (REFUNDS.replace("name: customer", "name: c"), Some("budget `c` is new and starts empty")),
         (format!("{REFUNDS}{order}"), Some("sees only intents for `address` from now on")),
         (REFUNDS.replace("shop", "shoq"), Some("there is no destination `shoq`")),

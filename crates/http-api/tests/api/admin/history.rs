@@ -1,0 +1,90 @@
+//! What a change of policies forgets, and how a renamed gate keeps it.
+
+use serde_json::json;
+use types::levels::FORMER_NAMES_LEVEL;
+
+use crate::support::{TestApi, TestResponse};
+
+const DEDUP: &str = "idempotency_key: {window_seconds: 600, keys: [vendor, invoice]}";
+const BUDGET: &str = "budgets: [{name: daily, sum: payload.invoice, max: 1, within: 24h}]";
+const RATE: &str = "rate_limits: {per_agent_per_hour: 1, of: gate}";
+const ORDER: &str = "hold_after: {resource: pay, same: payload.vendor, within: 1h}";
+
+fn gate(name: &str, rule: &str) -> String {
+    format!("- {{name: {name}, resource: pay, policies: [{{{rule}}}]}}\n")
+}
+
+async fn apply(api: &TestApi, gates: &str) -> TestResponse {
+    let set = json!({ "policies": { "gates": format!("gates:\n{gates}") } });
+    api.put("/v1/policies", &api.admin, set).await
+}
+
+async fn warnings(api: &TestApi, gates: &str) -> String {
+    apply(api, gates).await.is(200).body["warnings"].to_string()
+}
+
+async fn may_pay(api: &TestApi) -> bool {
+    let intent = json!({ "resource": "pay", "payload": { "vendor": "Acme", "invoice": 1 } });
+    api.post("/v1/intents", &api.agent, intent).await.body["status"] == "approved"
+}
+
+#[tokio::test]
+async fn an_edit_warns_exactly_if_it_forgets() {
+    let edits = [
+        ("first", "second"),
+        ("first", "second, formerly: first"),
+        ("first", "first, formerly: other"),
+        ("first", "first, mode: shadow"),
+        ("vendor, invoice", "invoice, vendor"),
+        ("600", "900"),
+        ("600", "600, normalize: [case]"),
+        ("daily", "day"),
+        ("24h", "48h"),
+        ("24h", "24h, per: [payload.vendor]"),
+        ("same: payload.vendor", "same: payload.invoice"),
+    ];
+    for rule in [DEDUP, BUDGET, RATE, ORDER] {
+        let gates = gate("first", rule) + &gate("rest", "require_approval_over: 5");
+        for (old, new) in edits.into_iter().filter(|(old, _)| gates.contains(old)) {
+            let api = TestApi::open().await;
+            apply(&api, &gates).await.is(200);
+            assert!(may_pay(&api).await, "{rule}");
+            let said = warnings(&api, &gates.replace(old, new)).await;
+            // With a new `normalize`, an old window is found only by its exact spelling.
+            let has_forgotten = may_pay(&api).await || new.contains("normalize");
+            assert_eq!(said.contains("forgets"), has_forgotten, "{rule}, {new}: {said}");
+            assert!(!new.ends_with("formerly: first") || said == "[]", "{rule}: {said}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_second_rename_is_told_the_name_that_has_the_history() {
+    let api = TestApi::open().await;
+    apply(&api, &gate("second, formerly: first", DEDUP)).await.is(200);
+    assert!(may_pay(&api).await);
+    let said = warnings(&api, &gate("third, formerly: second", DEDUP)).await;
+    assert!(said.contains("give it `formerly: first`"), "{said}");
+    let corrected = gate("third, formerly: first", DEDUP);
+    apply(&api, &corrected).await.is(200);
+    assert!(!may_pay(&api).await);
+    let said = warnings(&api, &corrected.replace("pay", "payment")).await;
+    assert!(said.contains("forgets its open dedup windows for `pay`"), "{said}");
+}
+
+#[tokio::test]
+async fn a_former_name_needs_its_level_and_belongs_to_one_gate() {
+    let api = TestApi::at_level(FORMER_NAMES_LEVEL - 1, false).await;
+    let renamed = gate("second, formerly: first", DEDUP);
+    for (other, expected) in [
+        ("third", "`formerly` needs feature level"),
+        ("first", "cannot both have the history of `first`"),
+        ("third, formerly: first", "cannot both have the history of `first`"),
+    ] {
+        let refused = apply(&api, &(gate(other, DEDUP) + &renamed)).await.body;
+        assert!(
+            refused["error"].is_string() && refused.to_string().contains(expected),
+            "{refused}"
+        );
+    }
+}
