@@ -23,6 +23,7 @@ pub(super) struct Authority {
     pub(super) http: Client,
     pub(super) metadata: IssuerMetadata,
     pub(super) resource: String,
+    pub(super) omits_resource: bool,
     pub(super) audience: Option<String>,
     pub(super) scopes: Vec<String>,
 }
@@ -62,8 +63,10 @@ pub(super) async fn discover(
             next: "check --upstream, or pass --upstream-issuer and --upstream-resource",
         })?,
     };
-    let issuer = select_issuer(settings.issuer.as_ref(), published.as_ref())
-        .map_err(|what| Error { what, next: "name the right issuer with --upstream-issuer" })?;
+    let next = "name the right issuer with --upstream-issuer; if the MCP server has another name \
+                for it, pass that with --upstream-issuer-alias";
+    let issuer =
+        select_issuer(settings, published.as_ref()).map_err(|what| Error { what, next })?;
     let http = oauth_http::client(match &settings.issuer {
         Some(_) => Reach::Private,
         None if is_loopback(server) => Reach::Loopback,
@@ -71,7 +74,8 @@ pub(super) async fn discover(
     });
     let metadata = issuer_metadata(&http, &issuer).await.map_err(|why| Error {
         what: format!("the authorization server {issuer:?} cannot be used: {why}"),
-        next: "check that it is running; one on a private network needs --upstream-issuer",
+        next: "check that it is running; one on a private network or with another name needs \
+               --upstream-issuer",
     })?;
     let (resource, scopes) = published.map(|it| (it.resource, it.scopes_supported)).unzip();
     let resource = settings.resource.clone().or(resource).unwrap_or_else(|| canonical(url));
@@ -79,7 +83,8 @@ pub(super) async fn discover(
         true => scopes.flatten().unwrap_or_default(),
         false => settings.scopes.clone(),
     };
-    Ok(Authority { http, metadata, resource, audience: settings.audience.clone(), scopes })
+    let (omits_resource, audience) = (settings.omits_resource, settings.audience.clone());
+    Ok(Authority { http, metadata, resource, omits_resource, audience, scopes })
 }
 
 /// The value of a parameter in a `WWW-Authenticate` header.
@@ -157,13 +162,14 @@ async fn resource_metadata(
 }
 
 fn select_issuer(
-    configured: Option<&String>,
+    settings: &UpstreamOAuth,
     published: Option<&ResourceMetadata>,
 ) -> Result<String, String> {
     let named = published.map_or(&[][..], |published| &published.authorization_servers);
-    match (configured, named) {
+    let has_alias = settings.issuer_alias.as_ref().is_some_and(|alias| named.contains(alias));
+    match (&settings.issuer, named) {
         (None, []) => Err("the MCP server publishes no OAuth metadata that names an issuer".into()),
-        (Some(issuer), [_, ..]) if !named.contains(issuer) => {
+        (Some(issuer), [_, ..]) if !named.contains(issuer) && !has_alias => {
             Err(format!("the MCP server accepts tokens of {named:?}, not of {issuer:?}"))
         }
         (Some(issuer), _) | (None, [issuer, ..]) => Ok(issuer.clone()),

@@ -1,7 +1,7 @@
 //! Requests to a token endpoint. The crate `oauth2` implements every grant but token exchange.
 //!
-//! Invariant: every request names the server as its `resource` (RFC 8707), and no error contains a
-//! secret, whatever the issuer repeats.
+//! Invariant: every request names the server as its `resource` (RFC 8707) unless the operator has
+//! turned that off, and no error contains a secret, whatever the issuer repeats.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -114,9 +114,10 @@ impl TokenEndpoint {
 
     /// The parameters that name the server.
     pub(super) fn target(&self) -> Vec<(&'static str, &str)> {
-        let Authority { resource, audience, .. } = &self.authority;
+        let Authority { resource, omits_resource, audience, .. } = &self.authority;
         let audience = audience.as_deref().map(|audience| ("audience", audience));
-        [("resource", resource.as_str())].into_iter().chain(audience).collect()
+        let resource = (!omits_resource).then_some(("resource", resource.as_str()));
+        resource.into_iter().chain(audience).collect()
     }
 
     async fn send_exchange(&self, subject: &str) -> Result<BasicTokenResponse, Failure> {

@@ -37,7 +37,7 @@ pub(super) async fn sign_in(
     configured: Option<Registration>,
     settings: &SignInSettings,
 ) -> Result<(TokenEndpoint, Issued), Error> {
-    let page = authorization_endpoint(&authority.metadata)?;
+    let page = authorization_endpoint(&authority.metadata, settings)?;
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, settings.callback_port));
     let listener = Listener::bind(address, None).await;
     let next = "name a free port with --upstream-callback-port";
@@ -53,7 +53,7 @@ pub(super) async fn sign_in(
     };
     let endpoint = TokenEndpoint { authority, client };
     let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
-    let (url, state) = authorization_url(&endpoint, page, redirect.clone(), challenge);
+    let (url, state) = authorization_url(&endpoint, page, redirect.clone(), challenge, settings);
     (settings.show)(url.as_str());
     let failed = |why| Error {
         what: format!("the sign-in has failed: {why}"),
@@ -66,13 +66,24 @@ pub(super) async fn sign_in(
     Ok((endpoint, issued.map_err(|error| failed(error.why))?))
 }
 
-fn authorization_endpoint(metadata: &IssuerMetadata) -> Result<AuthUrl, Error> {
-    let mut methods = metadata.code_challenge_methods_supported.iter().flatten();
-    let has_pkce = methods.any(|method| method == "S256");
+fn authorization_endpoint(
+    metadata: &IssuerMetadata,
+    settings: &SignInSettings,
+) -> Result<AuthUrl, Error> {
+    let (has_pkce, next) = match &metadata.code_challenge_methods_supported {
+        Some(methods) => (
+            methods.iter().any(|method| method == "S256"),
+            "enable it there, or choose another grant with --upstream-oauth",
+        ),
+        None => (
+            settings.assumes_pkce,
+            "if it checks PKCE without saying so in its metadata, pass --upstream-assume-pkce",
+        ),
+    };
     let url = metadata.authorization_endpoint.clone().filter(|_| has_pkce);
     url.and_then(|url| AuthUrl::new(url).ok()).ok_or_else(|| Error {
         what: format!("{} offers no authorization code flow with PKCE (S256)", metadata.issuer),
-        next: "enable it there, or choose another grant with --upstream-oauth",
+        next,
     })
 }
 
@@ -103,6 +114,7 @@ fn authorization_url(
     page: AuthUrl,
     redirect: RedirectUrl,
     challenge: PkceCodeChallenge,
+    settings: &SignInSettings,
 ) -> (url::Url, CsrfToken) {
     let Authority { scopes, metadata, .. } = &endpoint.authority;
     let client = BasicClient::new(ClientId::new(endpoint.client.id.clone()))
@@ -112,12 +124,16 @@ fn authorization_url(
         .authorize_url(CsrfToken::new_random)
         .add_scopes(scopes.iter().filter(|it| *it != OFFLINE_ACCESS).cloned().map(Scope::new))
         .set_pkce_challenge(challenge);
+    let mut parameters = settings.parameters.clone();
     // On its own, it would replace the issuer's default scopes.
     let offered = metadata.scopes_supported.iter().flatten().filter(|_| !scopes.is_empty());
     if offered.chain(scopes).any(|scope| scope == OFFLINE_ACCESS) {
         // OpenID Connect grants a refresh token only after a prompt for consent.
         request = request.add_scope(Scope::new(OFFLINE_ACCESS.into()));
-        request = request.add_extra_param("prompt", "consent");
+        parameters.entry("prompt".into()).or_insert_with(|| "consent".into());
+    }
+    for (name, value) in parameters {
+        request = request.add_extra_param(name, value);
     }
     for (name, value) in endpoint.target() {
         request = request.add_extra_param(name, value);

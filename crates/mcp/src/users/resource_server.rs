@@ -27,6 +27,8 @@ pub struct UserSettings {
     pub audiences: Vec<String>,
     /// The scopes that every token must have.
     pub scopes: Vec<String>,
+    /// The start of those scopes that the issuer leaves out of its tokens.
+    pub scope_prefix: Option<String>,
     /// The claim that names the user.
     pub user_claim: String,
 }
@@ -50,6 +52,12 @@ impl ResourceServer {
         if let Some(scope) = settings.scopes.iter().find(|scope| !is_scope(scope)) {
             let next = "pass each scope with an --oauth-scope of its own";
             return Err(Error { what: format!("{scope:?} is not a valid scope"), next });
+        }
+        if let Some(prefix) = &settings.scope_prefix
+            && !settings.scopes.iter().any(|scope| scope.starts_with(prefix))
+        {
+            let next = "pass the whole scope with --oauth-scope, as clients must request it";
+            return Err(Error { what: format!("no required scope starts with {prefix:?}"), next });
         }
         let audiences = match settings.audiences.is_empty() {
             true => vec![resource.clone()],
@@ -107,8 +115,12 @@ impl ResourceServer {
                 self.challenge(StatusCode::UNAUTHORIZED, Some("invalid_token"), why)
             }
         })?;
-        let UserSettings { scopes, user_claim, .. } = &self.settings;
-        if let Some(missing) = scopes.iter().find(|scope| !access.scopes.contains(scope)) {
+        let UserSettings { scopes, scope_prefix, user_claim, .. } = &self.settings;
+        let is_granted = |scope: &str| {
+            let short = scope_prefix.as_deref().and_then(|prefix| scope.strip_prefix(prefix));
+            access.scopes.iter().any(|granted| granted == scope || Some(granted.as_str()) == short)
+        };
+        if let Some(missing) = scopes.iter().find(|scope| !is_granted(scope)) {
             let why = format!("the access token lacks the scope {missing}; sign in again");
             return Err(self.challenge(StatusCode::FORBIDDEN, Some("insufficient_scope"), why));
         }

@@ -34,6 +34,10 @@ pub(super) struct UserArgs {
     /// Scope that every access token must have (repeatable), e.g. crm:write
     #[arg(long, value_name = "SCOPE", requires = "oauth_issuer")]
     oauth_scope: Vec<String>,
+    /// Start of the required scopes that the authorization server leaves out of its tokens, e.g.
+    /// api://crm-proxy/
+    #[arg(long, value_name = "TEXT", requires = "oauth_scope")]
+    oauth_scope_prefix: Option<String>,
     /// Claim of the access token that names the user, e.g. email
     #[arg(long, value_name = "CLAIM", default_value = "sub", requires = "oauth_issuer")]
     oauth_user_claim: String,
@@ -53,6 +57,10 @@ pub(super) struct UpstreamArgs {
     /// except that token exchange defaults to --oauth-issuer
     #[arg(long, value_name = "URL", requires = "upstream_oauth")]
     upstream_issuer: Option<String>,
+    /// Another name under which the MCP server's metadata lists that authorization server, e.g.
+    /// https://id.example/
+    #[arg(long, value_name = "URL", requires = "upstream_issuer")]
+    upstream_issuer_alias: Option<String>,
     /// The proxy's client id at the authorization server, e.g. crm-proxy. Without one, the
     /// authorization code flow registers a client
     #[arg(long, value_name = "ID", requires = "upstream_oauth")]
@@ -71,6 +79,11 @@ pub(super) struct UpstreamArgs {
     /// the MCP server's metadata
     #[arg(long, value_name = "URL", requires = "upstream_oauth")]
     upstream_resource: Option<String>,
+    /// Send no `resource` parameter, for authorization servers that refuse it. Requires
+    /// --upstream-scope
+    // The scopes then select the API, so the MCP server must not be the one to choose them.
+    #[arg(long, requires = "upstream_scope")]
+    upstream_omit_resource: bool,
     /// The `audience` parameter of token requests, for authorization servers that need one, e.g.
     /// crm
     #[arg(long, value_name = "TEXT", requires = "upstream_oauth")]
@@ -83,6 +96,13 @@ pub(super) struct UpstreamArgs {
     /// free port
     #[arg(long, value_name = "PORT", requires = "upstream_oauth")]
     upstream_callback_port: Option<u16>,
+    /// Sign in with PKCE even if the authorization server's metadata does not mention it
+    #[arg(long, requires = "upstream_issuer")]
+    upstream_assume_pkce: bool,
+    /// Further parameter of the sign-in's URL (repeatable), e.g. access_type=offline
+    #[arg(long, value_name = "NAME=VALUE", requires = "upstream_oauth",
+        value_parser = sign_in_parameter)]
+    upstream_sign_in_parameter: Vec<(String, String)>,
     /// Sign in, store the tokens in --upstream-token-file, and exit
     #[arg(long, requires = "upstream_token_file")]
     pub(super) upstream_sign_in: bool,
@@ -102,6 +122,7 @@ impl UserArgs {
             resource: self.oauth_resource.clone(),
             audiences: self.oauth_audience.clone(),
             scopes: self.oauth_scope.clone(),
+            scope_prefix: self.oauth_scope_prefix.clone(),
             user_claim: self.oauth_user_claim.clone(),
         })
     }
@@ -131,16 +152,21 @@ impl UpstreamArgs {
         Ok(Some(UpstreamOAuth {
             grant,
             issuer,
+            issuer_alias: self.upstream_issuer_alias.clone(),
             client_id: self.upstream_client_id.clone(),
             client_secret,
             scopes: self.upstream_scope.clone(),
             resource: self.upstream_resource.clone(),
+            omits_resource: self.upstream_omit_resource,
             audience: self.upstream_audience.clone(),
         }))
     }
 
     fn grant(&self, name: GrantName, has_users: bool) -> Result<Grant, Failure> {
-        let signs_in = self.upstream_token_file.is_some() || self.upstream_callback_port.is_some();
+        let signs_in = self.upstream_token_file.is_some()
+            || self.upstream_callback_port.is_some()
+            || self.upstream_assume_pkce
+            || !self.upstream_sign_in_parameter.is_empty();
         match name {
             GrantName::AuthorizationCode if has_users => {
                 Err(Failure::usage("all users would act as the one person who signs in")
@@ -150,10 +176,14 @@ impl UpstreamArgs {
                 token_file: self.upstream_token_file.clone(),
                 callback_port: self.upstream_callback_port.unwrap_or(0),
                 replaces_stored: self.upstream_sign_in,
+                assumes_pkce: self.upstream_assume_pkce,
+                parameters: self.upstream_sign_in_parameter.iter().cloned().collect(),
                 show: show_sign_in,
             })),
-            _ if signs_in => Err(Failure::usage("nobody signs in with this grant")
-                .next("remove --upstream-token-file and --upstream-callback-port")),
+            _ if signs_in => Err(Failure::usage("nobody signs in with this grant").next(
+                "remove --upstream-token-file, --upstream-callback-port, --upstream-assume-pkce \
+                 and --upstream-sign-in-parameter",
+            )),
             GrantName::TokenExchange if !has_users => {
                 Err(Failure::usage("token exchange needs the access tokens of users")
                     .next("pass --listen and --oauth-issuer"))
@@ -172,6 +202,21 @@ pub(super) async fn check_agent(client: &Client) -> Result<(), Failure> {
     }
     Err(Failure::refused("--oauth-issuer needs the API key of an agent that may verify users")
         .next("have an admin run `qgate agent register NAME --verifies-users`, and use that key"))
+}
+
+fn sign_in_parameter(text: &str) -> Result<(String, String), String> {
+    #[rustfmt::skip]
+    const RESERVED: [&str; 9] = [
+        "audience", "client_id", "code_challenge", "code_challenge_method", "redirect_uri",
+        "resource", "response_type", "scope", "state",
+    ];
+    match text.split_once('=') {
+        None | Some(("", _)) => Err("expected NAME=VALUE, such as access_type=offline".into()),
+        Some((name, _)) if RESERVED.contains(&name) => {
+            Err(format!("the proxy sets `{name}` itself"))
+        }
+        Some((name, value)) => Ok((name.into(), value.into())),
+    }
 }
 
 fn secret_in(path: &Path) -> Result<String, Failure> {
