@@ -1,9 +1,14 @@
 //! Mails in their wire format (MIME), which some APIs accept: `{"raw": "RnJvbTog…"}`.
 //! Rules find their recipients, subject, words and files as in a mail written in JSON.
 
+use std::borrow::Cow;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use mail_parser::{Address, Message, MessageParser, MimeHeaders as _, PartType};
+use mail_parser::parsers::MessageStream;
+use mail_parser::{
+    Address, Encoding, Message, MessageParser, MessagePart, MimeHeaders as _, PartType,
+};
 use serde_json::{Map, Value, json};
 
 use crate::reading::encoded::{Decoded, decoded};
@@ -16,52 +21,96 @@ const HEADERS: [&str; 9] =
 const HEADERS_AND_PARTS_MAX: usize = 20_000;
 /// Levels of mails that are attached to each other. Reading them takes stack for each level.
 const DEPTH_MAX: usize = 32;
+/// An encoded mail is copied when it is decoded, so it counts as this many levels.
+const ENCODED_LEVELS: usize = 8;
+/// The subtype that [`hide_attached`] gives to attached mails. It is as long as those it replaces.
+const HIDDEN: &str = "x-mail";
+/// Headers that share a line are parsed repeatedly. This many bytes of that are tolerated.
+const REPARSED_BYTES_MAX: usize = 4 * 1024 * 1024;
 
-/// Attached mails are nested more than [`DEPTH_MAX`] levels deep.
+/// A mail exceeds the limits on its nesting or its headers and parts.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct TooDeep;
+pub(crate) struct TooComplex;
 
 /// Whether a text is a mail or a multipart body with too many headers and parts to be parsed.
 pub(super) fn is_too_large(text: &str) -> bool {
-    let mut lines = text.lines().filter(|line| line.contains(':') || line.contains("--"));
-    (text.starts_with("--") || is_mail(text)) && lines.nth(HEADERS_AND_PARTS_MAX).is_some()
+    (text.starts_with("--") || is_mail(text)) && headers_and_parts(text) > HEADERS_AND_PARTS_MAX
+}
+
+fn headers_and_parts(text: &str) -> usize {
+    text.lines().filter(|line| line.contains(':') || line.contains("--")).count()
 }
 
 /// The mail that a text is.
-pub(crate) fn opened(text: &str) -> Option<Result<Value, TooDeep>> {
+pub(crate) fn opened(text: &str) -> Option<Result<Value, TooComplex>> {
     if !is_mail(text) {
         return upload(text);
     }
-    Some(parse(text)?.map(|mail| Value::Object(members(&mail))))
+    read(text.as_bytes(), 0, &mut 0).transpose()
 }
 
-fn parse(text: &str) -> Option<Result<Message<'_>, TooDeep>> {
-    let mail = MessageParser::default().parse(text)?;
-    if fits_depth(&mail, DEPTH_MAX) {
-        return Some(Ok(mail));
+/// `decoded_parts` counts the headers and parts that were found in encoded mails.
+fn read(raw: &[u8], depth: usize, decoded_parts: &mut usize) -> Result<Option<Value>, TooComplex> {
+    if depth > DEPTH_MAX || *decoded_parts > HEADERS_AND_PARTS_MAX {
+        return Err(TooComplex);
     }
-    // Dropping the mail as a whole would recurse through all its levels.
-    let mut parts = mail.parts;
-    while let Some(part) = parts.pop() {
-        if let PartType::Message(inner) = part.body {
-            parts.extend(inner.parts);
+    let raw = hide_attached(raw)?;
+    let mail = MessageParser::default().parse(&*raw);
+    mail.map(|mail| members(&mail, depth, decoded_parts).map(Value::Object)).transpose()
+}
+
+fn attached(
+    part: &MessagePart<'_>,
+    depth: usize,
+    decoded_parts: &mut usize,
+) -> Result<Value, TooComplex> {
+    let (raw, mut levels) = (part.contents(), 1);
+    if part.encoding != Encoding::None {
+        *decoded_parts += headers_and_parts(&String::from_utf8_lossy(raw));
+        levels = ENCODED_LEVELS;
+    }
+    Ok(read(raw, depth + levels, decoded_parts)?.unwrap_or_else(|| file_content(raw)))
+}
+
+/// Renames the content types in which the parser would look for further mails. It has no limit on
+/// their depth, and inside an encoded mail it recurses and copies the whole text for each of them.
+fn hide_attached(raw: &[u8]) -> Result<Cow<'_, [u8]>, TooComplex> {
+    let (mut hidden, mut parsed_bytes) = (Cow::Borrowed(raw), 0);
+    for colon in (0..raw.len()).filter(|at| raw[*at] == b':' && ends_in_content_type(&raw[..*at])) {
+        // This repeats if the first match was only in a comment.
+        loop {
+            let value = &hidden[colon + 1..];
+            let mut stream = MessageStream::new(value);
+            let header = stream.parse_content_type();
+            parsed_bytes += stream.offset();
+            if parsed_bytes > raw.len() + REPARSED_BYTES_MAX {
+                return Err(TooComplex);
+            }
+            let subtype = header.as_content_type().and_then(|kind| kind.subtype());
+            let Some(subtype @ ("rfc822" | "global" | "digest")) = subtype else { break };
+            let is_subtype = |word: &[u8]| word.eq_ignore_ascii_case(subtype.as_bytes());
+            let at = value.windows(HIDDEN.len()).position(is_subtype).ok_or(TooComplex)?;
+            hidden.to_mut()[colon + 1 + at..][..HIDDEN.len()].copy_from_slice(HIDDEN.as_bytes());
         }
     }
-    Some(Err(TooDeep))
+    Ok(hidden)
 }
 
-fn fits_depth(mail: &Message<'_>, levels: usize) -> bool {
-    let mut attached = mail.parts.iter().filter_map(|part| part.message());
-    attached.all(|inner| levels > 0 && fits_depth(inner, levels - 1))
+/// The parser ignores white space in the name of a header, which can also follow a boundary.
+fn ends_in_content_type(text: &[u8]) -> bool {
+    let name = "content-type";
+    let letters = text.iter().rev().filter(|byte| !byte.is_ascii_whitespace());
+    letters.take(name.len()).map(u8::to_ascii_lowercase).eq(name.bytes().rev())
 }
 
 /// The fields of a multipart body. Its files are what it is about, unlike those of a mail.
-fn upload(text: &str) -> Option<Result<Value, TooDeep>> {
+fn upload(text: &str) -> Option<Result<Value, TooComplex>> {
     let (boundary, part) = text.strip_prefix("--")?.split_once('\n')?;
     part.get(..8).filter(|name| name.eq_ignore_ascii_case("content-"))?;
     let boundary = boundary.trim_end();
     let whole = format!("Content-Type: multipart/mixed; boundary=\"{boundary}\"\r\n\r\n{text}");
-    let Ok(form) = parse(&whole)? else { return Some(Err(TooDeep)) };
+    let Ok(whole) = hide_attached(whole.as_bytes()) else { return Some(Err(TooComplex)) };
+    let form = MessageParser::default().parse(&*whole)?;
     let mut fields = Map::new();
     for (at, part) in form.parts.iter().enumerate().filter(|(_, part)| !part.is_multipart()) {
         let name = part.content_disposition().and_then(|header| header.attribute("name"));
@@ -111,7 +160,11 @@ fn is_mail(text: &str) -> bool {
     known >= 2
 }
 
-fn members(mail: &Message<'_>) -> Map<String, Value> {
+fn members(
+    mail: &Message<'_>,
+    depth: usize,
+    decoded_parts: &mut usize,
+) -> Result<Map<String, Value>, TooComplex> {
     let mut members = Map::new();
     let people = [("from", mail.from()), ("to", mail.to()), ("cc", mail.cc()), ("bcc", mail.bcc())];
     for (name, addresses) in people {
@@ -126,13 +179,14 @@ fn members(mail: &Message<'_>) -> Map<String, Value> {
     for (at, part) in mail.parts.iter().enumerate() {
         let is_file = mail.attachments.iter().any(|file| usize::try_from(*file) == Ok(at));
         let content = match &part.body {
+            _ if part.is_content_type("message", HIDDEN) => attached(part, depth, decoded_parts)?,
             PartType::Text(text) => Value::from(text.as_ref()),
             PartType::Html(html) if !is_file => {
                 members.insert("html".into(), html.as_ref().into());
                 continue;
             }
             PartType::Html(html) => html.as_ref().into(),
-            PartType::Message(inner) => Value::Object(self::members(inner)),
+            PartType::Message(_) => return Err(TooComplex),
             PartType::Binary(bytes) | PartType::InlineBinary(bytes) => file_content(bytes),
             PartType::Multipart(_) => continue,
         };
@@ -146,7 +200,7 @@ fn members(mail: &Message<'_>) -> Map<String, Value> {
     if !files.is_empty() {
         members.insert("attachments".into(), files.into());
     }
-    members
+    Ok(members)
 }
 
 /// The text of a file. Other contents are encoded again, and then judged like any encoded file.
@@ -173,18 +227,6 @@ fn mailboxes(addresses: &Address<'_>) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn deeply_nested_mails_are_not_read() {
-        let level = "To: a@x.example\r\nContent-Type: message/rfc822\r\n\r\n";
-        let nested = |depth| level.repeat(depth) + "Subject: last\r\n\r\nhi";
-        assert!(matches!(opened(&nested(DEPTH_MAX)), Some(Ok(_))));
-        for depth in [DEPTH_MAX + 1, HEADERS_AND_PARTS_MAX] {
-            assert_eq!(opened(&nested(depth)), Some(Err(TooDeep)), "{depth}");
-            let form = format!("--cut\r\nContent-Length: 1\r\n{}", nested(depth));
-            assert_eq!(opened(&form), Some(Err(TooDeep)), "{depth} in a form");
-        }
-    }
 
     #[test]
     fn a_mail_reads_as_its_parts() {

@@ -15,6 +15,7 @@ mod indentation;
 mod json;
 mod keys;
 mod lookups;
+mod mails;
 mod manual;
 mod merge_tags;
 mod named;
