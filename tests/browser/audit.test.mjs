@@ -7,6 +7,7 @@ import path from "node:path";
 import { test } from "node:test";
 
 import { checkScreen, openPage, press, sees, signIn } from "./support/browser.mjs";
+import { startCrm } from "./support/crm.mjs";
 import { ROOT, startGate, until } from "./support/gate.mjs";
 import { startHistory } from "./support/history.mjs";
 import { reads } from "./support/intents.mjs";
@@ -282,6 +283,27 @@ test("the audit page", async (t) => {
         await reads(own.locator("main"), "A gate in shadow mode would have held the write to a, but"
             + " was not enforced. These rules objected: require_approval in trial.");
         await reads(own.locator("main"), /verified (\d+) of \1 entries/);
+    });
+
+    await t.test("says that a previewed write was held only if it was", async (t) => {
+        const policy = "gates: [{name: crm, resource: '*', policies: [require_approval_if_clears]}]";
+        const other = await startGate(t, { policy });
+        await startCrm(t, other, { rows: [{ id: "a", phone: "1" }, { id: "b", phone: "2" }] });
+        for (const [id, phone] of [["a", "3"], ["b", ""]]) {
+            const records = [{ id, set: { phone } }];
+            await other.submit({ resource: "crm.contacts", payload: { records } });
+        }
+        await until("one write is done and one is held", async () => {
+            const found = await other.ask("GET", "/v1/audit/entries?kind=held,executed");
+            return found.entries.length === 2;
+        });
+        await signed(other);
+        const own = await openPage(t, other, { key: other.keys.auditor });
+        await own.getByRole("link", { name: "Audit", exact: true }).click();
+        await reads(own.locator("main"), "and clear 1. The gate held it for approval.");
+        await reads(own.locator("main"), /verified (\d+) of \1 entries/);
+        assert.equal(await own.getByText("held it for approval").count(), 1);
+        assert.equal(await own.getByText("needed a preview").count(), 2);
     });
 
     await t.test("is not offered to an agent", async () => {

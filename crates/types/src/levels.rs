@@ -62,5 +62,3 @@ pub const RELEASE_CHECKS_LEVEL: u32 = 16;
 pub const LOOKUP_OPTIONS_LEVEL: u32 = 16;
 /// A gate can state its former name.
 pub const FORMER_NAMES_LEVEL: u32 = 16;
-/// Waiting for a preview is recorded apart from waiting for approval.
-pub const PREVIEW_WAIT_LEVEL: u32 = 16;

@@ -117,7 +117,7 @@ fn execution_sentence(who: &str, leaf: &Leaf) -> String {
         }
         LeafBody::GivenBack { .. } => "The attempt ended before anything was written.".into(),
         LeafBody::Drifted(..) => {
-            "The records had changed since the preview, so the gate held it again.".into()
+            "The records had changed since the preview, so the gate had to read them again.".into()
         }
         LeafBody::RollbackBegan(rollback) => format!("{who} requested the rollback {rollback}."),
         LeafBody::WebhookRegistered { .. } => format!("{who} registered a webhook for it."),
@@ -158,6 +158,7 @@ fn submitted(body: &LeafBody, has_standing_approval: bool) -> String {
         return String::new();
     };
     let decision = match phase {
+        Phase::Held if !body.holds_for_review() => "needed a preview to decide".into(),
         Phase::Held => format!("held it for {approvals_needed} approval(s)"),
         Phase::Allowed if has_standing_approval => "required approval".into(),
         other => format!("{} it", other.name()),
@@ -170,27 +171,31 @@ fn submitted(body: &LeafBody, has_standing_approval: bool) -> String {
 
 /// A further sentence with the rules that did not allow the intent, if there are any.
 fn objections(reasons: &[LeafReason]) -> String {
-    let rules =
-        reasons.iter().filter(|reason| reason.outcome > Outcome::Allow).map(|reason| match &reason
-            .source
-        {
-            RuleSource::Gate(name) | RuleSource::Policy(name) => {
-                format!("{} in {name}", reason.rule)
-            }
-            RuleSource::Default | RuleSource::System => reason.rule.clone(),
-        });
+    let objects = |one: &&LeafReason| one.outcome > Outcome::Allow && !one.is_preview_pending();
+    let rules = reasons.iter().filter(objects).map(|reason| match &reason.source {
+        RuleSource::Gate(name) | RuleSource::Policy(name) => {
+            format!("{} in {name}", reason.rule)
+        }
+        RuleSource::Default | RuleSource::System => reason.rule.clone(),
+    });
     let rules = rules.collect::<Vec<_>>().join(", ");
     if rules.is_empty() { rules } else { format!(" These rules objected: {rules}.") }
 }
 
 fn preview(read: &LeafRows) -> String {
-    match read.counts {
+    let found = match read.counts {
         Some(counts) => format!(
             "The gate previewed {} record(s). The write would change {} field(s), and clear {}.",
             counts.records, counts.changed_fields, counts.cleared_fields
         ),
         None => "The gate could not read the records for a preview.".into(),
-    }
+    };
+    let decision = match read.outcome {
+        None | Some(Outcome::Allow) => "",
+        Some(Outcome::Hold | Outcome::Duplicate) => " The gate held it for approval.",
+        Some(Outcome::Block) => " Policy blocked it, so nobody could approve it.",
+    };
+    format!("{found}{decision}")
 }
 
 fn outcome(phase: Phase, effect: Option<Effect>) -> String {

@@ -97,9 +97,7 @@ fn record_hold(state: &dyn Read, end: &Leaf, intent: IntentId, phase: Phase) -> 
 /// The position of the leaf that began the hold, if the intent is held after these leaves.
 fn hold_start<'a>(bodies: impl Iterator<Item = &'a LeafBody>) -> Option<usize> {
     bodies.enumerate().fold(None, |start, (position, body)| match body {
-        LeafBody::Submitted { phase: Phase::Held, .. }
-        | LeafBody::PolicyChanged { .. }
-        | LeafBody::Drifted(..) => start.or(Some(position)),
+        body if body.holds_for_review() => start.or(Some(position)),
         body if phase_after_hold(body).is_some() => None,
         _ => start,
     })
@@ -142,11 +140,12 @@ mod tests {
         };
         let drifted = LeafBody::Drifted(ExecutionId(1), None);
         let (allowed, other) = (LeafBody::Allowed, LeafBody::Expiring);
-        let cases: [(&[&LeafBody], _); 4] = [
+        let cases: [(&[&LeafBody], _); 5] = [
             (&[&other],                               None),
             (&[&other, &rejudged, &rejudged, &other], Some(1)),
             (&[&rejudged, &allowed],                  None),
-            (&[&rejudged, &allowed, &drifted],        Some(2)),
+            (&[&rejudged, &allowed, &drifted],        None),
+            (&[&rejudged, &allowed, &rejudged],       Some(2)),
         ];
         for (bodies, start) in cases {
             assert_eq!(hold_start(bodies.iter().copied()), start, "{bodies:?}");

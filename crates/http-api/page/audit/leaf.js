@@ -70,7 +70,8 @@ const BODIES = {
     36: unfreezing("unfreeze_vote_recorded"),
     37: unfreezing("unfrozen"),
     38: "preview_requested",
-    39: ([[, , , fault = null]]) => [fault === null ? "preview_read" : "preview_failed"],
+    39: ([[, , , fault = null, result]]) => [fault === null ? "preview_read" : "preview_failed",
+        OUTCOMES[result] && { outcome: OUTCOMES[result] }],
     40: "execution_drifted",
     41: ([rollback]) => ["rollback_requested", { rollback: intent(rollback) }],
     42: ([[, probe = null]]) => [probe === null ? "destination_resumed" : "destination_paused"],
@@ -125,6 +126,17 @@ export function compare(entry, bytes) {
     } catch {
         // Bytes that were changed can have any shape.
         return null;
+    }
+}
+
+/** Whether these are the bytes of a submit that waited for a preview before it was decided. */
+export function awaitsPreview(bytes) {
+    try {
+        const [, , , , , , , , [, fields]] = decode(bytes), reasons = fields[8];
+        return reasons.some(([, rule]) => rule === "preview_pending");
+    } catch {
+        // Bytes that were changed can have any shape.
+        return false;
     }
 }
 

@@ -8,12 +8,18 @@ import { el } from "../dom.js";
 import { CHANNELS, LINK_NAME } from "../intent/story.js";
 import { inWords, more } from "../intent/trail.js";
 import { EFFECTS, count, counted, decimal, localTime } from "../words.js";
+import { awaitsPreview } from "./leaf.js";
+import { fromBase64 } from "./proof.js";
 
 /** Names that a sentence lists before it counts the rest. */
 const LISTED_MAX = 20;
 /** The names under which the gate lists its own actions. */
 const GATE_NAMES = ["system", "executor"];
 const DECISIONS = { held: "held it for approval", allowed: "allowed it", blocked: "blocked it" };
+const AFTER_PREVIEW = {
+    hold: " The gate held it for approval.",
+    block: " Policy blocked it, so nobody could approve it.",
+};
 const WOULD_HAVE = { hold: "held", duplicate: "refused", block: "blocked" };
 const REFUSALS = {
     no_role: "no rule gives them a role", unusable_claims: "their claims could not be used",
@@ -42,6 +48,8 @@ const link = (id, title) => el("a", { href: intentAddress(id), title: id }, titl
 const standing = (m) => t`the standing approval ${code(m.standing_approval_id)}`;
 const freeze = (m) => t`the freeze ${code(m.freeze_id)}`;
 const rule = ({ rule: name, gate }) => [code(name), gate && t` in ${strong(gate)}`];
+const decision = ({ phase }, { leaf }) => (awaitsPreview(fromBase64(leaf))
+    ? "needed a preview to judge it" : DECISIONS[phase] ?? `set it to ${phase}`);
 const failure = (m) => EFFECTS[m.effect] ?? EFFECTS.unknown;
 
 function list(items, show = strong) {
@@ -76,8 +84,8 @@ const limits = (m) => more({ ...m, scope: null, owner: null, agent: null }) ?? "
  */
 export const TOPICS = {
     "Intents": {
-        intent_submitted: (m, { who }) => t`${who} requested a write to ${strong(m.destination)}.
-            The gate ${DECISIONS[m.phase] ?? `set it to ${m.phase}`} under policy version
+        intent_submitted: (m, { who, entry }) => t`${who} requested a write to
+            ${strong(m.destination)}. The gate ${decision(m, entry)} under policy version
             ${m.policy_version}.`,
         submission_continued: (_, { it }) => t`The gate recorded more rule results for ${it}.`,
         evidence_recorded: (m, { it }) => t`The gate recorded ${[
@@ -96,10 +104,12 @@ export const TOPICS = {
         policy_changed: (m, { it }) => t`The gate judged ${it} again under policy version
             ${m.policy_version}. Earlier approvals are void.`,
         preview_requested: (_, { who, it }) => t`${who} requested a preview of ${it}.`,
-        preview_read: ({ counts: c }, { it }) => t`The gate previewed ${it}.${c && t` It would
-            change ${counted(c.changed_fields, "field")} in ${counted(c.changed_records, "record")},
-            and clear ${count(c.cleared_fields)}.`}`,
-        preview_failed: (_, { it }) => t`The gate could not preview ${it}.`,
+        preview_read: ({ counts: c, outcome }, { it }) => t`The gate previewed ${it}.${c && t` It
+            would change ${counted(c.changed_fields, "field")} in
+            ${counted(c.changed_records, "record")}, and clear
+            ${count(c.cleared_fields)}.`}${AFTER_PREVIEW[outcome]}`,
+        preview_failed: (m, { it }) => t`The gate could not preview
+            ${it}.${AFTER_PREVIEW[m.outcome]}`,
         cancelled: (_, { who, it }) => t`${who} cancelled ${it}.`,
         expiring: (_, { it }) => t`The gate reminded reviewers that ${it} expires soon.`,
         expired: (_, { it }) => t`Time ran out for ${it}, so it expired.`,
@@ -150,8 +160,8 @@ export const TOPICS = {
         execution_reported_late: (m, { it }) => t`A late report on an earlier attempt at ${it} said
             “${inWords(m.said)}”.`,
         execution_given_back: (_, { it }) => t`An attempt at ${it} ended before it wrote anything.`,
-        execution_drifted: (_, { it }) => t`The gate held ${it} again, because the target no longer
-            matched what was approved.`,
+        execution_drifted: (_, { it }) => t`The gate stopped ${it}, because the target no longer
+            matched its preview.`,
         left_to_people: (_, { it }) => t`The gate stopped retrying ${it}, and left it to a person.`,
         destination_paused: (m) => t`The circuit breaker of ${strong(m.destination)}
             opened${until(m.next_try_at)}.`,

@@ -80,7 +80,7 @@ function keyFigures(found) {
             all > 0 && `from ${counted(found.agents_total, "agent")}`),
         figure("Allowed", count(allowed + standing), entered("allowed"),
             standing > 0 ? `${count(standing)} by standing approval` : share(allowed)),
-        figure("Held", count(held), entered("held"),
+        figure("Held", count(held), { kind: "held" },
             waiting > 0 ? el("a", { href: "#/queue" }, `${count(waiting)} awaiting approval`)
                 : share(held)),
         figure("Blocked", count(blocked), entered("blocked"), share(blocked)),

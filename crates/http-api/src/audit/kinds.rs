@@ -35,8 +35,8 @@ const ALIASES: [EventName; 11] = [
     },
     EventName {
         name: "held",
-        kinds: &[SUBMITTED, "policy_changed", "execution_drifted", LeafBody::REVISED],
-        only: Some(|body| body.phase() == Some(Phase::Held)),
+        kinds: &[SUBMITTED, "policy_changed", "preview_read", "preview_failed", LeafBody::REVISED],
+        only: Some(LeafBody::holds_for_review),
     },
     EventName {
         name: "executed",

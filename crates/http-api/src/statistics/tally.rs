@@ -9,11 +9,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::ControlFlow;
 
-use ledger::{
-    Fault, Leaf, LeafBody, LeafPeople, LeafReason, LeafShadow, PREVIEW_PENDING, Read, query,
-};
+use ledger::{Fault, Leaf, LeafBody, LeafPeople, LeafReason, LeafShadow, Read, query};
 use types::limits::{STATISTICS_AGENTS_MAX, STATISTICS_RULES_MAX};
-use types::{AgentId, IntentId, LogTime, NamespaceId, Outcome, Phase, RuleSource};
+use types::{AgentId, IntentId, LogTime, NamespaceId, Outcome, Phase};
 
 use crate::response::times::iso;
 use crate::statistics::catalog::{Catalog, gate_name, unlisted_rule};
@@ -113,6 +111,9 @@ impl Tally {
             }
             (LeafBody::Submitted { phase, policy_version, reasons, .. }, Some(id)) => {
                 let mut later = self.later.remove(&id).unwrap_or_default();
+                if later.is_undecided(&reasons) {
+                    return Ok(ControlFlow::Continue(()));
+                }
                 let submitted = Judgement {
                     decision: later.decision(phase),
                     version: policy_version,
@@ -207,7 +208,7 @@ impl Tally {
         submitted: Judgement,
         later: &LaterEvents,
     ) -> Result<Judgement, Fault> {
-        let needs_preview = submitted.reasons.iter().any(is_preview_pending);
+        let needs_preview = submitted.reasons.iter().any(LeafReason::is_preview_pending);
         if !needs_preview || later.previewed.is_none() || submitted.decision == Decision::Allowed {
             return Ok(submitted);
         }
@@ -236,8 +237,8 @@ impl Tally {
         }
         reasons.retain(|reason| reason.outcome == outcome);
         // Waiting for a preview explains a hold only if nothing else does.
-        if !reasons.iter().all(is_preview_pending) {
-            reasons.retain(|reason| !is_preview_pending(reason));
+        if !reasons.iter().all(LeafReason::is_preview_pending) {
+            reasons.retain(|reason| !reason.is_preview_pending());
         }
         let rules = self.rules_named(state, version, &reasons)?;
         let is_alone = rules.len() == 1;
@@ -349,6 +350,15 @@ impl LaterEvents {
         }
     }
 
+    /// Whether an intent with these reasons has only ever waited for its preview.
+    fn is_undecided(&self, reasons: &[LeafReason]) -> bool {
+        let mut objections = reasons.iter().filter(|reason| reason.outcome > Outcome::Allow);
+        // The reason for the preview comes last, so no rule has objected if it is the first.
+        objections.next().is_some_and(LeafReason::is_preview_pending)
+            && self.previewed.is_none()
+            && matches!(self.end, None | Some((Some(Review::Expired | Review::Cancelled), _)))
+    }
+
     /// The decision about an intent that entered this phase when it was submitted.
     fn decision(&self, phase: Phase) -> Decision {
         match (phase, self.previewed) {
@@ -358,10 +368,6 @@ impl LaterEvents {
             _ => Decision::Allowed,
         }
     }
-}
-
-fn is_preview_pending(reason: &LeafReason) -> bool {
-    reason.source == RuleSource::System && reason.rule == PREVIEW_PENDING
 }
 
 fn no_counts(rule: api::PolicyRule, policy_version: u64) -> api::RuleStatistics {

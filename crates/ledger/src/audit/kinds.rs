@@ -2,10 +2,11 @@
 //!
 //! Invariant: a name never changes, since clients search for it.
 
-use types::{AgentStatus, Phase};
+use types::{AgentStatus, Outcome, Phase, RuleSource};
 
 use crate::audit::LeafBody;
-use crate::audit::leaf::{LeafRetention, LeafTree};
+use crate::audit::leaf::{LeafReason, LeafRetention, LeafTree};
+use crate::intents::preview;
 use crate::people::events::LeafPeople;
 use crate::rows::outward::DeliveryStatus;
 
@@ -125,6 +126,20 @@ impl LeafBody {
         }
     }
 
+    /// Whether its intent is put before reviewers. An intent that waits for a preview is in the
+    /// phase `held` too, but only the judgement with that preview says whether anybody is asked.
+    #[must_use]
+    pub fn holds_for_review(&self) -> bool {
+        match self {
+            Self::Submitted { phase, reasons, .. } => {
+                *phase == Phase::Held && !reasons.iter().any(LeafReason::is_preview_pending)
+            }
+            Self::RowsRead(read) => read.outcome.is_some_and(|outcome| outcome > Outcome::Allow),
+            Self::PolicyChanged { .. } | Self::Revised(_) => true,
+            _ => false,
+        }
+    }
+
     /// The phase that its intent enters, if it changes that.
     #[must_use]
     pub fn phase(&self) -> Option<Phase> {
@@ -140,5 +155,13 @@ impl LeafBody {
             Self::Restored(restored) => restored.phase(),
             _ => None,
         }
+    }
+}
+
+impl LeafReason {
+    /// Whether it only says that the intent waits for its preview.
+    #[must_use]
+    pub fn is_preview_pending(&self) -> bool {
+        self.source == RuleSource::System && self.rule == preview::PENDING
     }
 }

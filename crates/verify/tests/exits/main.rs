@@ -3,6 +3,7 @@
 
 mod heads;
 mod log;
+mod previews;
 mod restore;
 mod saved;
 mod standing;

@@ -42,16 +42,20 @@ async fn an_intent_with_a_preview_counts_under_the_judgement_with_it() {
     let epoch = api.gate.take_over().await.unwrap();
     let [harmless, clearing] = [set_phone(&api, "a", "7").await, set_phone(&api, "b", "").await];
     let unread = set_phone(&api, "c", "7").await;
-    assert_eq!(
-        counters(rule(&statistics(&api, "").await, "preview_pending")),
-        "held=3 held_alone=3"
-    );
+    let held = async || {
+        let found =
+            api.get("/v1/audit/entries?kind=held", &api.auditor).await.is(200).body.to_string();
+        [&harmless, &clearing, &unread].map(|id| found.contains(id))
+    };
+    assert_eq!(statistics(&api, "").await["decisions"]["held"], 0);
+    assert_eq!(held().await, [false; 3]);
 
     // The rule is on another line by the time of the previews.
     apply(&api, json!({ "a": shop(&["require_approvals: 1", CLEARS]) })).await;
     preview(&api, epoch, &harmless, Some("a")).await;
     preview(&api, epoch, &clearing, Some("b")).await;
     preview(&api, epoch, &unread, None).await;
+    assert_eq!(held().await, [false, true, true]);
     decide(&api, &clearing, "reject").await;
     let found = statistics(&api, "").await;
     assert_eq!(counters(&found["decisions"]), "allowed=1 held=2");
