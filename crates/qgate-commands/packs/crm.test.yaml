@@ -31,3 +31,11 @@ tests:
         expect: hold
       - submit: { resource: crm.merge_contacts, payload: { id: c1, into: c2 } }
         expect: hold
+
+  - name: an import from a file can be approved
+    steps:
+      - submit:
+          resource: crm.contacts
+          payload: { file: leads.csv }
+        expect: hold
+      - { approve: alice, expect: allow }

@@ -52,3 +52,14 @@ tests:
               u98@x.example, u99@x.example, u100@x.example]
         expect: { decision: hold, message: more than 20 recipients }
       - expect: { decision: hold, rule: budgets }
+
+  - name: a mail with an Office document can be approved
+    steps:
+      - submit:
+          resource: email.send
+          payload:
+            to: ann@example.com
+            subject: Offer
+            attachments: [{ name: offer.docx, content: UEsDBBQABgAIAAAAIQDfpNJsWgEAACAFAAATAAgCW0NvbnRlbnRfVHlwZXNdLnhtbCCiBAIooAAC }]
+        expect: hold
+      - { approve: alice, expect: allow }

@@ -47,3 +47,11 @@ tests:
       - { approve: alice, expect: allow }
       - { at: +2d, submit: *payout, expect: { decision: hold, rule: hold_after } }
       - { at: +6d, submit: *payout, expect: allow }
+
+  - name: a refund without an amount can be approved
+    steps:
+      - submit:
+          resource: payments.refund
+          payload: { customer_id: ada, currency: USD }
+        expect: hold
+      - { approve: alice, expect: allow }

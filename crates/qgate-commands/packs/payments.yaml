@@ -2,14 +2,14 @@
 #
 # The rules expect the fields `amount` (in dollars, not cents), `currency`, and `customer_id` or
 # `payee_id`. Change the resources, the field names and the limits to yours. The budgets hold a
-# call in another currency.
+# call in another currency or without an amount.
 
 gates:
   - name: refunds
     resource: payments.refund
     policies:
       - block_when:
-          if: decimal(record.amount) <= 0
+          if: has(record.amount) && record.amount != null && decimal(record.amount) <= 0
           message: An amount must be positive.
       - block_if_pii: [card_number]
         message: Refer to a card by its token, never by its number.
@@ -26,7 +26,7 @@ gates:
     resource: payments.payout
     policies:
       - block_when:
-          if: decimal(record.amount) <= 0
+          if: has(record.amount) && record.amount != null && decimal(record.amount) <= 0
           message: An amount must be positive.
       - block_if_pii: [card_number]
         message: Refer to a card by its token, never by its number.

@@ -31,3 +31,16 @@ tests:
         expect: hold
       - submit: { resource: db.query, payload: { sql: "SELECT 'unfinished" } }
         expect: hold
+
+  - name: harmless calls that the gate cannot parse can be approved
+    steps:
+      - submit:
+          resource: db.query
+          payload: { sql: "SELECT data #> '{a}' FROM tickets WHERE deleted_at IS NULL OFFSET $1", params: [5] }
+        expect: hold
+      - { approve: alice, expect: allow }
+      - submit:
+          resource: db.query
+          payload: { describe: tickets }
+        expect: hold
+      - { approve: alice, expect: allow }

@@ -10,11 +10,20 @@ gates:
   - name: sql
     resource: db.*
     policies:
+      # Nobody can approve a call while a `block_when` cannot be evaluated. The second half of these
+      # two conditions rules out calls that lack the keywords, even as JSON escapes, so that people
+      # can approve other SQL that the gate cannot parse.
       - block_when:
-          if: sql.exists(s, s.verb in ["drop", "truncate"])
+          if: >-
+            sql.exists(s, s.verb in ["drop", "truncate"])
+            && (type(payload) == map ? payload.map(key, payload[key]) : [payload]).flatten().exists(value,
+              type(value) in [list, map] || type(value) == string && value.matches(r"(?i)(drop|truncate)\b|\\u00[4-7]"))
           message: Dropping and truncating are left to migrations.
       - block_when:
-          if: sql.exists(s, s.verb in ["update", "delete"] && !s.has_where)
+          if: >-
+            sql.exists(s, s.verb in ["update", "delete"] && !s.has_where)
+            && (type(payload) == map ? payload.map(key, payload[key]) : [payload]).flatten().exists(value,
+              type(value) in [list, map] || type(value) == string && value.matches(r"(?is)(update\b.*set|delete)\b|\\u00[4-7]"))
           message: This changes every row of the table. Add a WHERE clause.
       - require_approval_when:
           if: sql.exists(s, !s.is_read && !(s.verb in ["insert", "update", "delete"]))
