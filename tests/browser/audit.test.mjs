@@ -286,7 +286,7 @@ test("the audit page", async (t) => {
     });
 
     await t.test("says that a previewed write was held only if it was", async (t) => {
-        const policy = "gates: [{name: crm, resource: '*', policies: [require_approval_if_clears]}]";
+        const policy = "gates: [{name: g, resource: '*', policies: [require_approval_if_clears]}]";
         const other = await startGate(t, { policy });
         await startCrm(t, other, { rows: [{ id: "a", phone: "1" }, { id: "b", phone: "2" }] });
         for (const [id, phone] of [["a", "3"], ["b", ""]]) {

@@ -106,7 +106,7 @@ fn numbers_in_strings_are_never_ordered_wrongly() {
         ("5.0", "5"),
         ("+9", "1"),
         (" 900", "180"),
-        ("1E+3", "180"),
+        ("1E+1", "180"),
         (padded.as_str(), "180"),
     ];
     for (a, b) in pairs {
