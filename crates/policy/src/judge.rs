@@ -287,8 +287,13 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         let spoke = saying.is_some();
         if let Some(mut saying) = saying {
             let own = self.set.message(rule_place.scope, rule);
-            let is_certain = saying.outcome == Outcome::Block && rule_place.may_block;
-            if rule.kind.blocks() && !is_certain && !rule_place.is_near_match {
+            let is_unchecked = match &rule.kind {
+                _ if saying.outcome == Outcome::Block => !rule_place.may_block,
+                // They found nothing in what the gate can read, and ask a person to read the rest.
+                RuleKind::BlockIfPii(_) | RuleKind::BlockIfTerms(_) => false,
+                kind => kind.blocks() && !rule_place.is_near_match,
+            };
+            if is_unchecked {
                 self.note_unchecked(rule_place, rule.kind.key(), own);
             }
             if let Some(own) = own.filter(|_| saying.outcome > Outcome::Allow) {

@@ -14,6 +14,8 @@ gates:
       - require_approval_if_changes_over: { percent: 25, fields: [amount] }
         message: This changes the amount of a deal by more than a quarter.
       - require_approval_if_template_error
+      - block_if_pii: [card_number, api_key]
+        message: Card numbers and keys do not belong in the CRM.
       - reviser_may_approve: false
 
   - name: crm-deletions
@@ -27,23 +29,3 @@ gates:
     policies:
       - require_approval: always
         message: A merge cannot be undone.
-
-  # Nobody can approve a call that `block_if_pii` cannot read, so people check these instead.
-  # Change `file` in both conditions to the field in which your imports name their file.
-  - name: crm-files
-    resource: crm.*
-    policies:
-      - require_approval_when:
-          if: >-
-            type(payload) == map && type(payload.?file.orValue(null)) == string
-            && payload.file.matches(r"(?i)\.(csv|xlsx?)$")
-          message: The gate cannot read this file. Check the import for card numbers and keys.
-
-  - name: crm-secrets
-    resource: crm.*
-    when: >-
-      !(type(payload) == map && type(payload.?file.orValue(null)) == string
-        && payload.file.matches(r"(?i)\.(csv|xlsx?)$"))
-    policies:
-      - block_if_pii: [card_number, api_key]
-        message: Card numbers and keys do not belong in the CRM.
