@@ -121,7 +121,7 @@ impl Recorded {
         };
         let exact = read(Form::JsonText).map_err(|problems| {
             Failure::refused(format!("this intent cannot become a test: {}", problems[0].message))
-                .next("write the test by hand; docs/rules/testing.md describes the format")
+                .next("write the test by hand; docs/guides/policy/testing.md has the format")
         })?;
         let readable = read(Form::Yaml).ok().filter(|(_, test)| data(test) == data(&exact.1));
         Ok(readable.unwrap_or(exact))

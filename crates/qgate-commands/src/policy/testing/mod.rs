@@ -74,7 +74,7 @@ fn run_all(output: Output, directory: &Path, junit: Option<&Path>) -> Outcome {
     let place = directory.display();
     match (results.problems.len(), results.failed(), results.tests.len()) {
         (0, 0, 0) => Err(Failure::refused(format!("there are no tests in {place}"))
-            .next("add a file NAME.test.yaml; docs/rules/testing.md describes it")),
+            .next("add a file NAME.test.yaml; docs/guides/policy/testing.md describes it")),
         (0, 0, _) => Ok(Exit::Done),
         (0, failed, all) => Err(Failure::refused(format!("{failed} of {all} test(s) failed"))
             .next("correct the rule or the expectation at the lines above")),
