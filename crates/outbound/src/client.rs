@@ -216,6 +216,13 @@ impl OutboundAnswer {
         self.headers.get(name)?.to_str().ok()
     }
 
+    /// Every line of a header that may be repeated.
+    #[must_use]
+    pub fn header_lines(&self, name: &str) -> Vec<String> {
+        let lines = self.headers.get_all(name).iter();
+        lines.map(|line| String::from_utf8_lossy(line.as_bytes()).into_owned()).collect()
+    }
+
     /// How long the target asks to wait: `Retry-After` is a number of seconds or a date (RFC 9110,
     /// 10.2.3). A date counts by the target's clock if its answer has a `Date` header.
     #[must_use]

@@ -7,7 +7,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::LookupSource;
+use types::{LookupOptions, LookupSource};
 
 /// The key of the rule that holds when its condition is true.
 pub const REQUIRE_APPROVAL_WHEN: &str = "require_approval_when";
@@ -144,4 +144,7 @@ pub struct Lookup {
     /// item of a list, and the empty path is the whole answer.
     #[cbor(n(7), skip_if = "Vec::is_empty")]
     pub pins: Vec<String>,
+    /// `accept` and `follow_links`.
+    #[cbor(n(8), skip_if = "LookupOptions::is_default")]
+    pub options: LookupOptions,
 }

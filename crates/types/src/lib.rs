@@ -46,7 +46,9 @@ pub use ids::{
     NamespaceId, NodeId, ParseIdError, StandingId, WebhookId,
 };
 pub use intent::{Effect, PayloadKind, Phase, Proposal, Risk, RiskLevel};
-pub use lookup::{LookupAnswer, LookupRequest, LookupResult, LookupSource};
+pub use lookup::{
+    Incomplete, LookupAnswer, LookupOptions, LookupRequest, LookupResult, LookupSource,
+};
 pub use name::{NameFault, name_fault};
 pub use postgres::{Operation, PostgresTarget, TableName};
 pub use quota::{Quota, QuotaSubject};

@@ -26,6 +26,65 @@ pub enum LookupSource {
     Rows(#[n(0)] String),
 }
 
+/// A sign that an answer may be incomplete. It fails a look-up that does not accept it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
+pub enum Incomplete {
+    /// The answer has a next page.
+    #[n(0)]
+    FirstPage,
+    /// A 404 or 410 is a web page, so it may come from a proxy instead of the API.
+    #[n(1)]
+    Html404,
+    /// The answer is an old one from a cache.
+    #[n(2)]
+    Cached,
+    /// Row-level security may have hidden rows.
+    #[n(3)]
+    HiddenRows,
+}
+
+impl Incomplete {
+    /// Every sign.
+    pub const ALL: [Self; 4] = [Self::FirstPage, Self::Html404, Self::Cached, Self::HiddenRows];
+
+    /// Its name in a look-up's `accept`.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::FirstPage => "first_page",
+            Self::Html404 => "html_404",
+            Self::Cached => "cached",
+            Self::HiddenRows => "hidden_rows",
+        }
+    }
+}
+
+/// How a look-up treats answers that may be incomplete.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+pub struct LookupOptions {
+    /// `accept`: the signs that do not fail it.
+    #[n(0)]
+    pub accepted: Vec<Incomplete>,
+    /// `follow_links`: it reads the next pages that `Link` headers name.
+    #[n(1)]
+    pub follows_links: bool,
+}
+
+impl LookupOptions {
+    /// Whether the look-up declares nothing.
+    #[must_use]
+    pub fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Whether an answer with this sign is intended.
+    #[must_use]
+    pub fn accepts(&self, sign: Incomplete) -> bool {
+        self.accepted.contains(&sign)
+    }
+}
+
 /// One read of a destination.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct LookupRequest {
@@ -41,6 +100,9 @@ pub struct LookupRequest {
     /// The values of the keys as text, in the order of the source. They come from the agent.
     #[n(3)]
     pub keys: Vec<String>,
+    /// How an incomplete answer is treated.
+    #[cbor(n(4), skip_if = "LookupOptions::is_default")]
+    pub options: LookupOptions,
 }
 
 /// The result of one read.

@@ -1,8 +1,8 @@
 # Together, these documents use every key of the schema.
 lists: {vendors: [ACME-7]}
 lookups:
-  order: {destination: shop, id: payload.order, pin: [payee.iban, total]}
-  flights: {destination: shop, for_each: payload.flights, path: "/flights/{item}"}
+  order: {destination: shop, id: payload.order, pin: [payee.iban, total], accept: [cached]}
+  flights: {destination: shop, for_each: payload.flights, path: "/flights/{item}", follow_links: true}
   lines: {destination: shop, query: select * from lines where id = $1, params: [payload.id], rows: all, pin: all}
 gates:
   - name: refunds

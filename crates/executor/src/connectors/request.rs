@@ -84,6 +84,14 @@ impl<'a> Rendered<'a> {
         Ok(Self { target, key, marks, origin, url, headers, body })
     }
 
+    /// Makes it the request for the next page. Its secrets never go to another origin.
+    pub(crate) fn follow(&mut self, link: &str) -> Result<(), String> {
+        self.url = self.origin.resolve(&self.url, link).ok_or(
+            "the link to the next page does not have the destination's scheme, host and port",
+        )?;
+        Ok(())
+    }
+
     /// Its body, with marks in place of its secrets.
     pub(super) fn body(&self) -> &str {
         &self.body.text

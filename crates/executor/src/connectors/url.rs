@@ -8,7 +8,7 @@
 use outbound::{PATH, QUERY};
 use percent_encoding::{AsciiSet, percent_decode_str};
 use templates::secret_marks::{OPENING, pieces};
-use url::Url;
+use url::{Position, Url};
 
 /// The literal beginning of a URL template.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,6 +55,13 @@ impl Origin {
         let host = self.url.host_str().unwrap_or_default();
         // IPv6 addresses have brackets only in URLs.
         host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host)
+    }
+
+    /// The URL that a link in the answer for `current` leads to, if it has this origin.
+    pub(crate) fn resolve(&self, current: &str, link: &str) -> Option<String> {
+        let url = Url::parse(current).ok()?.join(link).ok()?;
+        let rest = &url[Position::BeforePath..Position::AfterQuery];
+        (url.origin() == self.url.origin()).then(|| format!("{}{rest}", self.text))
     }
 
     /// Checks a URL of this template after rendering, and again with its secrets in it.

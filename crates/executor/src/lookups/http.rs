@@ -1,16 +1,23 @@
-//! Look-ups over HTTP: one GET with the destination's headers.
+//! Look-ups over HTTP: a GET with the destination's headers for each page.
 //!
-//! Invariant: a record is found only by 200 with JSON, and missing only by 404 or 410.
+//! Invariant: a record is found only by 200 with JSON, and missing only by 404 or 410. Neither
+//! counts if the answer has a sign of being incomplete that the look-up does not accept.
+
+use std::time::Duration;
 
 use minijinja::{Value, context};
-use outbound::{Client, KeptConnection, OutboundAnswer, Redactor, Secrets};
+use outbound::{KeptConnection, OutboundAnswer, Redactor};
+use serde::de::IgnoredAny;
 use templates::template;
-use tokio::time::Instant;
-use types::limits::LOOKUP_ANSWER_BYTES_MAX;
-use types::{HttpTarget, LookupRequest, LookupSource, RestTarget, destination};
+use tokio::time::{Instant, sleep};
+use types::limits::{LOOKUP_CACHE_SECONDS_MAX, LOOKUP_WAIT_MS_MAX};
+use types::{
+    HttpTarget, Incomplete, LookupOptions, LookupRequest, LookupSource, RestTarget, destination,
+};
 
-use super::pool::Pooled;
-use super::{ReadResult, redacted, too_large, url};
+use super::pages::{Pages, next_link, sign_of_more};
+use super::pool::{Pool, Pooled};
+use super::{ReadResult, incomplete, redacted, too_large, url};
 use crate::connectors::answer;
 use crate::connectors::request::{ID, Rendered, Transport, Unanswered};
 use crate::connectors::url::Origin;
@@ -23,6 +30,8 @@ pub(super) struct Get {
     target: HttpTarget,
     /// What its URL is rendered with.
     variables: Value,
+    options: LookupOptions,
+    started: Instant,
 }
 
 impl Get {
@@ -66,43 +75,100 @@ impl Get {
             refuse_variables(&format!("header `{name}`"), value, None)?;
         }
         let mut headers = target.headers.clone();
-        if headers.iter().all(|(name, _)| !name.eq_ignore_ascii_case("accept")) {
-            headers.push(("Accept".into(), "application/json".into()));
+        let no_cache =
+            (!request.options.accepts(Incomplete::Cached)).then_some(("Cache-Control", "no-cache"));
+        for (default, value) in [("Accept", "application/json")].into_iter().chain(no_cache) {
+            if headers.iter().all(|(name, _)| !name.eq_ignore_ascii_case(default)) {
+                headers.push((default.into(), value.into()));
+            }
         }
         let (method, timeout_ms) = ("GET".into(), target.timeout_ms);
         Ok(Self {
             target: HttpTarget { method, url, headers, timeout_ms, ..HttpTarget::default() },
             variables: context! { id => key, record => context! { id => key } },
+            options: request.options.clone(),
+            started: Instant::now(),
         })
     }
 
-    /// Sends it. `write` is the request with which the destination is written to.
-    pub(super) async fn send(
+    /// Reads the answer. `write` is the request with which the destination is written to.
+    pub(super) async fn read(
         &self,
-        (client, secrets, namespace): (&Client, &Secrets, &str),
+        transport: &Transport<'_>,
         write: &HttpTarget,
-        kept: &mut Option<KeptConnection>,
+        pool: &Pool<KeptConnection>,
     ) -> ReadResult {
-        let rendered = Rendered::of("request", &self.target, &self.variables)?;
-        let keeps = LOOKUP_ANSWER_BYTES_MAX;
-        let transport = Transport { client, secrets, namespace, retries: None, keeps };
         let mut redactor = Redactor::new();
-        let answer = async {
-            self.learn_secrets(write, &transport, &mut redactor).await?;
-            rendered.get(&transport, &mut redactor, kept).await
+        let result = match self.learn_secrets(write, transport, &mut redactor).await {
+            Ok(()) => self.read_pages(transport, pool, &mut redactor).await,
+            Err(error) => Err(explained(error, &redactor)),
         };
-        match answer.await {
-            Ok(answer) => record(&answer, &redactor).map_err(|why| redactor.text(&why)),
-            Err(Unanswered::Unfit(why)) => Err(redactor.text(&why)),
-            Err(Unanswered::Secret(error)) => {
-                tracing::warn!(%error, "secret unavailable");
-                Err(error.code().into())
+        result.map_err(|why| redactor.text(&why))
+    }
+
+    async fn read_pages(
+        &self,
+        transport: &Transport<'_>,
+        pool: &Pool<KeptConnection>,
+        redactor: &mut Redactor,
+    ) -> ReadResult {
+        let mut request = Rendered::of("request", &self.target, &self.variables)?;
+        let mut earlier = Pages::default();
+        loop {
+            let answer = self.send(&request, transport, pool, redactor).await?;
+            let page = match record(&answer, &self.options, redactor)? {
+                Some(page) => page,
+                None if earlier.is_empty() => return Ok(None),
+                None => return Err(format!("the next page answered {}", answer.status_line())),
+            };
+            if self.options.accepts(Incomplete::FirstPage) {
+                return Ok(Some(page));
             }
-            Err(Unanswered::Send(error)) => {
-                // Hosts and addresses are for this node's log alone.
-                tracing::info!(error = redactor.text(&error.to_string()), "look-up failed");
-                Err(redactor.text(&error.public()))
+            let Some(link) = next_link(&answer) else {
+                let json = earlier.join(page)?;
+                let Some(sign) = sign_of_more(&answer, &json) else { return Ok(Some(json)) };
+                let why = format!("`{sign}` shows that the answer is only one page of a list");
+                return Err(incomplete(Incomplete::FirstPage, &why));
+            };
+            if !self.options.follows_links {
+                let why =
+                    "the answer has a next page, which is not read without `follow_links: true`";
+                return Err(incomplete(Incomplete::FirstPage, why));
             }
+            earlier.push(&page)?;
+            request.follow(&link)?;
+        }
+    }
+
+    /// Sends a request when the destination is not paused, and once more after a `Retry-After`.
+    async fn send(
+        &self,
+        request: &Rendered<'_>,
+        transport: &Transport<'_>,
+        pool: &Pool<KeptConnection>,
+        redactor: &mut Redactor,
+    ) -> Result<OutboundAnswer, String> {
+        let mut lease = pool.lease().await;
+        let mut is_retry = false;
+        loop {
+            while let Some(left) = pool.pause_left() {
+                if self.started.elapsed() + left > Duration::from_millis(LOOKUP_WAIT_MS_MAX) {
+                    let seconds = left.as_millis().div_ceil(1000);
+                    return Err(format!(
+                        "the target asked for a pause with `Retry-After`; try again in {seconds} s"
+                    ));
+                }
+                sleep(left).await;
+            }
+            let answer = request.get(transport, redactor, &mut lease.connection).await;
+            let answer = answer.map_err(|error| explained(error, redactor))?;
+            let is_busy = matches!(answer.status, 403 | 429 | 500..);
+            let Some(asked) = answer.retry_after().filter(|_| is_busy) else { return Ok(answer) };
+            pool.pause(asked);
+            if is_retry {
+                return Ok(answer);
+            }
+            is_retry = true;
         }
     }
 
@@ -141,10 +207,32 @@ fn refuse_variables(part: &str, text: &str, known: Option<&str>) -> Result<(), S
     }
 }
 
-fn record(answer: &OutboundAnswer, redactor: &Redactor) -> ReadResult {
+fn explained(error: Unanswered, redactor: &Redactor) -> String {
+    match error {
+        Unanswered::Unfit(why) => why,
+        Unanswered::Secret(error) => {
+            tracing::warn!(%error, "secret unavailable");
+            error.code().into()
+        }
+        Unanswered::Send(error) => {
+            // Hosts and addresses are for this node's log alone.
+            tracing::info!(error = redactor.text(&error.to_string()), "look-up failed");
+            error.public()
+        }
+    }
+}
+
+fn record(answer: &OutboundAnswer, options: &LookupOptions, redactor: &Redactor) -> ReadResult {
     let status = answer.status_line();
     match answer.status {
+        200 | 404 | 410 if is_stale(answer) && !options.accepts(Incomplete::Cached) => {
+            return Err(incomplete(Incomplete::Cached, "a cache sent a stale answer"));
+        }
         200 => {}
+        404 | 410 if is_web_page(answer) && !options.accepts(Incomplete::Html404) => {
+            let why = format!("the {status} is a web page, so it may come from a proxy");
+            return Err(incomplete(Incomplete::Html404, &why));
+        }
         404 | 410 => return Ok(None),
         300..=399 => {
             return Err(format!("the target answered {status}, and redirects are not followed"));
@@ -159,4 +247,22 @@ fn record(answer: &OutboundAnswer, redactor: &Redactor) -> ReadResult {
         let kind = answer.header("content-type").unwrap_or("no content type");
         format!("the target's answer is not JSON ({kind}): {error}")
     })
+}
+
+/// Whether `Age` (RFC 9111) or a `Warning` (RFC 7234) says that the answer is not current.
+fn is_stale(answer: &OutboundAnswer) -> bool {
+    let has = |name, test: fn(&str) -> bool| {
+        answer.header_lines(name).join(",").split(',').map(str::trim).any(test)
+    };
+    has("age", |age| age.parse().is_ok_and(|age: u64| age > LOOKUP_CACHE_SECONDS_MAX))
+        || has("warning", |warning| matches!(warning.get(..4), Some("110 " | "111 ")))
+}
+
+fn is_web_page(answer: &OutboundAnswer) -> bool {
+    let body = String::from_utf8_lossy(&answer.body).to_ascii_lowercase();
+    let kind = answer.header("content-type").unwrap_or_default().to_ascii_lowercase();
+    let is_html =
+        kind.contains("html") || body.contains("<html") || body.contains("<!doctype html");
+    // Some frameworks label every answer as HTML.
+    is_html && !body.trim().is_empty() && serde_json::from_str::<IgnoredAny>(&body).is_err()
 }

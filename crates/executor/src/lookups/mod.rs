@@ -8,8 +8,10 @@
 mod http;
 mod install;
 mod meters;
+mod pages;
 mod pool;
 mod postgres;
+mod row_security;
 mod statement;
 mod url;
 
@@ -18,12 +20,13 @@ use std::time::Duration;
 use outbound::{Client, KeptConnection, Redactor, Secrets};
 use serde_json::Value;
 use types::limits::LOOKUP_ANSWER_BYTES_MAX;
-use types::{Connector, Destination, LookupRequest, LookupResult};
+use types::{Connector, Destination, Incomplete, LookupRequest, LookupResult};
 
 use self::meters::LookupMeters;
 use self::pool::Pools;
 use self::postgres::KeptSession;
 use crate::connectors::postgres::SessionContext;
+use crate::connectors::request::Transport;
 use crate::connectors::short;
 
 pub use self::install::install;
@@ -102,7 +105,9 @@ impl Lookups {
             }
         };
         let pool = self.connections.get(namespace, destination, destination.concurrency);
-        get.send((client, secrets, namespace), write, &mut pool.lease().await.connection).await
+        let keeps = LOOKUP_ANSWER_BYTES_MAX;
+        let transport = Transport { client, secrets, namespace, retries: None, keeps };
+        get.read(&transport, write, &pool).await
     }
 }
 
@@ -113,6 +118,11 @@ fn redacted(json: &str, redactor: &Redactor) -> Result<String, serde_json::Error
     // Escapes may have hidden a secret from the first pass.
     let clean = redactor.json(value.clone());
     Ok(if clean == value { text } else { clean.to_string() })
+}
+
+/// The failure for a sign of an incomplete answer.
+fn incomplete(sign: Incomplete, why: &str) -> String {
+    format!("{why}; if that is intended, add `accept: [{}]` to the look-up", sign.name())
 }
 
 fn too_large() -> String {

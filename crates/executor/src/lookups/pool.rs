@@ -10,6 +10,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
+use types::limits::LOOKUP_PAUSE_MS_MAX;
 use types::{Destination, Digest};
 
 /// Even a busy connection is replaced after this long, so that changes of DNS records and of
@@ -33,6 +34,8 @@ pub(super) struct Pool<C> {
     permits: Semaphore,
     /// Each with the end of its last read, the most recent last.
     idle: Mutex<Vec<(C, Instant)>>,
+    /// The destination has asked for no requests before this time.
+    resumes: Mutex<Instant>,
 }
 
 /// The right to make one read.
@@ -57,7 +60,11 @@ impl<C> Pools<C> {
         size: u16,
     ) -> Arc<Pool<C>> {
         let key = (namespace.to_owned(), destination.name.clone(), destination.digest);
-        let new = || Pool { permits: Semaphore::new(size.into()), idle: Mutex::default() };
+        let new = || Pool {
+            permits: Semaphore::new(size.into()),
+            idle: Mutex::default(),
+            resumes: Mutex::new(Instant::now()),
+        };
         self.0.lock().entry(key).or_insert_with(|| Arc::new(new())).clone()
     }
 
@@ -68,8 +75,22 @@ impl<C> Pools<C> {
             let is_in_use = Arc::strong_count(pool) > 1;
             let mut idle = pool.idle.lock();
             idle.retain(|(_, since)| since.elapsed() < idle_max);
-            is_in_use || !idle.is_empty()
+            is_in_use || !idle.is_empty() || pool.pause_left().is_some()
         });
+    }
+}
+
+impl<C> Pool<C> {
+    /// Notes a `Retry-After`, which applies to all reads of the destination.
+    pub(super) fn pause(&self, asked: Duration) {
+        let until = Instant::now() + asked.min(Duration::from_millis(LOOKUP_PAUSE_MS_MAX));
+        let mut resumes = self.resumes.lock();
+        *resumes = until.max(*resumes);
+    }
+
+    /// How much longer the destination is paused, if it is.
+    pub(super) fn pause_left(&self) -> Option<Duration> {
+        self.resumes.lock().checked_duration_since(Instant::now()).filter(|left| !left.is_zero())
     }
 }
 

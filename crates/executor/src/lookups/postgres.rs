@@ -11,10 +11,10 @@ use tokio_postgres::Error;
 use tokio_postgres::error::{Severity, SqlState};
 use tokio_postgres::types::Type;
 use types::limits::{LOOKUP_ANSWER_BYTES_MAX, LOOKUPS_MS_MAX};
-use types::{LookupRequest, LookupSource, PostgresTarget};
+use types::{Incomplete, LookupRequest, LookupSource, PostgresTarget};
 
 use super::pool::Pooled;
-use super::{ReadResult, redacted, statement, too_large};
+use super::{ReadResult, incomplete, redacted, row_security, statement, too_large};
 use crate::connectors::postgres::session::{Session, SessionContext, TextParameter, Value};
 use crate::connectors::postgres::sql;
 use crate::connectors::records::Fault;
@@ -83,6 +83,7 @@ async fn rolled_back(connection: KeptSession) -> Option<KeptSession> {
 /// One read, checked as far as possible without a server.
 struct Query<'a> {
     target: &'a PostgresTarget,
+    request: &'a LookupRequest,
     /// `None` reads a row of the target's table.
     statement: Option<String>,
     is_single: bool,
@@ -118,22 +119,56 @@ impl<'a> Query<'a> {
             }
         };
         let keys = request.keys.iter().map(|key| TextParameter(key)).collect();
-        Ok(Self { target, statement, is_single, keys })
+        Ok(Self { target, request, statement, is_single, keys })
     }
 
     /// Begins a transaction and reads in it. The caller ends it.
     async fn run(&self, session: &Session) -> Result<Option<String>, Failure> {
+        if self.request.options.accepts(Incomplete::HiddenRows) {
+            return self.select(session, "").await;
+        }
+        let error = match self.select(session, row_security::REFUSE_FILTERING).await {
+            Err(Failure::Session(error)) => error,
+            result => return result,
+        };
+        let Some(refusal) = row_security::refusal(&error) else { return Err(error.into()) };
+        // An error with a context comes from within a function, whose plan cannot be seen.
+        if self.is_single && refusal.where_().is_none() {
+            session.run("ROLLBACK").await?;
+            let row = self.select(session, "").await?;
+            let is_reliable = row.is_some()
+                && match &self.request.source {
+                    LookupSource::Row(query) => {
+                        row_security::only_selects(session, query, &self.values()).await?
+                    }
+                    _ => true,
+                };
+            if is_reliable {
+                return Ok(row);
+            }
+        }
+        let why = format!("rows may be hidden from the database user ({})", refusal.message());
+        Err(Failure::Refused(incomplete(Incomplete::HiddenRows, &why)))
+    }
+
+    /// The server infers the type of an unknown parameter from its place in the query.
+    fn values(&self) -> Vec<Value<'_>> {
+        self.keys.iter().map(|key| (key as _, Type::UNKNOWN)).collect()
+    }
+
+    /// Begins a transaction with these further settings, and runs the query once.
+    async fn select(&self, session: &Session, settings: &str) -> Result<Option<String>, Failure> {
         // The server does not notice that a read was dropped, so it needs the same deadline.
         let most_ms = u32::try_from(LOOKUPS_MS_MAX).unwrap_or(u32::MAX);
         let statement_timeout_ms = self.target.statement_timeout_ms.min(most_ms);
         let limited = PostgresTarget { statement_timeout_ms, ..self.target.clone() };
-        session.run(&sql::reading(&limited)).await?;
+        let zone = if self.statement.is_some() { sql::DATABASE_TIME_ZONE } else { "" };
+        session.run(&format!("{}; {zone}; {settings}", sql::reading(&limited))).await?;
         let statement = match &self.statement {
             Some(statement) => statement,
             None => &self.record_statement(session).await?,
         };
-        // The server infers the type of an unknown parameter from its place in the query.
-        let keys: Vec<Value<'_>> = self.keys.iter().map(|key| (key as _, Type::UNKNOWN)).collect();
+        let keys = self.values();
         let mut stream = pin!(session.stream(statement, &keys).await?);
         let (mut rows, mut bytes) = (Vec::new(), 0);
         while let Some(row) = stream.try_next().await? {

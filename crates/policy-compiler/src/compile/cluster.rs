@@ -73,6 +73,8 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
     let lookups = set.lookups.iter().map(|lookup| {
         let (key, needed) = match lookup {
             _ if !lookup.pins.is_empty() => ("pin", LOOKUP_OPTIONS_LEVEL),
+            _ if !lookup.options.accepted.is_empty() => ("accept", LOOKUP_OPTIONS_LEVEL),
+            _ if lookup.options.follows_links => ("follow_links", LOOKUP_OPTIONS_LEVEL),
             _ => ("lookups", CONDITIONS_LEVEL),
         };
         (key, needed, lookup.document, lookup.line)

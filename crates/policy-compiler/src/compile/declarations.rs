@@ -4,7 +4,7 @@ use payloads::text::decimal::Decimal;
 use payloads::text::excerpt;
 use policy::declared::{Lookup, NamedList};
 use serde_json::Value;
-use types::LookupSource;
+use types::{Incomplete, LookupOptions, LookupSource};
 use yaml_reader::{Fields, Node, Report};
 
 use super::expressions::{check, read_expression, read_expressions};
@@ -14,8 +14,18 @@ pub(super) const LISTS: &str = "lists";
 /// The key of the look-ups.
 pub(super) const LOOKUPS: &str = "lookups";
 
-const LOOKUP: [&str; 8] =
-    ["destination", "id", "path", "query", "params", "rows", "for_each", "pin"];
+const LOOKUP: [&str; 10] = [
+    "destination",
+    "id",
+    "path",
+    "query",
+    "params",
+    "rows",
+    "for_each",
+    "pin",
+    "accept",
+    "follow_links",
+];
 
 /// The variables that a document declares, such as `lists.own_domains` and `lookup.order`.
 pub(super) fn variables(root: &Node) -> Vec<String> {
@@ -141,7 +151,39 @@ fn read_lookup(
         }
     };
     let pins = fields.get("pin").map_or(Some(Vec::new()), |pin| read_pins(pin, report))?;
-    Some(Lookup { name, destination, source, keys, for_each, document, line, pins })
+    let options = read_options(&fields, &source, report)?;
+    Some(Lookup { name, destination, source, keys, for_each, document, line, pins, options })
+}
+
+/// Reads `accept` and `follow_links`.
+fn read_options(
+    fields: &Fields<'_>,
+    source: &LookupSource,
+    report: &mut Report<'_>,
+) -> Option<LookupOptions> {
+    let mut options = LookupOptions::default();
+    let applies = |sign: &Incomplete| match source {
+        LookupSource::Record => true,
+        LookupSource::Path(_) => *sign != Incomplete::HiddenRows,
+        LookupSource::Row(_) | LookupSource::Rows(_) => *sign == Incomplete::HiddenRows,
+    };
+    if let Some(node) = fields.get("accept") {
+        report.text_list(node)?;
+        let signs = Incomplete::ALL.into_iter().filter(applies);
+        let valid: Vec<&str> = signs.clone().map(Incomplete::name).collect();
+        let names = node.list()?.iter().map(|item| report.word(item, "accept", &valid));
+        let names: Vec<&str> = names.collect::<Option<_>>()?;
+        options.accepted = signs.filter(|sign| names.contains(&sign.name())).collect();
+    }
+    if let Some(node) = fields.get("follow_links") {
+        options.follows_links = report.flag(node)?;
+        if !applies(&Incomplete::FirstPage) {
+            report.error(node, "a `query` has no pages; remove `follow_links`");
+        } else if options.follows_links && options.accepts(Incomplete::FirstPage) {
+            report.error(node, "`follow_links` reads all pages; remove it or `first_page`");
+        }
+    }
+    Some(options)
 }
 
 /// Reads `all`, or a list such as `[payee.iban, total]`.

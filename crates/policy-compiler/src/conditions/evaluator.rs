@@ -369,7 +369,8 @@ impl<'a> Evaluator<'a> {
         let read = reads.entry(id).or_insert_with_key(|(name, keys)| {
             let (destination, source) = (declared.destination.clone(), declared.source.clone());
             let (name, keys) = ((*name).to_owned(), keys.clone());
-            let request = LookupRequest { name, destination, source, keys };
+            let options = declared.options.clone();
+            let request = LookupRequest { name, destination, source, keys, options };
             match self.variables.inputs.answers.iter().find(|one| one.request == request) {
                 Some(answer) => Read::Answered(answer, parsed(answer)),
                 None => Read::Wanted(request),

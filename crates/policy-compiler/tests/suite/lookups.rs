@@ -2,7 +2,7 @@
 
 use policy_compiler::Engine;
 use types::Outcome::{Allow, Block, Hold};
-use types::{LookupAnswer, LookupResult, Outcome};
+use types::{Incomplete, LookupAnswer, LookupOptions, LookupResult, Outcome};
 
 use crate::common::{Ask, compiled, engine, refused, verdict};
 
@@ -132,5 +132,34 @@ fn a_pin_that_is_not_a_dot_path_is_refused() {
         ("lookups: {a: {destination: d, path: /a, pin: [a.*.b]}}",
          "1:47: a pinned path has no brackets or `*`; write `lines.price` to pin the price of \
           every item of `lines`"),
+    ]);
+}
+
+#[test]
+fn options_reach_the_read_and_need_feature_level_16() {
+    let cases = [
+        ("accept: [cached]", vec![Incomplete::Cached], false),
+        ("follow_links: true", vec![], true),
+    ];
+    for (option, accepted, follows_links) in cases {
+        let text = format!(
+            "lookups: {{a: {{destination: d, path: /a, {option}}}}}\n\
+             gates: [{{name: g, resource: r, policies: [block_when: lookup.a == null]}}]"
+        );
+        let facts = Ask::to("r").facts(&engine(&[("p.yaml", &text)]));
+        assert_eq!(facts.wanted()[0].options, LookupOptions { accepted, follows_links });
+        let set = compiled(&[("p.yaml", &text)]).set;
+        assert_eq!([15, 16].map(|level| policy_compiler::beyond_level(&set, level).len()), [1, 0]);
+    }
+}
+
+#[test]
+#[rustfmt::skip]
+fn options_that_cannot_apply_are_refused() {
+    refused(&[
+        ("lookups: {a: {destination: d, follow_links: true, query: select 1}}",
+         "1:45: a `query` has no pages; remove `follow_links`"),
+        ("lookups: {a: {destination: d, follow_links: true, path: /a, accept: [first_page]}}",
+         "1:45: `follow_links` reads all pages; remove it or `first_page`"),
     ]);
 }

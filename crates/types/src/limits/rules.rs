@@ -52,6 +52,14 @@ pub const LOOKUP_ANSWER_BYTES_MAX: usize = 256 * 1024;
 pub const LOOKUP_ANSWERS_BYTES_MAX: usize = 1024 * 1024;
 /// Time for all reads of one intent.
 pub const LOOKUPS_MS_MAX: u64 = 5_000;
+/// Pages that one read of a look-up follows, including the first.
+pub const LOOKUP_PAGES_MAX: usize = 20;
+/// The `Age` above which a look-up's answer is stale, in seconds.
+pub const LOOKUP_CACHE_SECONDS_MAX: u64 = 5;
+/// How long after its start a read may still wait for a `Retry-After`, in milliseconds.
+pub const LOOKUP_WAIT_MS_MAX: u64 = 3_000;
+/// How long a `Retry-After` can pause the look-ups of a destination, in milliseconds.
+pub const LOOKUP_PAUSE_MS_MAX: u64 = 600_000;
 /// The longest sliding window of a budget or an order rule: 366 days.
 pub const BUDGET_WINDOW_MS_MAX: u64 = 366 * 24 * 60 * 60 * 1_000;
 /// Different keys that one intent has in one budget or order rule.

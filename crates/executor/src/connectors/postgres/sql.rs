@@ -13,6 +13,9 @@ const SPELLING: &str = "SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO, 
      SET LOCAL IntervalStyle = 'postgres'; SET LOCAL extra_float_digits = 1; \
      SET LOCAL bytea_output = 'hex'";
 
+/// SQL that users wrote means what it means in their own sessions, for example in `current_date`.
+pub(crate) const DATABASE_TIME_ZONE: &str = "SET LOCAL TimeZone TO DEFAULT";
+
 /// The columns of a table: name, type with its length, type without.
 pub(super) const COLUMNS: &str = "SELECT a.attname::text, \
      pg_catalog.format_type(a.atttypid, a.atttypmod), pg_catalog.format_type(a.atttypid, -1) \

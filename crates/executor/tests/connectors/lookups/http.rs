@@ -7,8 +7,10 @@ use futures::future::join_all;
 use outbound::{AddressRule, Client, Roots, Secrets};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
+use types::Incomplete::{Cached, FirstPage, Html404};
 use types::LookupSource::{self, Record};
-use types::limits::LOOKUP_ANSWER_BYTES_MAX;
+use types::limits::{LOOKUP_ANSWER_BYTES_MAX, LOOKUP_PAGES_MAX};
+use types::{LookupOptions, LookupRequest};
 
 use super::{assert_fails, destination, request, shown};
 use crate::http::support::{Bench, CANARY, answer, request_of};
@@ -37,6 +39,24 @@ impl Shop {
     async fn read(&self, yaml: &str, source: LookupSource, keys: &[&str]) -> String {
         let destination = destination(&yaml.replace("BASE", &self.base));
         shown(self.lookups.read("default", &destination, &request(source, keys)).await)
+    }
+
+    /// Reads order 7 while the shop gives these answers; returns the result and the requests.
+    async fn exchange(&self, options: LookupOptions, answers: &[Vec<u8>]) -> (String, Vec<String>) {
+        let destination = destination(&WITH_TOKEN.replace("BASE", &self.base));
+        let request = LookupRequest { options, ..request(Record, &["7"]) };
+        let mut sent = Vec::new();
+        let server = async {
+            for answer in answers {
+                sent.push(self.accept(answer).await.1);
+            }
+            self.accept(b"").await.1
+        };
+        let result = tokio::select! {
+            result = self.lookups.read("default", &destination, &request) => result,
+            extra = server => panic!("one request too many: {extra}"),
+        };
+        (shown(result), sent)
     }
 
     /// Answers the first request of a new connection.
@@ -142,7 +162,7 @@ async fn only_200_with_json_is_a_record() {
         (answer(200, &largest),                            Ok(largest.as_str())),
         (answer(200, &echo),                               Ok("[\"[secret]\"]")),
         (answer(200, "[\"canary-4711\\/\\u00e9\"]"),       Ok("[\"[secret]\"]")),
-        (answer(404, "<html>"),                            Ok("not found")),
+        (answer(404, "{}"),                                Ok("not found")),
         (answer(410, ""),                                  Ok("not found")),
         (answer(200, &text(LOOKUP_ANSWER_BYTES_MAX + 1)),  Err("larger than 262144 bytes")),
         (answer(200, &format!("<html>{CANARY}")),          Err("a web page")),
@@ -222,4 +242,86 @@ fn a_read_only_document_has_no_intent_to_fill_its_templates() {
         let why = executor::connectors::check(&destination).unwrap_err();
         assert!(why.starts_with(expected), "{why}");
     }
+}
+
+fn with_header(status: u16, header: &str, body: &str) -> Vec<u8> {
+    format!("HTTP/1.1 {status} X\r\nConnection: close\r\n{header}\r\n\r\n{body}").into_bytes()
+}
+
+fn page(next: &str, body: &str) -> Vec<u8> {
+    with_header(200, &format!("Link: <{next}>; rel=\"next\""), body)
+}
+
+#[tokio::test]
+#[rustfmt::skip]
+async fn an_incomplete_answer_fails_unless_its_sign_is_accepted() {
+    let (json, html) = ("Content-Type: application/json", "Content-Type: text/html");
+    let cases = [
+        (200, "Link: </a>; rel=prev, </b?c=1,2>; REL=\"last Next\"", "[]", Some(FirstPage)),
+        (200, "Link: </a>; rel=prev\r\nLink: </é>; rel=next",        "[]", Some(FirstPage)),
+        (200, "Link: </next>; title=\"a; rel=next\"; rel=prev",      "[]", None),
+        (200, "Content-Range: 0-0/2", "[1]",                               Some(FirstPage)),
+        (200, "X-Total-Count: 1",     "[1]",                               None),
+        (200, json, r#"{"data": [], "has_more": true}"#,                   Some(FirstPage)),
+        (200, json, r#"{"value": [], "@odata.nextLink": "a"}"#,            Some(FirstPage)),
+        (200, json, r#"{"all": [], "paging": {"next": {"after": "1"}}}"#,  Some(FirstPage)),
+        (200, json, r#"{"data": [], "has_more": false, "next_url": ""}"#,  None),
+        (200, json, r#"{"tags": [], "next": "ship", "next_payment": 5}"#,  None),
+        (404, html, "<h1>No such site</h1>",                               Some(Html404)),
+        (410, json, "<HTML>",                                              Some(Html404)),
+        (404, html, "{}",                                                  None),
+        (200, "Age: 6", "{}",                                              Some(Cached)),
+        (404, "Age: 6", "{}",                                              Some(Cached)),
+        (200, "Age: 5", "{}",                                              None),
+        (200, "Warning: 110 - \"stale\"", "{}",                            Some(Cached)),
+    ];
+    let shop = Shop::new().await;
+    for (status, header, body, sign) in cases {
+        let answers = [with_header(status, header, body)];
+        if let Some(sign) = sign {
+            assert_fails(&shop.exchange(LookupOptions::default(), &answers).await.0, sign.name());
+        }
+        let options = LookupOptions { accepted: Vec::from_iter(sign), follows_links: false };
+        let (result, sent) = shop.exchange(options, &answers).await;
+        assert_eq!(result, if status == 200 { body } else { "not found" }, "{header}");
+        assert_eq!(sent[0].contains("cache-control: no-cache"), sign != Some(Cached));
+    }
+}
+
+#[tokio::test]
+async fn links_are_followed_within_the_origin_and_the_limits() {
+    let (shop, other) = (Shop::new().await, Shop::new().await);
+    let follow = || LookupOptions { follows_links: true, ..LookupOptions::default() };
+    let third = format!("{}/7?p=${{secret:token}}", shop.base);
+    let pages = [page("?p=2", "[1.10]"), page(&third, "[2]"), answer(200, "[3]")];
+    let (result, sent) = shop.exchange(follow(), &pages).await;
+    assert_eq!(result, "[1.10,2,3]");
+    assert!(sent[1].starts_with("GET /7?p=2 ") && sent[1].contains(CANARY), "{}", sent[1]);
+    assert!(sent[2].starts_with("GET /7?p=${secret:token} "), "{}", sent[2]);
+    let pages = [page("/8", r#"{"a": [1]}"#), answer(200, r#"{"a": [2]}"#)];
+    assert_eq!(shop.exchange(follow(), &pages).await.0, r#"{"a":[1,2]}"#);
+
+    let half = format!("[\"{}\"]", "a".repeat(LOOKUP_ANSWER_BYTES_MAX / 2));
+    let cases = [
+        (vec![page(&other.base, "[]")], "scheme, host and port"),
+        (vec![page("/8", "[]"), answer(404, "")], "the next page answered 404"),
+        (vec![page("/8", r#"{"a": [], "b": []}"#)], "cannot be joined"),
+        (vec![page("/7", "[]"); LOOKUP_PAGES_MAX], "more than 20 pages"),
+        (vec![page("/7", &half); 2], "larger than"),
+    ];
+    for (pages, reason) in cases {
+        assert_fails(&shop.exchange(follow(), &pages).await.0, reason);
+    }
+    other.assert_no_new_connection();
+}
+
+#[tokio::test]
+async fn retry_after_is_retried_once_or_pauses_the_destination() {
+    let (shop, plain) = (Shop::new().await, LookupOptions::default);
+    let busy = |seconds: u64| with_header(429, &format!("Retry-After: {seconds}"), "");
+    assert_eq!(shop.exchange(plain(), &[busy(0), answer(200, "1")]).await.0, "1");
+    assert_fails(&shop.exchange(plain(), &[busy(0), busy(0)]).await.0, "429");
+    assert_fails(&shop.exchange(plain(), &[busy(u64::MAX)]).await.0, "Retry-After");
+    shop.lookups.close_idle(Duration::ZERO);
+    assert_fails(&shop.exchange(plain(), &[]).await.0, "Retry-After");
 }

@@ -3,7 +3,7 @@
 mod http;
 mod postgres;
 
-use types::{Destination, LookupRequest, LookupResult, LookupSource};
+use types::{Destination, LookupOptions, LookupRequest, LookupResult, LookupSource};
 
 #[track_caller]
 fn destination(yaml: &str) -> Destination {
@@ -14,7 +14,13 @@ fn destination(yaml: &str) -> Destination {
 
 fn request(source: LookupSource, keys: &[&str]) -> LookupRequest {
     let keys = keys.iter().map(|key| (*key).to_owned()).collect();
-    LookupRequest { name: "order".into(), destination: "shop".into(), source, keys }
+    LookupRequest {
+        name: "order".into(),
+        destination: "shop".into(),
+        source,
+        keys,
+        options: LookupOptions::default(),
+    }
 }
 
 /// A result as one line that a table can compare.

@@ -7,6 +7,7 @@ use executor::lookups::Lookups;
 use futures::future::join_all;
 use outbound::{AddressRule, Client, Roots};
 use types::LookupSource::{self, Record};
+use types::{Incomplete, LookupOptions, LookupRequest};
 
 use super::{assert_fails, destination, request, shown};
 use crate::postgres::support::{CANARY, Scene};
@@ -17,13 +18,18 @@ const SESSION: &str = "select pg_backend_pid() as pid";
 struct Database {
     scene: Scene,
     lookups: Lookups,
+    options: LookupOptions,
 }
 
 impl Database {
     async fn new() -> Self {
         let scene = Scene::of(3).await;
         let client = Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), Roots::none());
-        Self { lookups: Lookups::new(client, scene.context.secrets.clone()), scene }
+        Self {
+            lookups: Lookups::new(client, scene.context.secrets.clone()),
+            scene,
+            options: LookupOptions::default(),
+        }
     }
 
     async fn read(&self, more: &str, source: LookupSource, keys: &[&str]) -> String {
@@ -50,7 +56,8 @@ impl Database {
             other => other,
         };
         let destination = destination(&yaml.replace("SCHEMA", schema));
-        shown(self.lookups.read(namespace, &destination, &request(source, keys)).await)
+        let request = LookupRequest { options: self.options.clone(), ..request(source, keys) };
+        shown(self.lookups.read(namespace, &destination, &request).await)
     }
 }
 
@@ -87,6 +94,7 @@ async fn rows_become_json_and_keys_stay_values() {
         (Record, &["4"], "not found"),
     ];
     let database = Database::new().await;
+    database.scene.admin.batch_execute("alter role gate set timezone = 'UTC'").await.unwrap();
     for (source, keys, expected) in cases {
         assert_eq!(database.read(TABLE, source.clone(), keys).await, expected, "{source:?}");
     }
@@ -164,4 +172,44 @@ async fn a_session_is_reused_until_either_side_closes_it() {
     database.lookups.close_idle(Duration::ZERO);
     let third = session().await;
     assert!(third.starts_with(r#"{"pid""#) && third != second, "{third}");
+}
+
+#[tokio::test]
+#[rustfmt::skip]
+async fn an_answer_that_hidden_rows_may_change_fails_unless_that_is_accepted() {
+    let mut database = Database::new().await;
+    let hide = "alter table contacts enable row level security;
+        create policy own on contacts using (id = 1);
+        create function contacts_above(n int) returns bigint language plpgsql
+        set search_path from current
+        as 'begin return (select count(*) from contacts where id > n); end'";
+    database.scene.admin.batch_execute(hide).await.unwrap();
+    let by_id = || row("select id from contacts where id = $1;");
+    assert_eq!(database.read(TABLE, by_id(), &["1"]).await, r#"{"id": 1}"#);
+    assert!(database.read(TABLE, Record, &["1"]).await.contains("a1@example.com"));
+    let cases = [
+        (Record,                                                             "not found"),
+        (by_id(),                                                            "not found"),
+        (rows("select id from contacts where id <= $1"),                     r#"[{"id": 1}]"#),
+        (row("select count(*) as n from contacts where id = $1"),            r#"{"n": 0}"#),
+        (row("select exists (select from contacts where id = $1) as n"),     r#"{"n": false}"#),
+        (row("select id from contacts where id <= $1 order by -id limit 1"), r#"{"id": 1}"#),
+        (row("select b.id from contacts a left join contacts b on b.id = $1"), r#"{"id": null}"#),
+        (row("select contacts_above($1) as n"),                              r#"{"n": 0}"#),
+    ];
+    for (source, expected) in cases {
+        database.options.accepted.clear();
+        assert_fails(&database.read(TABLE, source.clone(), &["2"]).await, "hidden_rows");
+        database.options.accepted.push(Incomplete::HiddenRows);
+        assert_eq!(database.read(TABLE, source, &["2"]).await, expected);
+    }
+}
+
+#[tokio::test]
+async fn a_query_uses_the_time_zone_of_the_database() {
+    let database = Database::new().await;
+    let zone = "alter database postgres set timezone = 'Asia/Tokyo'";
+    database.scene.admin.batch_execute(zone).await.unwrap();
+    let query = row("select (timestamptz '2024-05-15 23:00Z')::date as day");
+    assert_eq!(database.read("", query, &[]).await, r#"{"day": "2024-05-16"}"#);
 }
