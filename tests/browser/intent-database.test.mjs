@@ -58,7 +58,8 @@ test("a statement shows its rows, and the measured ones after a cascade was roll
     await update.or(tables.getByText("public.comments")).waitFor();
     if (await update.isVisible()) await update.click();
     await reads(tables, /public.tickets 10 measured .* public.comments 490 measured/);
-    await reads(page, "it affected more rows than were approved");
+    await reads(page, "its rows differed from the approved ones");
+    await reads(page, /The gate cannot identify the rows of public.comments/);
     await reads(page.locator("#changed"), "Rows of public.comments: 0 → 490");
     assert.equal(sql("SELECT count(*) FROM comments"), "490");
     await checkScreen(page, "statement-measured");

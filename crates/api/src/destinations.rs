@@ -227,6 +227,10 @@ pub struct CompiledDestination {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub statements: Option<Vec<String>>,
+    /// The tables that triggers and cascades may change without a limit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub also_changes: Option<Vec<String>>,
     /// The table in which the gate records its writes.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

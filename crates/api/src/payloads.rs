@@ -357,6 +357,10 @@ pub struct StatementPreview {
     pub rows: u64,
     /// The affected rows by table.
     pub tables: Vec<AffectedTable>,
+    /// The tables whose affected rows the gate cannot identify. There an approval limits how many
+    /// rows change, but not which ones.
+    #[serde(default)]
+    pub unidentified_tables: Vec<String>,
     /// Some of the affected rows.
     pub sample: Vec<Value>,
 }

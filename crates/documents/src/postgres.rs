@@ -12,7 +12,7 @@ use super::read_only::{self, READ_ONLY};
 use super::request::read_timeout;
 use super::{key_node, secret, url};
 
-const KEYS: [&str; 16] = [
+const KEYS: [&str; 17] = [
     "kind",
     "connect",
     "table",
@@ -28,13 +28,15 @@ const KEYS: [&str; 16] = [
     "concurrency",
     "order_by",
     "drift",
+    ALSO_CHANGES,
     READ_ONLY,
 ];
 /// Keys that say how records are written.
-const OF_WRITES: [&str; 7] =
-    ["columns", "operations", STATEMENTS, "effects", "execute", "order_by", "drift"];
+const OF_WRITES: [&str; 8] =
+    ["columns", "operations", STATEMENTS, "effects", "execute", "order_by", "drift", ALSO_CHANGES];
 /// Keys that mean nothing where a statement names its own table.
-const OF_RECORDS: [&str; 5] = ["table", "key", "columns", "operations", "drift"];
+const OF_RECORDS: [&str; 6] = ["table", "key", "columns", "operations", "drift", ALSO_CHANGES];
+const ALSO_CHANGES: &str = "also_changes";
 const STATEMENTS: &str = "statements";
 const OF_TABLES: [&str; 2] = ["table", "key"];
 const CONNECT_KEYS: [&str; 6] = ["host", "port", "database", "user", "password", "tls"];
@@ -105,6 +107,7 @@ fn read_target(
     let whole_rows = read_drift(fields, report);
     let operations = fields.get(STATEMENTS).or(fields.get("operations"));
     let operations = operations.map(|node| read_operations(node, report));
+    let also_changes = fields.get(ALSO_CHANGES).and_then(|node| read_also_changes(node, report));
     let (server, table) = (server?, table?);
     let effects = match effects {
         Some(effects) => effects?,
@@ -127,6 +130,7 @@ fn read_target(
         whole_rows,
         operations: operations.unwrap_or_default(),
         takes_statements: fields.get(STATEMENTS).is_some(),
+        also_changes: also_changes.unwrap_or_default(),
     })
 }
 
@@ -192,6 +196,14 @@ fn read_table(node: &Node, report: &mut Report<'_>) -> Option<TableName> {
         return None;
     };
     Some(TableName { schema: schema.into(), name: name.into() })
+}
+
+fn read_also_changes(node: &Node, report: &mut Report<'_>) -> Option<Vec<String>> {
+    let names = report.text_list(node)?;
+    for item in node.list()?.iter().filter(|item| item.text() != Some(PostgresTarget::ANY_TABLE)) {
+        read_table(item, report)?;
+    }
+    Some(names)
 }
 
 fn read_columns(node: &Node, key: Option<&str>, report: &mut Report<'_>) -> Vec<String> {

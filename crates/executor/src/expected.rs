@@ -15,7 +15,8 @@ pub enum Expected {
     Rows(Vec<TargetRow>),
     /// What the records themselves say in `before`: fields that differ are left as they are.
     OwnWords,
-    /// A statement may affect this many rows of these tables, and none of any other.
+    /// A statement may affect this many rows of these tables, and none of any other. Where a table
+    /// has a fingerprint, they must be those rows.
     AtMost(Vec<AffectedTable>),
     /// They could not be read, for this reason, and so they are not written.
     Refused(String),
@@ -44,7 +45,11 @@ impl LeaderTerm {
         if destination.takes_statements() {
             // Rows that were counted only after the decision were approved by nobody.
             let was_seen = work.content.decision.rows == Some(read.digest);
-            let tables = self.gate.affected_tables(namespace, intent, preview.number)?;
+            let mut tables = self.gate.affected_tables(namespace, intent, preview.number)?;
+            // Rules and standing approvals see only the number of rows, so their decision stands.
+            if work.head.approval.votes.is_empty() {
+                tables.iter_mut().for_each(AffectedTable::forget_rows);
+            }
             return Ok(Expected::AtMost(if was_seen { tables } else { Vec::new() }));
         }
         let chunks = (preview.number, read.chunks);

@@ -62,3 +62,6 @@ pub const RELEASE_CHECKS_LEVEL: u32 = 16;
 pub const LOOKUP_OPTIONS_LEVEL: u32 = 16;
 /// A gate can state its former name.
 pub const FORMER_NAMES_LEVEL: u32 = 16;
+/// A preview identifies the rows of a statement and blocks one that cannot run, and a PostgreSQL
+/// destination can declare `also_changes`.
+pub const SQL_EFFECTS_LEVEL: u32 = 16;

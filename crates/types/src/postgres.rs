@@ -53,9 +53,16 @@ pub struct PostgresTarget {
     /// An intent has one SQL statement instead of records.
     #[cbor(n(14), skip_if = "crate::codec::is_false")]
     pub takes_statements: bool,
+    /// Tables that triggers and cascades may change freely when records are written, each as
+    /// `schema.table`, or [`Self::ANY_TABLE`].
+    #[cbor(n(15), skip_if = "Vec::is_empty")]
+    pub also_changes: Vec<String>,
 }
 
 impl PostgresTarget {
+    /// The entry of `also_changes` that permits every change.
+    pub const ANY_TABLE: &str = "*";
+
     /// Whether its document names a table. If not, `table` and `key` are empty: it takes
     /// statements, or it is read-only and `effects` is empty too.
     #[must_use]

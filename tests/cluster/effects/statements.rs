@@ -170,15 +170,16 @@ async fn a_ceiling_comes_only_from_rows_that_policy_or_people_have_seen() {
     let id = scene.submit("limited.sql", delete("DELETE FROM tickets WHERE id = 11")).await;
     assert_eq!(scene.asked(&id, 2).await["statement"]["rows"], 50);
 
-    // The table appears only after a failed preview, so the approval covers none of its rows.
+    // The login works only after a failed preview, so the approval covers none of the rows.
+    let later = "CREATE TABLE later AS TABLE comments; GRANT ALL ON later TO open";
+    scene.database.batch_execute(&format!("{later}; ALTER ROLE open NOLOGIN")).await.unwrap();
     let id = scene.submit("reviewed.sql", delete("DELETE FROM later")).await;
     eventually("the preview has failed", || async {
         let diff = reviewer.get(&["v1", "intents", &id, "diff"]).await.ok()?.body;
         (diff["state"] == "failed").then_some(())
     })
     .await;
-    let later = "CREATE TABLE later AS TABLE comments; GRANT ALL ON later TO open";
-    scene.database.batch_execute(later).await.unwrap();
+    scene.database.batch_execute("ALTER ROLE open LOGIN").await.unwrap();
     reviewer.approve(&id, &Decision::default()).await.unwrap();
     assert_eq!(scene.asked(&id, 2).await["statement"]["rows"], 490);
     assert_eq!((scene.counts().await, scene.rows("later").await.len()), ([599, 490], 490));
@@ -246,5 +247,27 @@ async fn inserts_and_deletes_are_previewed_written_and_rolled_back() {
         undone(&scene.reviewers, &undo).await;
         assert_eq!(scene.rows(table).await, after);
     }
+    scene.cluster.stop(&[1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn people_are_asked_again_about_other_rows_and_never_about_an_invalid_statement() {
+    let mut scene = Scene::new().await;
+    let reviewer = &scene.reviewers[0];
+    let newest = "DELETE FROM tickets WHERE id = (SELECT max(id) FROM tickets)";
+    let id = scene.submit("reviewed.sql", json!({ "sql": newest })).await;
+    let seen = scene.asked(&id, 1).await;
+    assert_eq!(seen["statement"]["unidentified_tables"], json!([]));
+    scene.database.batch_execute("INSERT INTO tickets DEFAULT VALUES").await.unwrap();
+    approve(reviewer, &id, &seen).await;
+    assert_eq!(scene.asked(&id, 2).await["statement"]["sample"][0]["id"], 601);
+
+    let id = scene.submit("reviewed.sql", json!({ "sql": "DELETE FROM comments" })).await;
+    let blocked = eventually("the statement is blocked", || async {
+        Some(reviewer.intent(&id).await.ok()?.body).filter(|intent| intent["phase"] == "blocked")
+    })
+    .await;
+    assert!(blocked["reason_detail"].as_str().unwrap().contains("permission denied"), "{blocked}");
+    assert_eq!(scene.counts().await, [601, 490]);
     scene.cluster.stop(&[1]);
 }

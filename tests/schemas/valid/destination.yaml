@@ -63,6 +63,7 @@ table: public.contacts
 key: id
 columns: [email]
 operations: [insert]
+also_changes: [public.history]
 statement_timeout: 5s
 lock_timeout: 1s
 drift: none

@@ -41,6 +41,7 @@ fn the_example_is_read_word_for_word() {
         whole_rows: false,
         operations: Vec::new(),
         takes_statements: false,
+        also_changes: Vec::new(),
     };
     assert_eq!(target(EXAMPLE), expected);
     let found = destination("crm.contacts", EXAMPLE.as_bytes()).unwrap();

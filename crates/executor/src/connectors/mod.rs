@@ -181,7 +181,7 @@ pub enum Outcome {
         /// What differs.
         why: String,
     },
-    /// A statement affected more rows than were approved, and was rolled back.
+    /// A statement affected more or other rows than were approved, and was rolled back.
     OverCeiling {
         /// In which table, and by how much.
         why: String,

@@ -9,9 +9,10 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use gate::{Gate, GateError, Read, Work, count_changes};
-use ledger::{DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
+use ledger::{AffectedTable, DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
 use serde_json::{Map, Value};
 use tokio::time::{sleep, timeout};
+use types::levels::SQL_EFFECTS_LEVEL;
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
 use types::{Connector, Digest, IntentId, NamespaceId, Operation};
 
@@ -67,6 +68,8 @@ impl LeaderTerm {
             spans::within(span.context(), self.rows_with_patience(&work, connector, reading));
         let rows = rows.await.inspect_err(|_| span.fail("preview_failed"));
         drop(span);
+        let is_invalid =
+            matches!(&rows, Err(Stopped::Fault(Fault::Refused(why))) if why.is_invalid);
         let read = match rows {
             Ok(rows) => Ok(rows),
             Err(Stopped::Void) => return Ok(AttemptResult::Later(NOT_READY)),
@@ -82,7 +85,13 @@ impl LeaderTerm {
         };
         // It may be large, and policy is about to read its payload again.
         drop(work);
-        match self.gate.end_reading(namespace, reading, read).await? {
+        let ended = match read {
+            Err(why) if is_invalid => {
+                self.gate.refuse_statement(namespace, reading, connectors::short(why)).await?
+            }
+            read => self.gate.end_reading(namespace, reading, read).await?,
+        };
+        match ended {
             Read::EpochOver => self.over.store(true, Ordering::Release),
             Read::Void => return Ok(AttemptResult::Later(NOT_READY)),
             Read::Kept => {}
@@ -125,7 +134,11 @@ impl LeaderTerm {
         let last = self.gate.preview(work.namespace, work.head.id).map_err(|_| Stopped::Void)?;
         let measured = last.as_ref().and_then(|last| last.measured.as_deref());
         let counted = connector.preview_statement(&self.context, (namespace, &material), measured);
-        if let Some(chunk) = counted.await? {
+        if let Some(mut chunk) = counted.await? {
+            // An older node may run the statement, and would not compare its rows.
+            if self.gate.feature_level().map_err(|_| Stopped::Void)? < SQL_EFFECTS_LEVEL {
+                chunk.tables.iter_mut().for_each(AffectedTable::forget_rows);
+            }
             let records = chunk.affected().unwrap_or_default();
             keeping.counts = DiffCounts { records, changed_records: records, ..keeping.counts };
             keeping.chunk = chunk;

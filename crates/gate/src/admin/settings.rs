@@ -10,7 +10,7 @@ use ledger::{
 };
 use types::levels::{
     BATCH_WILDCARDS_LEVEL, CONDITIONS_LEVEL, DESTINATION_OPTIONS_LEVEL, EXPIRY_LEVEL, PEOPLE_LEVEL,
-    STATEMENTS_LEVEL,
+    SQL_EFFECTS_LEVEL, STATEMENTS_LEVEL,
 };
 use types::limits::POLICY_PROBLEMS_MAX;
 use types::{Channel, Destination, NamespaceId, Notice, Role, destination};
@@ -292,6 +292,11 @@ impl Setting for Destination {
     }
 
     fn newest_word(&self) -> Option<(&'static str, u32)> {
+        if let types::Connector::Postgres(target) = &self.connector
+            && !target.also_changes.is_empty()
+        {
+            return Some(("also_changes", SQL_EFFECTS_LEVEL));
+        }
         let of_level_8 = self.read_only.then_some(("read_only", CONDITIONS_LEVEL));
         let of_level_9 = self.key_of_level_9().map(|key| (key, STATEMENTS_LEVEL));
         let of_level_10 = self.word_of_level_10().map(|word| (word, BATCH_WILDCARDS_LEVEL));

@@ -11,6 +11,7 @@ use payloads::Payload;
 use payloads::json::{is_dense, parse_str};
 use serde_json::{Map, Value};
 use types::codec::encode;
+use types::levels::SQL_EFFECTS_LEVEL;
 use types::{Digest, IntentId, LogIndex, NamespaceId, Operation};
 
 use crate::errors::GateError;
@@ -142,13 +143,28 @@ impl Gate {
                 }
                 None => None,
             };
-            let end = EndReading { reading, rows, fault: fault.clone(), facts };
+            let end = EndReading { reading, rows, fault: fault.clone(), facts, is_invalid: false };
             let answer = self.without_key(namespace, Command::EndReading(Box::new(end))).await?;
             if !matches!(answer.reply, Reply::FactsNeeded { .. }) {
                 return Ok(became(&answer.reply));
             }
         }
         Err(GateError::PolicyMoving)
+    }
+
+    /// Ends a reading which has shown that the intent's statement can never run.
+    ///
+    /// # Errors
+    /// [`GateError`]: it must be reported again.
+    pub async fn refuse_statement(
+        &self,
+        namespace: NamespaceId,
+        reading: Reading,
+        why: String,
+    ) -> Result<Read, GateError> {
+        let is_invalid = self.feature_level()? >= SQL_EFFECTS_LEVEL;
+        let end = EndReading { reading, rows: None, fault: Some(why), facts: None, is_invalid };
+        Ok(became(&self.without_key(namespace, Command::EndReading(Box::new(end))).await?.reply))
     }
 
     /// Requests a new reading of the target for a reviewer.

@@ -33,7 +33,7 @@ const BODIES = {
     2: "duplicate_refused",
     3: ([, votes, required]) => ["approval_vote_recorded", { votes, required }],
     4: "approved",
-    5: ([phase]) => [PHASES[phase], { phase: PHASES[phase] }],
+    5: ([phase]) => [PHASES[phase] === "blocked" ? "intent_blocked" : PHASES[phase], { phase: PHASES[phase] }],
     6: ([version]) => ["policy_changed", { policy_version: version }],
     7: ([who, role]) => ["agent_registered", { agent_id: agent(who), role: ROLES[role] }],
     8: ([who, status]) =>

@@ -110,6 +110,7 @@ export const TOPICS = {
             ${count(c.cleared_fields)}.`}${AFTER_PREVIEW[outcome]}`,
         preview_failed: (m, { it }) => t`The gate could not preview
             ${it}.${AFTER_PREVIEW[m.outcome]}`,
+        intent_blocked: (_, { it }) => t`The gate blocked ${it}, because its statement cannot run.`,
         cancelled: (_, { who, it }) => t`${who} cancelled ${it}.`,
         expiring: (_, { it }) => t`The gate reminded reviewers that ${it} expires soon.`,
         expired: (_, { it }) => t`Time ran out for ${it}, so it expired.`,

@@ -12,7 +12,7 @@ const ROW_CHARS = 300;
 export function statement(shown) {
     const { intent, diff } = shown;
     if (!diff.statement) return null;
-    const { tables, sample } = diff.statement;
+    const { tables, sample, unidentified_tables: unidentified } = diff.statement;
     const code = (text, most) => el("code", { class: "wraps" }, long(text, most));
     const affected = ({ table: name, rows, measured }) => ({
         cells: [
@@ -23,6 +23,9 @@ export function statement(shown) {
     return el("section", { "aria-labelledby": "affected" },
         el("h2", { id: "affected" }, tense(intent).title),
         el("p", null, limits(shown)),
+        isOpen(intent) && unidentified.length > 0 && el("p", { class: "notice warn" },
+            "The gate cannot identify the rows of ", code(unidentified.join(", "), ROW_CHARS),
+            ". An approval limits how many rows change there, but not which ones."),
         table("Affected rows by table", ["Table", "Rows", "Source"], tables.map(affected)),
         el("p", { class: "quiet" }, source(diff)),
         sample.length > 0 && table("Sample of the rows", ["Sample of the rows, before the statement"],

@@ -196,7 +196,7 @@ export function judgedAgain({ intent, events }) {
 export function drifted({ intent, diff, events }) {
     const drift = events.findLast((event) => event.event_type === "execution_drifted");
     // A cascade exceeds the ceiling of a statement although nobody has changed the target.
-    const cause = diff.statement ? "it affected more rows than were approved" : "the target had changed by then";
+    const cause = diff.statement ? "its rows differed from the approved ones" : "the target had changed by then";
     return intent.phase === "held" && drift && el("div", { class: "notice warn" },
         el("p", null, `It was allowed once, but ${cause} (`, when(drift.created_at),
             "). Nothing was written, and it needs new approvals."),

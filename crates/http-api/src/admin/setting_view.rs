@@ -222,6 +222,7 @@ fn postgres_settings(target: &PostgresTarget) -> api::CompiledDestination {
         columns: target.has_table().then(columns),
         operations: verbs().filter(|_| !target.takes_statements),
         statements: verbs().filter(|_| target.takes_statements),
+        also_changes: (!target.also_changes.is_empty()).then(|| target.also_changes.clone()),
         effects: Some(target.effects.to_string()),
         statement_timeout_ms: Some(target.statement_timeout_ms),
         lock_timeout_ms: Some(target.lock_timeout_ms),

@@ -30,7 +30,7 @@ const ALIASES: [EventName; 11] = [
     EventName { name: "in_doubt", kinds: &["execution_in_doubt"], only: None },
     EventName {
         name: "blocked",
-        kinds: &[SUBMITTED],
+        kinds: &[SUBMITTED, "intent_blocked"],
         only: Some(|body| body.phase() == Some(Phase::Blocked)),
     },
     EventName {

@@ -13,7 +13,7 @@ use crate::rows::outward::DeliveryStatus;
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 86] = [
+    pub const KINDS: [&str; 87] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -36,7 +36,7 @@ impl LeafBody {
         "group_removed", "group_set", "signed_in", "signed_out", "slack_button_used",
         "standing_approval_applied", "standing_approval_approved", "standing_approval_created",
         "standing_approval_revoked", "evidence_recorded", "standing_approval_bounded",
-        "shadow_objected",
+        "shadow_objected", "intent_blocked",
     ];
 
     /// The kind of [`LeafBody::Revised`].
@@ -59,6 +59,7 @@ impl LeafBody {
             Self::Approved { .. } => "approval_vote_recorded",
             Self::ApprovalVoided(_) => "approval_voided",
             Self::Allowed => "approved",
+            Self::Ended { phase: Phase::Blocked, .. } => "intent_blocked",
             Self::Ended { phase, .. } => phase.name(),
             Self::PolicyChanged { .. } => "policy_changed",
             Self::AgentRegistered { .. } => "agent_registered",

@@ -55,4 +55,8 @@ pub struct EndReading {
     /// Facts that were taken with these rows in view.
     #[n(3)]
     pub facts: Option<Facts>,
+    /// The fault lies in the intent's statement, which no approval can make run; from feature level
+    /// 16 on.
+    #[cbor(n(4), skip_if = "types::codec::is_false")]
+    pub is_invalid: bool,
 }

@@ -24,6 +24,7 @@ use crate::credential::{current, principal_who};
 use crate::event::Event;
 use crate::event::parts::Judgement;
 use crate::intents::exclusions::replace_rule;
+use crate::intents::invalid_statement;
 use crate::intents::involved::Involved;
 use crate::intents::judge::{approval_digest, by_policy, judge_again, policy_in_force};
 use crate::people::kind::KindOf;
@@ -247,6 +248,10 @@ pub(crate) fn end(
         return Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects });
     };
     let content = state::content(ledger, namespace, head.id, head.revision)?;
+    if invalid_statement::applies(ledger, &head, command)? {
+        let events = invalid_statement::block(stamp.time, &head, content.decision, row);
+        return Ok(Transition { reply: Reply::Done, events, effects });
+    }
     let mut judged = match &command.rows {
         None => Judged::unreadable(&head, &content, command.fault.as_deref()),
         Some(rows) => {

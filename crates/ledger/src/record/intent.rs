@@ -112,7 +112,9 @@ impl<R: Read> Recorder<R> {
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = self.content(namespace, &head)?;
         head.decided = Some(decided.clone());
-        self.tell(stamp, namespace, &head, *phase, &Attribution::by(decided))?;
+        // A webhook that waits for the decision has no event for a block.
+        let told = if *phase == Phase::Blocked { Phase::Rejected } else { *phase };
+        self.tell(stamp, namespace, &head, told, &Attribution::by(decided))?;
         self.change_phase(stamp, namespace, head, *phase)?;
         if *phase == Phase::Rejected {
             self.remember_rejection(stamp.time, namespace, *intent)?;

@@ -14,7 +14,7 @@ use crate::event::Event;
 use crate::event::parts::Judgement;
 use crate::execution::claim::EXECUTOR;
 use crate::execution::deliveries::Attribution;
-use crate::intents::{preview, request_keys};
+use crate::intents::{invalid_statement, preview, request_keys};
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::{Recorder, mark};
@@ -146,7 +146,9 @@ impl<R: Read> Recorder<R> {
         self.schedule_escalations(stamp.time, namespace, head);
         mark(head, stamp, Phase::Held);
         self.ledger.put(table::intent(namespace, id), encode(&*head));
-        if judgement.decision.outcome > types::Outcome::Allow {
+        if judgement.decision.outcome > types::Outcome::Allow
+            && !invalid_statement::is_cause_of(&judgement.decision)
+        {
             self.tell(stamp, namespace, head, Phase::Held, &Attribution::by_policy(&row.content))?;
         }
         Ok(())

@@ -115,7 +115,7 @@ pub struct TargetRows {
 }
 
 /// How many rows of one table a statement affects. Once approved, this is the table's ceiling.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct AffectedTable {
     /// `schema.table`, quoted where SQL needs it.
     #[n(0)]
@@ -126,6 +126,19 @@ pub struct AffectedTable {
     /// The number comes from a run that was rolled back, and not from a query.
     #[n(2)]
     pub is_measured: bool,
+    /// A digest of the rows as they were previewed, if a second reading can be compared with it.
+    #[cbor(n(3), skip_if = "Option::is_none")]
+    pub fingerprint: Option<Digest>,
+    /// The fingerprint, or the statement itself, determines exactly which rows change.
+    #[cbor(n(4), skip_if = "types::codec::is_false")]
+    pub is_identified: bool,
+}
+
+impl AffectedTable {
+    /// Keeps only the number of rows, and forgets which ones they are.
+    pub fn forget_rows(&mut self) {
+        (self.fingerprint, self.is_identified) = (None, false);
+    }
 }
 
 impl TargetRows {

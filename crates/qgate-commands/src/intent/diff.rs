@@ -191,6 +191,13 @@ fn print_statement(output: Output, statement: &api::StatementPreview) {
         output.say(&format!("\n{sample}"));
     }
     output.say("\nthe statement is rolled back if it affects more rows, cascades included");
+    if !statement.unidentified_tables.is_empty() {
+        output.say(&format!(
+            "the gate cannot identify the rows of {}: an approval limits how many change there, \
+             but not which ones",
+            statement.unidentified_tables.join(", ")
+        ));
+    }
 }
 
 /// As JSON, so that null and "" are visible.

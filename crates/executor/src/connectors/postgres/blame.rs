@@ -9,7 +9,7 @@ use tokio_postgres::types::Type;
 use types::PostgresTarget;
 
 use super::session::{Session, Value};
-use super::sql::{misfit, opening};
+use super::sql::{Isolation, misfit, opening};
 use super::values;
 use crate::connectors::records::{Fault, Record, place, refused};
 
@@ -115,7 +115,7 @@ async fn taken_back(
     values: &[Value<'_>],
 ) -> Result<(), Error> {
     session.run("ROLLBACK").await?;
-    session.run(&opening(target)).await?;
+    session.run(&opening(target, Isolation::ReadCommitted)).await?;
     session.rows(statement, values).await.map(drop)
 }
 

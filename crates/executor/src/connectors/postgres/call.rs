@@ -58,10 +58,10 @@ pub(super) async fn attempt(
             return Outcome::Unavailable { why: short(why), retry_after: Duration::ZERO };
         }
         Err(Fault::Doubt { why }) => return Outcome::Doubt { why, answer: None },
-        Err(Fault::Later { why }) => Refused { why, differences: Differences::default() },
+        Err(Fault::Later { why }) => Refused { why, ..Refused::default() },
         Err(Fault::Refused(refused)) => refused,
     };
-    let Refused { why, differences } = refused;
+    let Refused { why, differences, .. } = refused;
     let answer = (differences.count > 0).then(|| differences.shown());
     if attempt == 1 && answer.is_some() {
         return Outcome::Drifted { why: short(why) };

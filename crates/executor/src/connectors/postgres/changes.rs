@@ -8,11 +8,9 @@ use std::collections::BTreeMap;
 
 use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
-use types::TableName;
 
 use super::session::Session;
-use super::sql::quoted;
-use crate::connectors::records::{Fault, refused};
+use crate::connectors::records::{Fault, invalid, refused};
 
 /// Why the counters cannot be trusted: they are off, or a foreign table is being written.
 const UNCOUNTED: &str = "SELECT NOT pg_catalog.current_setting('track_counts')::boolean, \
@@ -21,15 +19,41 @@ const UNCOUNTED: &str = "SELECT NOT pg_catalog.current_setting('track_counts')::
      WHERE l.pid = pg_catalog.pg_backend_pid() AND l.mode = 'RowExclusiveLock' \
      AND c.relkind = 'f')";
 
+/// Begins a query with `stored(id)`: a relation, the relations that it is a view of, and their
+/// partitions and children. `$1`: the relation.
+pub(super) const WITH_STORAGE: &str = "WITH RECURSIVE stored(id) AS (\
+     SELECT $1::text::regclass::oid UNION SELECT b.id FROM stored AS s, LATERAL (\
+     SELECT inhrelid FROM pg_catalog.pg_inherits WHERE inhparent = s.id UNION ALL \
+     SELECT d.refobjid FROM pg_catalog.pg_rewrite AS w JOIN pg_catalog.pg_depend AS d \
+     ON d.classid = 'pg_catalog.pg_rewrite'::regclass AND d.objid = w.oid \
+     WHERE w.ev_class = s.id AND w.ev_type = '1' \
+     AND d.refclassid = 'pg_catalog.pg_class'::regclass) AS b(id))";
+
+/// Numbers of rows by what happened to them.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Changes {
+    pub(super) inserted: u64,
+    pub(super) updated: u64,
+    pub(super) deleted: u64,
+}
+
 /// Changed rows by table. The counters may include earlier transactions of the session, so only
 /// the difference of two readings means anything.
-pub(super) struct Counters(BTreeMap<String, u64>);
+pub(super) struct Counters(BTreeMap<String, Changes>);
 
-/// The tables in which deleting from one table changes rows through a foreign key.
-pub(super) struct Cascades {
-    own: String,
-    referencing: Vec<String>,
-    before: Counters,
+impl Changes {
+    pub(super) fn total(self) -> u64 {
+        self.inserted + self.updated + self.deleted
+    }
+
+    /// What exceeds `other`.
+    pub(super) fn beyond(self, other: Self) -> Self {
+        Self {
+            inserted: self.inserted.saturating_sub(other.inserted),
+            updated: self.updated.saturating_sub(other.updated),
+            deleted: self.deleted.saturating_sub(other.deleted),
+        }
+    }
 }
 
 impl Counters {
@@ -37,27 +61,35 @@ impl Counters {
     pub(super) async fn read(session: &Session) -> Result<Self, Fault> {
         check_counted(session).await?;
         let statement = format!(
-            "SELECT {}, sum(s.changed)::bigint FROM (SELECT oid, \
-             pg_catalog.pg_stat_get_xact_tuples_inserted(oid) \
-             + pg_catalog.pg_stat_get_xact_tuples_updated(oid) \
-             + pg_catalog.pg_stat_get_xact_tuples_deleted(oid) \
-             FROM pg_catalog.pg_class WHERE relkind IN ('r', 'm')) AS s(id, changed) \
-             WHERE s.changed > 0 GROUP BY 1",
+            "SELECT {}, sum(s.i)::bigint, sum(s.u)::bigint, sum(s.d)::bigint FROM (SELECT oid, \
+             pg_catalog.pg_stat_get_xact_tuples_inserted(oid), \
+             pg_catalog.pg_stat_get_xact_tuples_updated(oid), \
+             pg_catalog.pg_stat_get_xact_tuples_deleted(oid) \
+             FROM pg_catalog.pg_class WHERE relkind IN ('r', 'm')) AS s(id, i, u, d) \
+             WHERE s.i + s.u + s.d > 0 GROUP BY 1",
             root_name("s.id")
         );
-        let read = async {
-            let entry = |row: &Row| Ok((row.try_get(0)?, row.try_get::<_, i64>(1)?.unsigned_abs()));
-            session.rows(&statement, &[]).await?.iter().map(entry).collect::<Result<_, Error>>()
+        let entry = |row: &Row| {
+            let count = |at: usize| row.try_get(at).map(i64::unsigned_abs);
+            Ok((
+                row.try_get(0)?,
+                Changes { inserted: count(1)?, updated: count(2)?, deleted: count(3)? },
+            ))
         };
-        Ok(Self(read.await.map_err(|error| session.fault(&error))?))
+        let rows = session.rows(&statement, &[]).await;
+        let counters = rows.and_then(|rows| rows.iter().map(entry).collect());
+        counters.map(Self).map_err(|error| session.fault(&error))
     }
 
     /// The rows that were changed since these counters were read.
-    pub(super) async fn since(&self, session: &Session) -> Result<BTreeMap<String, u64>, Fault> {
+    pub(super) async fn since(
+        &self,
+        session: &Session,
+    ) -> Result<BTreeMap<String, Changes>, Fault> {
         let Self(mut changed) = Self::read(session).await?;
         changed.retain(|table, rows| {
-            *rows = rows.saturating_sub(self.0.get(table).copied().unwrap_or_default());
-            *rows > 0
+            *rows = rows.beyond(self.0.get(table).copied().unwrap_or_default());
+            rows.total() > 0
         });
         // TRUNCATE counts no rows, but like all DDL it writes to the catalogue.
         if changed.keys().any(|table| table.starts_with("pg_catalog.")) {
@@ -70,51 +102,16 @@ impl Counters {
     }
 }
 
-impl Cascades {
-    /// Starts to count, unless no foreign key acts on a delete from this table.
-    pub(super) async fn watch(session: &Session, table: &TableName) -> Result<Option<Self>, Fault> {
-        let statement = format!(
-            "SELECT DISTINCT {} FROM pg_catalog.pg_constraint AS k WHERE k.contype = 'f' \
-             AND k.confdeltype IN ('c', 'n', 'd') AND {} = $1",
-            root_name("k.conrelid"),
-            root_name("k.confrelid")
-        );
-        let own = counted_name(session, &quoted(table)).await?;
-        let read = async {
-            let rows = session.rows(&statement, &[(&own, Type::TEXT)]).await?;
-            rows.iter().map(|row| row.try_get(0)).collect::<Result<Vec<String>, Error>>()
-        };
-        let referencing = read.await.map_err(|error| session.fault(&error))?;
-        if referencing.is_empty() {
-            return Ok(None);
-        }
-        Ok(Some(Self { own, referencing, before: Counters::read(session).await? }))
-    }
-
-    /// Refuses deletes that have reached further rows: nobody saw those, and no rollback would
-    /// restore them.
-    pub(super) async fn check(&self, session: &Session, deleted: u64) -> Result<(), Fault> {
-        for (table, rows) in self.before.since(session).await? {
-            let others = rows.saturating_sub(if table == self.own { deleted } else { 0 });
-            if others > 0 && self.referencing.contains(&table) {
-                return Err(refused(format!(
-                    "the deletes would cascade to {others} rows of {table}, which a rollback \
-                     cannot restore; delete those first"
-                )));
-            }
-        }
-        Ok(())
-    }
+/// The names under which the rows of a table or view may be counted.
+pub(super) async fn storage(session: &Session, table: &str) -> Result<Vec<String>, Fault> {
+    let statement = format!("{WITH_STORAGE} SELECT DISTINCT {} FROM stored", root_name("id"));
+    session.texts(&statement, &[(&table, Type::TEXT)]).await
 }
 
 /// The name under which the rows of a table are counted. `table` is spelled as in a statement.
 pub(super) async fn counted_name(session: &Session, table: &str) -> Result<String, Fault> {
     let statement = format!("SELECT {}", root_name("$1::text::regclass"));
-    let read = async {
-        let rows = session.rows(&statement, &[(&table, Type::TEXT)]).await?;
-        rows.first().map_or(Ok(String::new()), |row| row.try_get(0))
-    };
-    read.await.map_err(|error| session.fault(&error))
+    Ok(session.texts(&statement, &[(&table, Type::TEXT)]).await?.pop().unwrap_or_default())
 }
 
 /// Refuses a transaction whose changes the server does not count.
@@ -126,14 +123,14 @@ pub(super) async fn check_counted(session: &Session) -> Result<(), Fault> {
         }
         if let Some(table) = row.try_get::<_, Option<&str>>(1).map_err(fault)? {
             let why = format!("affected rows cannot be counted in the foreign table {table}");
-            return Err(refused(why));
+            return Err(invalid(why));
         }
     }
     Ok(())
 }
 
 /// An expression for `schema.table` of a relation, or of the table that it is a partition of.
-fn root_name(oid: &str) -> String {
+pub(super) fn root_name(oid: &str) -> String {
     format!(
         "(SELECT pg_catalog.format('%I.%I', n.nspname, r.relname) FROM pg_catalog.pg_class AS r \
          JOIN pg_catalog.pg_namespace AS n ON n.oid = r.relnamespace \

@@ -12,7 +12,7 @@ use tokio_postgres::types::Type;
 use types::{IntentId, LogIndex, PostgresTarget};
 
 use super::session::{Session, Value};
-use super::sql::{opening, quoted};
+use super::sql::{Isolation, opening, quoted};
 use crate::connectors::records::{Fault, refused};
 
 /// What an attempt writes of itself.
@@ -22,6 +22,7 @@ pub(super) struct Effect {
     pub(super) fence: LogIndex,
     /// Records that are written with it; `None` gives all older attempts up.
     pub(super) records: Option<usize>,
+    pub(super) isolation: Isolation,
 }
 
 /// The state of an intent's row once an attempt has tried to write it.
@@ -46,10 +47,13 @@ pub(super) async fn begin(
     effect: Effect,
 ) -> Result<EffectState, Fault> {
     let fault = |error: Error| session.fault(&error);
-    session.run(&opening(target)).await.map_err(|error| session.fault_of_opening(&error))?;
+    session
+        .run(&opening(target, effect.isolation))
+        .await
+        .map_err(|error| session.fault_of_opening(&error))?;
     match take(session, target, effect).await {
         Err(error) if is_missing(&error) => {
-            make(session, target).await.map_err(fault)?;
+            make(session, target, effect.isolation).await.map_err(fault)?;
             match take(session, target, effect).await {
                 Err(error) if is_missing(&error) => {
                     let definition = definition(target);
@@ -109,12 +113,16 @@ async fn take(
 
 /// Creates the table if the user may, and begins again. Whether it exists now is seen when it is
 /// used: others may have created it at the same moment.
-async fn make(session: &Session, target: &PostgresTarget) -> Result<(), Error> {
+async fn make(
+    session: &Session,
+    target: &PostgresTarget,
+    isolation: Isolation,
+) -> Result<(), Error> {
     session.run("ROLLBACK").await?;
     if let Err(error) = session.run(&definition(target)).await {
         tracing::info!(%error, "the table of effects was not created");
     }
-    session.run(&opening(target)).await
+    session.run(&opening(target, isolation)).await
 }
 
 fn is_missing(error: &Error) -> bool {

@@ -16,6 +16,7 @@ mod changes;
 mod effects;
 mod pieces;
 mod reading;
+mod side_effects;
 mod statements;
 mod table;
 mod values;
@@ -34,6 +35,7 @@ use types::{IntentId, LogIndex, Operation, PostgresTarget, destination};
 
 use self::effects::{Effect, EffectState, begin};
 use self::session::Session;
+use self::sql::Isolation;
 use crate::connectors::records::{Differences, Fault, Record, check_operations, place, refused};
 use crate::connectors::retry::CallGuard;
 use crate::connectors::{Connector, Order, Outcome, Rows};
@@ -192,7 +194,7 @@ pub async fn probe(
     fence: LogIndex,
 ) -> Result<Probed, Fault> {
     let session = Session::begin(place).await?;
-    let effect = Effect { intent, fence, records: None };
+    let effect = Effect { intent, fence, records: None, isolation: Isolation::ReadCommitted };
     let probed = match begin(&session, place.target, effect).await? {
         EffectState::Done { records } => Probed::Done { records },
         EffectState::GivenUp => Probed::RuledOut,
@@ -235,12 +237,12 @@ async fn prepare(
     wanted: &dyn CallGuard,
 ) -> Result<Written, Fault> {
     let Write { intent, fence, records, .. } = *write;
-    let effect = Effect { intent, fence, records: Some(records.len()) };
+    let effect =
+        Effect { intent, fence, records: Some(records.len()), isolation: Isolation::ReadCommitted };
     if let Some(written) = begin_once(session, target, effect).await? {
         return Ok(written);
     }
     let left = writing::write(session, target, write, wanted).await?;
-    check_constraints(session).await?;
     Ok(Written { records: records.len() as u64, before: false, left })
 }
 

@@ -16,7 +16,7 @@ use tokio_postgres::types::{Format, IsNull, ToSql, Type, to_sql_checked};
 use tokio_postgres::{Config, Error, NoTls, Row, RowStream};
 use types::{PostgresTarget, limits};
 
-use crate::connectors::records::{Fault, refused};
+use crate::connectors::records::{Fault, invalid, refused};
 use crate::context::Context;
 
 /// The `SSLRequest` message: its length, and a version number that does not exist.
@@ -161,6 +161,30 @@ impl Session {
     ) -> Result<RowStream, Error> {
         let values = values.iter().map(|(value, kind)| (*value, kind.clone()));
         self.client().query_typed_raw(statement, values).await
+    }
+
+    /// The first column of a query's rows.
+    pub(super) async fn texts(
+        &self,
+        query: &str,
+        values: &[Value<'_>],
+    ) -> Result<Vec<String>, Fault> {
+        let rows = self.rows(query, values).await;
+        let texts = rows.and_then(|rows| rows.iter().map(|row| row.try_get(0)).collect());
+        texts.map_err(|error| self.fault(&error))
+    }
+
+    /// An error of an intent's own SQL as a fault.
+    pub(super) fn fault_of_statement(&self, error: &Error) -> Fault {
+        // An unsupported feature, a wrong value, a write in a query, a missing schema, wrong syntax
+        // or privileges, and a view that cannot be written.
+        let codes = ["0A", "21", "22", "25006", "3F", "42", "55000"];
+        let is_own =
+            |error: &&DbError| codes.iter().any(|code| error.code().code().starts_with(code));
+        match error.as_db_error().filter(is_own) {
+            Some(reported) => invalid(self.reported(reported)),
+            None => self.fault(error),
+        }
     }
 
     /// An error outside of COMMIT as a fault: nothing was written.

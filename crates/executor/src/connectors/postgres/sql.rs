@@ -32,12 +32,24 @@ pub(super) const STORED_COLUMNS: &str = "SELECT attname::text FROM pg_catalog.pg
      WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped \
      AND attgenerated = '' ORDER BY attname";
 
+/// What a transaction that writes sees of concurrent ones.
+#[derive(Clone, Copy)]
+pub(super) enum Isolation {
+    ReadCommitted,
+    /// It sees one snapshot, and fails instead of writing a row that has changed since.
+    RepeatableRead,
+}
+
 /// Begins a transaction that writes. A server with `synchronous_commit = off` waits for its disk
 /// here: what is reported as done must stay done. Triggers can read the trace context.
-pub(super) fn opening(target: &PostgresTarget) -> String {
+pub(super) fn opening(target: &PostgresTarget, isolation: Isolation) -> String {
+    let level = match isolation {
+        Isolation::ReadCommitted => "READ COMMITTED",
+        Isolation::RepeatableRead => "REPEATABLE READ",
+    };
     let trace = traces::current().map(|trace| format!("SET LOCAL gate.traceparent = '{trace}'; "));
     format!(
-        "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; {}; {SPELLING}; {}\
+        "BEGIN ISOLATION LEVEL {level} READ WRITE; {}; {SPELLING}; {}\
          SELECT set_config('synchronous_commit', 'on', true) \
          WHERE current_setting('synchronous_commit') = 'off'",
         limits(target),

@@ -8,11 +8,12 @@ use std::collections::BTreeSet;
 use types::limits::SQL_RECORDS_MAX;
 use types::{Operation, PostgresTarget};
 
-use super::changes::Cascades;
+use super::changes::Changes;
 use super::pieces::{Piece, pieces, pieces_of, placed};
 use super::session::Session;
+use super::side_effects::SideEffects;
 use super::table::Table;
-use super::{Differing, Write, taken_back};
+use super::{Differing, Write, check_constraints, taken_back};
 use crate::connectors::records::{Differences, Fault, Record, place, refused};
 use crate::connectors::retry::CallGuard;
 
@@ -47,6 +48,7 @@ pub(super) async fn write(
     if differing == Differing::Refuse && writer.left.count > 0 {
         return Err(Fault::Refused(writer.left.refusal()));
     }
+    let side_effects = SideEffects::watch(session, target).await?;
     writer.delete(&deletes).await?;
     for piece in &updates {
         writer.check_wanted()?;
@@ -55,6 +57,16 @@ pub(super) async fn write(
     for piece in &pieces(&inserts) {
         writer.check_wanted()?;
         table.insert(session, piece).await?;
+    }
+    check_constraints(session).await?;
+    if let Some(side_effects) = side_effects {
+        let written = Changes {
+            inserted: inserts.len() as u64,
+            updated: updates.iter().map(|piece| piece.records.len() as u64).sum(),
+            deleted: deletes.len() as u64,
+        };
+        let fields = records.iter().map(|record| record.set.0.len() as u64).sum();
+        side_effects.check(written, fields).await?;
     }
     Ok(writer.left)
 }
@@ -203,14 +215,10 @@ impl Writer<'_> {
             self.check_wanted()?;
             self.table.check_restorable(self.session, &piece).await?;
         }
-        let cascades = Cascades::watch(self.session, &self.target.table).await?;
         for some in deletes.chunks(SQL_RECORDS_MAX) {
             self.check_wanted()?;
             self.table.delete(self.session, some).await?;
         }
-        match cascades {
-            Some(cascades) => cascades.check(self.session, deletes.len() as u64).await,
-            None => Ok(()),
-        }
+        Ok(())
     }
 }

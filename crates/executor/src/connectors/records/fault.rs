@@ -56,6 +56,8 @@ pub struct Refused {
     pub why: String,
     /// Where rows are not as they were expected: that alone is why.
     pub differences: Differences,
+    /// The intent's statement is at fault, and not the destination or the moment.
+    pub is_invalid: bool,
 }
 
 /// Fields that are not as they were expected.
@@ -81,7 +83,7 @@ impl Differences {
             format!(", first `{}` of {}", first.field, shown(&first.id))
         });
         let why = format!("{} fields are not as expected{named}", self.count);
-        Refused { why, differences: self }
+        Refused { why, differences: self, is_invalid: false }
     }
 
     /// As a member of a result.
@@ -115,5 +117,10 @@ pub(crate) fn shows_a_secret() -> Fault {
 
 /// Refused with this text.
 pub(crate) fn refused(why: impl Into<String>) -> Fault {
-    Fault::Refused(Refused { why: why.into(), differences: Differences::default() })
+    Fault::Refused(Refused { why: why.into(), ..Refused::default() })
+}
+
+/// Refused because the intent's statement can never run.
+pub(crate) fn invalid(why: impl Into<String>) -> Fault {
+    Fault::Refused(Refused { why: why.into(), is_invalid: true, ..Refused::default() })
 }

@@ -16,7 +16,7 @@ use types::limits::RECORDS_MAX;
 use types::{Digest, Operation};
 
 pub use self::fault::{Difference, Differences, Fault, Refused};
-pub(crate) use self::fault::{refused, shows_a_secret};
+pub(crate) use self::fault::{invalid, refused, shows_a_secret};
 use crate::connectors::whole::whole;
 use crate::expected::Expected;
 

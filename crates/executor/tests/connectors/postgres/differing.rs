@@ -69,7 +69,7 @@ async fn what_somebody_changed_meanwhile_stops_everything_or_is_skipped() {
                   UPDATE contacts SET industry = 'x'";
     scene.admin.batch_execute(change).await.unwrap();
     let refused = scene.write_records(7, &records, Differing::Refuse, &|| true).await;
-    let Err(Fault::Refused(Refused { why, differences })) = refused else {
+    let Err(Fault::Refused(Refused { why, differences, .. })) = refused else {
         panic!("not refused: {refused:?}")
     };
     assert_eq!(why, "121 fields are not as expected, first `phone` of 1");

@@ -9,6 +9,7 @@ mod ports;
 mod reach;
 #[path = "../../../../../tests/support/postgres.rs"]
 mod server;
+mod side_effects;
 mod statements;
 pub(crate) mod support;
 mod writes;

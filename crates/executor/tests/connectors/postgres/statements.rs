@@ -166,6 +166,9 @@ async fn what_cannot_be_bounded_is_neither_previewed_nor_run() {
         ("DELETE FROM @.contacts WHERE (id).pg_try_advisory_lock",      "is volatile"),
         ("INSERT INTO @.log WITH d AS (DELETE FROM @.contacts RETURNING id) TABLE d", "top level"),
         ("DELETE FROM @.far",                               "foreign table far"),
+        ("DELETE FROM @.closed",                            "permission denied"),
+        ("DELETE FROM @.quorum_gate_effects",               "table of effects"),
+        ("INSERT INTO @.log VALUES (1 / 0)",                "division by zero"),
         ("DELETE FROM @.nothing",                           "does not exist"),
         ("UPDATE @.contacts SET score = 1",                 "not allow the operation `update`"),
     ];
@@ -175,8 +178,12 @@ async fn what_cannot_be_bounded_is_neither_previewed_nor_run() {
     let far = "CREATE FOREIGN DATA WRAPPER nowhere; CREATE SERVER nowhere FOREIGN DATA WRAPPER \
                nowhere; CREATE FOREIGN TABLE far (id int) SERVER nowhere; GRANT ALL ON far TO gate";
     scene.admin.batch_execute(far).await.unwrap();
+    let closed = "CREATE TABLE closed (id int); GRANT SELECT ON closed TO gate";
+    scene.admin.batch_execute(closed).await.unwrap();
     for (sql, expected) in cases {
-        let why = refused(preview(&scene, payload(&scene, sql, &json!([])), None).await);
+        let seen = preview(&scene, payload(&scene, sql, &json!([])), None).await;
+        assert!(matches!(&seen, Err(Fault::Refused(why)) if why.is_invalid), "{sql}: {seen:?}");
+        let why = refused(seen);
         assert!(why.contains(expected), "{sql}: {why}");
         let outcome = scene.attempt((1, 7), payload(&scene, sql, &json!([])), &Expected::Anything);
         assert_eq!(described(&outcome.await), format!("failed: {why}"), "{sql}");
@@ -204,5 +211,86 @@ async fn changes_that_no_ceiling_covers_fail_the_intent() {
         let outcome = described(&scene.attempt((1, 7), delete(), &ceiling).await);
         assert!(outcome.starts_with("failed") && outcome.contains(expected), "{body}: {outcome}");
         assert_eq!((count(&scene, "contacts").await, count(&scene, "log").await), (600, 1));
+    }
+}
+
+#[tokio::test]
+#[rustfmt::skip]
+async fn a_statement_runs_only_on_the_rows_that_were_previewed() {
+    let update = "UPDATE @.contacts SET phone = 'x' WHERE id <= 50";
+    let copy = "INSERT INTO @.log SELECT nextval('@.log_id_seq'), phone || now() FROM @.contacts";
+    let newest = "DELETE FROM @.contacts WHERE id = (SELECT max(id) FROM @.contacts)";
+    let cases = [
+        // statement, what happens after its preview, whether it still runs
+        (newest,     "INSERT INTO contacts (id) VALUES (601)",          false),
+        (update,     "UPDATE contacts SET phone = 'new' WHERE id = 50", false),
+        (update,     "UPDATE contacts SET score = 7 WHERE id = 1",      true),
+        (copy,       "UPDATE contacts SET phone = 'new' WHERE id = 99", false),
+        (copy,       "UPDATE contacts SET score = 8 WHERE id = 1",      true),
+        (DELETE_OLD, "UPDATE contacts SET score = 9 WHERE id = 1",      false),
+        (DELETE_OLD, "UPDATE contacts SET score = 9 WHERE id = 11",     true),
+    ];
+    let scene = contacts().await;
+    for (sql, change, runs) in cases {
+        let statement = || payload(&scene, sql, &json!([]));
+        let seen = preview(&scene, statement(), None).await.unwrap();
+        assert!(seen.tables[0].is_identified, "{sql}");
+        scene.admin.batch_execute(change).await.unwrap();
+        let outcome = scene.attempt((1, 7), statement(), &Expected::AtMost(seen.tables)).await;
+        let expected = if runs { "written now" } else { "changed since the preview" };
+        assert!(described(&outcome).contains(expected), "{sql}, {change}: {outcome:?}");
+        assert_eq!(scene.effect().await.is_some(), runs);
+        scene.forget_effects().await;
+    }
+}
+
+#[tokio::test]
+async fn a_change_that_commits_during_the_statement_is_not_overwritten() {
+    let scene = contacts().await;
+    let update = || payload(&scene, "UPDATE @.contacts SET phone = 'x' WHERE id = 1", &json!([]));
+    let approved = Expected::AtMost(preview(&scene, update(), None).await.unwrap().tables);
+    let change = "BEGIN; UPDATE contacts SET phone = 'new' WHERE id = 1";
+    scene.admin.batch_execute(change).await.unwrap();
+    let commit = tokio::time::timeout(crate::DEADLINE, async {
+        while count(&scene, "pg_locks WHERE NOT granted").await == 0 {}
+        scene.admin.batch_execute("COMMIT").await.unwrap();
+    });
+    let (outcome, _) = tokio::join!(scene.attempt((1, 7), update(), &approved), commit);
+    assert!(described(&outcome).contains("changed since the preview"), "{outcome:?}");
+    assert_eq!(count(&scene, "contacts WHERE phone = 'new'").await, 1);
+}
+
+#[tokio::test]
+#[rustfmt::skip]
+async fn ordinary_statements_run_and_say_whether_their_rows_are_identified() {
+    let setup = "
+        CREATE EXTENSION pgcrypto;
+        CREATE VIEW mine AS SELECT id, phone, now() FROM contacts WHERE id <= 30;
+        CREATE TABLE old_log () INHERITS (log);
+        INSERT INTO old_log VALUES (-1, 'a');
+        GRANT ALL ON mine TO gate;
+        ALTER DATABASE postgres SET timezone = 'Asia/Tokyo'";
+    let cases = [
+        ("INSERT INTO @.log VALUES (1, @.gen_random_uuid())",                            1,  true),
+        ("INSERT INTO @.log SELECT pg_catalog.nextval('@.log_id_seq') FROM @.mine",      30, true),
+        ("INSERT INTO @.log SELECT id, gen_random_uuid()::text AS t FROM @.mine",        30, true),
+        ("INSERT INTO @.log (SELECT 1, current_timestamp)",                              1,  true),
+        ("INSERT INTO @.log SELECT id, now FROM @.mine",                                 30, false),
+        ("INSERT INTO @.contacts VALUES (1) ON CONFLICT (id) DO UPDATE SET score = 1",   1,  false),
+        ("UPDATE @.mine SET phone = 'x'",                                                30, false),
+        ("UPDATE @.contacts SET score = random() WHERE id = 1",                          1,  true),
+        ("DELETE FROM @.contacts WHERE id = (SELECT 100 + (random() * 400)::int)",       1,  false),
+        ("DELETE FROM @.contacts WHERE id IN (SELECT id FROM @.contacts LIMIT 3)",       3,  true),
+        ("DELETE FROM @.log WHERE id < 0 AND extract(timezone_hour FROM now()) = 9",     1,  true),
+    ];
+    let scene = contacts().await;
+    scene.admin.batch_execute(setup).await.unwrap();
+    for (sql, rows, is_identified) in cases {
+        let statement = || payload(&scene, sql, &json!([]));
+        let seen = preview(&scene, statement(), None).await.unwrap();
+        assert_eq!(seen.tables[0].is_identified, is_identified, "{sql}");
+        let outcome = scene.attempt((1, 7), statement(), &Expected::AtMost(seen.tables)).await;
+        assert_eq!(described(&outcome), format!("{rows} written now, 0 left"), "{sql}");
+        scene.forget_effects().await;
     }
 }

@@ -103,6 +103,7 @@ impl Scene {
             whole_rows: false,
             operations: Vec::new(),
             takes_statements: false,
+            also_changes: Vec::new(),
         };
         let retries = RetryPolicy {
             tries_max: 1,

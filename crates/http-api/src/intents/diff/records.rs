@@ -215,8 +215,13 @@ impl Source {
         });
         let sample =
             chunk.rows.iter().filter_map(|row| serde_json::from_str(row.before.as_ref()?).ok());
-
-        Ok(Some(api::StatementPreview { rows, tables: tables.collect(), sample: sample.collect() }))
+        let unidentified = chunk.tables.iter().filter(|table| !table.is_identified);
+        Ok(Some(api::StatementPreview {
+            rows,
+            unidentified_tables: unidentified.map(|table| table.name.clone()).collect(),
+            tables: tables.collect(),
+            sample: sample.collect(),
+        }))
     }
 
     /// The target's rows for some records.

@@ -32,7 +32,7 @@ fn name() -> String {
 fn of_decisions() -> Vec<LeafBody> {
     let windows = vec![DIGEST; WINDOWS];
     let lists = LeafLists { reasons: Vec::new(), windows: windows.clone() };
-    let ended = [Phase::Rejected, Phase::Cancelled, Phase::Expired];
+    let ended = [Phase::Rejected, Phase::Cancelled, Phase::Expired, Phase::Blocked];
     let rejection = Some(Rejection { credential: KEY, origin: ORIGIN, requests_changes: true });
     let ended = ended.map(|phase| LeafBody::Ended { phase, reason: SOME, rejection });
     let others = [

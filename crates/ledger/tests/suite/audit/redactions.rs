@@ -119,7 +119,7 @@ impl Scene {
         let payload: Value = serde_json::from_slice(&payload).unwrap();
         let facts = Some(self.node.facts_with_rows(intent, payload));
         let rows = Some(RowsRead { chunks, digest, counts: DiffCounts::default() });
-        let end = EndReading { reading, rows, fault: None, facts };
+        let end = EndReading { reading, rows, fault: None, facts, is_invalid: false };
         assert_eq!(self.node.send(None, Command::EndReading(Box::new(end))), Reply::Done);
     }
 

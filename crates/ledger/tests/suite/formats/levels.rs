@@ -39,7 +39,12 @@ pub(crate) fn statement() -> (Destination, PreviewRow, TargetRows) {
         (target.operations, target.takes_statements) = (Operation::ALL.to_vec(), true);
     }
     let measured = Some(json!({ "public.tickets": 500 }).to_string());
-    let table = AffectedTable { name: "public.tickets".into(), rows: 500, is_measured: true };
+    let table = AffectedTable {
+        name: "public.tickets".into(),
+        rows: 500,
+        is_measured: true,
+        ..AffectedTable::default()
+    };
     let rows = TargetRows { tables: vec![table], ..TargetRows::default() };
     (destination, PreviewRow { measured, ..PreviewRow::default() }, rows)
 }

@@ -77,7 +77,7 @@ impl Scene {
         }
         let facts = Some(self.node.facts_with_rows(reading.intent, payload));
         let rows = Some(RowsRead { chunks: 1, digest, counts });
-        let end = EndReading { reading, rows, fault: None, facts };
+        let end = EndReading { reading, rows, fault: None, facts, is_invalid: false };
         word(&self.node.send(None, Command::EndReading(Box::new(end))))
     }
 
@@ -272,15 +272,33 @@ fn what_cannot_be_read_is_for_people_who_are_told_so() {
     let intent = scene.submit("leads", &[json!("")]);
     let reading = scene.reading(intent);
     let fault = Some(String::from("no connection"));
-    let end = EndReading { reading, rows: None, fault, facts: None };
+    let end = EndReading { reading, rows: None, fault, facts: None, is_invalid: false };
     scene.node.send(None, Command::EndReading(Box::new(end)));
     assert_eq!(scene.stands(intent), ("held", 1, 0, rules(&["preview_failed"])));
     assert_eq!(scene.approve(intent), "approved");
     assert_eq!(scene.claim(intent), Err("RowsFirst".into()), "they are kept before it is written");
     let (reading, fault) = (scene.reading(intent), Some(String::from("no such column")));
-    let end = EndReading { reading, rows: None, fault, facts: None };
+    let end = EndReading { reading, rows: None, fault, facts: None, is_invalid: false };
     scene.node.send(None, Command::EndReading(Box::new(end)));
     scene.claim(intent).expect("its target's refusal is to be the outcome");
+}
+
+#[test]
+fn an_invalid_statement_is_blocked_from_feature_level_16_unless_people_have_seen_it() {
+    let cases = [(15, false, Phase::Held), (16, false, Phase::Blocked), (16, true, Phase::Held)];
+    for (level, was_seen, phase) in cases {
+        let mut scene = Scene::new();
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
+        let intent = scene.submit("crm", &[json!("1"), json!("2")]);
+        if was_seen {
+            scene.read(intent, "0");
+            scene.node.send(Some(scene.person), Command::AskForRows(intent));
+        }
+        let (reading, fault) = (scene.reading(intent), Some(String::from("syntax error")));
+        let end = EndReading { reading, rows: None, fault, facts: None, is_invalid: true };
+        assert_eq!(scene.node.send(None, Command::EndReading(Box::new(end))), Reply::Done);
+        assert_eq!(scene.node.head(intent).phase, phase, "{level}, {was_seen}");
+    }
 }
 
 #[test]

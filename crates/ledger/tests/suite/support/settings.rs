@@ -46,6 +46,7 @@ pub fn postgres_destination(name: &str) -> Destination {
         whole_rows: false,
         operations: Vec::new(),
         takes_statements: false,
+        also_changes: Vec::new(),
     };
     let connector = Connector::Postgres(Box::new(target));
     Destination { connector, ..http_destination(name, false) }

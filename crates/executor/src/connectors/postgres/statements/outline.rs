@@ -16,6 +16,22 @@ const VERBS: &str = "only one INSERT, UPDATE or DELETE can be bounded, and it mu
                      verb; write a leading WITH as a subquery";
 const UNREADABLE: &str = "the table of the statement cannot be found in its text";
 
+/// The volatile functions that only make a value, with its type.
+pub(super) const GENERATORS: [(&str, &str); 7] = [
+    ("clock_timestamp", "timestamptz"),
+    ("gen_random_uuid", "uuid"),
+    NEXTVAL,
+    ("random", "float8"),
+    ("uuid_generate_v4", "uuid"),
+    ("uuidv4", "uuid"),
+    ("uuidv7", "uuid"),
+];
+/// The one of them that a read-only transaction refuses.
+const NEXTVAL: (&str, &str) = ("nextval", "bigint");
+/// The time of the transaction, which differs between a preview and a run.
+const CLOCKS: [(&str, &str); 3] =
+    [("current_timestamp", "timestamptz"), ("localtimestamp", "timestamp"), ("now", "timestamptz")];
+
 /// What is known of a statement without a server.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Outline {
@@ -25,6 +41,10 @@ pub(super) struct Outline {
     pub(super) rows: RowSource,
     /// Names that may be calls of functions, as the catalogue spells them.
     pub(super) calls: Vec<String>,
+    /// Every word that may name a column or a schema.
+    pub(super) names: Vec<String>,
+    /// It has `ON CONFLICT … DO UPDATE`, and so may change rows other than [`Self::rows`].
+    pub(super) is_upsert: bool,
     /// The highest `$n`.
     pub(super) parameters: usize,
 }
@@ -76,9 +96,29 @@ impl Outline {
             table: tokens.all[name.clone()].iter().map(|token| token.text).collect(),
             rows,
             calls: tokens.calls(name.end),
+            names: tokens.all.iter().filter_map(|token| identifier(token.text)).collect(),
+            is_upsert: (0..end).any(|at| tokens.is(at, "do") && tokens.is(at + 1, "update")),
             parameters: numbers.max().unwrap_or_default(),
         })
     }
+}
+
+/// A query that returns the same rows as long as the data stays the same: values that its select
+/// list generates are null. `None` if chance may decide which rows it returns.
+pub(super) fn repeatable(query: &str) -> Option<String> {
+    let tokens = Tokens::new(query).ok()?;
+    let end = tokens.all.len();
+    // A filter must keep its calls, also in a subquery of the select list.
+    let from = (0..end).find(|&at| tokens.is(at, "from") || tokens.is(at, "where")).unwrap_or(end);
+    let is_chance = |at| {
+        tokens.is(at, "tablesample")
+            || GENERATORS.iter().any(|(name, _)| tokens.call(at, name).is_some())
+    };
+    if (from..end).any(is_chance) {
+        return None;
+    }
+    let list = tokens.with_nulls(0..from, &[&GENERATORS[..], &CLOCKS[..]].concat());
+    Some(format!("{list} {}", tokens.text(from..end)))
 }
 
 impl<'s> Tokens<'s> {
@@ -203,8 +243,41 @@ impl<'s> Tokens<'s> {
             // A list may say DEFAULT, which no query can.
             RowSource::Listed(outermost().filter(|token| token.text == "(").count() as u64)
         } else {
-            RowSource::Query(self.text(start..end).to_owned())
+            RowSource::Query(self.with_nulls(start..end, &[NEXTVAL]))
         }
+    }
+
+    /// The text of some tokens, with a null in place of each call of these functions.
+    fn with_nulls(
+        &self,
+        Range { mut start, end }: Range<usize>,
+        functions: &[(&str, &str)],
+    ) -> String {
+        let mut text = String::new();
+        for at in start..end {
+            for (name, kind) in functions {
+                if at >= start
+                    && let Some(call) = self.call(at, name)
+                {
+                    text += &format!("{} CAST(NULL AS {kind}) ", self.text(start..call.start));
+                    start = call.end;
+                }
+            }
+        }
+        text + self.text(start..end)
+    }
+
+    /// The tokens of a call, with its schema and its arguments, if this function is named at `at`.
+    fn call(&self, at: usize, function: &str) -> Option<Range<usize>> {
+        identifier(self.all[at].text).filter(|name| name == function)?;
+        let start = if at >= 2 && self.is(at - 1, ".") { at - 2 } else { at };
+        if !self.is(at + 1, "(") {
+            let is_keyword = self.is(at, "current_timestamp") || self.is(at, "localtimestamp");
+            return is_keyword.then_some(start..at + 1);
+        }
+        let close =
+            (at + 2..self.all.len()).find(|close| self.all[*close].depth == self.all[at].depth);
+        Some(start..close.map_or(self.all.len(), |close| close + 1))
     }
 
     /// Names before a bracket, and after a dot: `t.f` calls `f(t)` unless `f` is a column.

@@ -1,0 +1,106 @@
+//! What triggers, rules and cascades change when records are written.
+//!
+//! Nobody has seen those rows, and a rollback does not restore them. Bookkeeping that grows with
+//! the records, such as a history or a total, is permitted.
+//! Invariant: unless the destination declares its table, no row is deleted but those of records.
+
+use tokio_postgres::types::Type;
+use types::PostgresTarget;
+
+use super::changes::{Changes, Counters, WITH_STORAGE, root_name, storage};
+use super::session::Session;
+use super::sql::quoted;
+use crate::connectors::records::{Fault, refused};
+
+/// Returns a row if a write to `stored` may reach further. Foreign keys act through triggers too.
+const REACTIONS: &str = "SELECT '' FROM stored WHERE EXISTS (\
+     SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = id AND NOT tgisinternal UNION ALL \
+     SELECT FROM pg_catalog.pg_rewrite WHERE ev_class = id AND ev_type <> '1' UNION ALL \
+     SELECT FROM pg_catalog.pg_constraint WHERE confrelid = id \
+     AND (confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n', 'd'))) LIMIT 1";
+
+/// Names as the counters spell them. `$1`: each as `schema.table`.
+const COUNTED_NAMES: &str = "SELECT pg_catalog.format('%I.%I', split_part(t, '.', 1), \
+     split_part(t, '.', 2)) FROM unnest($1::text[]) AS t";
+
+/// The measurement of one transaction.
+pub(super) struct SideEffects<'s> {
+    session: &'s Session,
+    target: &'s PostgresTarget,
+    before: Counters,
+}
+
+impl<'s> SideEffects<'s> {
+    /// Starts to count, unless nothing reacts to a write or the destination permits everything.
+    pub(super) async fn watch(
+        session: &'s Session,
+        target: &'s PostgresTarget,
+    ) -> Result<Option<Self>, Fault> {
+        let (query, table) = (format!("{WITH_STORAGE} {REACTIONS}"), quoted(&target.table));
+        if target.also_changes.iter().any(|name| name == PostgresTarget::ANY_TABLE)
+            || session.texts(&query, &[(&table, Type::TEXT)]).await?.is_empty()
+        {
+            return Ok(None);
+        }
+        Ok(Some(Self { session, target, before: Counters::read(session).await.map_err(advised)? }))
+    }
+
+    /// Refuses changes that are out of proportion to the `written` records, which set this many
+    /// `fields`.
+    pub(super) async fn check(&self, written: Changes, fields: u64) -> Result<(), Fault> {
+        let Self { session, target, before } = self;
+        let mut changed = Vec::from_iter(before.since(session).await.map_err(advised)?);
+        // Of a view's tables, the one with the fewest changes is taken to hold the records.
+        changed.sort_by_key(|(_, changes)| changes.total());
+        let own = storage(session, &quoted(&target.table)).await?;
+        let declared =
+            session.texts(COUNTED_NAMES, &[(&target.also_changes, Type::TEXT_ARRAY)]).await?;
+        let detached = if written.deleted > 0 { self.detached().await? } else { Vec::new() };
+        let mut unmatched = written;
+        for (table, mut changes) in changed.into_iter().filter(|(name, _)| !declared.contains(name))
+        {
+            if own.contains(&table) {
+                (changes, unmatched) = (changes.beyond(unmatched), unmatched.beyond(changes));
+                // An update that moves a row to another partition is a delete and an insert.
+                let moved = changes.deleted.min(changes.inserted).min(unmatched.updated);
+                changes = changes.beyond(Changes { inserted: moved, updated: 0, deleted: moved });
+            }
+            // A history may have a row for each field, and an update may move an amount between
+            // two totals.
+            let bookkeeping = Changes {
+                inserted: written.total() + fields,
+                updated: if detached.contains(&table) {
+                    0
+                } else {
+                    written.total() + written.updated
+                },
+                deleted: 0,
+            };
+            if changes.beyond(bookkeeping).total() > 0 {
+                return Err(refused(format!(
+                    "the write would cascade to {} rows of {table}, which a rollback cannot \
+                     restore; change those first, or list the table in the destination's \
+                     `also_changes`",
+                    changes.total()
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// The tables whose rows lose their reference to a deleted record.
+    async fn detached(&self) -> Result<Vec<String>, Fault> {
+        let query = format!(
+            "{WITH_STORAGE} SELECT DISTINCT {} FROM stored JOIN pg_catalog.pg_constraint AS k \
+             ON k.confrelid = id WHERE k.confdeltype IN ('n', 'd')",
+            root_name("k.conrelid")
+        );
+        self.session.texts(&query, &[(&quoted(&self.target.table), Type::TEXT)]).await
+    }
+}
+
+/// Adds the remedy to a refusal to count.
+fn advised(fault: Fault) -> Fault {
+    let Fault::Refused(refusal) = fault else { return fault };
+    refused(format!("{}; to write without counting, set `also_changes: [\"*\"]`", refusal.why))
+}

@@ -1,0 +1,114 @@
+//! The rows that a statement addresses: their number, a sample, and a fingerprint of all of them.
+//!
+//! Invariant: the queries here change nothing, and name only columns that the user may read.
+
+use tokio_postgres::types::Type;
+use types::limits::SQL_SAMPLE_ROWS_MAX;
+use types::{Digest, Operation};
+
+use super::checked::Checked;
+use super::outline::{RowSource, repeatable};
+use crate::connectors::postgres::sql;
+use crate::connectors::records::{Fault, refused};
+
+/// Columns of a row in a sample, and characters of a value.
+const SAMPLE_COLUMNS_MAX: usize = 50;
+const SAMPLE_CHARS_MAX: usize = 200;
+
+/// The columns that tell the rows of a table apart: its primary key, or else all of them. A view
+/// has none, because it may leave them out. `$1`: the table.
+const IDENTITY: &str = "SELECT a.attname::text FROM pg_catalog.pg_class AS c \
+     JOIN pg_catalog.pg_attribute AS a ON a.attrelid = c.oid \
+     LEFT JOIN pg_catalog.pg_constraint AS k ON k.conrelid = c.oid AND k.contype = 'p' \
+     WHERE c.oid = $1::text::regclass AND c.relkind IN ('r', 'p') AND a.attnum > 0 \
+     AND NOT a.attisdropped AND (k.oid IS NULL OR a.attnum = ANY (k.conkey))";
+
+/// The queries for the rows of one statement.
+pub(super) struct Addressed<'s> {
+    checked: &'s Checked<'s>,
+    /// Returns the rows as people see them; `None` if the statement lists them.
+    shown: Option<String>,
+    /// Returns the values that must not change after an approval.
+    compared: Option<String>,
+    /// Those values, or the statement itself, tell the rows from all others.
+    pub(super) is_identified: bool,
+    /// They come from a view or a query, and not straight from a table.
+    pub(super) is_computed: bool,
+}
+
+impl<'s> Addressed<'s> {
+    pub(super) async fn new(checked: &'s Checked<'s>) -> Result<Self, Fault> {
+        let Checked { session, outline, .. } = checked;
+        let mut is_computed = true;
+        let (shown, compared, has_identity) = match &outline.rows {
+            RowSource::Listed(_) => {
+                let is_identified = !outline.is_upsert;
+                return Ok(Self {
+                    checked,
+                    shown: None,
+                    compared: None,
+                    is_identified,
+                    is_computed: false,
+                });
+            }
+            RowSource::Query(query) => (query.clone(), repeatable(query), !outline.is_upsert),
+            RowSource::Table(from) => {
+                let table = &outline.table;
+                let mut columns =
+                    session.texts(sql::READABLE_COLUMNS, &[(table, Type::TEXT)]).await?;
+                let key = session.texts(IDENTITY, &[(table, Type::TEXT)]).await?;
+                let has_key = !key.is_empty() && key.iter().all(|part| columns.contains(part));
+                is_computed = key.is_empty();
+                let shown = select(&columns, from);
+                // As with records, an update does not mind changes to other columns.
+                if has_key && outline.operation == Operation::Update {
+                    columns.retain(|column| key.contains(column) || outline.names.contains(column));
+                }
+                columns.sort();
+                (shown, repeatable(&select(&columns, from)), has_key)
+            }
+        };
+        let is_identified = has_identity && compared.is_some();
+        Ok(Self { checked, shown: Some(shown), compared, is_identified, is_computed })
+    }
+
+    pub(super) async fn count(&self) -> Result<u64, Fault> {
+        let query = match &self.checked.outline.rows {
+            RowSource::Listed(rows) => return Ok(*rows),
+            RowSource::Query(query) => format!("SELECT count(*)::text FROM ({query}) AS s"),
+            RowSource::Table(from) => format!("SELECT count(*)::text FROM {from}"),
+        };
+        let count = self.checked.query(&query).await?.concat();
+        count.parse().map_err(|_| refused("the server did not return a number of rows"))
+    }
+
+    /// Some of the rows as JSON objects.
+    pub(super) async fn sample(&self) -> Result<Vec<String>, Fault> {
+        let Some(query) = &self.shown else { return Ok(Vec::new()) };
+        let sample = format!(
+            "SELECT (SELECT coalesce(jsonb_object_agg(f.key, CASE \
+             WHEN length(f.value::text) <= {SAMPLE_CHARS_MAX} THEN f.value::jsonb \
+             ELSE to_jsonb(left(f.value #>> '{{}}', {SAMPLE_CHARS_MAX}) || '...') END), '{{}}') \
+             FROM (SELECT * FROM json_each(to_json(s.*)) LIMIT {SAMPLE_COLUMNS_MAX}) AS f)::text \
+             FROM ({query}) AS s LIMIT {SQL_SAMPLE_ROWS_MAX}"
+        );
+        self.checked.query(&sample).await
+    }
+
+    /// A digest of all rows that does not depend on their order, if they can be compared.
+    pub(super) async fn fingerprint(&self) -> Result<Option<Digest>, Fault> {
+        let Some(query) = &self.compared else { return Ok(None) };
+        // The hashes are joined in 256 groups, to stay below the server's limit for one value.
+        let hashes = format!(
+            "SELECT encode(sha256(string_agg(h, ''::bytea ORDER BY h)), 'hex') \
+             FROM (SELECT sha256(textsend(ROW(s.*)::text)) FROM ({query}) AS s OFFSET 0) AS r(h) \
+             GROUP BY get_byte(h, 0) ORDER BY get_byte(h, 0)"
+        );
+        Ok(Some(Digest::of(self.checked.query(&hashes).await?.concat().as_bytes())))
+    }
+}
+
+fn select(columns: &[String], from: &str) -> String {
+    let columns: Vec<String> = columns.iter().map(|column| sql::name(column)).collect();
+    format!("SELECT {} FROM {from}", columns.join(", "))
+}
