@@ -7,7 +7,7 @@ use types::limits::SQL_SAMPLE_ROWS_MAX;
 use types::{Digest, Operation};
 
 use super::checked::Checked;
-use super::outline::{RowSource, repeatable};
+use super::outline::{RowSource, read_only, repeatable};
 use crate::connectors::postgres::sql;
 use crate::connectors::records::{Fault, refused};
 
@@ -51,7 +51,9 @@ impl<'s> Addressed<'s> {
                     is_computed: false,
                 });
             }
-            RowSource::Query(query) => (query.clone(), repeatable(query), !outline.is_upsert),
+            RowSource::Query(query) => {
+                (read_only(query).map_err(refused)?, repeatable(query), !outline.is_upsert)
+            }
             RowSource::Table(from) => {
                 let table = &outline.table;
                 let mut columns =
@@ -73,11 +75,11 @@ impl<'s> Addressed<'s> {
     }
 
     pub(super) async fn count(&self) -> Result<u64, Fault> {
-        let query = match &self.checked.outline.rows {
-            RowSource::Listed(rows) => return Ok(*rows),
-            RowSource::Query(query) => format!("SELECT count(*)::text FROM ({query}) AS s"),
-            RowSource::Table(from) => format!("SELECT count(*)::text FROM {from}"),
-        };
+        if let RowSource::Listed(rows) = self.checked.outline.rows {
+            return Ok(rows);
+        }
+        let shown = self.shown.as_ref().expect("rows that are not listed have a query");
+        let query = format!("SELECT count(*)::text FROM ({shown}) AS s");
         let count = self.checked.query(&query).await?.concat();
         count.parse().map_err(|_| refused("the server did not return a number of rows"))
     }

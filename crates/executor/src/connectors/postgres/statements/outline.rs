@@ -16,21 +16,27 @@ const VERBS: &str = "only one INSERT, UPDATE or DELETE can be bounded, and it mu
                      verb; write a leading WITH as a subquery";
 const UNREADABLE: &str = "the table of the statement cannot be found in its text";
 
-/// The volatile functions that only make a value, with its type.
+const SOME_TIME: &str = "'2000-01-01' AS timestamptz";
+const SOME_UUID: &str = "'00000000-0000-0000-0000-000000000000' AS uuid";
+/// The volatile functions that only make a value, each with the arguments of a `CAST` that stands
+/// in for it. A null would not do, because it erases the values that it is combined with.
 pub(super) const GENERATORS: [(&str, &str); 7] = [
-    ("clock_timestamp", "timestamptz"),
-    ("gen_random_uuid", "uuid"),
+    ("clock_timestamp", SOME_TIME),
+    ("gen_random_uuid", SOME_UUID),
     NEXTVAL,
-    ("random", "float8"),
-    ("uuid_generate_v4", "uuid"),
-    ("uuidv4", "uuid"),
-    ("uuidv7", "uuid"),
+    ("random", "0.5 AS float8"),
+    ("uuid_generate_v4", SOME_UUID),
+    ("uuidv4", SOME_UUID),
+    ("uuidv7", SOME_UUID),
 ];
 /// The one of them that a read-only transaction refuses.
-const NEXTVAL: (&str, &str) = ("nextval", "bigint");
+const NEXTVAL: (&str, &str) = ("nextval", "1 AS bigint");
 /// The time of the transaction, which differs between a preview and a run.
-const CLOCKS: [(&str, &str); 3] =
-    [("current_timestamp", "timestamptz"), ("localtimestamp", "timestamp"), ("now", "timestamptz")];
+const CLOCKS: [(&str, &str); 3] = [
+    ("current_timestamp", SOME_TIME),
+    ("localtimestamp", "'2000-01-01' AS timestamp"),
+    ("now", SOME_TIME),
+];
 
 /// What is known of a statement without a server.
 #[derive(Debug, PartialEq, Eq)]
@@ -103,8 +109,14 @@ impl Outline {
     }
 }
 
+/// A query without `nextval`, so that a read-only transaction accepts it.
+pub(super) fn read_only(query: &str) -> Result<String, String> {
+    let tokens = Tokens::new(query)?;
+    Ok(tokens.with_constants(0..tokens.all.len(), &[NEXTVAL]))
+}
+
 /// A query that returns the same rows as long as the data stays the same: values that its select
-/// list generates are null. `None` if chance may decide which rows it returns.
+/// list generates are constants. `None` if chance may decide which rows it returns.
 pub(super) fn repeatable(query: &str) -> Option<String> {
     let tokens = Tokens::new(query).ok()?;
     let end = tokens.all.len();
@@ -117,7 +129,7 @@ pub(super) fn repeatable(query: &str) -> Option<String> {
     if (from..end).any(is_chance) {
         return None;
     }
-    let list = tokens.with_nulls(0..from, &[&GENERATORS[..], &CLOCKS[..]].concat());
+    let list = tokens.with_constants(0..from, &[&GENERATORS[..], &CLOCKS[..]].concat());
     Some(format!("{list} {}", tokens.text(from..end)))
 }
 
@@ -243,23 +255,20 @@ impl<'s> Tokens<'s> {
             // A list may say DEFAULT, which no query can.
             RowSource::Listed(outermost().filter(|token| token.text == "(").count() as u64)
         } else {
-            RowSource::Query(self.with_nulls(start..end, &[NEXTVAL]))
+            RowSource::Query(self.text(start..end).to_owned())
         }
     }
 
-    /// The text of some tokens, with a null in place of each call of these functions.
-    fn with_nulls(
-        &self,
-        Range { mut start, end }: Range<usize>,
-        functions: &[(&str, &str)],
-    ) -> String {
+    /// The text of some tokens, with a constant in place of each call of these functions.
+    fn with_constants(&self, tokens: Range<usize>, functions: &[(&str, &str)]) -> String {
+        let Range { mut start, end } = tokens;
         let mut text = String::new();
-        for at in start..end {
-            for (name, kind) in functions {
+        for at in tokens {
+            for (name, constant) in functions {
                 if at >= start
                     && let Some(call) = self.call(at, name)
                 {
-                    text += &format!("{} CAST(NULL AS {kind}) ", self.text(start..call.start));
+                    text += &format!("{} CAST({constant}) ", self.text(start..call.start));
                     start = call.end;
                 }
             }
