@@ -193,7 +193,7 @@ fn preview(read: &LeafRows) -> String {
     let decision = match read.outcome {
         None | Some(Outcome::Allow) => "",
         Some(Outcome::Hold | Outcome::Duplicate) => " The gate held it for approval.",
-        Some(Outcome::Block) => " Policy blocked it, so nobody could approve it.",
+        Some(Outcome::Block) => " The gate blocked it, so nobody could approve it.",
     };
     format!("{found}{decision}")
 }

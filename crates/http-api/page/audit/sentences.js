@@ -18,7 +18,7 @@ const GATE_NAMES = ["system", "executor"];
 const DECISIONS = { held: "held it for approval", allowed: "allowed it", blocked: "blocked it" };
 const AFTER_PREVIEW = {
     hold: " The gate held it for approval.",
-    block: " Policy blocked it, so nobody could approve it.",
+    block: " The gate blocked it, so nobody could approve it.",
 };
 const WOULD_HAVE = { hold: "held", duplicate: "refused", block: "blocked" };
 const REFUSALS = {

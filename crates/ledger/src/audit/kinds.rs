@@ -135,7 +135,12 @@ impl LeafBody {
             Self::Submitted { phase, reasons, .. } => {
                 *phase == Phase::Held && !reasons.iter().any(LeafReason::is_preview_pending)
             }
-            Self::RowsRead(read) => read.outcome.is_some_and(|outcome| outcome > Outcome::Allow),
+            Self::RowsRead(read) => match read.outcome {
+                None | Some(Outcome::Allow) => false,
+                // A statement that cannot run ends at once.
+                Some(Outcome::Block) => read.counts.is_some(),
+                Some(Outcome::Hold | Outcome::Duplicate) => true,
+            },
             Self::PolicyChanged { .. } | Self::Revised(_) => true,
             _ => false,
         }
