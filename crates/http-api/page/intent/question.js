@@ -82,9 +82,11 @@ export function shadow({ intent: { shadow: result, policy_version: latest }, eve
     const markOf = (outcome) => outcome !== result.outcome && ["", SHADOW_OUTCOMES[outcome][0]];
     return el("section", { class: "in-shadow", "aria-labelledby": "shadow" },
         el("h2", { id: "shadow" }, "Shadow mode ", el("span", { class: "mark" }, "Not enforced")),
-        el("p", { class: "quiet" }, `A gate in shadow mode would have ${SHADOW_OUTCOMES[result.outcome][1]}. `,
-            "This had no effect on the decision."),
-        el("ul", { class: "reasons" }, reasonItems(objections, "shadow-hits", markOf, me.reads && version)));
+        result.outcome === "allow" ? el("p", { class: "quiet" }, "The gates in shadow mode had no objection.") : [
+            el("p", { class: "quiet" }, `A gate in shadow mode would have ${SHADOW_OUTCOMES[result.outcome][1]}. `,
+                "This had no effect on the decision."),
+            el("ul", { class: "reasons" }, reasonItems(objections, "shadow-hits", markOf, me.reads && version)),
+        ]);
 }
 
 /** `markOf(outcome)` may return a tone and a word. With a `version`, each reason links to its rule in that. */
