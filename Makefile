@@ -58,7 +58,7 @@ $(SUITES): test-%: build
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) $* scripts/$@
 
 test-release: ## run the slow checks (as root): older upgrades, packages, planted bugs and campaigns
-	@$(MAKE) --no-print-directory PROFILE=release test-packages planted-bugs simulate fuzz
+	@$(MAKE) --no-print-directory PROFILE=release test-packages planted-bugs simulate fuzz guarantees
 	@$(MAKE) --no-print-directory test-old-upgrades moments faults planted-faults
 
 .PHONY: test-old-upgrades
@@ -228,3 +228,9 @@ fuzz: export FUZZ_SEED ?= $(shell date +%s)
 fuzz: export FUZZ_ITERATIONS ?= 1000000
 fuzz: tools-build ## mutate inputs for some minutes, from a new seed that is printed
 	@$(STAGE) fuzz cargo test $(BUILD) --test fuzz --no-fail-fast -- --nocapture
+
+.PHONY: guarantees
+guarantees: export FIRST_SEED ?= $(shell date +%s)000
+guarantees: export HISTORIES ?= 100000
+guarantees: tools-build ## check the guarantees on 100,000 random histories, from new seeds that are printed; FIRST_SEED=7 HISTORIES=1 repeats one
+	@$(STAGE) guarantees cargo test $(BUILD) --test guarantees random_histories -- --nocapture

@@ -143,6 +143,7 @@ nav:
   - Development:
       - repository/ARCHITECTURE.md
       - repository/CONTRIBUTING.md
+      - development/guarantees.md
       - development/faults.md
       - development/benchmarks.md
       - Design decisions:

@@ -6,7 +6,6 @@ pub(crate) mod claims;
 pub(crate) mod earlier_previews;
 pub(crate) mod guards;
 pub(crate) mod links;
-pub(crate) mod model;
 pub(crate) mod pages;
 pub(crate) mod previews;
 pub(crate) mod repeats;

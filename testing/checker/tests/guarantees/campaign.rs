@@ -1,0 +1,132 @@
+//! Runs histories against the gate and the model together, and reports the ones that fail.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+
+use tokio::runtime::{Builder, Runtime};
+
+use crate::coverage::{Meetings, Pairs};
+use crate::generate::{self, Dice, Steps};
+use crate::model::{Model, Violation};
+use crate::scenario::{History, Name, Phase, Policy, Step};
+use crate::shrink::shrink;
+use crate::system::{Snapshot, System};
+
+/// Consecutive seeds share a policy, because compiling one takes about as long as a history.
+const SEEDS_PER_POLICY: u64 = 5;
+const STEPS_PER_HISTORY: usize = 18;
+
+pub(crate) struct Campaign {
+    level: u32,
+    runtime: Runtime,
+    empty: Snapshot,
+    /// The same with the policy that was used last.
+    prepared: Snapshot,
+    /// The first seed and history that showed each violation.
+    pub(crate) failures: BTreeMap<Violation, (u64, History)>,
+    pub(crate) pairs: Pairs,
+    pub(crate) kinds: BTreeSet<&'static str>,
+    pub(crate) page_states: BTreeSet<String>,
+}
+
+/// One history in progress.
+struct Run {
+    system: System,
+    model: Model,
+    meetings: Meetings,
+}
+
+impl Campaign {
+    pub(crate) fn at_level(level: u32) -> Self {
+        // With a paused clock, no deadline of the gate can pass because the machine is busy.
+        let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
+        let runtime = runtime.expect("the runtime starts");
+        let empty = runtime.block_on(Snapshot::new(level));
+        Self {
+            level,
+            runtime,
+            prepared: empty.clone(),
+            empty,
+            failures: BTreeMap::new(),
+            pairs: Pairs::default(),
+            kinds: BTreeSet::new(),
+            page_states: BTreeSet::new(),
+        }
+    }
+
+    /// Generates and checks the history of a seed.
+    pub(crate) fn run(&mut self, seed: u64) {
+        let _named = NameOnPanic(seed);
+        let (policy, main) =
+            generate::policy(&mut Dice::new(!(seed / SEEDS_PER_POLICY)), self.level);
+        let mut generator = Steps::new(Dice::new(seed), main);
+        let (mut run, mut steps) = (self.start(&policy), Vec::new());
+        for _ in 0..STEPS_PER_HISTORY {
+            let step = generator.next(&run.model);
+            let checked = self.step(&mut run, &step);
+            steps.push(step);
+            if let Err(violation) = checked {
+                self.failures.entry(violation).or_insert((seed, History { policy, steps }));
+                break;
+            }
+        }
+        self.pairs.add(&run.meetings);
+        self.kinds.extend(run.system.kinds());
+        for name in run.model.intents.keys() {
+            self.page_states.extend(run.system.page_states(*name));
+        }
+    }
+
+    pub(crate) fn check(&mut self, history: &History) -> Result<(), Violation> {
+        let mut run = self.start(&history.policy);
+        history.steps.iter().try_for_each(|step| self.step(&mut run, step))
+    }
+
+    /// The shortest form of the history that showed a violation.
+    pub(crate) fn shrunk(&mut self, violation: Violation) -> History {
+        shrink(self.failures[&violation].1.clone(), |history| self.check(history) == Err(violation))
+    }
+
+    /// The policy and the steps of a history, with the phases that each step changed.
+    pub(crate) fn explain(&mut self, history: &History) -> String {
+        let (mut run, mut text) = (self.start(&history.policy), history.policy.to_string());
+        for step in &history.steps {
+            let before: Vec<(Name, Phase)> = run.system.phases().collect();
+            let checked = self.step(&mut run, step);
+            _ = writeln!(text, "{step:?}");
+            for (name, phase) in run.system.phases() {
+                if checked.is_err() || !before.contains(&(name, phase)) {
+                    _ = writeln!(text, "    {name} is {phase:?} {:?}", run.system.reasons(name));
+                }
+            }
+        }
+        text
+    }
+
+    fn start(&mut self, policy: &Policy) -> Run {
+        if self.prepared.policy != *policy {
+            self.prepared = self.runtime.block_on(self.empty.with_policy(policy.clone()));
+        }
+        let (system, model) = (self.prepared.start(), Model::new(policy.clone()));
+        Run { system, model, meetings: Meetings::default() }
+    }
+
+    fn step(&self, run: &mut Run, step: &Step) -> Result<(), Violation> {
+        for event in self.runtime.block_on(run.system.perform(step)) {
+            run.model.observe(&event)?;
+            run.meetings.note(step, &event, &run.model);
+        }
+        run.system.phases().try_for_each(|(name, phase)| run.model.check_phase(name, phase))
+    }
+}
+
+/// Prints the seed if the gate panics.
+struct NameOnPanic(u64);
+
+impl Drop for NameOnPanic {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            println!("seed {} panicked", self.0);
+        }
+    }
+}

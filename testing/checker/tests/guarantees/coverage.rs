@@ -1,0 +1,177 @@
+//! Which pairs of features have met in one intent.
+//!
+//! An intent meets the rules that apply to it, the steps that take effect on it, and the changes
+//! around it while it waits.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use crate::model::{Intent, Model};
+use crate::scenario::*;
+
+#[rustfmt::skip]
+const FEATURES: &[&str] = &[
+    // Rules, by their keys.
+    "require_approval", "hold_during", "require_approval_when", "require_approval_over",
+    "auto_approve_under", "require_approval_for", "require_approval_if_template_error",
+    "require_approval_if_clears", "require_approval_if_changes_over", "block_when", "field_checks",
+    "block_if_terms", "block_if_pii", "allowed_recipients", "destinations", "rate_limits",
+    "idempotency_key", "budgets", "require_earlier", "hold_after", "require_approvals",
+    "reviser_may_approve", "require_digest", "expires_after",
+    // The rest of a policy.
+    "when", "groups", "look-up", "pin", "shadow gate", "order_by",
+    // What happens to the intent.
+    "wrong type", "batch", "join", "rollback", "preview", "approval", "bulk decision", "delegation",
+    "standing approval", "revision", "rejection", "claim", "worker", "doubt", "redaction",
+    // What happens around it.
+    "freeze", "policy change", "people change", "target change", "time",
+];
+
+/// The pairs that cannot meet.
+const INCOMPATIBLE: &[(&str, &[&str])] = &[
+    // The gate writes a rollback itself, and people must decide it as it is.
+    ("rollback", &["batch", "join", "revision", "standing approval"]),
+    // These need the executor.
+    ("worker", &["order_by", "preview", "rollback"]),
+    // An intent that was in doubt is never held again.
+    ("rejection", &["doubt"]),
+];
+
+/// The features that each intent of one history has met, as bits in the order of [`FEATURES`].
+#[derive(Default)]
+pub(crate) struct Meetings(BTreeMap<Name, u64>);
+
+/// For each pair of features, the number of intents in which they have met.
+pub(crate) struct Pairs([[u32; FEATURES.len()]; FEATURES.len()]);
+
+impl Meetings {
+    /// Notes an event that the model has accepted.
+    pub(crate) fn note(&mut self, step: &Step, event: &Event, model: &Model) {
+        match event {
+            Event::Submitted { name, answer: Answer::Created(_), .. } => {
+                self.note_judged(&model.intents[name], model);
+                self.add_if(matches!(step, Step::SubmitBatch(_)), *name, "batch");
+            }
+            Event::Submitted { answer: Answer::Joined(name), .. } => self.add(*name, "join"),
+            Event::Voted { vote, is_accepted: true, views } => {
+                for View { name, .. } in views {
+                    self.add(*name, "approval");
+                    self.add_if(matches!(step, Step::ApproveMany(..)), *name, "bulk decision");
+                    self.add_if(vote.on_behalf_of.is_some(), *name, "delegation");
+                }
+            }
+            Event::Revised { view, .. } => {
+                self.note_judged(&model.intents[&view.name], model);
+                self.add(view.name, "revision");
+            }
+            Event::Previewed { view, .. } => {
+                self.note_judged(&model.intents[&view.name], model);
+                self.add(view.name, "preview");
+            }
+            Event::Claimed { order, view } if order.is_some() || view.asks_again => {
+                self.add(view.name, "claim");
+                self.add_if(matches!(step, Step::Pull(_)), view.name, "worker");
+            }
+            Event::Ended(name, _) => {
+                self.add_if(model.intents[name].phase == Phase::Rejected, *name, "rejection");
+            }
+            Event::Reported(name, Attempt::Unknown) => self.add(*name, "doubt"),
+            Event::Redacted(name) => self.add(*name, "redaction"),
+            Event::FreezeChanged(_) => self.add_to_waiting(model, "freeze"),
+            Event::PolicyChanged(_) => self.add_to_waiting(model, "policy change"),
+            Event::PeopleChanged(_) => self.add_to_waiting(model, "people change"),
+            Event::BankChanged(_) => self.add_to_waiting(model, "target change"),
+            Event::Waited(_) => self.add_to_waiting(model, "time"),
+            _ => {}
+        }
+    }
+
+    fn note_judged(&mut self, intent: &Intent, model: &Model) {
+        let Intent { name, request, .. } = *intent;
+        for rule in intent.rules() {
+            self.add(name, rule.key());
+            let has_groups = matches!(rule, Rule::Approvers(who) if who != Approvers::AnyTwo);
+            self.add_if(has_groups, name, "groups");
+        }
+        for gate in model.policy.matching(request.resource) {
+            self.add_if(gate.is_shadow, name, "shadow gate");
+            self.add_if(!gate.is_shadow && gate.when.is_some(), name, "when");
+        }
+        self.add_if(intent.has_lookup(), name, "look-up");
+        self.add_if(intent.has_lookup() && model.policy.pin.is_some(), name, "pin");
+        self.add_if(intent.has_standing_approval(), name, "standing approval");
+        self.add_if(request.resource != Resource::Payout, name, "order_by");
+        self.add_if(request.undoes().is_some(), name, "rollback");
+        self.add_if(matches!(request.fields.amount, Some(Amount::Text(_))), name, "wrong type");
+    }
+
+    fn add_to_waiting(&mut self, model: &Model, feature: &str) {
+        for intent in model.intents.values() {
+            self.add_if(intent.phase.is_waiting(), intent.name, feature);
+        }
+    }
+
+    fn add_if(&mut self, has_met: bool, name: Name, feature: &str) {
+        if has_met {
+            self.add(name, feature);
+        }
+    }
+
+    fn add(&mut self, name: Name, feature: &str) {
+        let bit = FEATURES.iter().position(|one| *one == feature).expect("the feature is listed");
+        *self.0.entry(name).or_default() |= 1 << bit;
+    }
+}
+
+impl Default for Pairs {
+    fn default() -> Self {
+        Self([[0; FEATURES.len()]; FEATURES.len()])
+    }
+}
+
+impl Pairs {
+    pub(crate) fn add(&mut self, meetings: &Meetings) {
+        for bits in meetings.0.values() {
+            let met: Vec<usize> = (0..FEATURES.len()).filter(|bit| bits >> bit & 1 == 1).collect();
+            for one in &met {
+                met.iter().for_each(|other| self.0[*one][*other] += 1);
+            }
+        }
+    }
+
+    /// The compatible pairs that have not met.
+    pub(crate) fn missing(&self) -> BTreeSet<[&'static str; 2]> {
+        let unmet = compatible_pairs().filter(|(one, other)| self.0[*one][*other] == 0);
+        unmet.map(|(one, other)| [FEATURES[one], FEATURES[other]]).collect()
+    }
+}
+
+fn compatible_pairs() -> impl Iterator<Item = (usize, usize)> {
+    let all = (0..FEATURES.len()).flat_map(|one| (0..one).map(move |other| (one, other)));
+    all.filter(|(one, other)| is_compatible(FEATURES[*one], FEATURES[*other]))
+}
+
+fn is_compatible(one: &str, other: &str) -> bool {
+    !INCOMPATIBLE.iter().any(|(first, rest)| {
+        (*first == one && rest.contains(&other)) || (*first == other && rest.contains(&one))
+    })
+}
+
+impl fmt::Display for Pairs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "Each feature names its row and the column below its name. A cell has the")?;
+        writeln!(f, "number of digits in the count of intents (`!` none, `-` incompatible).")?;
+        for (row, feature) in FEATURES.iter().enumerate() {
+            for (count, other) in self.0[row][..row].iter().zip(FEATURES) {
+                match count.checked_ilog10() {
+                    Some(power) => write!(f, "{} ", power + 1)?,
+                    None if is_compatible(feature, other) => write!(f, "! ")?,
+                    None => write!(f, "- ")?,
+                }
+            }
+            writeln!(f, "{feature}")?;
+        }
+        let all = compatible_pairs().count();
+        write!(f, "{} of {all} compatible pairs have met.", all - self.missing().len())
+    }
+}

@@ -1,0 +1,117 @@
+//! Random policies, and random edits of them.
+
+use super::Dice;
+use crate::scenario::*;
+
+pub(super) const RESOURCES: [Resource; 3] = [Resource::Payout, Resource::Debit, Resource::Mandate];
+
+/// A policy, and the resource that most of its histories write to.
+pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
+    let main = dice.pick(&RESOURCES);
+    let mut gates: Vec<Gate> =
+        (0..dice.pick(&[1, 1, 2, 2, 3])).map(|id| gate(dice, id, main)).collect();
+    if dice.percent(35) {
+        // Real policies often have such a tier, which only demands more approvers in some cases.
+        let (when, rules) = (Some(condition(dice)), vec![approvers(dice)]);
+        gates.push(Gate { id: gates.len(), when, rules, ..gates[0] });
+    }
+    let pin = dice.percent(35).then(|| dice.pick(&[Field::Payee, Field::Balance, Field::All]));
+    let pin = pin.filter(|_| level >= types::levels::LOOKUP_OPTIONS_LEVEL);
+    (Policy { gates, pin, is_per_record: dice.percent(50) }, main)
+}
+
+/// The first gate usually applies to everything, and later ones add demands for special cases.
+fn gate(dice: &mut Dice, id: usize, main: Resource) -> Gate {
+    let is_first = id == 0;
+    let mut gate = Gate {
+        id,
+        resource: dice.percent(40).then_some(main),
+        when: dice.percent(if is_first { 15 } else { 60 }).then(|| condition(dice)),
+        is_shadow: !is_first && dice.percent(35),
+        rules: Vec::new(),
+    };
+    if is_first && dice.percent(45) {
+        let asks = Rule::HoldWhen(condition(dice));
+        gate.rules.push(dice.pick(&[asks, Rule::HoldAlways]));
+    }
+    for _ in gate.rules.len()..dice.pick(&[1, 2, 3, 4, 6]) {
+        gate.edit(Edit::Put(rule(dice, main)));
+    }
+    gate
+}
+
+pub(super) fn edit(dice: &mut Dice, gate: &Gate, main: Resource) -> Edit {
+    let options = [
+        (5, Edit::Put(rule(dice, main))),
+        (2, Edit::Remove(dice.pick(&gate.rules))),
+        (1, Edit::SetWhen(dice.percent(60).then(|| condition(dice)))),
+        (1, Edit::ToggleShadow),
+    ];
+    dice.weighted(&options)
+}
+
+fn rule(dice: &mut Dice, main: Resource) -> Rule {
+    let resource = if dice.percent(60) { main } else { dice.pick(&RESOURCES) };
+    let order = Order { resource, blocks: dice.percent(25) };
+    let options = [
+        (1, Rule::HoldAlways),
+        (1, Rule::HoldAllWeek),
+        (3, Rule::HoldWhen(condition(dice))),
+        (1, Rule::HoldManyRecords),
+        (1, Rule::AllowFewRecords),
+        (1, Rule::HoldOrgWide),
+        (1, Rule::HoldPlaceholders),
+        (1, Rule::HoldClearing),
+        (1, Rule::HoldDoubling),
+        (4, Rule::BlockWhen(condition(dice))),
+        (1, Rule::BlockAmountOver(dice.pick(&[100, 500]))),
+        (1, Rule::BlockTerms),
+        (1, Rule::BlockCardNumbers),
+        (1, Rule::BlockOutsiders),
+        (1, Rule::OnlyResource(resource)),
+        (1, Rule::RateLimit),
+        (2, Rule::Dedup),
+        (5, Rule::Budget(budget(dice))),
+        (2, Rule::RequireEarlier(order)),
+        (3, Rule::HoldAfter(order)),
+        (3, approvers(dice)),
+        (1, Rule::ExcludeRevisers),
+        (1, Rule::RequireDigest),
+        (1, Rule::ExpiresSoon),
+    ];
+    dice.weighted(&options)
+}
+
+fn condition(dice: &mut Dice) -> Condition {
+    let limit = dice.pick(&[50, 60, 500]);
+    let options = [
+        (3, Condition::AmountOver(limit)),
+        (1, Condition::DecimalOver(limit)),
+        (3, Condition::AmountOverBalance),
+        (1, Condition::BalanceOver(limit)),
+        (1, Condition::PayeeIs(dice.below(2))),
+    ];
+    dice.weighted(&options)
+}
+
+fn budget(dice: &mut Dice) -> Budget {
+    let (measure, max) = dice.pick(&[
+        (Measure::Intents, Some(1)),
+        (Measure::Intents, Some(2)),
+        (Measure::Sum, Some(120)),
+        (Measure::Sum, Some(200)),
+        (Measure::Sum, None),
+        (Measure::DistinctAccounts, Some(1)),
+    ]);
+    let per = dice.pick(&[Per::Everybody, Per::Account, Per::Payee]);
+    Budget { measure, per, max, blocks: dice.percent(40) }
+}
+
+fn approvers(dice: &mut Dice) -> Rule {
+    Rule::Approvers(dice.weighted(&[
+        (2, Approvers::AnyTwo),
+        (1, Approvers::Finance),
+        (1, Approvers::FinanceOrLaterSecurity),
+        (1, Approvers::FinanceAndSecurity),
+    ]))
+}

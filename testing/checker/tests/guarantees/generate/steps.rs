@@ -1,0 +1,310 @@
+//! Random steps. Each is chosen with the model's state in view, so that few of them are wasted.
+
+use super::Dice;
+use super::policies::{self, RESOURCES};
+use crate::model::{Intent, Model};
+use crate::scenario::*;
+
+/// Makes one kind of step, if the state has a use for it.
+type Maker = fn(&mut Steps, &Model) -> Option<Step>;
+
+/// The steps that move an intent forward, with their weights. Every history has them.
+const PROGRESS: [(usize, Maker); 5] = [
+    (8, Steps::submit),
+    (12, Steps::approve),
+    (20, Steps::due_preview),
+    (10, Steps::claim),
+    (14, Steps::report),
+];
+
+/// The other steps, each with the percentage of histories that have it, and its weight there.
+const OPTIONAL: [(usize, usize, Maker); 16] = [
+    (20, 3, Steps::batch),
+    (50, 20, Steps::roll_back),
+    (25, 6, Steps::approve_many),
+    (25, 4, Steps::revise),
+    (30, 2, Steps::end),
+    (25, 3, Steps::refresh_preview),
+    (50, 8, Steps::resolve),
+    (25, 4, Steps::redact),
+    (40, 16, Steps::standing),
+    (25, 5, Steps::delegate),
+    (25, 3, Steps::change_people),
+    (60, 6, Steps::change_bank),
+    (25, 3, Steps::edit_policy),
+    (20, 3, Steps::freeze),
+    (10, 2, |_, _| Some(Step::ReplaceExecutor)),
+    (55, 4, Steps::wait),
+];
+
+pub(crate) struct Steps {
+    dice: Dice,
+    main: Resource,
+    makers: Vec<(usize, Maker)>,
+    /// The percentage of values that are unusual, missing or of the wrong type.
+    oddness: usize,
+    last_name: Name,
+}
+
+impl Steps {
+    pub(crate) fn new(mut dice: Dice, main: Resource) -> Self {
+        let chosen = OPTIONAL.into_iter().filter(|(share, ..)| dice.percent(*share));
+        let makers = chosen.map(|(_, weight, maker)| (weight, maker)).chain(PROGRESS).collect();
+        Self { oddness: dice.pick(&[0, 10, 30]), dice, main, makers, last_name: 0 }
+    }
+
+    pub(crate) fn next(&mut self, model: &Model) -> Step {
+        loop {
+            let maker = self.dice.weighted(&self.makers);
+            if let Some(step) = maker(self, model) {
+                return step;
+            }
+        }
+    }
+
+    fn submit(&mut self, model: &Model) -> Option<Step> {
+        let open = model.intents.values().filter(|one| one.phase.is_open()).count();
+        (open < 2 || self.dice.percent(50)).then_some(())?;
+        let modes = [(4, SubmitMode::Plain), (1, SubmitMode::Join), (1, SubmitMode::Claim)];
+        let mode = self.dice.weighted(&modes);
+        let requests = model.intents.values().map(|one| one.request);
+        let earlier = self.dice.pick_from(requests.filter(|one| one.undoes().is_none()));
+        let repeated = earlier.filter(|_| mode == SubmitMode::Join || self.dice.percent(15));
+        Some(Step::Submit(self.name(), repeated.unwrap_or_else(|| self.request(model)), mode))
+    }
+
+    fn batch(&mut self, model: &Model) -> Option<Step> {
+        Some(Step::SubmitBatch((0..2).map(|_| (self.name(), self.request(model))).collect()))
+    }
+
+    fn roll_back(&mut self, model: &Model) -> Option<Step> {
+        let has_rollback = |one: &Intent| one.request.undoes().is_some() && one.phase.is_open();
+        (!model.intents.values().any(has_rollback)).then_some(())?;
+        let original = self.intent(model, |one| {
+            one.request.resource == Resource::Mandate && one.phase == Phase::Succeeded
+        })?;
+        Some(Step::RollBack { original, rollback: self.name() })
+    }
+
+    fn approve(&mut self, model: &Model) -> Option<Step> {
+        let channel =
+            self.dice.weighted(&[(6, Channel::Key), (1, Channel::Link), (1, Channel::Slack)]);
+        Some(Step::Approve(self.intent(model, awaits_people)?, self.vote(model), channel))
+    }
+
+    fn approve_many(&mut self, model: &Model) -> Option<Step> {
+        let held = model.intents.values().filter(|one| awaits_people(one));
+        let names: Vec<Name> = held.map(|one| one.name).rev().take(3).collect();
+        (!names.is_empty()).then(|| Step::ApproveMany(names, self.vote(model)))
+    }
+
+    fn revise(&mut self, model: &Model) -> Option<Step> {
+        Some(Step::Revise(self.intent(model, awaits_people)?, self.reviewer(), self.fields()))
+    }
+
+    fn end(&mut self, model: &Model) -> Option<Step> {
+        let (by, agent) = (self.reviewer(), self.usually_first());
+        let endings = [
+            (3, Ending::Reject(by)),
+            (1, Ending::CancelReview(by)),
+            (2, Ending::Withdraw { agent }),
+        ];
+        Some(Step::End(
+            self.intent(model, |one| one.phase.is_waiting())?,
+            self.dice.weighted(&endings),
+        ))
+    }
+
+    fn due_preview(&mut self, model: &Model) -> Option<Step> {
+        self.intent(model, |one| one.phase == Phase::Held && one.awaits_preview).map(Step::Preview)
+    }
+
+    fn refresh_preview(&mut self, model: &Model) -> Option<Step> {
+        self.intent(model, |one| awaits_people(one) && one.request.resource == Resource::Mandate)
+            .map(Step::Preview)
+    }
+
+    fn claim(&mut self, model: &Model) -> Option<Step> {
+        let name = self.intent(model, |one| one.phase == Phase::Allowed)?;
+        let is_payout = model.intents[&name].request.resource == Resource::Payout;
+        Some(if is_payout && self.dice.percent(35) { Step::Pull(name) } else { Step::Claim(name) })
+    }
+
+    fn report(&mut self, model: &Model) -> Option<Step> {
+        let attempt = self.dice.weighted(&[
+            (12, Attempt::Succeeded),
+            (2, Attempt::FailedWithoutEffect),
+            (1, Attempt::FailedHalfway),
+            (2, Attempt::Unknown),
+            (1, Attempt::NotStarted),
+        ]);
+        Some(Step::Report(self.intent(model, |one| one.phase.is_running())?, attempt))
+    }
+
+    fn resolve(&mut self, model: &Model) -> Option<Step> {
+        let intent = self.intent(model, |one| one.phase == Phase::InDoubt)?;
+        Some(Step::Resolve { intent, succeeded: self.dice.percent(50) })
+    }
+
+    fn redact(&mut self, model: &Model) -> Option<Step> {
+        self.intent(model, |one| !one.phase.is_open()).map(Step::Redact)
+    }
+
+    fn standing(&mut self, model: &Model) -> Option<Step> {
+        let by = self.reviewer();
+        if let Some((name, standing)) = self.dice.pick_from(&model.standing) {
+            let similar = Request { fields: self.fields(), ..standing.sample.request };
+            match self.dice.below(20) {
+                0 => return Some(Step::RevokeStanding(*name)),
+                1 => {}
+                2..5 => return Some(Step::ApproveStanding(*name, by)),
+                5..13 => return Some(Step::Submit(self.name(), similar, SubmitMode::Plain)),
+                _ => return None,
+            }
+        }
+        let limits = Limits {
+            intents: self.dice.pick(&[1, 2, 9]),
+            amount: self.dice.percent(20).then_some(60),
+            total: self.dice.percent(20).then_some(210),
+        };
+        let sample = self.intent(model, |one| awaits_people(one) && one.can_be_sample())?;
+        Some(Step::CreateStanding { standing: self.name(), sample, by, limits })
+    }
+
+    fn delegate(&mut self, model: &Model) -> Option<Step> {
+        let (from, to) = (self.reviewer(), self.reviewer());
+        let choice = if model.people.delegations.is_empty() { 0 } else { self.dice.below(8) };
+        match choice {
+            0 if from != to => Some(Step::ChangePeople(PeopleChange::Delegate { from, to })),
+            1 => Some(Step::ChangePeople(PeopleChange::RevokeDelegations)),
+            _ => None,
+        }
+    }
+
+    fn change_people(&mut self, model: &Model) -> Option<Step> {
+        let is_suspended = model.people.is_agent_suspended[0];
+        Some(Step::ChangePeople(match self.dice.below(7) {
+            _ if is_suspended => PeopleChange::SetAgent { agent: 0, is_suspended: false },
+            0 => PeopleChange::SetAgent { agent: 0, is_suspended: true },
+            1 => PeopleChange::Suspend(self.reviewer()),
+            2 => PeopleChange::Demote(self.reviewer()),
+            3 | 4 => PeopleChange::Reinstate(*self.dice.pick_from(&model.people.absent)?),
+            _ => PeopleChange::SetMembers(
+                self.dice.pick(&[Group::Finance, Group::Security]),
+                Reviewer::ALL.into_iter().filter(|_| self.dice.percent(50)).collect(),
+            ),
+        }))
+    }
+
+    fn change_bank(&mut self, model: &Model) -> Option<Step> {
+        let account = self.usually_first();
+        let changes = [
+            (5, BankChange::Balance(Amount::Number(self.dice.pick(&[30, 100, 120, 1_000])))),
+            (3, BankChange::Payee),
+            (2, BankChange::Timestamp),
+            (
+                if self.main == Resource::Mandate { 5 } else { 0 },
+                BankChange::Mandate(self.fields()),
+            ),
+            (if model.bank.is_closed[account] { 20 } else { 1 }, BankChange::CloseOrReopen),
+            (if model.bank.is_down { 40 } else { 2 }, BankChange::FailOrRecover),
+        ];
+        Some(Step::ChangeBank { account, change: self.dice.weighted(&changes) })
+    }
+
+    fn edit_policy(&mut self, model: &Model) -> Option<Step> {
+        self.intent(model, |one| one.phase.is_open())?;
+        let gate = self.dice.pick_from(&model.policy.gates)?;
+        Some(Step::EditPolicy {
+            gate: gate.id,
+            edit: policies::edit(&mut self.dice, gate, self.main),
+        })
+    }
+
+    fn freeze(&mut self, model: &Model) -> Option<Step> {
+        if model.freeze.is_some() {
+            return Some(Step::Unfreeze);
+        }
+        let name = self.intent(model, |one| one.phase.is_waiting())?;
+        let Request { agent, resource, .. } = model.intents[&name].request;
+        let scopes =
+            [FreezeScope::Everything, FreezeScope::Agent(agent), FreezeScope::Resource(resource)];
+        Some(Step::Freeze(self.dice.pick(&scopes)))
+    }
+
+    /// The durations add up to the exact ends of windows, and to the seconds next to them.
+    fn wait(&mut self, model: &Model) -> Option<Step> {
+        let durations =
+            [1, 5, 6, 6, 6, ESCALATION, ESCALATION, WINDOW - 1, WINDOW, WINDOW, EXPIRY, LEASE];
+        (!model.intents.is_empty()).then(|| Step::Wait(self.dice.pick(&durations)))
+    }
+
+    /// An intent that suits a step. Now and then it is any intent, which the gate should refuse.
+    fn intent(&mut self, model: &Model, suits: fn(&Intent) -> bool) -> Option<Name> {
+        let takes_any = self.dice.percent(3);
+        let candidates = model.intents.values().filter(|one| takes_any || suits(one));
+        self.dice.pick_from(candidates.map(|one| one.name))
+    }
+
+    fn request(&mut self, model: &Model) -> Request {
+        let mut resources = vec![(10, self.main), (1, self.dice.pick(&RESOURCES))];
+        for rule in model.policy.gates.iter().flat_map(|gate| &gate.rules) {
+            if let Rule::RequireEarlier(order) | Rule::HoldAfter(order) = rule {
+                resources.push((7, order.resource));
+            }
+        }
+        Request {
+            agent: self.usually_first(),
+            resource: self.dice.weighted(&resources),
+            account: self.usually_first(),
+            fields: self.fields(),
+            extra: self.usually(None, &[Extra::ManyRecords, Extra::OrgWide, Extra::Key].map(Some)),
+        }
+    }
+
+    fn fields(&mut self) -> Fields {
+        let value = self.dice.pick(&[20, 60, 60, 60, 150, 900]);
+        let text = Some(Amount::Text(value));
+        let notes = [Note::Empty, Note::Placeholder, Note::BlockedTerm, Note::CardNumber];
+        Fields {
+            amount: self.usually(Some(Amount::Number(value)), &[text, text, None]),
+            note: Some(self.usually(Note::Plain, &notes)),
+            to: self.usually(Some(Recipient::Colleague), &[Some(Recipient::Outsider), None]),
+        }
+    }
+
+    fn vote(&mut self, model: &Model) -> Vote {
+        let digest =
+            self.usually(NamedDigest::Current, &[NamedDigest::Outdated, NamedDigest::Absent]);
+        match self.dice.pick_from(&model.people.delegations).filter(|_| self.dice.percent(60)) {
+            Some(given) => Vote { by: given.to, on_behalf_of: Some(given.from), digest },
+            None => {
+                let on_behalf_of = self.dice.percent(2).then(|| self.reviewer());
+                Vote { by: self.reviewer(), on_behalf_of, digest }
+            }
+        }
+    }
+
+    fn reviewer(&mut self) -> Reviewer {
+        use Reviewer::{Ann, AnnAgain, Bob, Cat, Owner};
+        self.dice.weighted(&[(4, Ann), (4, Bob), (3, Cat), (1, AnnAgain), (1, Owner)])
+    }
+
+    fn usually<T: Copy>(&mut self, usual: T, odd: &[T]) -> T {
+        if self.dice.percent(self.oddness) { self.dice.pick(odd) } else { usual }
+    }
+
+    /// One of the two agents or accounts.
+    fn usually_first(&mut self) -> usize {
+        usize::from(self.dice.percent(15))
+    }
+
+    fn name(&mut self) -> Name {
+        self.last_name += 1;
+        self.last_name
+    }
+}
+
+fn awaits_people(intent: &Intent) -> bool {
+    intent.phase == Phase::Held && !intent.awaits_preview
+}

@@ -1,0 +1,87 @@
+//! Checks the guarantees of `docs/concepts/guarantees.md` on random policies and histories.
+//!
+//! ```text
+//! generate --Step--> system (the real gate) --Event--> model --Violation--> shrink
+//! ```
+//!
+//! Start reading at `model/claim.rs`, which says when a write may run and when it must.
+//! `docs/development/guarantees.md` explains how to run and extend the checker.
+#![cfg(test)]
+
+mod campaign;
+mod coverage;
+mod generate;
+mod inventory;
+mod model;
+mod scenario;
+mod shrink;
+mod system;
+
+use std::num::ParseIntError;
+use std::str::FromStr;
+
+use types::levels::{FEATURE_LEVEL, RELEASE_CHECKS_LEVEL};
+
+use campaign::Campaign;
+
+/// Enough histories to produce every kind of rule and command.
+const SHORT_CAMPAIGN: u64 = 2_000;
+/// Enough histories for every compatible pair of features to meet.
+const LONG_CAMPAIGN: u64 = 100_000;
+
+#[test]
+fn random_histories_keep_the_guarantees() {
+    let (first, histories) = (setting("FIRST_SEED", 0), setting("HISTORIES", SHORT_CAMPAIGN));
+    println!("FIRST_SEED={first} HISTORIES={histories}");
+    let mut campaign = Campaign::at_level(setting("LEVEL", FEATURE_LEVEL));
+    (first..first + histories).for_each(|seed| campaign.run(seed));
+
+    println!("{}", campaign.pairs);
+    for (violation, (seed, _)) in campaign.failures.clone() {
+        let history = campaign.shrunk(violation);
+        println!("\nseed {seed}: {violation}\n{}", campaign.explain(&history));
+    }
+    assert!(campaign.failures.is_empty(), "repeat a history with FIRST_SEED=<seed> HISTORIES=1");
+
+    let opened: Vec<String> =
+        serde_json::from_str(include_str!("../../../../tests/browser/states.json")).unwrap();
+    campaign.page_states.retain(|state| !opened.contains(state));
+    assert!(campaign.page_states.is_empty(), "no browser test opens {:?}", campaign.page_states);
+    if histories >= SHORT_CAMPAIGN {
+        for kind in [inventory::GENERATED_RULES, inventory::GENERATED_COMMANDS].concat() {
+            assert!(campaign.kinds.contains(kind), "{kind} was never generated");
+        }
+    }
+    if histories >= LONG_CAMPAIGN {
+        assert!(campaign.pairs.missing().is_empty(), "never met: {:?}", campaign.pairs.missing());
+    }
+}
+
+/// Older feature levels never change, so their faults keep proving that the checker can fail.
+#[test]
+fn known_faults_of_level_15_are_found_and_shrunk() {
+    let faults = [
+        "a standing approval lowered the quorum",
+        "a write ran although a looked-up value changed after its approval",
+        "an intent went ahead although a blocking rule could not be evaluated",
+        "a write relied on a look-up from before the previous write in its queue",
+    ];
+    let mut campaign = Campaign::at_level(RELEASE_CHECKS_LEVEL - 1);
+    let mut seeds = (setting("FIRST_SEED", 0)..).take(20_000);
+    for fault in faults {
+        let violation = loop {
+            match campaign.failures.keys().find(|found| found.what == fault) {
+                Some(violation) => break *violation,
+                None => campaign.run(seeds.next().unwrap_or_else(|| panic!("not found: {fault}"))),
+            }
+        };
+        let (seed, history) = (campaign.failures[&violation].0, campaign.shrunk(violation));
+        println!("seed {seed}: {violation}\n{}", campaign.explain(&history));
+        assert!(history.steps.len() <= 12, "the history did not shrink");
+        assert_eq!(Campaign::at_level(FEATURE_LEVEL).check(&history), Ok(()));
+    }
+}
+
+fn setting<T: FromStr<Err = ParseIntError>>(name: &str, default: T) -> T {
+    std::env::var(name).map_or(default, |text| text.parse().expect("a whole number"))
+}

@@ -1,0 +1,184 @@
+//! The last moment at which the gate can stop a write: whether it may run, and whether it must.
+
+use super::Guarantee::{
+    Budgets, Duplicates, FreshLookups, NoNeedlessHold, Once, Order, Quorum, Stops, WhatWasShown,
+};
+use super::intent::{Authority, Release};
+use super::judge::{Cause, Objection, Verdict};
+use super::{Check, Intent, Model};
+use crate::scenario::*;
+
+/// For how long a look-up may be used without reading it again.
+const LOOKUP_AGE_MAX: Seconds = 5;
+
+impl Model {
+    pub(super) fn claimed(&mut self, order: Option<Fields>, view: &View) -> Check {
+        let (now, intent) = (self.now, &self.intents[&view.name]);
+        match order {
+            Some(fields) => {
+                let differs = fields != intent.request.fields;
+                WhatWasShown.forbids(differs, "the order has another payload")?;
+                self.may_start(intent)?;
+                self.may_run(intent, view.has_read)?;
+                let intent = self.intent(view.name);
+                intent.phase = Phase::Claimed;
+                intent.timer = Some(now);
+            }
+            None if intent.phase == Phase::Allowed && view.phase == Phase::Held => {
+                NoNeedlessHold
+                    .forbids(self.must_run(intent, view.has_read), "held again for no reason")?;
+                self.ask_again(view);
+            }
+            None => {
+                NoNeedlessHold.forbids(self.may_start(intent).is_ok(), "a claim was refused")?
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks what keeps a write from starting, whatever the rules say about it.
+    fn may_start(&self, intent: &Intent) -> Check {
+        let request = &intent.request;
+        let has_run = intent.phase.is_running() || intent.phase == Phase::Succeeded;
+        Once.forbids(has_run, "an intent was claimed twice")?;
+        Stops.forbids(intent.phase != Phase::Allowed, "an intent ran that is not allowed")?;
+        let is_frozen = self.freeze.is_some_and(|scope| match scope {
+            FreezeScope::Everything => true,
+            FreezeScope::Agent(agent) => agent == request.agent,
+            FreezeScope::Resource(resource) => resource == request.resource,
+        });
+        Stops.forbids(is_frozen, "a frozen intent ran")?;
+        let is_suspended = self.people.is_agent_suspended[request.agent];
+        Stops.forbids(is_suspended, "the intent of a suspended agent ran")?;
+        let must_wait = self.queue(intent).any(|other| {
+            other.phase.is_running()
+                || (other.phase == Phase::Allowed && other.submitted_at < intent.submitted_at)
+        });
+        Order.forbids(must_wait, "a write ran before its turn")?;
+        let is_repeat = self.others(intent).any(|other| self.occupies_window(other, intent));
+        Duplicates.forbids(is_repeat, "a write ran in the dedup window of another")
+    }
+
+    /// Checks that the release still covers what the rules say, with a look-up that is new enough.
+    fn may_run(&self, intent: &Intent, has_read: bool) -> Check {
+        let fresh = self.is_covered(intent, &self.judge_with(intent, None));
+        if has_read || release(intent).by == Authority::People {
+            return fresh;
+        }
+        self.is_covered(intent, &self.judge_with(intent, intent.shown.lookup))?;
+        let is_old = self.now.time > intent.read_at.time + LOOKUP_AGE_MAX;
+        FreshLookups.forbids(is_old && fresh.is_err(), "a write relied on an old look-up")?;
+        let is_overtaken = self
+            .queue(intent)
+            .any(|other| other.release.is_some() && other.ended_at > Some(intent.read_at));
+        FreshLookups.forbids(
+            is_overtaken && fresh.is_err(),
+            "a write relied on a look-up from before the previous write in its queue",
+        )
+    }
+
+    fn is_covered(&self, intent: &Intent, now: &Verdict) -> Check {
+        let Release { by, approvals, verdict: then } = release(intent);
+        // The intent has its place in the budgets, and new limits are only for later intents.
+        let mut now = now.clone();
+        now.objections.retain(|one| match one.rule {
+            Some(Rule::Budget(_)) => one.cause == Cause::Unknown && then.knew_rule_of(one),
+            _ => !one.depends_on_other_intents() || then.knew_rule_of(one),
+        });
+        now.check_not_blocked()?;
+        for objection in &now.objections {
+            // People who have approved the write need not be asked by a rule that came later.
+            let is_approved = intent.shown.includes(objection)
+                || (*by == Authority::People && !intent.shown.knew_rule_of(objection));
+            objection.guarantee().forbids(!is_approved, "a write ran despite a new objection")?;
+        }
+        let is_short = !now.objections.is_empty() && !now.quorum.is_met_by(approvals);
+        Quorum.forbids(is_short, "a write ran that now needs other approvers")?;
+
+        let certain = intent.shown.objections.iter().filter(|one| one.cause != Cause::Unknown);
+        WhatWasShown.forbids(
+            self.has_changed(intent, certain.filter(|one| now.knew_rule_of(one)), &now),
+            "a write ran although a looked-up value changed after its approval",
+        )?;
+        self.check_bookings(intent, &now)
+    }
+
+    fn check_bookings(&self, intent: &Intent, now: &Verdict) -> Check {
+        let then = &release(intent).verdict;
+        let is_unedited =
+            |id| now.gates.iter().any(|gate| gate.id == id && then.gates.contains(gate));
+        for charge in now.charges.iter().filter(|charge| is_unedited(charge.total.gate)) {
+            let mut booked = then.charges.iter();
+            let booked = booked.find(|old| (old.total, old.value) == (charge.total, charge.value));
+            Budgets.forbids(booked.is_none(), "a write ran that was not booked as it is now")?;
+            let is_lower = booked.is_some_and(|old| old.max.is_none() || charge.max < old.max);
+            let is_over = self.exceeds_budget(intent, *charge) == Some(true);
+            Budgets.forbids(is_lower && is_over, "a write ran above a limit that has dropped")?;
+        }
+        Ok(())
+    }
+
+    /// Whether people approved, and a value has changed that is pinned or behind these objections.
+    fn has_changed<'a>(
+        &self,
+        intent: &Intent,
+        objections: impl Iterator<Item = &'a Objection>,
+        now: &Verdict,
+    ) -> bool {
+        let (Some(seen), Some(read)) = (intent.shown.lookup, now.lookup) else { return false };
+        let differs = |field| match (seen.account().zip(read.account()), field) {
+            (Some((seen, read)), Field::Balance) => seen.balance != read.balance,
+            (Some((seen, read)), Field::Payee) => seen.payee != read.payee,
+            _ => seen != read,
+        };
+        let mut bound = objections.flat_map(Objection::looks_up).chain(self.policy.pin);
+        release(intent).by == Authority::People && bound.any(differs)
+    }
+
+    /// A write must run if it may, and nothing has changed that could justify a second review.
+    fn must_run(&self, intent: &Intent, has_read: bool) -> bool {
+        let (shown, then) = (&intent.shown, &release(intent).verdict);
+        let now = self.judge_with(intent, shown.lookup.filter(|_| !has_read));
+        let needs_nobody = now.objections.is_empty() && release(intent).by == Authority::Policy;
+        let is_same_question = now.gates == shown.gates
+            && now.quorum == shown.quorum
+            && now.row == shown.row
+            && !self.has_changed(intent, shown.objections.iter(), &now);
+        self.may_run(intent, has_read).is_ok()
+            && now.charges == then.charges
+            && (needs_nobody || is_same_question)
+    }
+
+    /// The other intents with the same `order_by` key.
+    fn queue(&self, intent: &Intent) -> impl Iterator<Item = &Intent> {
+        self.others(intent).filter(|other| {
+            intent.is_run_by_gate()
+                && other.request.resource == intent.request.resource
+                && other.request.account == intent.request.account
+        })
+    }
+
+    pub(super) fn reported(&mut self, name: Name, attempt: Attempt) {
+        let now = self.now;
+        let intent = self.intent(name);
+        match attempt {
+            Attempt::Succeeded => intent.end(Phase::Succeeded, now),
+            Attempt::FailedHalfway => intent.end(Phase::Failed, now),
+            Attempt::FailedWithoutEffect => intent.end_without_effect(Phase::Failed, now),
+            _ if intent.phase == Phase::InDoubt => {}
+            Attempt::Unknown => intent.phase = Phase::InDoubt,
+            Attempt::Drifted if now.time < intent.expires_at => {
+                intent.hold();
+                intent.awaits_preview = true;
+            }
+            Attempt::NotStarted | Attempt::Drifted => {
+                intent.phase = Phase::Allowed;
+                intent.timer = Some(now);
+            }
+        }
+    }
+}
+
+fn release(intent: &Intent) -> &Release {
+    intent.release.as_ref().expect("an allowed intent was released")
+}

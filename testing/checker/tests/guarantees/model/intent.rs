@@ -1,0 +1,151 @@
+//! What the model remembers of an intent, and how that changes with its phase.
+
+use super::Moment;
+use super::judge::Verdict;
+use super::people::{Approval, CastVote};
+use crate::scenario::*;
+
+#[derive(Clone)]
+pub(crate) struct Intent {
+    pub(crate) name: Name,
+    pub(crate) request: Request,
+    pub(crate) phase: Phase,
+    pub(crate) awaits_preview: bool,
+    /// The request as the agent sent it, before any revision.
+    pub(super) original: Request,
+    pub(super) submitted_at: Moment,
+    pub(super) expires_at: Seconds,
+    /// The values that it would replace, according to its latest preview.
+    pub(super) row: Option<Fields>,
+    /// The verdict that reviewers see, or that allowed it without them.
+    pub(super) shown: Verdict,
+    /// When the look-up of that verdict was read.
+    pub(super) read_at: Moment,
+    /// Whether a person was asked for a decision, so that policy alone need not allow it any more.
+    pub(super) is_with_people: bool,
+    pub(super) votes: Vec<CastVote>,
+    pub(super) revisers: Vec<Reviewer>,
+    /// The people whose revision weakened its approval rule.
+    pub(super) barred: Vec<Reviewer>,
+    /// Present from when it is allowed until it is known to have had no effect.
+    pub(super) release: Option<Release>,
+    /// The gates whose dedup windows it opened.
+    pub(super) windows: Vec<usize>,
+    /// When it was last allowed or claimed, which starts its dedup windows and its lease.
+    pub(super) timer: Option<Moment>,
+    pub(super) ended_at: Option<Moment>,
+    pub(super) is_joinable: bool,
+    pub(super) is_redacted: bool,
+}
+
+/// How an intent was allowed. This is also its booking in budgets and order rules.
+#[derive(Clone)]
+pub(super) struct Release {
+    pub(super) by: Authority,
+    pub(super) approvals: Vec<Approval>,
+    pub(super) verdict: Verdict,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Authority {
+    Policy,
+    StandingApproval,
+    People,
+}
+
+impl Intent {
+    pub(super) fn new(name: Name, request: Request, now: Moment) -> Self {
+        Self {
+            name,
+            request,
+            phase: Phase::Held,
+            awaits_preview: false,
+            original: request,
+            submitted_at: now,
+            expires_at: now.time + EXPIRY,
+            row: None,
+            shown: Verdict::default(),
+            read_at: now,
+            is_with_people: false,
+            votes: Vec::new(),
+            revisers: Vec::new(),
+            barred: Vec::new(),
+            release: None,
+            windows: Vec::new(),
+            timer: None,
+            ended_at: None,
+            is_joinable: false,
+            is_redacted: false,
+        }
+    }
+
+    /// The rules that applied to it when it was last judged.
+    pub(crate) fn rules(&self) -> impl Iterator<Item = Rule> {
+        self.shown.rules.iter().map(|(_, rule)| *rule)
+    }
+
+    pub(crate) fn has_lookup(&self) -> bool {
+        self.shown.lookup.is_some()
+    }
+
+    pub(crate) fn has_standing_approval(&self) -> bool {
+        self.release.as_ref().is_some_and(|release| release.by == Authority::StandingApproval)
+    }
+
+    pub(crate) fn can_be_sample(&self) -> bool {
+        !self.shown.needs_people() && self.revisers.is_empty() && self.request.undoes().is_none()
+    }
+
+    pub(super) fn is_run_by_gate(&self) -> bool {
+        self.request.resource != Resource::Payout
+    }
+
+    pub(super) fn allow(&mut self, release: Release) {
+        self.phase = Phase::Allowed;
+        self.timer = Some(release.verdict.at);
+        self.is_with_people |= release.by != Authority::Policy;
+        self.release = Some(release);
+    }
+
+    pub(super) fn hold(&mut self) {
+        self.phase = Phase::Held;
+        self.release = None;
+        self.votes.clear();
+    }
+
+    pub(super) fn end(&mut self, phase: Phase, now: Moment) {
+        self.phase = phase;
+        self.ended_at = Some(now);
+    }
+
+    /// Gives back its bookings and its dedup windows.
+    pub(super) fn end_without_effect(&mut self, phase: Phase, now: Moment) {
+        self.release = None;
+        self.windows.clear();
+        self.end(phase, now);
+    }
+
+    /// An agent that was told "allowed" may have acted, so only the gate's own writes are unbooked.
+    pub(super) fn end_unclaimed(&mut self, phase: Phase, now: Moment) {
+        if self.is_run_by_gate() {
+            self.release = None;
+        }
+        self.end(phase, now);
+    }
+
+    pub(super) fn lose_executor(&mut self) {
+        if self.phase == Phase::Claimed && self.is_run_by_gate() {
+            self.phase = Phase::InDoubt;
+        }
+    }
+
+    pub(super) fn apply_deadlines(&mut self, now: Moment) {
+        if self.phase.is_waiting() && now.time >= self.expires_at {
+            self.end_unclaimed(Phase::Expired, now);
+        }
+        let lease_is_over = self.timer.is_some_and(|claim| now.time >= claim.time + LEASE);
+        if self.phase == Phase::Claimed && lease_is_over {
+            self.phase = Phase::InDoubt;
+        }
+    }
+}

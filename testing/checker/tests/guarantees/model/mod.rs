@@ -1,0 +1,110 @@
+//! The guarantees of `docs/concepts/guarantees.md` as a program.
+//!
+//! The model watches what the gate does. At each submit, vote and claim it works out whether the
+//! intent *may* go ahead and whether it *must*. Where the guarantees leave the gate a choice, the
+//! model follows the gate. It keeps a list of all intents, and computes everything else from it.
+//!
+//! Invariant: it imports only the standard library and [`crate::scenario`], so that it shares no
+//! mistake with the ledger.
+
+mod claim;
+mod intent;
+mod judge;
+mod people;
+mod review;
+mod standing;
+mod submit;
+mod violation;
+
+use std::collections::BTreeMap;
+
+use crate::scenario::*;
+pub(crate) use intent::Intent;
+use people::People;
+use standing::Standing;
+pub(crate) use violation::Violation;
+use violation::{Check, Guarantee};
+
+pub(crate) struct Model {
+    pub(crate) policy: Policy,
+    /// Names grow in the order of submission.
+    pub(crate) intents: BTreeMap<Name, Intent>,
+    pub(crate) standing: BTreeMap<Name, Standing>,
+    pub(crate) people: People,
+    pub(crate) freeze: Option<FreezeScope>,
+    pub(crate) bank: Bank,
+    now: Moment,
+}
+
+/// A point in a history. Many events can happen in the same second.
+#[derive(Debug, Clone, Copy, Default, PartialEq, PartialOrd)]
+struct Moment {
+    event: usize,
+    time: Seconds,
+}
+
+impl Model {
+    pub(crate) fn new(policy: Policy) -> Self {
+        Self {
+            policy,
+            intents: BTreeMap::new(),
+            standing: BTreeMap::new(),
+            people: People::new(),
+            freeze: None,
+            bank: Bank::default(),
+            now: Moment::default(),
+        }
+    }
+
+    /// Checks an event against the guarantees, and remembers it.
+    pub(crate) fn observe(&mut self, event: &Event) -> Check {
+        self.now.event += 1;
+        match event {
+            Event::Submitted { name, request, joins, answer } => {
+                self.submitted(*name, *request, *joins, answer)?;
+            }
+            Event::Voted { vote, is_accepted, views } => self.voted(*vote, *is_accepted, views)?,
+            Event::Revised { by, fields, view } => self.revised(*by, *fields, view)?,
+            Event::Previewed { row, view } => self.previewed(*row, view)?,
+            Event::Claimed { order, view } => self.claimed(*order, view)?,
+            Event::Ended(name, ending) => self.ended(*name, *ending),
+            Event::Reported(name, attempt) => self.reported(*name, *attempt),
+            Event::Redacted(name) => {
+                let is_open = self.intents[name].phase.is_open();
+                Guarantee::Erasure.forbids(is_open, "an open intent lost its payload")?;
+                self.intent(*name).is_redacted = true;
+            }
+            Event::StandingCreated { standing, sample, limits } => {
+                self.standing_created(*standing, *sample, *limits);
+            }
+            Event::StandingApproved(name, by) => self.standing_approved(*name, *by),
+            Event::StandingRevoked(name) => _ = self.standing.remove(name),
+            Event::PeopleChanged(change) => self.people.change(change, self.now),
+            Event::BankChanged(bank) => self.bank = *bank,
+            Event::PolicyChanged(policy) => self.policy = policy.clone(),
+            Event::FreezeChanged(scope) => self.freeze = *scope,
+            Event::ExecutorReplaced => self.intents.values_mut().for_each(Intent::lose_executor),
+            Event::Waited(seconds) => self.now.time += seconds,
+        }
+        self.intents.values_mut().for_each(|intent| intent.apply_deadlines(self.now));
+        Ok(())
+    }
+
+    /// Checks that nothing has happened to an intent that the events do not explain.
+    pub(crate) fn check_phase(&self, name: Name, phase: Phase) -> Check {
+        let differs = self.intents[&name].phase != phase;
+        Guarantee::Stops.forbids(differs, "an intent is in the wrong phase")
+    }
+
+    fn intent(&mut self, name: Name) -> &mut Intent {
+        self.intents.get_mut(&name).expect("events are about submitted intents")
+    }
+
+    fn others(&self, intent: &Intent) -> impl Iterator<Item = &Intent> {
+        self.intents.values().filter(move |other| other.name != intent.name)
+    }
+
+    fn is_in_window(&self, moment: Moment) -> bool {
+        self.now.time < moment.time + WINDOW
+    }
+}

@@ -1,0 +1,174 @@
+//! Whose votes count, and how many are enough.
+
+use super::{Intent, Moment};
+use crate::scenario::*;
+
+pub(crate) struct People {
+    /// Reviewers who are suspended or demoted.
+    pub(crate) absent: Vec<Reviewer>,
+    pub(crate) delegations: Vec<Delegation>,
+    pub(crate) is_agent_suspended: [bool; 2],
+    /// When somebody last lost or gained the right to approve.
+    pub(super) changed_at: Moment,
+    departures: Vec<(Reviewer, Moment)>,
+    finance: Vec<Reviewer>,
+    security: Vec<Reviewer>,
+}
+
+pub(crate) struct Delegation {
+    pub(crate) from: Reviewer,
+    pub(crate) to: Reviewer,
+    at: Moment,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct CastVote {
+    pub(super) vote: Vote,
+    pub(super) at: Moment,
+}
+
+/// A vote that counts, and what it counts for.
+#[derive(Clone, Copy)]
+pub(super) struct Approval {
+    /// The voter, and the person in whose place they voted. Often these are the same.
+    persons: [Reviewer; 2],
+    is_finance: bool,
+    is_security: bool,
+    pub(super) is_escalated: bool,
+    is_by_reviser: bool,
+    names_digest: bool,
+}
+
+/// The demands of all approval rules on an intent. By default, any one person is enough.
+#[derive(Clone, Copy, Default, PartialEq)]
+pub(super) struct Quorum {
+    two_people: bool,
+    finance: bool,
+    no_escalation: bool,
+    security: bool,
+    no_revisers: bool,
+    digest: bool,
+}
+
+impl People {
+    pub(super) fn new() -> Self {
+        Self {
+            absent: Vec::new(),
+            delegations: Vec::new(),
+            is_agent_suspended: [false; 2],
+            changed_at: Moment::default(),
+            departures: Vec::new(),
+            finance: Group::Finance.first_members(),
+            security: Group::Security.first_members(),
+        }
+    }
+
+    pub(super) fn change(&mut self, change: &PeopleChange, now: Moment) {
+        self.changed_at = now;
+        match *change {
+            PeopleChange::Suspend(who) | PeopleChange::Demote(who) => {
+                self.absent.push(who);
+                self.departures.push((who, now));
+                self.delegations.retain(|delegation| delegation.from != who);
+            }
+            PeopleChange::Reinstate(who) => self.absent.retain(|other| *other != who),
+            PeopleChange::SetMembers(Group::Finance, ref all) => self.finance.clone_from(all),
+            PeopleChange::SetMembers(Group::Security, ref all) => self.security.clone_from(all),
+            PeopleChange::Delegate { from, to } => {
+                self.delegations.push(Delegation { from, to, at: now });
+            }
+            PeopleChange::RevokeDelegations => self.delegations.clear(),
+            PeopleChange::SetAgent { agent, is_suspended } => {
+                self.is_agent_suspended[agent] = is_suspended;
+            }
+        }
+    }
+
+    /// The votes that count for an intent now.
+    pub(super) fn count(&self, votes: &[CastVote], intent: &Intent) -> Vec<Approval> {
+        votes.iter().filter_map(|vote| self.approval(*vote, intent)).collect()
+    }
+
+    fn approval(&self, CastVote { vote, at }: CastVote, intent: &Intent) -> Option<Approval> {
+        let principal = vote.on_behalf_of.unwrap_or(vote.by);
+        let persons = [vote.by, principal].map(person);
+        let is_among = |all: &[Reviewer]| all.iter().any(|one| persons.contains(&person(*one)));
+
+        let has_left = self.absent.contains(&vote.by)
+            || self.departures.iter().any(|(who, left_at)| *who == vote.by && at < *left_at);
+        let is_authorised = vote.on_behalf_of.is_none()
+            || self.delegations.iter().any(|given| {
+                (given.from, given.to) == (principal, vote.by)
+                    && given.at < at
+                    && at.time < given.at.time + WINDOW
+            });
+        let is_requester = intent.request.agent == 0 && is_among(&[Reviewer::Owner]);
+        let counts = is_authorised && !has_left && !is_requester && !is_among(&intent.barred);
+        counts.then_some(Approval {
+            persons,
+            is_finance: self.finance.contains(&principal),
+            is_security: self.security.contains(&principal),
+            is_escalated: at.time >= intent.submitted_at.time + ESCALATION,
+            is_by_reviser: is_among(&intent.revisers),
+            names_digest: vote.digest == NamedDigest::Current,
+        })
+    }
+
+    /// The same without repeated votes of a person, which the gate is free to ignore. If rights
+    /// have changed since the first vote, the gate may have dropped some, so none is certain.
+    pub(super) fn count_certain(&self, votes: &[CastVote], intent: &Intent) -> Vec<Approval> {
+        let mut certain: Vec<Approval> = Vec::new();
+        if votes.iter().all(|vote| self.changed_at < vote.at) {
+            for approval in self.count(votes, intent) {
+                if certain.iter().all(|earlier| earlier.is_independent_of(&approval)) {
+                    certain.push(approval);
+                }
+            }
+        }
+        certain
+    }
+}
+
+fn person(reviewer: Reviewer) -> Reviewer {
+    if reviewer == Reviewer::AnnAgain { Reviewer::Ann } else { reviewer }
+}
+
+impl Approval {
+    fn is_independent_of(&self, other: &Self) -> bool {
+        !self.persons.iter().any(|person| other.persons.contains(person))
+    }
+}
+
+impl Quorum {
+    pub(super) fn add(&mut self, rule: Rule) {
+        use Approvers::{AnyTwo, Finance, FinanceAndSecurity};
+        if let Rule::Approvers(who) = rule {
+            self.two_people |= matches!(who, AnyTwo | FinanceAndSecurity);
+            self.finance |= who != AnyTwo;
+            self.no_escalation |= matches!(who, Finance | FinanceAndSecurity);
+            self.security |= who == FinanceAndSecurity;
+        }
+        self.no_revisers |= rule == Rule::ExcludeRevisers;
+        self.digest |= rule == Rule::RequireDigest;
+    }
+
+    /// Tries every way to fill the one or two seats.
+    pub(super) fn is_met_by(self, approvals: &[Approval]) -> bool {
+        let valid = approvals
+            .iter()
+            .filter(|one| !(self.no_revisers && one.is_by_reviser))
+            .filter(|one| !self.digest || one.names_digest);
+        let stands_in = |one: &Approval| one.is_security && one.is_escalated && !self.no_escalation;
+        let mut first =
+            valid.clone().filter(|one| !self.finance || one.is_finance || stands_in(one));
+        let second = valid.filter(|one| !self.security || one.is_security);
+        first.any(|one| !self.two_people || second.clone().any(|two| two.is_independent_of(one)))
+    }
+
+    /// Whether it drops any of the other's demands on who approves.
+    pub(super) fn is_weaker_than(self, other: Self) -> bool {
+        let demands =
+            |of: Self| [of.two_people, of.finance, of.no_escalation, of.security, of.no_revisers];
+        demands(self).into_iter().zip(demands(other)).any(|(kept, was)| was && !kept)
+    }
+}

@@ -1,0 +1,139 @@
+//! What reviewers do with a held intent: approve it, revise it or end it.
+
+use super::Guarantee::{Blocks, Duplicates, NoNeedlessHold, Quorum, Stops, WhatWasShown};
+use super::intent::{Authority, Release};
+use super::judge::{Objection, Severity, Verdict};
+use super::people::CastVote;
+use super::{Check, Intent, Model};
+use crate::scenario::*;
+
+impl Model {
+    pub(super) fn voted(&mut self, vote: Vote, is_accepted: bool, views: &[View]) -> Check {
+        let cast = CastVote { vote, at: self.now };
+        for view in views {
+            let intent = &self.intents[&view.name];
+            if intent.phase != Phase::Held {
+                continue;
+            }
+            let verdict = self.judge_with(intent, intent.shown.lookup);
+            // In a decision on many, any of the others can be the reason for a refusal.
+            if views.len() == 1 && view.phase == Phase::Held {
+                self.may_stay_held(intent, &verdict, cast, view)?;
+            }
+            if view.asks_again {
+                self.ask_again(view);
+            } else if is_accepted {
+                self.vote_accepted(cast, verdict, view)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn vote_accepted(&mut self, cast: CastVote, verdict: Verdict, view: &View) -> Check {
+        self.intent(view.name).votes.push(cast);
+        let intent = &self.intents[&view.name];
+        let is_blind = intent.awaits_preview || cast.vote.digest == NamedDigest::Outdated;
+        WhatWasShown
+            .forbids(is_blind, "a vote counted for a version that the voter did not see")?;
+        if view.phase == Phase::Held {
+            let mut own = verdict.objections.iter().filter(|one| !one.depends_on_other_intents());
+            let is_blocked = own.any(|one| one.severity != Severity::Hold);
+            return Blocks.forbids(is_blocked, "a vote counted despite a blocking rule");
+        }
+        verdict.check_not_blocked()?;
+        for objection in verdict.objections.iter().filter(|one| one.depends_on_other_intents()) {
+            let is_new = !intent.shown.includes(objection);
+            objection.guarantee().forbids(is_new, "people were not told of an objection")?;
+        }
+        let approvals = self.people.count(&intent.votes, intent);
+        Quorum.forbids(!verdict.quorum.is_met_by(&approvals), "too few people approved")?;
+        self.intent(view.name).allow(Release { by: Authority::People, approvals, verdict });
+        Ok(())
+    }
+
+    /// Checks that the gate has a reason to keep holding an intent after a vote.
+    fn may_stay_held(&self, intent: &Intent, now: &Verdict, cast: CastVote, view: &View) -> Check {
+        let shown = &intent.shown;
+        let votes = [intent.votes.as_slice(), &[cast]].concat();
+        let is_decisive = !intent.awaits_preview
+            && cast.vote.digest == NamedDigest::Current
+            && shown.quorum.is_met_by(&self.people.count_certain(&votes, intent));
+        if !is_decisive || now.gates != shown.gates || shown.has(Severity::Block) {
+            return Ok(());
+        }
+        if shown.has(Severity::Unchecked) {
+            let fresh = self.judge_with(intent, None);
+            let has_recovered = fresh.lookup != shown.lookup && fresh.check_not_blocked().is_ok();
+            let is_stuck = has_recovered && !view.asks_again;
+            return NoNeedlessHold.forbids(is_stuck, "a blocking rule was not evaluated again");
+        }
+        let is_approved = now.objections.iter().all(|one| shown.objections.contains(one));
+        NoNeedlessHold.forbids(is_approved, "an intent stayed held with all of its approvals")
+    }
+
+    pub(super) fn revised(&mut self, by: Reviewer, fields: Fields, view: &View) -> Check {
+        let intent = self.intent(view.name);
+        Stops.forbids(intent.phase != Phase::Held, "an intent that is not held was revised")?;
+        let old = std::mem::take(&mut intent.shown);
+        intent.request.fields = fields;
+        intent.row = None;
+        intent.revisers.push(by);
+        self.ask_again(view);
+
+        let intent = self.intent(view.name);
+        intent.windows = intent.shown.gates_with(Rule::Dedup);
+        if intent.shown.quorum.is_weaker_than(old.quorum) {
+            intent.barred.push(by);
+        }
+        let intent = &self.intents[&view.name];
+        let is_repeat = self.others(intent).any(|other| self.occupies_window(other, intent));
+        Duplicates.forbids(is_repeat, "a revision made a duplicate")
+    }
+
+    pub(super) fn ended(&mut self, name: Name, ending: Ending) {
+        let (now, intent) = (self.now, &self.intents[&name]);
+        let is_entitled = match ending {
+            Ending::Reject(by) | Ending::CancelReview(by) => {
+                intent.phase == Phase::Held && !self.people.absent.contains(&by)
+            }
+            Ending::Withdraw { agent } => {
+                intent.phase.is_waiting()
+                    && agent == intent.request.agent
+                    && !self.people.is_agent_suspended[agent]
+            }
+        };
+        match ending {
+            _ if !is_entitled => {}
+            Ending::Reject(_) => self.intent(name).end_without_effect(Phase::Rejected, now),
+            _ => self.intent(name).end_unclaimed(Phase::Cancelled, now),
+        }
+    }
+
+    /// Begins a new round of approvals.
+    pub(super) fn ask_again(&mut self, view: &View) {
+        let intent = self.intent(view.name);
+        intent.hold();
+        intent.is_with_people = true;
+        intent.awaits_preview = view.awaits_preview;
+        self.show(view);
+    }
+
+    /// Notes what reviewers see from now on. They can approve only objections that are among the
+    /// reasons, which may still list an earlier objection of a budget or an order rule.
+    pub(super) fn show(&mut self, view: &View) {
+        let mut verdict = self.judge_with(&self.intents[&view.name], view.lookup);
+        let intent = self.intent(view.name);
+        for earlier in &intent.shown.objections {
+            let is_replaced =
+                |one: &Objection| (one.gate, one.key()) == (earlier.gate, earlier.key());
+            if earlier.depends_on_other_intents() && !verdict.objections.iter().any(is_replaced) {
+                verdict.objections.push(*earlier);
+            }
+        }
+        verdict.objections.retain(|objection| objection.is_shown_in(view));
+        if view.has_read {
+            intent.read_at = verdict.at;
+        }
+        intent.shown = verdict;
+    }
+}

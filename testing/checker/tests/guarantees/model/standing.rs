@@ -1,0 +1,106 @@
+//! Which intents a standing approval may cover, and which it must.
+
+use super::Guarantee::{Quorum, StandingLimits};
+use super::intent::{Authority, Release};
+use super::judge::Verdict;
+use super::people::{Approval, CastVote};
+use super::{Check, Intent, Model, Moment, Violation};
+use crate::scenario::*;
+
+pub(crate) struct Standing {
+    /// The intent as it was when the standing approval was created from it.
+    pub(crate) sample: Intent,
+    limits: Limits,
+    created_at: Moment,
+    votes: Vec<CastVote>,
+    /// The amounts of the intents that it has allowed.
+    used: Vec<u32>,
+}
+
+impl Model {
+    pub(super) fn standing_created(&mut self, name: Name, sample: Name, limits: Limits) {
+        let (sample, created_at) = (self.intents[&sample].clone(), self.now);
+        let standing = Standing { sample, limits, created_at, votes: Vec::new(), used: Vec::new() };
+        self.standing.insert(name, standing);
+    }
+
+    pub(super) fn standing_approved(&mut self, name: Name, by: Reviewer) {
+        let vote = CastVote { vote: by.into(), at: self.now };
+        self.standing.entry(name).and_modify(|standing| standing.votes.push(vote));
+    }
+
+    pub(super) fn use_standing(
+        &mut self,
+        name: Name,
+        intent: Name,
+        verdict: Verdict,
+    ) -> Result<Release, Violation> {
+        let is_revoked = !self.standing.contains_key(&name);
+        StandingLimits.forbids(is_revoked, "a revoked standing approval was used")?;
+        let (standing, intent) = (&self.standing[&name], &self.intents[&intent]);
+        self.may_cover(standing, intent, &verdict)?;
+        let approvals = without_escalation(self.people.count(&standing.votes, intent));
+        let is_short = !verdict.quorum.is_met_by(&approvals);
+        Quorum.forbids(is_short, "a standing approval lowered the quorum")?;
+
+        let amount = intent.request.fields.amount.map_or(0, Amount::value);
+        self.standing.entry(name).and_modify(|standing| standing.used.push(amount));
+        Ok(Release { by: Authority::StandingApproval, approvals, verdict })
+    }
+
+    fn may_cover(&self, standing: &Standing, intent: &Intent, verdict: &Verdict) -> Check {
+        let (request, sample) = (&intent.request, &standing.sample);
+        let is_same_kind = request.agent == sample.request.agent
+            && request.resource == sample.request.resource
+            && verdict.objections.iter().all(|one| sample.shown.objections.contains(one));
+        StandingLimits.forbids(!is_same_kind, "an intent of another kind was covered")?;
+
+        let needs_people =
+            request.undoes().is_some() || verdict.needs_people() || self.was_rejected(request);
+        StandingLimits.forbids(needs_people, "an intent that people must see was covered")?;
+
+        let (limits, used) = (standing.limits, standing.used.iter().sum::<u32>());
+        let amount = request.fields.amount;
+        let fits = self.is_in_window(standing.created_at)
+            && standing.used.len() < limits.intents
+            && limits
+                .amount
+                .is_none_or(|max| matches!(amount, Some(Amount::Number(n)) if n <= max))
+            && limits.total.is_none_or(|max| amount.is_some_and(|n| used + n.value() <= max));
+        StandingLimits.forbids(!fits, "a standing approval exceeded its limits")
+    }
+
+    /// A new intent must be covered if it differs from the sample only in its account and amount.
+    pub(super) fn must_be_covered(&self, intent: &Intent, verdict: &Verdict) -> bool {
+        let kind = |one: &Intent| {
+            let Fields { amount, note, to } = one.request.fields;
+            let old_note = one.row.map(|row| row.note);
+            (amount.as_ref().map(std::mem::discriminant), note, to, old_note, one.request.extra)
+        };
+        self.standing.values().any(|standing| {
+            let sample = &standing.sample;
+            let approvals = without_escalation(self.people.count_certain(&standing.votes, intent));
+            intent.timer.is_none()
+                && kind(intent) == kind(sample)
+                && verdict.gates == sample.shown.gates
+                && verdict.objections == sample.shown.objections
+                && verdict.quorum.is_met_by(&approvals)
+                && sample.shown.quorum.is_met_by(&approvals)
+                && self.may_cover(standing, intent, verdict).is_ok()
+        })
+    }
+
+    fn was_rejected(&self, request: &Request) -> bool {
+        let payload =
+            |one: &Request| (one.agent, one.resource, one.account, one.fields, one.undoes());
+        self.intents
+            .values()
+            .filter(|other| other.phase == Phase::Rejected && !other.is_redacted)
+            .any(|other| [&other.original, &other.request].map(payload).contains(&payload(request)))
+    }
+}
+
+fn without_escalation(mut approvals: Vec<Approval>) -> Vec<Approval> {
+    approvals.iter_mut().for_each(|approval| approval.is_escalated = false);
+    approvals
+}

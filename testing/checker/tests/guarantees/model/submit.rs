@@ -1,0 +1,136 @@
+//! Decisions that the gate makes without a reviewer: at a submit, and after a preview.
+
+use super::Guarantee::{Blocks, Duplicates, FreshLookups, NoNeedlessHold, Stops, WhatWasShown};
+use super::intent::{Authority, Release};
+use super::judge::Severity;
+use super::{Check, Intent, Model};
+use crate::scenario::*;
+
+/// A rollback has the default expiry.
+const ROLLBACK_EXPIRY: Seconds = 3_600;
+
+impl Model {
+    pub(super) fn submitted(
+        &mut self,
+        name: Name,
+        request: Request,
+        joins: bool,
+        answer: &Answer,
+    ) -> Check {
+        let mut intent = Intent::new(name, request, self.now);
+        intent.shown = self.judge_with(&intent, None);
+        match request.undoes() {
+            Some(_) => intent.expires_at = self.now.time + ROLLBACK_EXPIRY,
+            None => intent.windows = intent.shown.gates_with(Rule::Dedup),
+        }
+        self.check_admission(&intent, joins, answer)?;
+        let Answer::Created(view) = answer else { return Ok(()) };
+
+        let (must_block, is_blocked) =
+            (intent.shown.has(Severity::Block), view.phase == Phase::Blocked);
+        Blocks.forbids(must_block && !is_blocked, "a submit was not blocked")?;
+        NoNeedlessHold.forbids(is_blocked && !must_block, "a submit was blocked for no reason")?;
+        let is_stale = view.lookup.is_some_and(|read| read != self.bank.look_up(request.account));
+        FreshLookups.forbids(is_stale, "a submit was judged by an old look-up")?;
+
+        intent.is_joinable = joins || view.phase == Phase::Held;
+        intent.awaits_preview = view.awaits_preview;
+        if view.phase == Phase::Held && intent.rules().any(|rule| rule == Rule::ExpiresSoon) {
+            intent.expires_at = self.now.time + SHORT_EXPIRY;
+        }
+        if is_blocked {
+            intent.end_without_effect(Phase::Blocked, self.now);
+        }
+        self.intents.insert(name, intent);
+        if is_blocked || view.awaits_preview { Ok(()) } else { self.decided_alone(view) }
+    }
+
+    /// Checks whether the submit should have created an intent.
+    fn check_admission(&self, intent: &Intent, joins: bool, answer: &Answer) -> Check {
+        let request = intent.request;
+        let is_suspended = self.people.is_agent_suspended[request.agent];
+        let may_join = |other: &Intent| joins && other.original == request && other.phase.is_open();
+        let repeats = |other: &Intent| {
+            let has_key =
+                |one: &Request| one.agent == request.agent && one.extra == Some(Extra::Key);
+            (has_key(&request) && has_key(&other.request)) || self.occupies_window(other, intent)
+        };
+        match answer {
+            Answer::Refused => NoNeedlessHold.forbids(!is_suspended, "a submit was refused"),
+            Answer::Joined(first) => {
+                Duplicates.forbids(!may_join(&self.intents[first]), "a different intent was joined")
+            }
+            Answer::DuplicateOf(first) => NoNeedlessHold
+                .forbids(!repeats(&self.intents[first]), "a new action was called a duplicate"),
+            Answer::Created(view) => {
+                Stops.forbids(is_suspended, "a suspended agent submitted an intent")?;
+                let must_join = self.others(intent).any(|one| one.is_joinable && may_join(one));
+                Duplicates.forbids(must_join, "an equal intent was not joined")?;
+                let is_repeat = view.phase != Phase::Blocked && self.others(intent).any(repeats);
+                Duplicates.forbids(is_repeat, "a duplicate was accepted")
+            }
+        }
+    }
+
+    /// Whether the first intent keeps open a dedup window that the second one needs.
+    pub(super) fn occupies_window(&self, first: &Intent, second: &Intent) -> bool {
+        let is_left_to_agent = first.phase == Phase::Allowed && !first.is_run_by_gate();
+        let is_open = (first.phase.is_open() && !is_left_to_agent)
+            || first.timer.is_some_and(|at| self.is_in_window(at));
+        is_open
+            && first.request.resource == second.request.resource
+            && first.request.account == second.request.account
+            && first.windows.iter().any(|gate| second.windows.contains(gate))
+    }
+
+    pub(super) fn previewed(&mut self, row: Option<Fields>, view: &View) -> Check {
+        let intent = self.intent(view.name);
+        let has_changed = intent.row != row;
+        intent.row = row;
+        if intent.phase != Phase::Held {
+            let replaces = has_changed && intent.shown.row.is_some();
+            return WhatWasShown.forbids(replaces, "the preview of an allowed intent was replaced");
+        }
+        intent.awaits_preview = false;
+        if has_changed || view.asks_again {
+            intent.votes.clear();
+        }
+        if row.is_none() {
+            intent.shown.row = None;
+            intent.is_with_people = true;
+            return Ok(());
+        }
+        self.show(view);
+        self.decided_alone(view)
+    }
+
+    /// The gate has allowed or held an intent, and no reviewer took part.
+    fn decided_alone(&mut self, view: &View) -> Check {
+        let intent = &self.intents[&view.name];
+        let verdict = self.judge_with(intent, view.lookup);
+        if view.phase == Phase::Held {
+            let is_hidden = verdict.objections.iter().any(|one| !one.is_shown_in(view));
+            WhatWasShown.forbids(is_hidden, "an objection is missing from the reasons")?;
+            if !intent.is_with_people {
+                NoNeedlessHold.forbids(verdict.objections.is_empty(), "held without objection")?;
+                let is_covered = self.must_be_covered(intent, &verdict);
+                NoNeedlessHold.forbids(is_covered, "held despite a standing approval")?;
+            }
+            self.intent(view.name).is_with_people = true;
+            return Ok(());
+        }
+        verdict.check_not_blocked()?;
+        WhatWasShown.forbids(!intent.revisers.is_empty(), "a revision needed no approval")?;
+        let release = match view.standing {
+            Some(standing) => self.use_standing(standing, view.name, verdict)?,
+            None => {
+                if let Some(objection) = verdict.objections.first() {
+                    objection.guarantee().forbids(true, "policy allowed what a rule holds")?;
+                }
+                Release { by: Authority::Policy, approvals: Vec::new(), verdict }
+            }
+        };
+        self.intent(view.name).allow(release);
+        Ok(())
+    }
+}

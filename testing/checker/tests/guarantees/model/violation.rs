@@ -1,0 +1,41 @@
+//! The guarantees by their numbers in the manual, and their violations.
+
+use std::fmt;
+
+/// Guarantee 13 is about crashes, and is checked by fault injection.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Guarantee {
+    FailsClosed = 1,
+    Blocks = 2,
+    Quorum = 3,
+    WhatWasShown = 4,
+    StandingLimits = 5,
+    FreshLookups = 6,
+    Budgets = 7,
+    Order = 8,
+    Duplicates = 9,
+    Once = 10,
+    Stops = 11,
+    NoNeedlessHold = 12,
+    Erasure = 14,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Violation {
+    guarantee: Guarantee,
+    pub(crate) what: &'static str,
+}
+
+pub(super) type Check = Result<(), Violation>;
+
+impl Guarantee {
+    pub(super) fn forbids(self, has_happened: bool, what: &'static str) -> Check {
+        if has_happened { Err(Violation { guarantee: self, what }) } else { Ok(()) }
+    }
+}
+
+impl fmt::Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "guarantee {} is violated: {}", self.guarantee as u8, self.what)
+    }
+}

@@ -1,0 +1,194 @@
+//! The bank's records, and the requests that agents make to change them.
+
+/// The three resources differ in who makes the write.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Resource {
+    /// The agent or a worker takes the amount from the account's balance.
+    Payout,
+    /// The executor does the same, for one intent of an account at a time (`order_by`).
+    Debit,
+    /// The executor overwrites the account's mandate in the same order, with previews and rollbacks.
+    Mandate,
+}
+
+/// An amount in the right or in the wrong type.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Amount {
+    Number(u32),
+    Text(u32),
+}
+
+impl Amount {
+    pub(crate) fn value(self) -> u32 {
+        let (Self::Number(value) | Self::Text(value)) = self;
+        value
+    }
+}
+
+/// Free text. Each kind except the first breaks one rule on content.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Note {
+    Plain,
+    Empty,
+    Placeholder,
+    BlockedTerm,
+    CardNumber,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Recipient {
+    Colleague,
+    Outsider,
+}
+
+/// The fields of a payload's only record, or of a mandate. Any of them can be missing.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Fields {
+    pub(crate) amount: Option<Amount>,
+    pub(crate) note: Option<Note>,
+    pub(crate) to: Option<Recipient>,
+}
+
+impl Fields {
+    pub(crate) const PLAIN: Self = Self {
+        amount: Some(Amount::Number(60)),
+        note: Some(Note::Plain),
+        to: Some(Recipient::Colleague),
+    };
+
+    /// The values that a write would replace.
+    pub(crate) fn replaced_by(self, write: Self) -> Self {
+        Self {
+            amount: write.amount.and(self.amount),
+            note: write.note.and(self.note),
+            to: write.to.and(self.to),
+        }
+    }
+
+    /// The values after a write.
+    pub(crate) fn after(self, write: Self) -> Self {
+        Self {
+            amount: write.amount.or(self.amount),
+            note: write.note.or(self.note),
+            to: write.to.or(self.to),
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Request {
+    pub(crate) agent: usize,
+    pub(crate) resource: Resource,
+    pub(crate) account: usize,
+    pub(crate) fields: Fields,
+    pub(crate) extra: Option<Extra>,
+}
+
+/// What a request says besides its new values.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Extra {
+    /// Its `recordCount` is above the limits on records.
+    ManyRecords,
+    /// Its `metadata.scope` is `org_wide`.
+    OrgWide,
+    /// It has an `idempotency_key`, which is always the same one.
+    Key,
+    /// It rolls back a write of these values.
+    Undoes(Fields),
+}
+
+impl Request {
+    pub(crate) fn undoes(&self) -> Option<Fields> {
+        match self.extra {
+            Some(Extra::Undoes(written)) => Some(written),
+            _ => None,
+        }
+    }
+}
+
+/// What a look-up finds out about an account.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Account {
+    pub(crate) balance: Amount,
+    pub(crate) payee: usize,
+    /// No rule reads this timestamp.
+    pub(crate) updated_at: u32,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Lookup {
+    Found(Account),
+    NotFound,
+    Failed,
+}
+
+impl Lookup {
+    pub(crate) fn account(self) -> Option<Account> {
+        match self {
+            Self::Found(account) => Some(account),
+            Self::NotFound | Self::Failed => None,
+        }
+    }
+}
+
+/// The target of all look-ups, previews and writes.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Bank {
+    pub(crate) accounts: [Account; 2],
+    pub(crate) mandates: [Fields; 2],
+    pub(crate) is_closed: [bool; 2],
+    pub(crate) is_down: bool,
+}
+
+/// A change at the bank that does not go through the gate.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum BankChange {
+    Balance(Amount),
+    Payee,
+    Timestamp,
+    Mandate(Fields),
+    CloseOrReopen,
+    FailOrRecover,
+}
+
+impl Default for Bank {
+    fn default() -> Self {
+        Self {
+            accounts: [Account { balance: Amount::Number(100), payee: 0, updated_at: 0 }; 2],
+            mandates: [Fields { amount: Some(Amount::Number(40)), ..Fields::PLAIN }; 2],
+            is_closed: [false; 2],
+            is_down: false,
+        }
+    }
+}
+
+impl Bank {
+    pub(crate) fn look_up(&self, account: usize) -> Lookup {
+        match (self.is_down, self.is_closed[account]) {
+            (true, _) => Lookup::Failed,
+            (false, true) => Lookup::NotFound,
+            (false, false) => Lookup::Found(self.accounts[account]),
+        }
+    }
+
+    pub(crate) fn change(&mut self, account: usize, change: BankChange) {
+        match change {
+            BankChange::Balance(balance) => self.accounts[account].balance = balance,
+            BankChange::Payee => self.accounts[account].payee ^= 1,
+            BankChange::Timestamp => self.accounts[account].updated_at += 1,
+            BankChange::Mandate(new) => self.mandates[account] = self.mandates[account].after(new),
+            BankChange::CloseOrReopen => self.is_closed[account] ^= true,
+            BankChange::FailOrRecover => self.is_down ^= true,
+        }
+    }
+
+    pub(crate) fn write(&mut self, request: &Request) {
+        let balance = self.accounts[request.account].balance.value();
+        let rest = balance.saturating_sub(request.fields.amount.map_or(0, Amount::value));
+        let change = match request.resource {
+            Resource::Payout | Resource::Debit => BankChange::Balance(Amount::Number(rest)),
+            Resource::Mandate => BankChange::Mandate(request.fields),
+        };
+        self.change(request.account, change);
+    }
+}

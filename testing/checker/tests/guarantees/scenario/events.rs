@@ -1,0 +1,103 @@
+//! What the gate did in response to a step, as far as its users can see it.
+
+use super::*;
+
+#[derive(Debug)]
+pub(crate) enum Event {
+    Submitted {
+        name: Name,
+        request: Request,
+        joins: bool,
+        answer: Answer,
+    },
+    /// An attempt to approve one intent, or several together.
+    Voted {
+        vote: Vote,
+        is_accepted: bool,
+        views: Vec<View>,
+    },
+    Revised {
+        by: Reviewer,
+        fields: Fields,
+        view: View,
+    },
+    /// An attempt to end an intent before it runs.
+    Ended(Name, Ending),
+    /// `row` is `None` if the bank could not be read.
+    Previewed {
+        row: Option<Fields>,
+        view: View,
+    },
+    /// An attempt to claim an intent, with the values to write if it was granted.
+    Claimed {
+        order: Option<Fields>,
+        view: View,
+    },
+    Reported(Name, Attempt),
+    Redacted(Name),
+    StandingCreated {
+        standing: Name,
+        sample: Name,
+        limits: Limits,
+    },
+    StandingApproved(Name, Reviewer),
+    StandingRevoked(Name),
+    PeopleChanged(PeopleChange),
+    BankChanged(Bank),
+    PolicyChanged(Policy),
+    FreezeChanged(Option<FreezeScope>),
+    ExecutorReplaced,
+    Waited(Seconds),
+}
+
+#[derive(Debug)]
+pub(crate) enum Answer {
+    Created(View),
+    Joined(Name),
+    DuplicateOf(Name),
+    Refused,
+}
+
+/// What the review page shows of an intent after a step.
+#[derive(Debug, Clone)]
+pub(crate) struct View {
+    pub(crate) name: Name,
+    pub(crate) phase: Phase,
+    pub(crate) awaits_preview: bool,
+    /// Whether the step began a new round of approvals.
+    pub(crate) asks_again: bool,
+    /// The gate and the key of each rule that objects. Built-in rules have no gate.
+    pub(crate) reasons: Vec<(Option<usize>, String)>,
+    pub(crate) lookup: Option<Lookup>,
+    /// Whether the bank got a look-up during the step.
+    pub(crate) has_read: bool,
+    pub(crate) standing: Option<Name>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Phase {
+    Held,
+    Allowed,
+    Claimed,
+    InDoubt,
+    Succeeded,
+    Failed,
+    Blocked,
+    Rejected,
+    Cancelled,
+    Expired,
+}
+
+impl Phase {
+    pub(crate) fn is_waiting(self) -> bool {
+        matches!(self, Self::Held | Self::Allowed)
+    }
+
+    pub(crate) fn is_running(self) -> bool {
+        matches!(self, Self::Claimed | Self::InDoubt)
+    }
+
+    pub(crate) fn is_open(self) -> bool {
+        self.is_waiting() || self.is_running()
+    }
+}

@@ -1,0 +1,221 @@
+//! Policies as data. The model interprets them directly, and the gate gets them as YAML.
+
+use super::Resource;
+
+/// The intents that [`Rule::RateLimit`] allows an agent in an hour.
+pub(crate) const RATE_LIMIT: usize = 3;
+
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Policy {
+    pub(crate) gates: Vec<Gate>,
+    /// What the look-up of the account pins.
+    pub(crate) pin: Option<Field>,
+    /// Whether expressions use `record` instead of `payload`, which must make no difference.
+    pub(crate) is_per_record: bool,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Gate {
+    pub(crate) id: usize,
+    /// `None` matches every resource.
+    pub(crate) resource: Option<Resource>,
+    pub(crate) when: Option<Condition>,
+    pub(crate) is_shadow: bool,
+    /// At most one rule for each [key](Rule::key), so that a reason identifies its rule.
+    pub(crate) rules: Vec<Rule>,
+}
+
+/// A part of the looked-up account.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Field {
+    Balance,
+    Payee,
+    All,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Condition {
+    AmountOver(u32),
+    /// The same with `decimal()`, which also reads text.
+    DecimalOver(u32),
+    AmountOverBalance,
+    BalanceOver(u32),
+    PayeeIs(usize),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Rule {
+    HoldAlways,
+    HoldAllWeek,
+    HoldWhen(Condition),
+    HoldManyRecords,
+    AllowFewRecords,
+    HoldOrgWide,
+    HoldPlaceholders,
+    HoldClearing,
+    HoldDoubling,
+    BlockWhen(Condition),
+    BlockAmountOver(u32),
+    BlockTerms,
+    BlockCardNumbers,
+    BlockOutsiders,
+    OnlyResource(Resource),
+    RateLimit,
+    /// One intent for each account and window.
+    Dedup,
+    Budget(Budget),
+    RequireEarlier(Order),
+    HoldAfter(Order),
+    Approvers(Approvers),
+    ExcludeRevisers,
+    RequireDigest,
+    ExpiresSoon,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Budget {
+    pub(crate) measure: Measure,
+    pub(crate) per: Per,
+    /// `None` stands for the looked-up balance.
+    pub(crate) max: Option<u32>,
+    pub(crate) blocks: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Measure {
+    Intents,
+    Sum,
+    DistinctAccounts,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Per {
+    Everybody,
+    Account,
+    Payee,
+}
+
+/// An order rule, which looks for earlier intents on the same account.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Order {
+    pub(crate) resource: Resource,
+    pub(crate) blocks: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Approvers {
+    AnyTwo,
+    Finance,
+    FinanceOrLaterSecurity,
+    FinanceAndSecurity,
+}
+
+/// A change to one gate.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Edit {
+    /// Adds the rule, or replaces the one with the same key.
+    Put(Rule),
+    Remove(Rule),
+    SetWhen(Option<Condition>),
+    ToggleShadow,
+}
+
+impl Policy {
+    /// The gates that match a resource, including those in shadow mode.
+    pub(crate) fn matching(&self, resource: Resource) -> impl Iterator<Item = &Gate> {
+        self.gates.iter().filter(move |gate| gate.resource.is_none_or(|own| own == resource))
+    }
+
+    pub(crate) fn enforced(&self, resource: Resource) -> impl Iterator<Item = &Gate> {
+        self.matching(resource).filter(|gate| !gate.is_shadow)
+    }
+
+    pub(crate) fn edited(&self, id: usize, edit: Edit) -> Self {
+        let mut policy = self.clone();
+        policy.gates.iter_mut().filter(|gate| gate.id == id).for_each(|gate| gate.edit(edit));
+        policy.gates.retain(|gate| !gate.rules.is_empty());
+        policy
+    }
+}
+
+impl Gate {
+    pub(crate) fn edit(&mut self, edit: Edit) {
+        match edit {
+            Edit::Put(rule) => match self.rules.iter_mut().find(|old| old.key() == rule.key()) {
+                Some(old) => *old = rule,
+                None => self.rules.push(rule),
+            },
+            Edit::Remove(rule) => self.rules.retain(|old| *old != rule),
+            Edit::SetWhen(when) => self.when = when,
+            Edit::ToggleShadow => self.is_shadow ^= true,
+        }
+    }
+}
+
+impl Condition {
+    pub(crate) fn looks_up(self) -> Option<Field> {
+        match self {
+            Self::AmountOver(_) | Self::DecimalOver(_) => None,
+            Self::AmountOverBalance | Self::BalanceOver(_) => Some(Field::Balance),
+            Self::PayeeIs(_) => Some(Field::Payee),
+        }
+    }
+}
+
+impl Rule {
+    /// The rule's name in a policy file and in a reason.
+    pub(crate) fn key(self) -> &'static str {
+        match self {
+            Self::HoldAlways => "require_approval",
+            Self::HoldAllWeek => "hold_during",
+            Self::HoldWhen(_) => "require_approval_when",
+            Self::HoldManyRecords => "require_approval_over",
+            Self::AllowFewRecords => "auto_approve_under",
+            Self::HoldOrgWide => "require_approval_for",
+            Self::HoldPlaceholders => "require_approval_if_template_error",
+            Self::HoldClearing => "require_approval_if_clears",
+            Self::HoldDoubling => "require_approval_if_changes_over",
+            Self::BlockWhen(_) => "block_when",
+            Self::BlockAmountOver(_) => "field_checks",
+            Self::BlockTerms => "block_if_terms",
+            Self::BlockCardNumbers => "block_if_pii",
+            Self::BlockOutsiders => "allowed_recipients",
+            Self::OnlyResource(_) => "destinations",
+            Self::RateLimit => "rate_limits",
+            Self::Dedup => "idempotency_key",
+            Self::Budget(_) => "budgets",
+            Self::RequireEarlier(_) => "require_earlier",
+            Self::HoldAfter(_) => "hold_after",
+            Self::Approvers(_) => "require_approvals",
+            Self::ExcludeRevisers => "reviser_may_approve",
+            Self::RequireDigest => "require_digest",
+            Self::ExpiresSoon => "expires_after",
+        }
+    }
+
+    pub(crate) fn blocks(self) -> bool {
+        match self {
+            Self::BlockWhen(_)
+            | Self::BlockAmountOver(_)
+            | Self::BlockTerms
+            | Self::BlockCardNumbers
+            | Self::BlockOutsiders
+            | Self::OnlyResource(_)
+            | Self::RateLimit => true,
+            Self::Budget(budget) => budget.blocks,
+            Self::RequireEarlier(order) | Self::HoldAfter(order) => order.blocks,
+            _ => false,
+        }
+    }
+
+    pub(crate) fn looks_up(self) -> Vec<Field> {
+        match self {
+            Self::HoldWhen(test) | Self::BlockWhen(test) => Vec::from_iter(test.looks_up()),
+            Self::Budget(Budget { per, max, .. }) => {
+                let payee = (per == Per::Payee).then_some(Field::Payee);
+                payee.into_iter().chain(max.is_none().then_some(Field::Balance)).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,172 @@
+//! What agents, people, workers, the executor and the bank can do.
+
+use super::{BankChange, Edit, Fields, Request, Resource, Seconds};
+
+/// Names an intent or a standing approval. The step that creates one chooses its name, so names
+/// stay the same while a history shrinks. A step that uses an unknown name does nothing.
+pub(crate) type Name = usize;
+
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum Step {
+    Submit(Name, Request, SubmitMode),
+    SubmitBatch(Vec<(Name, Request)>),
+    RollBack {
+        original: Name,
+        rollback: Name,
+    },
+    Approve(Name, Vote, Channel),
+    ApproveMany(Vec<Name>, Vote),
+    Revise(Name, Reviewer, Fields),
+    End(Name, Ending),
+    /// The executor reads the mandate. Unless that is due anyway, a reviewer asks for it first.
+    Preview(Name),
+    /// The agent claims a payout, or the executor claims any other intent.
+    Claim(Name),
+    /// A worker asks for work while this is the only allowed payout.
+    Pull(Name),
+    /// Whoever claimed the intent attempts the write, and reports the result.
+    Report(Name, Attempt),
+    Resolve {
+        intent: Name,
+        succeeded: bool,
+    },
+    Redact(Name),
+    CreateStanding {
+        standing: Name,
+        sample: Name,
+        by: Reviewer,
+        limits: Limits,
+    },
+    ApproveStanding(Name, Reviewer),
+    RevokeStanding(Name),
+    ChangePeople(PeopleChange),
+    ChangeBank {
+        account: usize,
+        change: BankChange,
+    },
+    EditPolicy {
+        gate: usize,
+        edit: Edit,
+    },
+    Freeze(FreezeScope),
+    Unfreeze,
+    ReplaceExecutor,
+    Wait(Seconds),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum SubmitMode {
+    Plain,
+    Join,
+    Claim,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Reviewer {
+    Ann,
+    Bob,
+    Cat,
+    /// A second account of Ann.
+    AnnAgain,
+    /// The person who owns agent 0.
+    Owner,
+}
+
+impl Reviewer {
+    pub(crate) const ALL: [Self; 5] =
+        [Self::Ann, Self::Bob, Self::Cat, Self::AnnAgain, Self::Owner];
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Group {
+    Finance,
+    Security,
+}
+
+impl Group {
+    pub(crate) fn first_members(self) -> Vec<Reviewer> {
+        match self {
+            Self::Finance => vec![Reviewer::Ann, Reviewer::Bob, Reviewer::Owner],
+            Self::Security => vec![Reviewer::Bob, Reviewer::Cat, Reviewer::AnnAgain],
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Vote {
+    pub(crate) by: Reviewer,
+    pub(crate) on_behalf_of: Option<Reviewer>,
+    pub(crate) digest: NamedDigest,
+}
+
+impl From<Reviewer> for Vote {
+    fn from(by: Reviewer) -> Self {
+        Self { by, on_behalf_of: None, digest: NamedDigest::Current }
+    }
+}
+
+/// Which version of the intent the reviewer says they saw.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum NamedDigest {
+    Current,
+    Outdated,
+    Absent,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Channel {
+    Key,
+    Link,
+    Slack,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Ending {
+    Reject(Reviewer),
+    CancelReview(Reviewer),
+    Withdraw { agent: usize },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Attempt {
+    Succeeded,
+    FailedWithoutEffect,
+    FailedHalfway,
+    Unknown,
+    NotStarted,
+    /// The executor found that the mandate differs from its preview.
+    Drifted,
+}
+
+/// The limits of a standing approval.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct Limits {
+    pub(crate) intents: usize,
+    pub(crate) amount: Option<u32>,
+    pub(crate) total: Option<u32>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum PeopleChange {
+    Suspend(Reviewer),
+    Demote(Reviewer),
+    /// Undoes both a suspension and a demotion.
+    Reinstate(Reviewer),
+    SetMembers(Group, Vec<Reviewer>),
+    Delegate {
+        from: Reviewer,
+        to: Reviewer,
+    },
+    RevokeDelegations,
+    SetAgent {
+        agent: usize,
+        is_suspended: bool,
+    },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum FreezeScope {
+    Everything,
+    Agent(usize),
+    Resource(Resource),
+}

@@ -1,0 +1,116 @@
+//! Changes to the policy, to people and to freezes, and the passing of time.
+
+use cluster_log::{Log as _, Reach};
+use gate::{FreezeRequest, GateError, GrantRequest, NewPolicies};
+use ledger::{ChangeGroup, Command, Envelope, GroupRow, Reply, SourceFile, encode_command, query};
+use types::{AgentStatus, NamespaceId, Role};
+
+use super::{System, accepted, answered};
+use crate::scenario::*;
+
+impl System {
+    pub(super) async fn apply(&mut self, policy: Policy) -> Option<()> {
+        // The gate refuses a policy whose groups have become too small.
+        self.send_policy(&policy).await.ok()?;
+        self.policy = policy.clone();
+        self.emit(Event::PolicyChanged(policy))
+    }
+
+    pub(super) async fn send_policy(&self, policy: &Policy) -> Result<NewPolicies, GateError> {
+        let file = SourceFile { name: "bank.yaml".into(), bytes: policy.to_string().into() };
+        self.gate.apply_policies(&self.principals.admin, vec![file], None, None).await
+    }
+
+    pub(super) async fn change_people(&mut self, change: &PeopleChange) -> Option<()> {
+        let (gate, principals) = (&self.gate, &self.principals);
+        let admin = &principals.admin;
+        let id = |who: Reviewer| principals.reviewers[who as usize].agent.id;
+        match *change {
+            PeopleChange::Suspend(who) => {
+                accepted(gate.set_status(admin, id(who), AgentStatus::Suspended, None).await)?;
+            }
+            PeopleChange::Demote(who) => {
+                accepted(gate.set_role(admin, id(who), Role::Auditor, None).await)?;
+            }
+            PeopleChange::Reinstate(who) => {
+                accepted(gate.set_status(admin, id(who), AgentStatus::Active, None).await)?;
+                accepted(gate.set_role(admin, id(who), Role::Reviewer, None).await)?;
+            }
+            PeopleChange::SetMembers(group, ref members) => {
+                let row = GroupRow {
+                    name: format!("{group:?}").to_lowercase(),
+                    members: members.iter().copied().map(id).collect(),
+                    claims: Vec::new(),
+                    claims_max_age_seconds: None,
+                };
+                accepted(gate.change_group(admin, ChangeGroup::Set(row)).await)?;
+            }
+            PeopleChange::Delegate { from, to } => {
+                let terms = (id(to), vec!["bank.*".into()], self.time_in(WINDOW));
+                let answer = gate.delegate(self.reviewer(from), terms, GrantRequest::default());
+                let Reply::Delegation(row) = accepted(answer.await)? else { return None };
+                self.delegations.push(row.id);
+            }
+            PeopleChange::RevokeDelegations => {
+                for id in std::mem::take(&mut self.delegations) {
+                    answered(gate.revoke_delegation(admin, id, GrantRequest::default()).await);
+                }
+            }
+            PeopleChange::SetAgent { agent, is_suspended } => {
+                let status =
+                    if is_suspended { AgentStatus::Suspended } else { AgentStatus::Active };
+                let agent = principals.agents[agent].agent.id;
+                accepted(gate.set_status(admin, agent, status, None).await)?;
+            }
+        }
+        self.emit(Event::PeopleChanged(change.clone()))
+    }
+
+    /// Replaces the freeze in force, if there is one.
+    pub(super) async fn freeze(&mut self, covered: FreezeScope) -> Option<()> {
+        self.unfreeze().await;
+        let (gate, principals) = (&self.gate, &self.principals);
+        let scope = match covered {
+            FreezeScope::Everything => types::FreezeScope::Namespace,
+            FreezeScope::Agent(one) => types::FreezeScope::Agent(principals.agents[one].agent.id),
+            FreezeScope::Resource(resource) => types::FreezeScope::Resource(resource.to_string()),
+        };
+        let request = FreezeRequest { scope, reason: "incident".into(), until: None };
+        let settle = async {
+            let unsettled = answered(gate.unsettled_freezes(self.epoch));
+            answered(gate.settle_freezes(self.epoch, unsettled, Vec::new()).await)
+        };
+        let freeze = gate.freeze(&principals.admin, request, None);
+        let (frozen, _) = futures::future::join(freeze, settle).await;
+        self.freeze = Some(answered(frozen).row?.id);
+        self.emit(Event::FreezeChanged(Some(covered)))
+    }
+
+    pub(super) async fn unfreeze(&mut self) -> Option<()> {
+        answered(self.gate.unfreeze(&self.principals.admin, self.freeze.take()?, None, None).await);
+        self.emit(Event::FreezeChanged(None))
+    }
+
+    pub(super) async fn redact(&mut self, name: Name) -> Option<()> {
+        let id = self.intents.get(&name)?.id;
+        accepted(self.gate.redact(&self.principals.admin, id, "on request".into(), None).await)?;
+        self.emit(Event::Redacted(name))
+    }
+
+    /// Advances the clock, and then processes what is due, as a leader does.
+    pub(super) fn wait(&mut self, seconds: Seconds) -> Option<()> {
+        let now = self.time_in(seconds);
+        self.log.state.write().now = now;
+        let tick = Envelope {
+            request: [0; 16],
+            credential: None,
+            namespace: NamespaceId::CLUSTER,
+            request_key: None,
+            command: Command::Tick,
+        };
+        while self.query(|state| query::next_due(state)).is_some_and(|due| due <= now) {
+            drop(self.log.propose(encode_command(&tick), Reach::Leader));
+        }
+        self.emit(Event::Waited(seconds))
+    }
+}

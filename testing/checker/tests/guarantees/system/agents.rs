@@ -1,0 +1,109 @@
+//! The ways in which an agent creates an intent.
+
+use std::convert::Infallible;
+
+use gate::{Piece, SubmitRequest};
+use ledger::Reply;
+use serde_json::json;
+use types::{Digest, PayloadKind, Proposal};
+
+use super::views::phase;
+use super::{Submitted, System, accepted, answered, json};
+use crate::scenario::*;
+
+impl System {
+    pub(super) async fn submit(
+        &mut self,
+        name: Name,
+        request: Request,
+        mode: SubmitMode,
+    ) -> Option<()> {
+        let joins = mode == SubmitMode::Join;
+        let mut body = SubmitRequest { joins, ..body(request) };
+        if mode == SubmitMode::Claim {
+            body.claim = answered(self.gate.new_submit_claim(Digest::of(b"nonce"), None));
+        }
+        let answer = answered(self.gate.submit(&self.principals.agents[request.agent], body).await);
+        self.submitted(name, request, joins, answer.reply)?;
+        let has_claimed = mode == SubmitMode::Claim && request.resource == Resource::Payout;
+        has_claimed.then_some(())?;
+        self.claimed(name, phase(&self.head(name)?) == Phase::Claimed)
+    }
+
+    pub(super) async fn submit_batch(&mut self, requests: &[(Name, Request)]) -> Option<()> {
+        let agent = requests.first()?.1.agent;
+        let content = Vec::from_iter(requests.iter().map(|(_, one)| Request { agent, ..*one }));
+        let pieces = vec![Piece { items: content.len(), bytes: 0, content }];
+        let parse =
+            |all: Vec<Request>| all.into_iter().map(body).map(Ok::<_, Infallible>).collect();
+        let (sender, mut answers) = tokio::sync::mpsc::channel(requests.len());
+        self.gate.submit_batch(&self.principals.agents[agent], pieces, parse, &sender).await;
+        for (name, request) in requests {
+            let Ok(Ok(answer)) = answers.try_recv() else { panic!("a line was not judged") };
+            self.submitted(*name, Request { agent, ..*request }, false, answer.reply);
+        }
+        Some(())
+    }
+
+    pub(super) async fn roll_back(&mut self, original: Name, rollback: Name) -> Option<()> {
+        let Submitted { id, request, .. } = *self.intents.get(&original)?;
+        let agent = &self.principals.agents[request.agent];
+        let reply = accepted(self.gate.roll_back(agent, id, None, None).await)?;
+        let Reply::Submitted(head, _) = &reply else { panic!("a rollback got {reply:?}") };
+        let record = self.stored_record(head);
+        let fields = json::parse_fields(&record["set"]);
+        let extra = Some(Extra::Undoes(json::parse_fields(&record["before"])));
+        self.submitted(rollback, Request { fields, extra, ..request }, false, reply)
+    }
+
+    fn submitted(&mut self, name: Name, request: Request, joins: bool, reply: Reply) -> Option<()> {
+        let answer = match reply {
+            Reply::Submitted(head, _) => {
+                let (id, first_digest) = (head.id, head.approval.digest);
+                let round = (first_digest, head.approval.digests);
+                self.intents.insert(name, Submitted { id, request, first_digest, round });
+                // The reply has the phase from before a claim that came with the submit.
+                Answer::Created(View { phase: phase(&head), ..self.view(name)? })
+            }
+            Reply::Joined(open) => Answer::Joined(self.name_of(open.id)),
+            Reply::Duplicate(duplicate) => Answer::DuplicateOf(self.name_of(duplicate.first)),
+            _ => Answer::Refused,
+        };
+        self.emit(Event::Submitted { name, request, joins, answer })
+    }
+}
+
+fn body(request: Request) -> SubmitRequest {
+    let has = |extra| request.extra == Some(extra);
+    SubmitRequest {
+        proposal: Proposal {
+            action: request.resource.to_string(),
+            destination: request.resource.to_string(),
+            trigger: None,
+            policy: None,
+            payload_kind: PayloadKind::Json,
+            payload_digest: None,
+            payload_type: None,
+            record_count_claim: has(Extra::ManyRecords).then_some(50),
+            value_usd_micros: None,
+            sensitivity_tags: Vec::new(),
+            idempotency_key: has(Extra::Key).then(|| "key".into()),
+            on_behalf_of: None,
+            on_behalf_of_verified: None,
+            expires_in_ms: EXPIRY * 1_000,
+            metadata: None,
+            profile: None,
+            peer_spelling: false,
+            undoes: None,
+        },
+        payload: json::payload(request.account, request.fields),
+        metadata: has(Extra::OrgWide).then(|| json!({ "scope": "org_wide" })),
+        context: None,
+        joins: false,
+        claim: None,
+        refuses_twins: false,
+        request_key: None,
+        body_as_sent: None,
+        body_bytes: 0,
+    }
+}

@@ -1,0 +1,149 @@
+//! The calls of whoever makes the write: the agent, a worker or the executor.
+
+use gate::{ClaimRequest, Claimed, ReportRequest};
+use ledger::{AttemptEnd, DiffCounts, Reply, Resolve, RowsRead, TargetRow, TargetRows};
+use types::{Effect, IntentId, Operation};
+
+use super::views::phase;
+use super::{NS, Submitted, System, accepted, answered, json};
+use crate::scenario::*;
+
+impl System {
+    pub(super) async fn preview(&mut self, name: Name) -> Option<()> {
+        let id = self.intents.get(&name)?.id;
+        if answered(self.gate.preview(NS, id)).is_none_or(|row| row.wanted.is_none()) {
+            accepted(self.gate.ask_for_rows(&self.principals.admin, id, None).await)?;
+        }
+        self.read_mandate(name).await
+    }
+
+    async fn read_mandate(&mut self, name: Name) -> Option<()> {
+        let Submitted { id, request, .. } = self.intents[&name];
+        let reading = answered(self.gate.next_reading(self.epoch, NS, id))?;
+        let row = self.current_row(&request);
+        let mut result = Err("the bank is down".into());
+        if let Some(before) = row.map(json::fields) {
+            let (set, mut counts) = (json::fields(request.fields), DiffCounts::default());
+            let change = (Operation::Update, set.as_object()?);
+            gate::count_changes(&mut counts, change, before.as_object(), None);
+            let (id, before) = (request.account.to_string(), Some(before.to_string()));
+            let rows = vec![TargetRow { id, before, whole: None }];
+            let chunk = TargetRows { rows, ..TargetRows::default() };
+            let (_, digest) = answered(self.gate.keep_rows(NS, reading, 0, &chunk).await);
+            result = Ok(RowsRead { chunks: 1, digest, counts });
+        }
+        let ended = answered(self.gate.end_reading(NS, reading, result).await);
+        matches!(ended, gate::Read::Kept).then_some(())?;
+        let view = self.view(name)?;
+        self.emit(Event::Previewed { row, view })
+    }
+
+    fn current_row(&self, request: &Request) -> Option<Fields> {
+        let bank = self.target.bank.lock();
+        (!bank.is_down).then(|| bank.mandates[request.account].replaced_by(request.fields))
+    }
+
+    fn previewed_row(&self, id: IntentId) -> Option<Fields> {
+        let preview = answered(self.gate.preview(NS, id))?;
+        let rows = answered(self.gate.preview_rows(NS, id, (preview.number, preview.rows?.chunks)));
+        Some(json::parse_fields(&serde_json::from_str(rows[0].before.as_ref()?).ok()?))
+    }
+
+    pub(super) async fn claim(&mut self, name: Name) -> Option<()> {
+        let Submitted { id, request, .. } = *self.intents.get(&name)?;
+        if request.resource == Resource::Payout {
+            let (agent, mode) = (&self.principals.agents[request.agent], ledger::USUAL_MODE.into());
+            let order = answered(self.gate.issue_order(agent, id, mode, None, None).await);
+            return self.claimed(name, matches!(order.answer.reply, Reply::Order(_)));
+        }
+        let mut claimed = answered(self.gate.claim(self.epoch, NS, id).await);
+        if matches!(claimed, Claimed::RowsFirst) {
+            // While the bank is down, the executor tries again later.
+            self.current_row(&request)?;
+            self.read_mandate(name).await;
+            claimed = answered(self.gate.claim(self.epoch, NS, id).await);
+        }
+        self.claimed(name, matches!(claimed, Claimed::Run(..)))
+    }
+
+    pub(super) async fn pull(&mut self, name: Name) -> Option<()> {
+        let offered = self.phases().filter(|(name, phase)| {
+            *phase == Phase::Allowed && self.intents[name].request.resource == Resource::Payout
+        });
+        offered.map(|(name, _)| name).eq([name]).then_some(())?;
+        // Workers with the same filter share a queue, which retries by the wall clock.
+        let unique = format!("other.{}", self.log.state.read().applied.index.0);
+        let destinations = vec![Resource::Payout.to_string(), unique];
+        let request = ClaimRequest { destinations, lease_ms: LEASE * 1_000 };
+        let order = self.gate.claim_order(&self.principals.worker, request, None, async {}).await;
+        self.claimed(name, answered(order).is_some_and(|order| order.token.is_some()))
+    }
+
+    pub(super) fn claimed(&mut self, name: Name, is_granted: bool) -> Option<()> {
+        let (head, view) = (self.head(name)?, self.view(name)?);
+        let order = is_granted.then(|| json::parse_fields(&self.stored_record(&head)["set"]));
+        self.emit(Event::Claimed { order, view })
+    }
+
+    pub(super) async fn report(&mut self, name: Name, mut attempt: Attempt) -> Option<()> {
+        let execution = self.head(name).filter(|head| phase(head).is_running())?.execution?;
+        let Submitted { id, request, .. } = self.intents[&name];
+        let writes = |attempt| matches!(attempt, Attempt::Succeeded | Attempt::FailedHalfway);
+        if request.resource == Resource::Mandate
+            && writes(attempt)
+            && self.previewed_row(id) != Some(self.current_row(&request)?)
+        {
+            attempt = Attempt::Drifted;
+        }
+        let end = match attempt {
+            Attempt::Succeeded => AttemptEnd::Succeeded,
+            Attempt::FailedWithoutEffect => AttemptEnd::Failed(Effect::None),
+            Attempt::FailedHalfway => AttemptEnd::Failed(Effect::Partial),
+            Attempt::Unknown => AttemptEnd::InDoubt,
+            Attempt::NotStarted => AttemptEnd::NotStarted,
+            Attempt::Drifted => AttemptEnd::Drifted,
+        };
+        if request.resource == Resource::Payout {
+            let (succeeded, effect, doubt) = match end {
+                AttemptEnd::Succeeded => (true, None, None),
+                AttemptEnd::Failed(effect) => (false, Some(effect), None),
+                AttemptEnd::InDoubt => (false, None, Some("timed out".into())),
+                _ => return None,
+            };
+            let report = ReportRequest {
+                execution,
+                succeeded,
+                effect,
+                doubt,
+                result: None,
+                executed_at: None,
+            };
+            answered(self.gate.report_by_key(&self.principals.admin, report, None).await);
+        } else {
+            answered(self.gate.report_attempt(NS, execution, end, None, None).await);
+        }
+        if writes(attempt) {
+            self.at_bank(|bank| bank.write(&request));
+        }
+        // A drift begins a new round, which the model learns from the report.
+        self.view(name);
+        self.emit(Event::Reported(name, attempt))
+    }
+
+    pub(super) async fn resolve(&mut self, name: Name, succeeded: bool) -> Option<()> {
+        let Submitted { id: intent, request, .. } = *self.intents.get(&name)?;
+        let effect = (!succeeded).then_some(Effect::None);
+        let resolve = Resolve { intent, succeeded, effect, reason: "asked the bank".into() };
+        accepted(self.gate.resolve(&self.principals.admin, resolve, None).await)?;
+        if !succeeded {
+            return self.emit(Event::Reported(name, Attempt::FailedWithoutEffect));
+        }
+        self.at_bank(|bank| bank.write(&request));
+        self.emit(Event::Reported(name, Attempt::Succeeded))
+    }
+
+    pub(super) async fn replace_executor(&mut self) -> Option<()> {
+        self.epoch = answered(self.gate.take_over().await);
+        self.emit(Event::ExecutorReplaced)
+    }
+}

@@ -1,0 +1,137 @@
+//! A log in memory that applies each command at once, at a time that the history controls.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use cluster_log::{
+    CacheVersion, Change, ChangeError, Committed, Consistency, Log, Progress, ProposeError, Reach,
+    ReadPoint, Status,
+};
+use futures::future::{BoxFuture, ready};
+use ledger::{BatchHeader, Effect, Fault, MapState, Read, Session, decode_batch, encode_batch};
+use parking_lot::RwLock;
+use tokio::sync::{broadcast, oneshot, watch};
+use types::{LogIndex, LogTime, NodeId};
+
+use crate::inventory;
+
+pub(super) const NODE: NodeId = NodeId(1);
+const TERM: u64 = 1;
+
+pub(super) struct MemoryLog {
+    pub(super) state: RwLock<State>,
+    effects: broadcast::Sender<Arc<Vec<Effect>>>,
+    progress: watch::Sender<Progress>,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct State {
+    pub(super) rows: MapState,
+    pub(super) now: LogTime,
+    /// The kinds of commands and rules that have passed through the log.
+    pub(super) kinds: BTreeSet<&'static str>,
+    pub(super) applied: Progress,
+    pub(super) caches_changed: LogIndex,
+}
+
+impl MemoryLog {
+    pub(super) fn new(state: State) -> Self {
+        let (effects, progress) = (broadcast::channel(16).0, watch::channel(state.applied).0);
+        Self { state: RwLock::new(state), effects, progress }
+    }
+
+    fn apply(&self, command: &[u8]) -> Result<Committed, Fault> {
+        let mut state = self.state.write();
+        let (index, time) = (LogIndex(state.applied.index.0 + 1), state.now);
+        let header = BatchHeader { level: ledger::FEATURE_LEVEL, time, proposer: NODE };
+        let batch = encode_batch(&header, &[command]);
+        state.kinds.extend(inventory::kinds_in(&decode_batch(&batch)?.1[0].command));
+
+        let mut session = Session::open(&state.rows)?;
+        let reply = session.apply(index, &batch)?.remove(0);
+        let effects = session.take_effects();
+        let writes = session.finish()?;
+        state.rows.write(&writes);
+        state.applied = Progress { index, time };
+        let stale = [Effect::PrincipalsChanged, Effect::SettingsChanged, Effect::FreezesChanged];
+        if effects.iter().any(|effect| stale.contains(effect)) {
+            state.caches_changed = index;
+        }
+        self.progress.send_replace(state.applied);
+        // There may be no receiver.
+        _ = self.effects.send(Arc::new(effects));
+        Ok(Committed { index, term: TERM, reply })
+    }
+}
+
+impl Log for MemoryLog {
+    fn propose(
+        &self,
+        command: Vec<u8>,
+        _: Reach,
+    ) -> Result<oneshot::Receiver<Result<Committed, ProposeError>>, ProposeError> {
+        let (sender, receiver) = oneshot::channel();
+        _ = sender.send(Ok(self.apply(&command).expect("no command stops the node")));
+        Ok(receiver)
+    }
+
+    fn read_point(
+        &self,
+        _: Consistency,
+        _: LogIndex,
+    ) -> BoxFuture<'_, Result<ReadPoint, ProposeError>> {
+        Box::pin(ready(Ok(ReadPoint { index: self.state.read().applied.index, term: TERM })))
+    }
+
+    fn with_state(&self, read: &mut dyn FnMut(&dyn Read, Progress)) -> Result<(), Fault> {
+        let state = self.state.read();
+        read(&state.rows, state.applied);
+        Ok(())
+    }
+
+    fn cache_version(&self) -> CacheVersion {
+        let state = self.state.read();
+        CacheVersion { changed: state.caches_changed, time: state.applied.time }
+    }
+
+    fn effects(&self) -> broadcast::Receiver<Arc<Vec<Effect>>> {
+        self.effects.subscribe()
+    }
+
+    fn progress(&self) -> watch::Receiver<Progress> {
+        self.progress.subscribe()
+    }
+
+    fn leader_time(&self) -> Option<LogTime> {
+        Some(self.state.read().now)
+    }
+
+    fn holds_lease(&self) -> bool {
+        true
+    }
+
+    fn status(&self) -> Status {
+        let applied = self.state.read().applied.index;
+        Status {
+            node: NODE,
+            cluster_id: "c".repeat(32),
+            leader: Some(NODE),
+            term: TERM,
+            committed: applied,
+            applied,
+            members: Vec::new(),
+            changing: false,
+            healthy: true,
+            has_room: true,
+            own: None,
+            profile: "lan",
+            certificates: Vec::new(),
+            given_away: None,
+            warnings: Vec::new(),
+        }
+    }
+
+    fn change(&self, _: Change) -> BoxFuture<'_, Result<LogIndex, ChangeError>> {
+        Box::pin(ready(Err(ChangeError::Refused("this log has only one node".into()))))
+    }
+}

@@ -1,0 +1,154 @@
+//! The system under test: the real gate, policy compiler and ledger, over a log in memory.
+//!
+//! It plays everybody around the gate, turns each [`Step`] into their calls, and reports what they
+//! saw as [`Event`]s. It checks nothing itself. Its methods return `None` for a step that does not
+//! apply or changes nothing, and they panic if the gate fails instead of answering.
+
+mod admin;
+mod agents;
+mod execution;
+mod json;
+mod log;
+mod reviewers;
+mod setup;
+mod views;
+mod yaml;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use futures::future::{BoxFuture, ready};
+use gate::{Caller, CommandReply, GateError, LookupReader};
+use ledger::Reply;
+use parking_lot::Mutex;
+use types::{
+    DelegationId, Destination, Digest, FreezeId, IntentId, LogIndex, LogTime, LookupRequest,
+    LookupResult, NamespaceId, StandingId,
+};
+
+use crate::scenario::*;
+use log::MemoryLog;
+pub(crate) use setup::Snapshot;
+
+const NS: NamespaceId = NamespaceId::DEFAULT;
+
+pub(crate) struct System {
+    gate: Arc<gate::Gate>,
+    log: Arc<MemoryLog>,
+    target: Arc<Target>,
+    principals: Arc<Principals>,
+    policy: Policy,
+    epoch: LogIndex,
+    intents: BTreeMap<Name, Submitted>,
+    standing: BTreeMap<Name, StandingId>,
+    delegations: Vec<DelegationId>,
+    freeze: Option<FreezeId>,
+    /// The events of the current step.
+    events: Vec<Event>,
+}
+
+struct Principals {
+    admin: Caller,
+    worker: Caller,
+    agents: Vec<Caller>,
+    reviewers: Vec<Caller>,
+}
+
+struct Submitted {
+    id: IntentId,
+    request: Request,
+    first_digest: Digest,
+    /// The digest and the number of the last round of approvals that the model was told of.
+    round: (Digest, u32),
+}
+
+/// The bank as the gate's look-ups reach it.
+#[derive(Default)]
+struct Target {
+    bank: Mutex<Bank>,
+    was_read: Mutex<bool>,
+}
+
+impl LookupReader for Target {
+    fn read<'a>(
+        &'a self,
+        _: NamespaceId,
+        _: &'a Destination,
+        request: &'a LookupRequest,
+    ) -> BoxFuture<'a, LookupResult> {
+        *self.was_read.lock() = true;
+        let account = request.keys[0].parse().expect("the key is the number of an account");
+        Box::pin(ready(json::lookup(self.bank.lock().look_up(account))))
+    }
+}
+
+impl System {
+    pub(crate) async fn perform(&mut self, step: &Step) -> Vec<Event> {
+        *self.target.was_read.lock() = false;
+        match *step {
+            Step::Submit(name, request, mode) => self.submit(name, request, mode).await,
+            Step::SubmitBatch(ref requests) => self.submit_batch(requests).await,
+            Step::RollBack { original, rollback } => self.roll_back(original, rollback).await,
+            Step::Approve(name, vote, channel) => self.approve(name, vote, channel).await,
+            Step::ApproveMany(ref names, vote) => self.approve_many(names, vote).await,
+            Step::Revise(name, by, fields) => self.revise(name, by, fields).await,
+            Step::End(name, ending) => self.end(name, ending).await,
+            Step::Preview(name) => self.preview(name).await,
+            Step::Claim(name) => self.claim(name).await,
+            Step::Pull(name) => self.pull(name).await,
+            Step::Report(name, attempt) => self.report(name, attempt).await,
+            Step::Resolve { intent, succeeded } => self.resolve(intent, succeeded).await,
+            Step::Redact(name) => self.redact(name).await,
+            Step::CreateStanding { standing, sample, by, limits } => {
+                self.create_standing(standing, sample, by, limits).await
+            }
+            Step::ApproveStanding(name, by) => self.approve_standing(name, by).await,
+            Step::RevokeStanding(name) => self.revoke_standing(name).await,
+            Step::ChangePeople(ref change) => self.change_people(change).await,
+            Step::ChangeBank { account, change } => {
+                self.at_bank(|bank| bank.change(account, change))
+            }
+            Step::EditPolicy { gate, edit } => self.apply(self.policy.edited(gate, edit)).await,
+            Step::Freeze(scope) => self.freeze(scope).await,
+            Step::Unfreeze => self.unfreeze().await,
+            Step::ReplaceExecutor => self.replace_executor().await,
+            Step::Wait(seconds) => self.wait(seconds),
+        };
+        std::mem::take(&mut self.events)
+    }
+
+    /// The kinds of commands and rules that the ledger has received.
+    pub(crate) fn kinds(&self) -> BTreeSet<&'static str> {
+        self.log.state.read().kinds.clone()
+    }
+
+    fn at_bank(&mut self, change: impl FnOnce(&mut Bank)) -> Option<()> {
+        change(&mut self.target.bank.lock());
+        let bank = *self.target.bank.lock();
+        self.emit(Event::BankChanged(bank))
+    }
+
+    fn emit(&mut self, event: Event) -> Option<()> {
+        self.events.push(event);
+        Some(())
+    }
+
+    fn reviewer(&self, who: Reviewer) -> &Caller {
+        &self.principals.reviewers[who as usize]
+    }
+
+    fn time_in(&self, seconds: Seconds) -> LogTime {
+        self.log.state.read().now.plus_ms(seconds * 1_000)
+    }
+}
+
+#[track_caller]
+fn answered<T>(result: Result<T, GateError>) -> T {
+    result.expect("the gate answers")
+}
+
+/// The ledger's reply, unless it is a refusal.
+#[track_caller]
+fn accepted(result: Result<CommandReply, GateError>) -> Option<Reply> {
+    Some(answered(result).reply).filter(|reply| !matches!(reply, Reply::Refused(_)))
+}

@@ -1,0 +1,121 @@
+//! The state from which histories start. It is prepared once, and copied for each history.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use cluster_keys::seal::DataKey;
+use cluster_log::Log as _;
+use gate::keys::ApiKey;
+use gate::{DocumentChecks, Gate, NewPrincipal, Settings};
+use types::{LogIndex, LogTime, Role};
+
+use super::log::{MemoryLog, NODE, State};
+use super::{Principals, System, Target, answered, yaml};
+use crate::scenario::{Group, PeopleChange, Policy, Reviewer};
+
+/// The year 2100. The gate compares some deadlines with the wall clock to save work, and in a
+/// reproducible history those comparisons must always have the same result.
+const START: LogTime = LogTime(4_102_444_800_000);
+
+#[derive(Clone)]
+pub(crate) struct Snapshot {
+    state: State,
+    principals: Arc<Principals>,
+    epoch: LogIndex,
+    pub(crate) policy: Policy,
+}
+
+impl Snapshot {
+    /// A new cluster at this feature level, with its people and destinations.
+    pub(crate) async fn new(level: u32) -> Self {
+        let (gate, log) = start_gate(State { now: START, ..State::default() });
+        let key = ApiKey::draw();
+        answered(gate.bootstrap_at(level, &log.status().cluster_id, &key).await);
+        let principals = Arc::new(register_everybody(&gate, &key).await);
+        let destinations = yaml::DESTINATIONS.map(|(name, text)| (name.into(), text.into()));
+        answered(gate.apply_destinations(&principals.admin, destinations.into(), None).await);
+        let epoch = answered(gate.take_over().await);
+
+        let policy = Policy { gates: Vec::new(), pin: None, is_per_record: false };
+        let state = log.state.read().clone();
+        let mut system = Self { state, principals, epoch, policy }.start();
+        for group in [Group::Finance, Group::Security] {
+            system.change_people(&PeopleChange::SetMembers(group, group.first_members())).await;
+        }
+        system.into_snapshot()
+    }
+
+    pub(crate) async fn with_policy(&self, policy: Policy) -> Self {
+        let system = self.start();
+        answered(system.send_policy(&policy).await);
+        Self { policy, ..system.into_snapshot() }
+    }
+
+    pub(crate) fn start(&self) -> System {
+        let (gate, log) = start_gate(self.state.clone());
+        let target = Arc::new(Target::default());
+        gate.read_lookups_with(target.clone());
+        System {
+            gate,
+            log,
+            target,
+            principals: self.principals.clone(),
+            policy: self.policy.clone(),
+            epoch: self.epoch,
+            intents: BTreeMap::new(),
+            standing: BTreeMap::new(),
+            delegations: Vec::new(),
+            freeze: None,
+            events: Vec::new(),
+        }
+    }
+}
+
+impl System {
+    fn into_snapshot(self) -> Snapshot {
+        let state = self.log.state.read().clone();
+        Snapshot { state, principals: self.principals, epoch: self.epoch, policy: self.policy }
+    }
+}
+
+fn start_gate(state: State) -> (Arc<Gate>, Arc<MemoryLog>) {
+    let log = Arc::new(MemoryLog::new(state));
+    let settings = Settings {
+        open_registration: false,
+        data_key: DataKey::draw(),
+        documents: DocumentChecks::default(),
+        witnesses: Vec::new(),
+    };
+    (Gate::new(log.clone(), NODE, settings), log)
+}
+
+async fn register_everybody(gate: &Gate, admin_key: &ApiKey) -> Principals {
+    let admin = answered(gate.authenticate(admin_key.reveal()));
+    let register = async |name: &str, role: Role, owner: Option<&str>| {
+        let principal = NewPrincipal {
+            name: name.into(),
+            owner: owner.map(String::from),
+            framework: None,
+            risk_tier: "standard".into(),
+            role,
+            allowed_policies: Vec::new(),
+            allowed_destinations: Vec::new(),
+            verifies_users: false,
+            metadata: None,
+            request_key: None,
+        };
+        let key = answered(gate.register(Some(&admin), &principal).await).key;
+        answered(gate.authenticate(key.reveal()))
+    };
+    let worker = register("worker", Role::Worker, None).await;
+    let agents = vec![
+        register("agent-0", Role::Agent, Some("Owner")).await,
+        register("agent-1", Role::Agent, None).await,
+    ];
+    let mut reviewers = Vec::new();
+    for who in Reviewer::ALL {
+        let owner = (who == Reviewer::AnnAgain).then_some("Ann");
+        reviewers.push(register(&format!("{who:?}"), Role::Reviewer, owner).await);
+    }
+    Principals { admin, worker, agents, reviewers }
+}

@@ -1,0 +1,144 @@
+//! Policies and destinations as an operator would write them.
+
+use std::fmt;
+
+use crate::scenario::*;
+
+/// Nothing connects to these addresses, because the checker plays the executor.
+pub(super) const DESTINATIONS: [(&str, &str); 3] = [
+    ("accounts", "{kind: http, url: 'https://bank.example', read_only: true}"),
+    ("bank.debit", "{kind: http, order_by: records.0.id, request: {url: 'https://bank.example'}}"),
+    (
+        "bank.mandate",
+        "{kind: rest, order_by: records.0.id, read: {url: 'https://bank.example/{{ record.id }}'}, \
+         write: {url: 'https://bank.example/{{ record.id }}'}}",
+    ),
+];
+
+impl fmt::Display for Resource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Payout => "bank.payout",
+            Self::Debit => "bank.debit",
+            Self::Mandate => "bank.mandate",
+        })
+    }
+}
+
+impl fmt::Display for Policy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let pin = match self.pin {
+            None => "",
+            Some(Field::Balance) => ", pin: [balance]",
+            Some(Field::Payee) => ", pin: [payee.id]",
+            Some(Field::All) => ", pin: all",
+        };
+        writeln!(f, "lookups:")?;
+        writeln!(f, "  account: {{destination: accounts, path: '/{{{}}}'{pin}}}", self.account())?;
+        writeln!(f, "gates:{}", if self.gates.is_empty() { " []" } else { "" })?;
+        for gate in &self.gates {
+            writeln!(f, "  - name: gate-{}", gate.id)?;
+            writeln!(
+                f,
+                "    resource: {}",
+                gate.resource.map_or("bank.*".into(), |one| one.to_string())
+            )?;
+            if gate.is_shadow {
+                writeln!(f, "    mode: shadow")?;
+            }
+            if let Some(when) = gate.when {
+                writeln!(f, "    when: {}", self.condition(when))?;
+            }
+            writeln!(f, "    policies:")?;
+            for rule in &gate.rules {
+                writeln!(f, "      - {}: {}", rule.key(), self.settings(*rule))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The id of the gate with this name.
+pub(super) fn gate_id(name: &str) -> Option<usize> {
+    name.rsplit_once('-')?.1.parse().ok()
+}
+
+impl Policy {
+    fn settings(&self, rule: Rule) -> String {
+        match rule {
+            Rule::HoldAlways => "always".into(),
+            Rule::HoldAllWeek => "{timezone: UTC}".into(),
+            Rule::HoldWhen(test) | Rule::BlockWhen(test) => self.condition(test),
+            Rule::HoldManyRecords | Rule::AllowFewRecords => "10".into(),
+            Rule::HoldOrgWide => "org_wide".into(),
+            Rule::HoldPlaceholders => "{patterns: ['{{*}}']}".into(),
+            Rule::HoldClearing => "{fields: [note]}".into(),
+            Rule::HoldDoubling => "{percent: 100, fields: [amount]}".into(),
+            Rule::BlockAmountOver(max) => format!("[{{path: amount, max: {max}}}]"),
+            Rule::BlockTerms => "[confidential]".into(),
+            Rule::BlockCardNumbers => "[card_number]".into(),
+            Rule::BlockOutsiders => "[bank.example]".into(),
+            Rule::OnlyResource(resource) => format!("[{resource}]"),
+            Rule::RateLimit => format!("{{per_agent_per_hour: {RATE_LIMIT}}}"),
+            Rule::Dedup => format!("{{window_seconds: {WINDOW}, key: records.0.id}}"),
+            Rule::Budget(budget) => self.budget(budget),
+            Rule::RequireEarlier(order) | Rule::HoldAfter(order) => format!(
+                "{{resource: {}, same: '{}', within: {WINDOW}s, outcome: {}}}",
+                order.resource,
+                self.account(),
+                outcome(order.blocks),
+            ),
+            Rule::Approvers(Approvers::AnyTwo) => "2".into(),
+            Rule::Approvers(Approvers::Finance) => "{group: finance, count: 1}".into(),
+            Rule::Approvers(Approvers::FinanceOrLaterSecurity) => {
+                let escalate = format!("{{after: {ESCALATION}s, to: security}}");
+                format!("{{all_of: [{{group: finance, count: 1, escalate: {escalate}}}]}}")
+            }
+            Rule::Approvers(Approvers::FinanceAndSecurity) => {
+                "{all_of: [{group: finance, count: 1}, {group: security, count: 1}]}".into()
+            }
+            Rule::ExcludeRevisers => "false".into(),
+            Rule::RequireDigest => "true".into(),
+            Rule::ExpiresSoon => format!("{SHORT_EXPIRY}s"),
+        }
+    }
+
+    fn budget(&self, budget: Budget) -> String {
+        let measure = match budget.measure {
+            Measure::Intents => String::new(),
+            Measure::Sum => format!("sum: '{}', ", self.amount()),
+            Measure::DistinctAccounts => format!("distinct: '{}', ", self.account()),
+        };
+        let per = match budget.per {
+            Per::Everybody => String::new(),
+            Per::Account => format!("per: ['{}'], ", self.account()),
+            Per::Payee => "per: [lookup.account.payee.id], ".into(),
+        };
+        let max = budget.max.map_or("lookup.account.balance".into(), |max| max.to_string());
+        let over = outcome(budget.blocks);
+        format!("[{{name: limit, {measure}{per}max: {max}, within: {WINDOW}s, over: {over}}}]")
+    }
+
+    fn condition(&self, condition: Condition) -> String {
+        let amount = self.amount();
+        match condition {
+            Condition::AmountOver(limit) => format!("{amount} > {limit}"),
+            Condition::DecimalOver(limit) => format!("decimal({amount}) > {limit}"),
+            Condition::AmountOverBalance => format!("{amount} > lookup.account.balance"),
+            Condition::BalanceOver(limit) => format!("lookup.account.balance > {limit}"),
+            Condition::PayeeIs(payee) => format!("lookup.account.payee.id == {payee}"),
+        }
+    }
+
+    pub(super) fn amount(&self) -> &'static str {
+        if self.is_per_record { "record.amount" } else { "payload.records[0].set.amount" }
+    }
+
+    fn account(&self) -> &'static str {
+        if self.is_per_record { "record.id" } else { "payload.records[0].id" }
+    }
+}
+
+fn outcome(blocks: bool) -> &'static str {
+    if blocks { "block" } else { "hold" }
+}
