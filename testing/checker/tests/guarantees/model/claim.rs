@@ -145,7 +145,7 @@ impl Model {
             && now.row == shown.row
             && !self.has_changed(intent, shown.objections.iter(), &now);
         self.may_run(intent, has_read).is_ok()
-            && now.charges == then.charges
+            && (now.charges == then.charges || now.lookup == shown.lookup)
             && (needs_nobody || is_same_question)
     }
 

@@ -296,7 +296,13 @@ impl Verdict {
 
     /// Whether this verdict has the same objection, perhaps from an edited form of the rule.
     pub(super) fn includes(&self, other: &Objection) -> bool {
-        let identity = |one: &Objection| (one.gate, one.key(), one.cause);
+        let identity = |one: &Objection| match one.rule {
+            // Equal order rules say the same thing, whichever gate they are in.
+            Some(Rule::RequireEarlier(order) | Rule::HoldAfter(order)) => {
+                (None, Some(order.resource), one.key(), one.cause)
+            }
+            _ => (one.gate, None, one.key(), one.cause),
+        };
         self.objections.iter().any(|own| identity(own) == identity(other))
     }
 }

@@ -42,6 +42,8 @@ impl Snapshot {
         for group in [Group::Finance, Group::Security] {
             system.change_people(&PeopleChange::SetMembers(group, group.first_members())).await;
         }
+        // A key that is as new as an intent counts as possibly made for approving it.
+        system.wait(1);
         system.into_snapshot()
     }
 
