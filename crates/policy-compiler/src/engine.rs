@@ -4,6 +4,7 @@
 //! expressions are compiled when the engine is made, never per intent.
 
 mod prepared;
+mod written;
 
 use std::sync::Arc;
 
@@ -172,6 +173,10 @@ impl Engine {
         let declared =
             |scope: &ScopeRef| Some((*scope, view.as_declared(self.set.records(*scope)?)));
         let declared: Vec<_> = coverage.scopes.iter().filter_map(declared).collect();
+        let rules = coverage.scopes.iter().flat_map(|scope| self.set.rules_of(*scope));
+        let written = written::payload(subject, rules.map(|rule| &rule.kind));
+        let written = written.as_ref().map(|payload| Subject { payload, ..*subject });
+        let written = written.as_ref().map(View::of);
         let evaluator = Evaluator::new(&self.declarations, &view, subject.inputs);
         let scopes = coverage.scopes.len() + near.len();
         let (mut findings, mut digests) = (Vec::with_capacity(scopes), Vec::with_capacity(scopes));
@@ -180,7 +185,7 @@ impl Engine {
             let Some(in_force) = self.in_force(*scope, environment) else { continue };
             let own = declared.iter().find(|(gate, _)| gate == scope).map_or(&view, |(_, own)| own);
             evaluator.use_view(own);
-            findings.push(self.scope_facts(*scope, &in_force, own, &evaluator));
+            findings.push(self.scope_facts(*scope, &in_force, own, written.as_ref(), &evaluator));
             digests.push(in_force.ready.digest);
             needs_evidence |= in_force.ready.needs_evidence;
             uses_before |= in_force.ready.wants_rows;
@@ -281,6 +286,7 @@ impl Engine {
         scope: ScopeRef,
         in_force: &InForce<'_>,
         view: &View<'_>,
+        written: Option<&View<'_>>,
         evaluator: &Evaluator<'_>,
     ) -> ScopeFacts {
         let (environment, is_near_match) = (in_force.environment, false);
@@ -304,7 +310,12 @@ impl Engine {
         let place = RuleScope { scope, history_name };
         let find = |(rule, ready): (&Rule, &Arc<PreparedRule>)| match ready.as_ref() {
             _ if is_waiting => near::nothing(&rule.kind),
-            PreparedRule::Plain(ready) => ready.facts(&rule.kind, view, place),
+            PreparedRule::Plain(ready) => match written {
+                Some(written) if written::searches_payload(&rule.kind) => {
+                    ready.facts(&rule.kind, written, place)
+                }
+                _ => ready.facts(&rule.kind, view, place),
+            },
             PreparedRule::Expressions(ready) => {
                 let finding = ready.facts(&rule.kind, evaluator);
                 let (key, line) = (rule.kind.key(), rule.line);
