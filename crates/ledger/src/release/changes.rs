@@ -3,11 +3,13 @@
 //! Invariant: the reasons that people approved, and the intent's own bookings, are no change.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
 
 use policy::bindings::{Binding, BoundBy};
-use policy::budgets::{AccountGroup, Charge, Order, Quantity, Window};
+use policy::budgets::{AccountGroup, Charge, Mark, Quantity, Window};
+use policy::judge::BLOCK_UNCHECKED;
 use policy::{PolicySet, RuleKind};
-use types::{Digest, LogTime, Outcome, Phase, Reason};
+use types::{Digest, Outcome, Phase, Reason};
 
 use crate::identities::Vote;
 use crate::intents::judge::Judged;
@@ -15,7 +17,7 @@ use crate::read::{Fault, Read};
 use crate::release::context::Context;
 use crate::rows::{Decision, Head};
 use crate::rules::accounts::Accounts;
-use crate::rules::check::order_objection;
+use crate::rules::check::{Checker, Pending};
 use crate::rules::grounds::Grounds;
 
 /// Compares the present with the stored decision of an intent.
@@ -81,8 +83,19 @@ impl<R: Read> Comparison<'_, R> {
             return Ok(true);
         }
         let Some(booked) = self.earlier.grounds.as_deref() else { return Ok(false) };
+        let has_release_checks = self.context.has_release_checks()?;
+        let has_new_policy = has_release_checks && grounds.policy_version != booked.policy_version;
+        if has_new_policy && grounds.lookups == booked.lookups {
+            // The charges can differ only by new limits, which are for later intents.
+            return Ok(false);
+        }
         let earlier: BTreeMap<_, _> = self.charges().map(|one| (one.account, one)).collect();
         for stake in &grounds.stakes {
+            let kind = stake.rule(set).map(|rule| &rule.kind);
+            if has_release_checks && matches!(kind, Some(RuleKind::Order(_))) {
+                // It books nothing, and `breaks_order` checks it with its present key.
+                continue;
+            }
             for charge in &stake.charges {
                 let is_same =
                     |old: &&&Charge| (old.amount, &old.values) == (charge.amount, &charge.values);
@@ -91,15 +104,22 @@ impl<R: Read> Comparison<'_, R> {
                 };
                 let is_lower = |max: &_| old.max.is_none_or(|old| *max < old);
                 if let Some(max) = charge.max.filter(is_lower)
-                    && let Some(RuleKind::Budget(budget)) = stake.rule(set).map(|rule| &rule.kind)
-                    && self.used(&charge.account, self.start_of(&budget.window))? > max
+                    && let Some(RuleKind::Budget(budget)) = kind
+                    && self.total_with(charge, &budget.window)? > max
                 {
                     return Ok(true);
                 }
             }
         }
         let marked: BTreeSet<_> = booked.marks.iter().map(|mark| mark.account).collect();
-        Ok(grounds.marks.iter().any(|mark| !marked.contains(&mark.account)))
+        let rules: BTreeSet<_> = marked.iter().map(AccountGroup::from_account).collect();
+        let is_of_new_rule = |mark: &Mark| {
+            has_new_policy && !rules.contains(&AccountGroup::from_account(&mark.account))
+        };
+        Ok(grounds
+            .marks
+            .iter()
+            .any(|mark| !marked.contains(&mark.account) && !is_of_new_rule(mark)))
     }
 
     /// Whether an order rule has a new objection to an intent that was allowed.
@@ -108,19 +128,19 @@ impl<R: Read> Comparison<'_, R> {
             return Ok(false);
         };
         let set = self.context.ledger.compiled(self.context.namespace, grounds.policy_version)?;
-        for stake in &grounds.stakes {
-            let Some(RuleKind::Order(order)) = stake.rule(&set).map(|rule| &rule.kind) else {
-                continue;
-            };
-            for Charge { account, .. } in &stake.charges {
-                let since = self.start_of(&Window::Sliding(order.within_ms));
-                let objects = if order.is_required {
-                    self.used(account, since)? == Quantity::ZERO
-                        && !self.is_overruled(order, account)
-                } else {
-                    self.follows_another(order, account, since)?
-                };
-                if objects {
+        let earlier = self.earlier.grounds.as_deref();
+        let is_shown =
+            |id: &Digest| earlier.is_some_and(|shown| shown.objections.binary_search(id).is_ok());
+        let orders = grounds.stakes.iter().filter_map(|stake| match &stake.rule(&set)?.kind {
+            RuleKind::Order(order) => Some((order, &stake.charges)),
+            _ => None,
+        });
+        for (order, charges) in orders {
+            let own = Pending::releasing(self.head, earlier);
+            for charge in charges {
+                if let Some((ids, _)) = self.checker(&own).against_order(order, charge)?
+                    && (order.blocks || !ids.iter().all(is_shown))
+                {
                     return Ok(true);
                 }
             }
@@ -128,35 +148,14 @@ impl<R: Read> Comparison<'_, R> {
         Ok(false)
     }
 
-    /// Whether an intent that a `hold_after` watches was allowed since this one was checked.
-    fn follows_another(&self, order: &Order, key: &Digest, since: LogTime) -> Result<bool, Fault> {
-        for account in [*key, AccountGroup::from_account(key).unknown_key()] {
-            let Some(row) = self.accounts().row(&account)? else { continue };
-            let used = |since| self.accounts().used((&account, &row), since);
-            let checked_at = self.head.booked_at.filter(|at| *at >= since);
-            let has_another = if row.last == self.head.id {
-                // It was checked against all that came before it.
-                false
-            } else if self.is_overruled(order, &order_objection(key, row.last)) {
-                // That intent may have been held and allowed again since.
-                used(checked_at.map_or(since, |at| at.plus_ms(1)))? > Quantity::ONE
-            } else {
-                let mut marks = self.earlier.grounds.iter().flat_map(|grounds| &grounds.marks);
-                let has_own = checked_at.is_some() && marks.any(|mark| mark.account == account);
-                let was_checked = |_: &_| self.charges().any(|charge| charge.account == *key);
-                used(checked_at.filter(was_checked).unwrap_or(since))?
-                    > Quantity::from_whole(has_own.into())
-            };
-            if has_another {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
-    fn is_overruled(&self, order: &Order, objection: &Digest) -> bool {
-        let shown = self.earlier.grounds.as_deref().filter(|_| !order.blocks);
-        shown.is_some_and(|shown| shown.objections.binary_search(objection).is_ok())
+    /// Whether a new judgement of a held intent still has a blocking rule that cannot be checked.
+    pub(super) fn is_unchecked(&self, set: &PolicySet, judged: &Judged) -> Result<bool, Fault> {
+        let objections = match judged.grounds.as_deref() {
+            Some(grounds) => self.checker(&Pending::default()).objections(set, grounds)?,
+            None => Vec::new(),
+        };
+        let of_accounts = objections.iter().any(|one| one.reason.rule == BLOCK_UNCHECKED);
+        Ok(judged.outcome == Outcome::Hold && (of_accounts || !judged.unchecked.is_empty()))
     }
 
     /// What the earlier decision asked of budgets and order rules.
@@ -165,17 +164,19 @@ impl<R: Read> Comparison<'_, R> {
         stakes.flat_map(|stake| &stake.charges)
     }
 
-    fn used(&self, account: &Digest, since: LogTime) -> Result<Quantity, Fault> {
-        let Some(row) = self.accounts().row(account)? else { return Ok(Quantity::ZERO) };
-        self.accounts().used((account, &row), since)
+    /// The total of a budget's account, in which the intent has booked this charge.
+    fn total_with(&self, charge: &Charge, window: &Window) -> Result<Quantity, Fault> {
+        let span = window.at(self.context.stamp.time);
+        let fit = self.checker(&Pending::default()).fit(span, charge)?;
+        // The write is still to come, even if its booking has left the window.
+        let has_left = self.head.booked_at.is_some_and(|at| at < span.since);
+        let adds_own = has_left && self.context.has_release_checks()?;
+        Ok(if adds_own { fit.used.plus(fit.asked) } else { fit.used })
     }
 
-    fn start_of(&self, window: &Window) -> LogTime {
-        window.at(self.context.stamp.time).since
-    }
-
-    fn accounts(&self) -> Accounts<'_, R> {
-        Accounts { ledger: self.context.ledger, namespace: self.context.namespace }
+    fn checker<'p>(&'p self, pending: &'p Pending) -> Checker<'p, R> {
+        let Context { ledger, namespace, stamp } = *self.context;
+        Checker { accounts: Accounts { ledger, namespace }, now: stamp.time, pending }
     }
 }
 

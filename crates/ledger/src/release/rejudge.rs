@@ -146,7 +146,7 @@ impl<'r, R: Read> Review<'r, R> {
             judged.outcome > earlier.outcome || comparison.asks_for_more(&judged)
         } else if self.refusal().is_some() {
             // Nobody could approve the earlier decision, so whatever may have cured it replaces it.
-            let is_unchecked = judged.outcome == Outcome::Hold && !judged.unchecked.is_empty();
+            let is_unchecked = comparison.is_unchecked(&policy.set, &judged)?;
             has_other_values = self.reads_again && !is_unchecked && !has_other_rules;
             has_other_rules
         } else {

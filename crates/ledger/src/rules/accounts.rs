@@ -20,6 +20,9 @@ use crate::table::{self, Table};
 /// Bookings in one chunk, and at most in the account's own row.
 pub(crate) const CHUNK_BOOKINGS: usize = 16;
 
+/// Intents that an account of `hold_after` tells apart.
+const MARKED_BY_MAX: usize = 8;
+
 /// Chunks that one question reads. Ticks delete expired chunks, so only a cluster that was down for
 /// long has more; those then count a little longer, which holds and never allows.
 const CHUNKS_READ_MAX: usize = 4_096;
@@ -61,6 +64,10 @@ pub(crate) struct AccountRow {
     /// The version of the policy that `keeps_ms` is from.
     #[n(6)]
     pub(crate) policy_version: u64,
+    /// For `hold_after`, from feature level 16 on: the newest intents that were not given back,
+    /// oldest first. `last` then stands for all that are not listed here.
+    #[cbor(n(7), skip_if = "Vec::is_empty")]
+    pub(crate) marked_by: Vec<(LogTime, IntentId)>,
 }
 
 /// The row of a value that a `distinct` budget has seen. The account counts the value once, under
@@ -110,6 +117,15 @@ fn decode_recent<C>(decoder: &mut Decoder<'_>, _: &mut C) -> Result<Vec<Booking>
 /// The sum of some bookings.
 pub(crate) fn sum<'b>(bookings: impl IntoIterator<Item = &'b Booking>) -> Quantity {
     bookings.into_iter().fold(Quantity::ZERO, |sum, booking| sum.plus(booking.amount))
+}
+
+impl AccountRow {
+    pub(crate) fn add_marker(&mut self, at: LogTime, intent: IntentId) {
+        self.marked_by.push((at, intent));
+        if self.marked_by.len() > MARKED_BY_MAX {
+            self.last = self.marked_by.remove(0).1;
+        }
+    }
 }
 
 impl ValueRow {

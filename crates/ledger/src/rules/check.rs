@@ -10,12 +10,15 @@ use alloc::vec::Vec;
 
 use failpoints::Bug;
 use policy::budgets::{AccountGroup, Budget, Charge, Order, Quantity, Span, Window, shown_time};
-use policy::judge::with_message;
-use policy::{PolicySet, RuleKind};
+use policy::judge::{BLOCK_UNCHECKED, with_message};
+use policy::{PolicySet, RuleKind, ScopeRef};
+use types::levels::RELEASE_CHECKS_LEVEL;
 use types::limits::HITS_MAX;
 use types::{Digest, Hit, IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource};
 
+use crate::query::state;
 use crate::read::{Fault, Read};
+use crate::rows::Head;
 use crate::rules::accounts::Accounts;
 use crate::rules::grounds::{Grounds, Stake};
 
@@ -28,6 +31,7 @@ pub(crate) struct Pending {
     marks: BTreeMap<Digest, IntentId>,
     /// What an intent that is held again gives back, and when that was booked.
     released: Option<(LogTime, BTreeMap<Digest, Quantity>)>,
+    released_by: Option<IntentId>,
 }
 
 /// Checks intents at one moment.
@@ -43,6 +47,9 @@ pub(crate) struct Objection {
     /// Identifies each thing that the reason shows: see [`Grounds::objections`].
     pub(crate) ids: Vec<Digest>,
 }
+
+/// What a rule has against one key: the [ids](Objection::ids), and the message.
+type Finding = (Vec<Digest>, String);
 
 /// How an intent fits one account of a budget.
 pub(crate) struct Fit {
@@ -113,11 +120,21 @@ impl<R: Read + ?Sized> Checker<'_, R> {
                     _ => None,
                 };
                 let is_new = |id: &Digest| blocks || grounds.objections.binary_search(id).is_err();
-                found.extend(objection.filter(|(id, _)| is_new(id)));
+                found.extend(objection.filter(|(ids, _)| ids.iter().any(is_new)));
             }
-            all.extend(objection(set, stake, blocks, found));
+            let Some(objection) = objection(set, stake, blocks, found) else { continue };
+            let is_unchecked = !stake.may_block
+                && stake.blocks(set)
+                && !matches!(stake.scope, ScopeRef::Shadow(_))
+                && self.has_release_checks()?;
+            all.extend(is_unchecked.then(|| unchecked(&objection.reason)));
+            all.push(objection);
         }
         Ok(all)
+    }
+
+    fn has_release_checks(&self) -> Result<bool, Fault> {
+        Ok(state::feature_level(self.accounts.ledger)? >= RELEASE_CHECKS_LEVEL)
     }
 
     /// How a charge fits its account.
@@ -150,11 +167,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
         Ok(asked)
     }
 
-    fn against_budget(
-        &self,
-        budget: &Budget,
-        charge: &Charge,
-    ) -> Result<Option<(Digest, String)>, Fault> {
+    fn against_budget(&self, budget: &Budget, charge: &Charge) -> Result<Option<Finding>, Fault> {
         let (account, span) = (&charge.account, budget.window.at(self.now));
         // Most charges fit even with the expired bookings that are still in the total.
         let stored = self.accounts.total(account)?;
@@ -178,43 +191,48 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             "Budget `{name}` is exceeded{key}: {used}{unit} used {window}, {asked} asked, {max} \
              allowed; {room}"
         );
-        Ok(Some((charge.account, message)))
+        Ok(Some((alloc::vec![charge.account], message)))
     }
 
-    fn against_order(
+    pub(crate) fn against_order(
         &self,
         order: &Order,
         charge: &Charge,
-    ) -> Result<Option<(Digest, String)>, Fault> {
+    ) -> Result<Option<Finding>, Fault> {
         let window = Window::Sliding(order.within_ms);
         let (resource, key) = (&order.resource, for_key(charge, order.hides_key));
-        let marked = self.marked(&charge.account, &window)?;
+        let mut marked = self.marked(&charge.account, &window)?;
         if order.is_required {
             let message = || format!("No intent to `{resource}`{key} has succeeded {window}");
-            return Ok(marked.is_none().then(|| (charge.account, message())));
+            return Ok(marked.is_empty().then(|| (alloc::vec![charge.account], message())));
         }
-        let unknown = AccountGroup::from_account(&charge.account).unknown_key();
-        let (last, key) = match marked {
-            Some(last) => (last, key),
-            None => match self.marked(&unknown, &window)? {
-                Some(last) => (last, " with a key that could not be read".into()),
-                None => return Ok(None),
-            },
-        };
+        let key = if marked.is_empty() { " with a key that could not be read" } else { &key };
+        if marked.is_empty() || self.has_release_checks()? {
+            let unknown = AccountGroup::from_account(&charge.account).unknown_key();
+            marked.extend(self.marked(&unknown, &window)?);
+        }
         // Another earlier intent is another objection, which people have not seen.
-        let id = order_objection(&charge.account, last);
-        Ok(Some((id, format!("An intent to `{resource}`{key} was allowed {window}"))))
+        let id =
+            |earlier: &IntentId| Digest::of_parts(&[&charge.account.0, &earlier.0.to_be_bytes()]);
+        let message = || format!("An intent to `{resource}`{key} was allowed {window}");
+        Ok((!marked.is_empty()).then(|| (marked.iter().map(id).collect(), message())))
     }
 
-    /// The intent that booked last in an account, if a mark in it still counts.
-    fn marked(&self, account: &Digest, window: &Window) -> Result<Option<IntentId>, Fault> {
+    /// The other intents whose marks in an account still count.
+    fn marked(&self, account: &Digest, window: &Window) -> Result<Vec<IntentId>, Fault> {
         if let Some(intent) = self.pending.marks.get(account) {
-            return Ok(Some(*intent));
+            return Ok(alloc::vec![*intent]);
         }
-        let Some(row) = self.accounts.row(account)? else { return Ok(None) };
+        let Some(row) = self.accounts.row(account)? else { return Ok(Vec::new()) };
         let span = window.at(self.now);
-        let used = self.accounts.used((account, &row), span.since)?;
-        Ok((used > self.pending.released(account, span)).then_some(row.last))
+        let recent = row.marked_by.iter().filter(|(at, _)| *at >= span.since).map(|(_, id)| *id);
+        let mut marked: Vec<_> =
+            recent.filter(|id| Some(*id) != self.pending.released_by).collect();
+        let known =
+            Quantity::from_whole(marked.len() as u64).plus(self.pending.released(account, span));
+        marked
+            .extend((self.accounts.used((account, &row), span.since)? > known).then_some(row.last));
+        Ok(marked)
     }
 
     /// What will be pending once this intent is allowed too.
@@ -240,13 +258,17 @@ impl<R: Read + ?Sized> Checker<'_, R> {
 }
 
 impl Pending {
-    /// For an intent that was booked with these grounds, and is about to be held again.
-    pub(crate) fn releasing(booked_at: LogTime, grounds: &Grounds) -> Self {
+    /// Leaves out what an intent has booked with these grounds, if it is booked.
+    pub(crate) fn releasing(head: &Head, grounds: Option<&Grounds>) -> Self {
+        let Some((booked_at, grounds)) = head.booked_at.zip(grounds) else {
+            return Self::default();
+        };
         let charges = grounds.stakes.iter().flat_map(|stake| &stake.charges);
         let amounts = charges.map(|charge| (charge.account, charge.amount));
         let marks = grounds.marks.iter().filter(|mark| !mark.needs_success);
         let marks = marks.map(|mark| (mark.account, Quantity::ONE));
-        Self { released: Some((booked_at, amounts.chain(marks).collect())), ..Self::default() }
+        let released = Some((booked_at, amounts.chain(marks).collect()));
+        Self { released, released_by: Some(head.id), ..Self::default() }
     }
 
     fn released(&self, account: &Digest, span: Span) -> Quantity {
@@ -268,9 +290,19 @@ impl Pending {
     }
 }
 
-/// Identifies the objection of a `hold_after` to one earlier intent.
-pub(crate) fn order_objection(account: &Digest, earlier: IntentId) -> Digest {
-    Digest::of_parts(&[&account.0, &earlier.0.to_be_bytes()])
+/// The objection of a rule that would block, but whose gate may not apply.
+fn unchecked(broken: &Reason) -> Objection {
+    let rule = &broken.rule;
+    let reason = Reason {
+        source: RuleSource::System,
+        rule: BLOCK_UNCHECKED.into(),
+        outcome: Outcome::Hold,
+        message: format!("Nobody can approve this until it is known whether `{rule}` applies"),
+        place: broken.place.clone(),
+        hits: Vec::new(),
+        hits_total: 0,
+    };
+    Objection { reason, ids: Vec::new() }
 }
 
 /// What adds nothing always fits.
@@ -287,10 +319,10 @@ fn objection(
     set: &PolicySet,
     stake: &Stake,
     blocks: bool,
-    found: Vec<(Digest, String)>,
+    found: Vec<Finding>,
 ) -> Option<Objection> {
     let (rule, list) = (stake.rule(set)?, set.list(stake.scope)?);
-    let (ids, messages): (Vec<Digest>, Vec<String>) = found.into_iter().unzip();
+    let (ids, messages): (Vec<Vec<Digest>>, Vec<String>) = found.into_iter().unzip();
     let (first, others) = messages.split_first()?;
     let details = match others.len() {
         0 => first.clone(),
@@ -309,5 +341,5 @@ fn objection(
         hits: others.iter().take(HITS_MAX).map(hit).collect(),
         hits_total: others.len() as u64,
     };
-    Some(Objection { reason, ids })
+    Some(Objection { reason, ids: ids.concat() })
 }

@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 
 use policy::RuleKind;
 use policy::budgets::{AccountGroup, Charge, Mark, Quantity, Span, Window};
+use types::levels::RELEASE_CHECKS_LEVEL;
 use types::{Digest, Effect, IntentId, LogTime, LookupAnswer, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
@@ -89,7 +90,8 @@ impl<R: Read> Recorder<R> {
             let amount =
                 charge.amount.plus(self.book_values(id, (span, version), &charge.values)?);
             if amount > Quantity::ZERO {
-                self.add_booking(id, (span, version), amount, head.id)?;
+                let row = self.with_booking(id, (span, version), amount, head.id)?;
+                self.put_account(id, &AccountRow { last: head.id, ..row });
             }
         }
         let marks = grounds.marks.iter().filter(|mark| !mark.needs_success);
@@ -123,7 +125,7 @@ impl<R: Read> Recorder<R> {
         let Some((booked_at, grounds)) = head.booked_at.zip(grounds) else { return Ok(()) };
         if had_no_effect(head, phase) {
             head.booked_at = None;
-            return self.give_back(booked_at, namespace, grounds);
+            return self.give_back(booked_at, namespace, head.id, grounds);
         }
         // A rollback undoes a step, and does not count as one.
         if phase != Phase::Succeeded || is_rollback {
@@ -202,7 +204,14 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         for mark in marks {
             let span = Window::Sliding(mark.keeps_ms).at(now);
-            self.add_booking((namespace, &mark.account), (span, version), Quantity::ONE, intent)?;
+            let id = (namespace, &mark.account);
+            let mut row = self.with_booking(id, (span, version), Quantity::ONE, intent)?;
+            if !mark.needs_success && state::feature_level(&self.ledger)? >= RELEASE_CHECKS_LEVEL {
+                row.add_marker(now, intent);
+            } else {
+                row.last = intent;
+            }
+            self.put_account(id, &row);
         }
         Ok(())
     }
@@ -211,6 +220,7 @@ impl<R: Read> Recorder<R> {
         &mut self,
         booked_at: LogTime,
         namespace: NamespaceId,
+        intent: IntentId,
         grounds: &Grounds,
     ) -> Result<(), Fault> {
         for (span, charge) in self.charges(booked_at, namespace, grounds)? {
@@ -223,6 +233,11 @@ impl<R: Read> Recorder<R> {
         for mark in grounds.marks.iter().filter(|mark| !mark.needs_success) {
             let changes = Changes::from([(booked_at, (Quantity::ZERO, Quantity::ONE))]);
             self.change_bookings((namespace, &mark.account), changes)?;
+            let row = self.accounts(namespace).row(&mark.account)?;
+            if let Some(mut row) = row.filter(|row| !row.marked_by.is_empty()) {
+                row.marked_by.retain(|(_, other)| *other != intent);
+                self.put_account((namespace, &mark.account), &row);
+            }
         }
         Ok(())
     }
@@ -287,21 +302,22 @@ impl<R: Read> Recorder<R> {
         Ok(())
     }
 
-    fn add_booking(
+    /// The row of an account with one more booking, for the caller to store.
+    fn with_booking(
         &mut self,
         id: AccountId<'_>,
         (span, policy_version): (Span, u64),
         amount: Quantity,
-        last: IntentId,
-    ) -> Result<(), Fault> {
+        intent: IntentId,
+    ) -> Result<AccountRow, Fault> {
         let ((namespace, account), Span { booked_at, keeps_ms, .. }) = (id, span);
         let mut row = match self.accounts(namespace).row(account)? {
             // Environments may give one budget several windows, and an intent that waited may be
             // booked by an older policy. Only a newer policy shortens what is kept.
             Some(row) if row.policy_version >= policy_version => {
-                AccountRow { keeps_ms: keeps_ms.max(row.keeps_ms), last, ..row }
+                AccountRow { keeps_ms: keeps_ms.max(row.keeps_ms), ..row }
             }
-            Some(row) => AccountRow { keeps_ms, last, policy_version, ..row },
+            Some(row) => AccountRow { keeps_ms, policy_version, ..row },
             None => {
                 self.make_due(booked_at.plus_ms(keeps_ms), DueKind::Account, id);
                 let (total, recent) = (Quantity::ZERO, Vec::new());
@@ -311,8 +327,9 @@ impl<R: Read> Recorder<R> {
                     first_chunk: 0,
                     next_chunk: 0,
                     keeps_ms,
-                    last,
+                    last: intent,
                     policy_version,
+                    marked_by: Vec::new(),
                 }
             }
         };
@@ -330,8 +347,11 @@ impl<R: Read> Recorder<R> {
             }
         }
         row.total = row.total.plus(amount);
-        self.ledger.put_encoded(account_key(namespace, account), &row);
-        Ok(())
+        Ok(row)
+    }
+
+    fn put_account(&mut self, id: AccountId<'_>, row: &AccountRow) {
+        self.ledger.put_encoded(account_key(id.0, id.1), row);
     }
 
     /// Changes earlier bookings. One that has expired and was deleted needs no change.

@@ -126,8 +126,7 @@ pub(crate) fn check_again(
     (set, judged): (&PolicySet, &mut Judged),
 ) -> Result<(), Fault> {
     let Judged { outcome, reasons, grounds: Some(grounds), .. } = judged else { return Ok(()) };
-    let booked = head.booked_at.zip(standing.grounds.as_deref());
-    let pending = &booked.map(|(at, booked)| Pending::releasing(at, booked)).unwrap_or_default();
+    let pending = &Pending::releasing(head, standing.grounds.as_deref());
     let checker = Checker { accounts: Accounts { ledger, namespace }, now: stamp.time, pending };
     check::show(checker.objections(set, grounds)?, grounds, (outcome, reasons));
     Ok(())

@@ -218,3 +218,63 @@ fn require_earlier_must_still_be_met_at_the_first_attempt() {
     assert_eq!(scene.claim(late), "held");
     assert_eq!((scene.approve(late).as_str(), scene.claim(late)), ("approved", "claimed"));
 }
+
+#[test]
+fn hold_after_forgets_an_intent_that_had_no_effect() {
+    let policy = gates("{hold_after: {resource: other, same: payload.order, within: 1h}}");
+    let change = json!({ "order": "o1" });
+    // An account tells only its newest intents apart.
+    for earlier in [1, 20] {
+        for (effect, approval) in
+            [(Some(types::Effect::None), "approved"), (None, "policy changed")]
+        {
+            let mut scene = Scene::checked(&policy, &json!({}));
+            (0..earlier).for_each(|_| _ = scene.submit_to("other", &change));
+            let intent = scene.payment();
+            let later = scene.submit_to("other", &change);
+            scene.run(later, effect);
+            assert_eq!(scene.approve(intent), approval, "after {earlier}");
+        }
+    }
+}
+
+#[test]
+fn a_hard_budget_under_an_unknown_when_is_checked_again() {
+    let budget = "{budgets: [{name: b, sum: record.amount, max: 50, within: 1h, over: block}]}";
+    for (total, last) in [(1, "approved"), (100, "refused: PolicyBlocks")] {
+        let mut scene = Scene::checked(&with_when("lookup.order.total > 10", budget), &json!({}));
+        let intent = scene.payment();
+        assert!(scene.content(intent).decision.unchecked().is_some());
+        assert_eq!(scene.approve(intent), "refused: RuleBlocks");
+        scene.set_order(&json!({ "total": total }));
+        assert_eq!([scene.approve(intent), scene.approve(intent)], ["policy changed", last]);
+    }
+}
+
+#[test]
+fn a_lower_limit_applies_after_the_booking_has_left_its_window() {
+    let budget = "{budgets: [{name: b, sum: record.amount, max: lookup.order.total, within: 1h}]}";
+    for (total, phase) in [(60, "claimed"), (59, "held")] {
+        let mut scene = Scene::checked(&gates(budget), &json!({ "total": 100 }));
+        let intent = scene.payment();
+        scene.node.pass(HOUR_MS);
+        scene.set_order(&json!({ "total": total }));
+        assert_eq!(scene.claim(intent), phase);
+    }
+}
+
+#[test]
+fn a_new_rule_without_an_objection_holds_nothing_again() {
+    let old = "{block_when: record.amount > lookup.order.total}";
+    let cases = [
+        ("{budgets: [{name: b, max: 5, within: 1h}]}", 100),
+        ("{hold_after: {resource: pay, same: payload.order, within: 1h}}", 200),
+    ];
+    for (new, total) in cases {
+        let mut scene = Scene::checked(&gates(old), &json!({ "total": 100 }));
+        let intent = scene.payment();
+        scene.apply(&gates(&format!("{old}, {new}")));
+        scene.set_order(&json!({ "total": total }));
+        assert_eq!(scene.claim(intent), "claimed", "{new}");
+    }
+}
