@@ -12,9 +12,10 @@ use crate::scenario::{History, Name, Phase, Policy, Step};
 use crate::shrink::shrink;
 use crate::system::{Snapshot, System};
 
-/// Consecutive seeds share a policy, because compiling one takes about as long as a history.
-const SEEDS_PER_POLICY: u64 = 5;
-const STEPS_PER_HISTORY: usize = 18;
+/// Consecutive seeds share a policy, which is compiled once.
+const SEEDS_PER_POLICY: u64 = LENGTHS.len() as u64;
+/// Short histories are cheap, but some states are only reached by long ones.
+const LENGTHS: [usize; 5] = [10, 12, 14, 16, 32];
 
 pub(crate) struct Campaign {
     level: u32,
@@ -61,7 +62,7 @@ impl Campaign {
             generate::policy(&mut Dice::new(!(seed / SEEDS_PER_POLICY)), self.level);
         let mut generator = Steps::new(Dice::new(seed), main);
         let (mut run, mut steps) = (self.start(&policy), Vec::new());
-        for _ in 0..STEPS_PER_HISTORY {
+        for _ in 0..LENGTHS[usize::try_from(seed % SEEDS_PER_POLICY).unwrap()] {
             let step = generator.next(&run.model);
             let checked = self.step(&mut run, &step);
             steps.push(step);
@@ -77,9 +78,11 @@ impl Campaign {
         }
     }
 
-    pub(crate) fn check(&mut self, history: &History) -> Result<(), Violation> {
+    /// The phases in which a history leaves its intents.
+    pub(crate) fn check(&mut self, history: &History) -> Result<Vec<Phase>, Violation> {
         let mut run = self.start(&history.policy);
-        history.steps.iter().try_for_each(|step| self.step(&mut run, step))
+        history.steps.iter().try_for_each(|step| self.step(&mut run, step))?;
+        Ok(run.system.phases().map(|(_, phase)| phase).collect())
     }
 
     /// The shortest form of the history that showed a violation.

@@ -76,6 +76,7 @@ impl Meetings {
                 self.add_if(model.intents[name].phase == Phase::Rejected, *name, "rejection");
             }
             Event::Reported(name, Attempt::Unknown) => self.add(*name, "doubt"),
+            Event::StandingCreated { sample, .. } => self.add(*sample, "standing approval"),
             Event::Redacted(name) => self.add(*name, "redaction"),
             Event::FreezeChanged(_) => self.add_to_waiting(model, "freeze"),
             Event::PolicyChanged(_) => self.add_to_waiting(model, "policy change"),

@@ -13,6 +13,7 @@ mod coverage;
 mod generate;
 mod inventory;
 mod model;
+mod regressions;
 mod scenario;
 mod shrink;
 mod system;
@@ -78,7 +79,7 @@ fn known_faults_of_level_15_are_found_and_shrunk() {
         let (seed, history) = (campaign.failures[&violation].0, campaign.shrunk(violation));
         println!("seed {seed}: {violation}\n{}", campaign.explain(&history));
         assert!(history.steps.len() <= 12, "the history did not shrink");
-        assert_eq!(Campaign::at_level(FEATURE_LEVEL).check(&history), Ok(()));
+        assert_eq!(Campaign::at_level(FEATURE_LEVEL).check(&history).err(), None);
     }
 }
 

@@ -18,7 +18,7 @@ const PROGRESS: [(usize, Maker); 5] = [
 ];
 
 /// The other steps, each with the percentage of histories that have it, and its weight there.
-const OPTIONAL: [(usize, usize, Maker); 16] = [
+const OPTIONAL: [(usize, usize, Maker); 18] = [
     (20, 3, Steps::batch),
     (50, 20, Steps::roll_back),
     (25, 6, Steps::approve_many),
@@ -30,7 +30,9 @@ const OPTIONAL: [(usize, usize, Maker); 16] = [
     (40, 16, Steps::standing),
     (25, 5, Steps::delegate),
     (25, 3, Steps::change_people),
-    (60, 6, Steps::change_bank),
+    (50, 5, Steps::change_bank),
+    (30, 14, Steps::outdate_lookup),
+    (50, 12, Steps::second_review),
     (25, 3, Steps::edit_policy),
     (20, 3, Steps::freeze),
     (10, 2, |_, _| Some(Step::ReplaceExecutor)),
@@ -210,6 +212,22 @@ impl Steps {
             (if model.bank.is_down { 40 } else { 2 }, BankChange::FailOrRecover),
         ];
         Some(Step::ChangeBank { account, change: self.dice.weighted(&changes) })
+    }
+
+    /// Aims at the short time between a decision and its claim.
+    fn outdate_lookup(&mut self, model: &Model) -> Option<Step> {
+        self.intent(model, |one| one.phase == Phase::Allowed && one.has_lookup())?;
+        if self.dice.percent(30) { Some(Step::Wait(6)) } else { self.change_bank(model) }
+    }
+
+    /// Few intents are held again, so those get more than their share of other decisions.
+    fn second_review(&mut self, model: &Model) -> Option<Step> {
+        let name = self.intent(model, |one| awaits_people(one) && one.was_allowed())?;
+        Some(match self.dice.below(3) {
+            0 => Step::End(name, Ending::Reject(self.reviewer())),
+            1 => Step::Revise(name, self.reviewer(), self.fields()),
+            _ => Step::ApproveMany(vec![name], self.vote(model)),
+        })
     }
 
     fn edit_policy(&mut self, model: &Model) -> Option<Step> {

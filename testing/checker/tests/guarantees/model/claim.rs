@@ -95,9 +95,9 @@ impl Model {
         let is_short = !now.objections.is_empty() && !now.quorum.is_met_by(approvals);
         Quorum.forbids(is_short, "a write ran that now needs other approvers")?;
 
-        let certain = intent.shown.objections.iter().filter(|one| one.cause != Cause::Unknown);
+        let in_force = intent.shown.objections.iter().filter(|one| now.knew_rule_of(one));
         WhatWasShown.forbids(
-            self.has_changed(intent, certain.filter(|one| now.knew_rule_of(one)), &now),
+            self.has_changed(intent, in_force.flat_map(Objection::has_read), &now),
             "a write ran although a looked-up value changed after its approval",
         )?;
         self.check_bookings(intent, &now)
@@ -118,11 +118,11 @@ impl Model {
         Ok(())
     }
 
-    /// Whether people approved, and a value has changed that is pinned or behind these objections.
-    fn has_changed<'a>(
+    /// Whether people approved, and a value has changed that is pinned or among these.
+    fn has_changed(
         &self,
         intent: &Intent,
-        objections: impl Iterator<Item = &'a Objection>,
+        fields: impl Iterator<Item = Field>,
         now: &Verdict,
     ) -> bool {
         let (Some(seen), Some(read)) = (intent.shown.lookup, now.lookup) else { return false };
@@ -131,8 +131,8 @@ impl Model {
             (Some((seen, read)), Field::Payee) => seen.payee != read.payee,
             _ => seen != read,
         };
-        let mut bound = objections.flat_map(Objection::looks_up).chain(self.policy.pin);
-        release(intent).by == Authority::People && bound.any(differs)
+
+        release(intent).by == Authority::People && fields.chain(self.policy.pin).any(differs)
     }
 
     /// A write must run if it may, and nothing has changed that could justify a second review.
@@ -143,7 +143,11 @@ impl Model {
         let is_same_question = now.gates == shown.gates
             && now.quorum == shown.quorum
             && now.row == shown.row
-            && !self.has_changed(intent, shown.objections.iter(), &now);
+            && !self.has_changed(
+                intent,
+                shown.objections.iter().flat_map(Objection::may_have_read),
+                &now,
+            );
         self.may_run(intent, has_read).is_ok()
             && (now.charges == then.charges || now.lookup == shown.lookup)
             && (needs_nobody || is_same_question)

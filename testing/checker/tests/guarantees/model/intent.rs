@@ -84,6 +84,10 @@ impl Intent {
         self.shown.rules.iter().map(|(_, rule)| *rule)
     }
 
+    pub(crate) fn was_allowed(&self) -> bool {
+        self.timer.is_some()
+    }
+
     pub(crate) fn has_lookup(&self) -> bool {
         self.shown.lookup.is_some()
     }

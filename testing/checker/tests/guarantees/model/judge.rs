@@ -24,7 +24,8 @@ pub(super) struct Verdict {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Objection {
     pub(super) gate: Option<usize>,
-    pub(super) when: Option<Condition>,
+    when: Option<Condition>,
+    is_when_known: bool,
     /// `None` if `when` cannot be evaluated, or if no gate covers the intent.
     pub(super) rule: Option<Rule>,
     pub(super) cause: Cause,
@@ -75,9 +76,13 @@ impl Model {
             verdict.objections.push(Objection::NO_POLICY);
         }
         for gate in self.policy.enforced(request.resource) {
-            let unknown =
-                Objection { gate: Some(gate.id), when: gate.when, ..Objection::NO_POLICY };
             let applies = gate.when.map_or(Some(true), |when| evaluate(when, request, lookup));
+            let unknown = Objection {
+                gate: Some(gate.id),
+                when: gate.when,
+                is_when_known: applies.is_some(),
+                ..Objection::NO_POLICY
+            };
             if gate.when.and_then(Condition::looks_up).is_some() {
                 verdict.lookup = Some(lookup);
             }
@@ -311,6 +316,7 @@ impl Objection {
     const NO_POLICY: Self = Self {
         gate: None,
         when: None,
+        is_when_known: true,
         rule: None,
         cause: Cause::Unknown,
         severity: Severity::Hold,
@@ -325,7 +331,13 @@ impl Objection {
     }
 
     /// The looked-up values that led to it.
-    pub(super) fn looks_up(&self) -> impl Iterator<Item = Field> {
+    pub(super) fn has_read(&self) -> impl Iterator<Item = Field> + use<> {
+        let rule = self.rule.filter(|_| self.cause != Cause::Unknown);
+        Self { rule, when: self.when.filter(|_| self.is_when_known), ..*self }.may_have_read()
+    }
+
+    /// The same, with the values of expressions that failed, perhaps before they got that far.
+    pub(super) fn may_have_read(&self) -> impl Iterator<Item = Field> + use<> {
         let own = self.rule.into_iter().flat_map(Rule::looks_up);
         own.chain(self.when.and_then(Condition::looks_up))
     }

@@ -80,7 +80,7 @@ impl Model {
         self.standing.values().any(|standing| {
             let sample = &standing.sample;
             let approvals = without_escalation(self.people.count_certain(&standing.votes, intent));
-            intent.timer.is_none()
+            !intent.was_allowed()
                 && kind(intent) == kind(sample)
                 && verdict.gates == sample.shown.gates
                 && verdict.objections == sample.shown.objections

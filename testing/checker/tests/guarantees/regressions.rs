@@ -1,0 +1,61 @@
+//! Shrunk histories that once failed, and that the fixed seeds may not reach.
+
+use types::levels::FEATURE_LEVEL;
+
+use crate::campaign::Campaign;
+use crate::scenario::Step::{ChangeBank, Claim, Preview, Report, RollBack};
+use crate::scenario::*;
+
+#[test]
+fn rules_on_content_ignore_the_values_that_a_write_replaces() {
+    let with_note = |note| Fields { note: Some(note), ..Fields::PLAIN };
+    let cases = [
+        (Rule::BlockCardNumbers, with_note(Note::CardNumber)),
+        (Rule::BlockTerms, with_note(Note::BlockedTerm)),
+        (Rule::HoldPlaceholders, with_note(Note::Placeholder)),
+        (Rule::BlockOutsiders, Fields { to: Some(Recipient::Outsider), ..Fields::PLAIN }),
+    ];
+    for (rule, unwanted) in cases {
+        let overwriting = [
+            ChangeBank { account: 0, change: BankChange::Mandate(unwanted) },
+            submit(1, Resource::Mandate, Fields::PLAIN),
+            Preview(1),
+            Claim(1),
+        ];
+        assert_eq!(phases(&[Rule::HoldClearing, rule], &overwriting), [Phase::Claimed]);
+        let undoing = [
+            submit(1, Resource::Mandate, unwanted),
+            Claim(1),
+            Report(1, Attempt::Succeeded),
+            Step::EditPolicy { gate: 0, edit: Edit::Put(rule) },
+            RollBack { original: 1, rollback: 2 },
+        ];
+        assert_eq!(phases(&[Rule::HoldOrgWide], &undoing), [Phase::Succeeded, Phase::Allowed]);
+    }
+}
+
+#[test]
+fn an_intent_that_is_allowed_twice_hides_no_other_from_hold_after() {
+    let rule = Rule::HoldAfter(Order { resource: Resource::Debit, blocks: false });
+    let debit = |name| submit(name, Resource::Debit, Fields::PLAIN);
+    let steps = [debit(1), debit(2), debit(3), approve(2), Claim(1), approve(1), approve(3)];
+    assert_eq!(phases(&[rule], &steps), [Phase::Allowed, Phase::Allowed, Phase::Held]);
+}
+
+fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
+    let request = Request { agent: 0, resource, account: 0, fields, extra: None };
+    Step::Submit(name, request, SubmitMode::Plain)
+}
+
+fn approve(name: Name) -> Step {
+    Step::Approve(name, Reviewer::Ann.into(), Channel::Key)
+}
+
+fn phases(rules: &[Rule], steps: &[Step]) -> Vec<Phase> {
+    let gate = Gate { id: 0, resource: None, when: None, is_shadow: false, rules: rules.into() };
+    let policy = Policy { gates: vec![gate], pin: None, is_per_record: true };
+    let history = History { policy, steps: steps.into() };
+    let mut campaign = Campaign::at_level(FEATURE_LEVEL);
+    let checked = campaign.check(&history);
+    checked.unwrap_or_else(|violation| panic!("{violation}\n{}", campaign.explain(&history)))
+}
