@@ -98,6 +98,13 @@ function recipes(gate, balances) {
         preview_pending: () => mandate("silent"),
         preview_failed: () => mandate("broken"),
         revised: async () => post(await submit("payout.plain", HELD), "revise", { payload: { amount: ALLOWED } }),
+        async rules_changed() {
+            const id = await submit("payout.checked", ALLOWED, { account: "broken" });
+            await gate.ask("PUT", "/v1/policies/gates", POLICY.replace("lookup.account.balance", "900"));
+            await gate.send("POST", `/v1/intents/${id}/approve`, {}, { key: gate.keys.reviewer });
+            await gate.ask("PUT", "/v1/policies/gates", POLICY);
+            return id;
+        },
         async rows_changed() {
             const id = await previewed(await mandate("drifting"));
             balances.set("drifting", 0);

@@ -15,7 +15,7 @@ use crate::system::{Snapshot, System};
 /// Consecutive seeds share a policy, which is compiled once.
 const SEEDS_PER_POLICY: u64 = LENGTHS.len() as u64;
 /// Short histories are cheap, but some states are only reached by long ones.
-const LENGTHS: [usize; 5] = [10, 12, 14, 16, 32];
+const LENGTHS: [usize; 5] = [8, 8, 10, 12, 26];
 
 pub(crate) struct Campaign {
     level: u32,

@@ -24,7 +24,7 @@ const FEATURES: &[&str] = &[
     "wrong type", "batch", "join", "rollback", "preview", "approval", "bulk decision", "delegation",
     "standing approval", "revision", "rejection", "claim", "worker", "doubt", "redaction",
     // What happens around it.
-    "freeze", "policy change", "people change", "target change", "time",
+    "freeze", "policy change", "rename", "people change", "target change", "time",
 ];
 
 /// The pairs that cannot meet.
@@ -79,6 +79,11 @@ impl Meetings {
             Event::StandingCreated { sample, .. } => self.add(*sample, "standing approval"),
             Event::Redacted(name) => self.add(*name, "redaction"),
             Event::FreezeChanged(_) => self.add_to_waiting(model, "freeze"),
+            Event::PolicyChanged(_)
+                if matches!(step, Step::EditPolicy { edit: Edit::Rename, .. }) =>
+            {
+                self.add_to_waiting(model, "rename");
+            }
             Event::PolicyChanged(_) => self.add_to_waiting(model, "policy change"),
             Event::PeopleChanged(_) => self.add_to_waiting(model, "people change"),
             Event::BankChanged(_) => self.add_to_waiting(model, "target change"),

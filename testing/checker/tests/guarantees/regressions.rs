@@ -52,7 +52,14 @@ fn approve(name: Name) -> Step {
 }
 
 fn phases(rules: &[Rule], steps: &[Step]) -> Vec<Phase> {
-    let gate = Gate { id: 0, resource: None, when: None, is_shadow: false, rules: rules.into() };
+    let gate = Gate {
+        id: 0,
+        resource: None,
+        when: None,
+        is_shadow: false,
+        is_renamed: false,
+        rules: rules.into(),
+    };
     let policy = Policy { gates: vec![gate], pin: None, is_per_record: true };
     let history = History { policy, steps: steps.into() };
     let mut campaign = Campaign::at_level(FEATURE_LEVEL);

@@ -28,6 +28,7 @@ fn gate(dice: &mut Dice, id: usize, main: Resource) -> Gate {
         resource: dice.percent(40).then_some(main),
         when: dice.percent(if is_first { 15 } else { 60 }).then(|| condition(dice)),
         is_shadow: !is_first && dice.percent(35),
+        is_renamed: false,
         rules: Vec::new(),
     };
     if is_first && dice.percent(45) {
@@ -46,6 +47,7 @@ pub(super) fn edit(dice: &mut Dice, gate: &Gate, main: Resource) -> Edit {
         (2, Edit::Remove(dice.pick(&gate.rules))),
         (1, Edit::SetWhen(dice.percent(60).then(|| condition(dice)))),
         (1, Edit::ToggleShadow),
+        (3, Edit::Rename),
     ];
     dice.weighted(&options)
 }

@@ -33,7 +33,7 @@ const OPTIONAL: [(usize, usize, Maker); 18] = [
     (50, 5, Steps::change_bank),
     (30, 14, Steps::outdate_lookup),
     (50, 12, Steps::second_review),
-    (25, 3, Steps::edit_policy),
+    (25, 5, Steps::edit_policy),
     (20, 3, Steps::freeze),
     (10, 2, |_, _| Some(Step::ReplaceExecutor)),
     (55, 4, Steps::wait),
@@ -45,6 +45,8 @@ pub(crate) struct Steps {
     makers: Vec<(usize, Maker)>,
     /// The percentage of values that are unusual, missing or of the wrong type.
     oddness: usize,
+    /// Whether the agents and the bank usually write amounts as text.
+    prefers_text: bool,
     last_name: Name,
 }
 
@@ -52,10 +54,19 @@ impl Steps {
     pub(crate) fn new(mut dice: Dice, main: Resource) -> Self {
         let chosen = OPTIONAL.into_iter().filter(|(share, ..)| dice.percent(*share));
         let makers = chosen.map(|(_, weight, maker)| (weight, maker)).chain(PROGRESS).collect();
-        Self { oddness: dice.pick(&[0, 10, 30]), dice, main, makers, last_name: 0 }
+        let (oddness, prefers_text) = (dice.pick(&[0, 10, 30]), dice.percent(8));
+        Self { oddness, prefers_text, dice, main, makers, last_name: 0 }
     }
 
     pub(crate) fn next(&mut self, model: &Model) -> Step {
+        if let Amount::Number(balance) = model.bank.accounts[0].balance
+            && self.prefers_text
+        {
+            return Step::ChangeBank {
+                account: 0,
+                change: BankChange::Balance(Amount::Text(balance)),
+            };
+        }
         loop {
             let maker = self.dice.weighted(&self.makers);
             if let Some(step) = maker(self, model) {
@@ -201,7 +212,7 @@ impl Steps {
     fn change_bank(&mut self, model: &Model) -> Option<Step> {
         let account = self.usually_first();
         let changes = [
-            (5, BankChange::Balance(Amount::Number(self.dice.pick(&[30, 100, 120, 1_000])))),
+            (5, BankChange::Balance(self.amount(&[30, 100, 120, 1_000]))),
             (3, BankChange::Payee),
             (2, BankChange::Timestamp),
             (
@@ -281,13 +292,21 @@ impl Steps {
     }
 
     fn fields(&mut self) -> Fields {
-        let value = self.dice.pick(&[20, 60, 60, 60, 150, 900]);
-        let text = Some(Amount::Text(value));
+        let amount = Some(self.amount(&[20, 60, 60, 60, 150, 900]));
         let notes = [Note::Empty, Note::Placeholder, Note::BlockedTerm, Note::CardNumber];
         Fields {
-            amount: self.usually(Some(Amount::Number(value)), &[text, text, None]),
+            amount: self.usually(amount, &[amount, amount, None]),
             note: Some(self.usually(Note::Plain, &notes)),
             to: self.usually(Some(Recipient::Colleague), &[Some(Recipient::Outsider), None]),
+        }
+    }
+
+    fn amount(&mut self, values: &[u32]) -> Amount {
+        let value = self.dice.pick(values);
+        if self.usually(self.prefers_text, &[true, false]) {
+            Amount::Text(value)
+        } else {
+            Amount::Number(value)
         }
     }
 

@@ -21,6 +21,8 @@ pub(crate) struct Gate {
     pub(crate) resource: Option<Resource>,
     pub(crate) when: Option<Condition>,
     pub(crate) is_shadow: bool,
+    /// It has a new name and states the former one, which must make no difference.
+    pub(crate) is_renamed: bool,
     /// At most one rule for each [key](Rule::key), so that a reason identifies its rule.
     pub(crate) rules: Vec<Rule>,
 }
@@ -118,6 +120,7 @@ pub(crate) enum Edit {
     Remove(Rule),
     SetWhen(Option<Condition>),
     ToggleShadow,
+    Rename,
 }
 
 impl Policy {
@@ -148,6 +151,7 @@ impl Gate {
             Edit::Remove(rule) => self.rules.retain(|old| *old != rule),
             Edit::SetWhen(when) => self.when = when,
             Edit::ToggleShadow => self.is_shadow ^= true,
+            Edit::Rename => self.is_renamed ^= true,
         }
     }
 }

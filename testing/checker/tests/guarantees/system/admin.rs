@@ -10,7 +10,7 @@ use crate::scenario::*;
 
 impl System {
     pub(super) async fn apply(&mut self, policy: Policy) -> Option<()> {
-        // The gate refuses a policy whose groups have become too small.
+        // The gate refuses a policy whose groups are too small, or that needs a higher level.
         self.send_policy(&policy).await.ok()?;
         self.policy = policy.clone();
         self.emit(Event::PolicyChanged(policy))

@@ -37,7 +37,11 @@ impl fmt::Display for Policy {
         writeln!(f, "  account: {{destination: accounts, path: '/{{{}}}'{pin}}}", self.account())?;
         writeln!(f, "gates:{}", if self.gates.is_empty() { " []" } else { "" })?;
         for gate in &self.gates {
-            writeln!(f, "  - name: gate-{}", gate.id)?;
+            if gate.is_renamed {
+                writeln!(f, "  - name: renamed-{0}\n    formerly: gate-{0}", gate.id)?;
+            } else {
+                writeln!(f, "  - name: gate-{}", gate.id)?;
+            }
             writeln!(
                 f,
                 "    resource: {}",
