@@ -17,7 +17,7 @@ use crate::read::{Fault, Read};
 use crate::release::context::Context;
 use crate::rows::{Decision, Head};
 use crate::rules::accounts::Accounts;
-use crate::rules::check::{Checker, Pending};
+use crate::rules::check::{Checker, Objection, Pending};
 use crate::rules::grounds::Grounds;
 
 /// Compares the present with the stored decision of an intent.
@@ -128,18 +128,15 @@ impl<R: Read> Comparison<'_, R> {
             return Ok(false);
         };
         let set = self.context.ledger.compiled(self.context.namespace, grounds.policy_version)?;
-        let earlier = self.earlier.grounds.as_deref();
-        let is_shown =
-            |id: &Digest| earlier.is_some_and(|shown| shown.objections.binary_search(id).is_ok());
         let orders = grounds.stakes.iter().filter_map(|stake| match &stake.rule(&set)?.kind {
             RuleKind::Order(order) => Some((order, &stake.charges)),
             _ => None,
         });
         for (order, charges) in orders {
-            let own = Pending::releasing(self.head, earlier);
+            let own = Pending::releasing(self.head, self.earlier.grounds.as_deref());
             for charge in charges {
                 if let Some((ids, _)) = self.checker(&own).against_order(order, charge)?
-                    && (order.blocks || !ids.iter().all(is_shown))
+                    && (order.blocks || !self.are_shown(&ids))
                 {
                     return Ok(true);
                 }
@@ -150,12 +147,30 @@ impl<R: Read> Comparison<'_, R> {
 
     /// Whether a new judgement of a held intent still has a blocking rule that cannot be checked.
     pub(super) fn is_unchecked(&self, set: &PolicySet, judged: &Judged) -> Result<bool, Fault> {
-        let objections = match judged.grounds.as_deref() {
-            Some(grounds) => self.checker(&Pending::default()).objections(set, grounds)?,
-            None => Vec::new(),
-        };
+        let objections = self.account_objections(set, judged)?;
         let of_accounts = objections.iter().any(|one| one.reason.rule == BLOCK_UNCHECKED);
         Ok(judged.outcome == Outcome::Hold && (of_accounts || !judged.unchecked.is_empty()))
+    }
+
+    /// Whether the last vote on a held intent would ask again because of a budget or an order rule.
+    pub(super) fn has_unseen_hold(&self, set: &PolicySet, judged: &Judged) -> Result<bool, Fault> {
+        let objections = self.account_objections(set, judged)?;
+        Ok(objections.iter().all(|one| one.reason.outcome == Outcome::Hold)
+            && objections.iter().any(|one| !self.are_shown(&one.ids)))
+    }
+
+    fn account_objections(
+        &self,
+        set: &PolicySet,
+        judged: &Judged,
+    ) -> Result<Vec<Objection>, Fault> {
+        let Some(grounds) = judged.grounds.as_deref() else { return Ok(Vec::new()) };
+        self.checker(&Pending::default()).objections(set, grounds)
+    }
+
+    fn are_shown(&self, objections: &[Digest]) -> bool {
+        let shown = self.earlier.grounds.as_ref().map_or(&[][..], |shown| &shown.objections);
+        objections.iter().all(|id| shown.binary_search(id).is_ok())
     }
 
     /// What the earlier decision asked of budgets and order rules.

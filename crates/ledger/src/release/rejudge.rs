@@ -151,7 +151,10 @@ impl<'r, R: Read> Review<'r, R> {
             has_other_rules
         } else {
             has_other_values |= self.reads_again && comparison.has_other_bound_values(&judged);
+            // If people must be asked again anyway, they see the new rules and their look-ups.
+            let is_outdated = head.phase == Phase::Held && has_other_rules;
             comparison.is_stricter(&judged, has_other_rules)
+                || (is_outdated && comparison.has_unseen_hold(&policy.set, &judged)?)
                 || (checks_order && comparison.breaks_order(judged.grounds.as_deref())?)
         };
         if !is_void && !has_other_values && !self.has_unseen_destination() {

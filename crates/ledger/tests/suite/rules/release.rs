@@ -278,3 +278,15 @@ fn a_new_rule_without_an_objection_holds_nothing_again() {
         assert_eq!(scene.claim(intent), "claimed", "{new}");
     }
 }
+
+#[test]
+fn a_new_budget_that_asks_again_shows_its_look_up() {
+    let mut scene = Scene::checked(&gates("{require_approval: always}"), &json!({ "total": 10 }));
+    let intent = scene.payment();
+    scene.apply(&gates(
+        "{budgets: [{name: b, sum: record.amount, max: lookup.order.total, within: 1h}]}",
+    ));
+    assert_eq!(scene.approve(intent), "policy changed");
+    assert!(scene.content(intent).decision.lookups().is_some());
+    assert_eq!((scene.approve(intent).as_str(), scene.claim(intent)), ("approved", "claimed"));
+}
