@@ -12,7 +12,11 @@ pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
         (0..dice.pick(&[1, 1, 2, 2, 3])).map(|id| gate(dice, id, main)).collect();
     if dice.percent(35) {
         // Real policies often have such a tier, which only demands more approvers in some cases.
-        let (when, rules) = (Some(condition(dice)), vec![approvers(dice)]);
+        let when = Some(if dice.percent(50) { Condition::AmountOver(60) } else { condition(dice) });
+        let rules = vec![approvers(dice)];
+        if dice.percent(40) {
+            gates[0].edit(Edit::Put(Rule::HoldAlways));
+        }
         gates.push(Gate { id: gates.len(), when, rules, ..gates[0] });
     }
     let pin = dice.percent(35).then(|| dice.pick(&[Field::Payee, Field::Balance, Field::All]));

@@ -166,7 +166,8 @@ impl Steps {
     fn standing(&mut self, model: &Model) -> Option<Step> {
         let by = self.reviewer();
         if let Some((name, standing)) = self.dice.pick_from(&model.standing) {
-            let similar = Request { fields: self.fields(), ..standing.sample.request };
+            let mut similar = standing.sample.request;
+            similar.fields.amount = Some(self.amount(&[20, 60, 150, 900]));
             match self.dice.below(20) {
                 0 => return Some(Step::RevokeStanding(*name)),
                 1 => {}
