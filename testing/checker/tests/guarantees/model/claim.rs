@@ -22,6 +22,7 @@ impl Model {
                 self.may_run(intent, view.has_read)?;
                 let intent = self.intent(view.name);
                 intent.phase = Phase::Claimed;
+                intent.is_stalled = false;
                 intent.timer = Some(now);
             }
             None if intent.phase == Phase::Allowed && view.phase == Phase::Held => {
@@ -30,7 +31,11 @@ impl Model {
                 self.ask_again(view);
             }
             None => {
-                NoNeedlessHold.forbids(self.may_start(intent).is_ok(), "a claim was refused")?
+                let is_stalled = |one: &Intent| one.phase == Phase::Allowed && one.is_stalled;
+                let may_wait = self.may_start(intent).is_err()
+                    || self.has_earlier_in_queue(intent)
+                    || self.queue(intent).any(is_stalled);
+                NoNeedlessHold.forbids(!may_wait, "a claim was refused")?;
             }
         }
         Ok(())
@@ -50,10 +55,8 @@ impl Model {
         Stops.forbids(is_frozen, "a frozen intent ran")?;
         let is_suspended = self.people.is_agent_suspended[request.agent];
         Stops.forbids(is_suspended, "the intent of a suspended agent ran")?;
-        let must_wait = self.queue(intent).any(|other| {
-            other.phase.is_running()
-                || (other.phase == Phase::Allowed && other.submitted_at < intent.submitted_at)
-        });
+        let must_wait = self.queue(intent).any(|other| other.phase.is_running())
+            || (self.has_earlier_in_queue(intent) && !intent.is_stalled);
         Order.forbids(must_wait, "a write ran before its turn")?;
         let is_repeat = self.others(intent).any(|other| self.occupies_window(other, intent));
         Duplicates.forbids(is_repeat, "a write ran in the dedup window of another")
@@ -160,6 +163,17 @@ impl Model {
                 && other.request.resource == intent.request.resource
                 && other.request.account == intent.request.account
         })
+    }
+
+    fn has_earlier_in_queue(&self, intent: &Intent) -> bool {
+        self.queue(intent)
+            .any(|other| other.phase == Phase::Allowed && other.submitted_at < intent.submitted_at)
+    }
+
+    pub(super) fn stalled(&mut self, name: Name) -> Check {
+        self.may_start(&self.intents[&name])?;
+        self.intent(name).is_stalled = true;
+        Ok(())
     }
 
     pub(super) fn reported(&mut self, name: Name, attempt: Attempt) {

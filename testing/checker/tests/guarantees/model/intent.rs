@@ -34,6 +34,8 @@ pub(crate) struct Intent {
     /// When it was last allowed or claimed, which starts its dedup windows and its lease.
     pub(super) timer: Option<Moment>,
     pub(super) ended_at: Option<Moment>,
+    /// The executor began with it in its turn, which it may keep while it is allowed.
+    pub(super) is_stalled: bool,
     pub(super) is_joinable: bool,
     pub(super) is_redacted: bool,
 }
@@ -74,6 +76,7 @@ impl Intent {
             windows: Vec::new(),
             timer: None,
             ended_at: None,
+            is_stalled: false,
             is_joinable: false,
             is_redacted: false,
         }
@@ -113,6 +116,7 @@ impl Intent {
 
     pub(super) fn hold(&mut self) {
         self.phase = Phase::Held;
+        self.is_stalled = false;
         self.release = None;
         self.votes.clear();
     }

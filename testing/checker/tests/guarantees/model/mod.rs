@@ -67,6 +67,7 @@ impl Model {
             Event::Revised { by, fields, view } => self.revised(*by, *fields, view)?,
             Event::Previewed { row, view } => self.previewed(*row, view)?,
             Event::Claimed { order, view } => self.claimed(*order, view)?,
+            Event::Stalled(name) => self.stalled(*name)?,
             Event::Ended(name, ending) => self.ended(*name, *ending),
             Event::Reported(name, attempt) => self.reported(*name, *attempt),
             Event::Redacted(name) => {

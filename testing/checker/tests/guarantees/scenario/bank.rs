@@ -7,7 +7,7 @@ pub(crate) enum Resource {
     Payout,
     /// The executor does the same, for one intent of an account at a time (`order_by`).
     Debit,
-    /// The executor overwrites the account's mandate in the same order, with previews and rollbacks.
+    /// The executor overwrites the mandate, also one at a time, with previews and rollbacks.
     Mandate,
 }
 

@@ -33,6 +33,8 @@ pub(crate) enum Event {
         order: Option<Fields>,
         view: View,
     },
+    /// The executor has begun with an intent, but cannot claim it before the bank is readable.
+    Stalled(Name),
     Reported(Name, Attempt),
     Redacted(Name),
     StandingCreated {

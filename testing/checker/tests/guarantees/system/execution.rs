@@ -58,8 +58,9 @@ impl System {
         }
         let mut claimed = answered(self.gate.claim(self.epoch, NS, id).await);
         if matches!(claimed, Claimed::RowsFirst) {
-            // While the bank is down, the executor tries again later.
-            self.current_row(&request)?;
+            if self.current_row(&request).is_none() {
+                return self.emit(Event::Stalled(name));
+            }
             self.read_mandate(name).await;
             claimed = answered(self.gate.claim(self.epoch, NS, id).await);
         }
