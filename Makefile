@@ -60,6 +60,14 @@ $(SUITES): test-%: build
 test-release: ## run the slow checks (as root): older upgrades, packages, planted bugs and campaigns
 	@$(MAKE) --no-print-directory PROFILE=release test-packages planted-bugs simulate fuzz guarantees
 	@$(MAKE) --no-print-directory test-old-upgrades moments faults planted-faults
+	@$(MAKE) --no-print-directory test-released-sdks test-frameworks
+
+.PHONY: test-released-sdks test-frameworks
+test-released-sdks: tools-agents build ## run the SDK tests of each release against today's SDKs
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) released-sdks scripts/$@
+
+test-frameworks: tools-agents build ## test each adapter with its oldest and its newest framework
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) frameworks scripts/$@
 
 .PHONY: test-old-upgrades
 test-old-upgrades: tools-test-rust tools-agents

@@ -7,6 +7,7 @@ from typing import Any
 
 import pydantic
 import pytest
+from sqlalchemy import orm
 
 from quorum_gate import InDoubt, KeyReused, Unencodable
 
@@ -145,3 +146,37 @@ def test_iterator_outside_of_the_payload_arrives_whole(gate):
         return [*upload.parts, *extra.typed, *preset.typed]
 
     assert save(Upload(parts=[1]), Batch(typed=[2])) == [1, 2, 3]
+
+
+@pytest.mark.parametrize("options", [{}, {"payload": lambda batch: {"to": list(batch)}}])
+def test_a_change_by_the_caller_during_the_write_is_kept_but_not_written(fake, options):
+    own = [Invoice("a")]
+
+    @fake.agent.guard("allow.mail", **options)
+    def send(batch):
+        own[0].id = "changed"
+        own.append(Invoice("b"))
+        batch[0].attempts += 1
+        return [invoice.id for invoice in batch]
+
+    assert send(own) == ["a"]
+    assert own == [Invoice("changed", 1), Invoice("b")]
+
+
+def test_the_row_of_an_orm_is_not_copied_and_its_change_is_recorded(fake):
+    class Base(orm.MappedAsDataclass, orm.DeclarativeBase):
+        pass
+
+    class Row(Base):
+        __tablename__ = "rows"
+        id: orm.Mapped[int] = orm.mapped_column(primary_key=True)
+
+    @fake.agent.guard("allow.rows", key="k", scope="")
+    def save(row):
+        own.id = 2
+        return row is own
+
+    own = Row(1)
+    assert save(own) is save(Row(1)) is True
+    (intent,) = fake.agent.intents()
+    assert fake.agent.execution(intent.raw["execution_id"])["result"]["arguments_changed"]

@@ -83,7 +83,7 @@ def work_on(tool, order):
     ("scope", "change", "refusal"),
     [
         (None, move, "self.project changed"),
-        (None, move_client, "self.client.region changed"),
+        (None, move_client, None),
         (None, work_on, None),
         ("{self.project}", move, "the scope changed"),
         (lambda self, order: self.project, move, "the scope changed"),
@@ -109,5 +109,7 @@ def test_a_repeat_does_not_take_the_approval_to_another_place(gate):
         tool.deploy({"zone": "a"})
     gate.reviewer.approve(held.value.intent_id)
     tool.project = "production"
-    with pytest.raises(qg.NotDone, match=r"self\.project changed"):
+    with pytest.raises(qg.Held):
         tool.deploy({"zone": "a"})
+    tool.project = "staging"
+    assert tool.deploy({"zone": "a"}) == ("staging", "a")

@@ -189,7 +189,7 @@ def test_a_doubt_is_reported_only_if_the_gate_does_not_settle_it(real, idempoten
         assert "In doubt" in result
     else:
         assert result["http_status"] == 200
-        assert "not run again" in real.agent.run(call, pytest.fail)
+        assert real.agent.run(call, pytest.fail)["body"] == {"ticket": 7}
 
 
 def test_each_wait_outlasts_the_gates_pause_before_that_attempt():

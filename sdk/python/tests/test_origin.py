@@ -179,7 +179,7 @@ PLACES = {
     "list": lambda region: [region],
     "url": lambda region: {"url": pydantic.AnyUrl(f"https://{region}.example")},
     "method": lambda region: Crm(region).update,
-    "secret": lambda region: Login(password=region),
+    "secret": lambda region: {"account": pydantic.SecretStr(region)},
 }
 
 

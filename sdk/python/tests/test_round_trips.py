@@ -92,7 +92,8 @@ def test_two_clients_under_one_key_get_one_claim(real):
 
 
 @each_form
-def test_two_equal_calls_that_overlap_write_once(real, form):
+@pytest.mark.parametrize("join", [None, True])
+def test_two_equal_calls_that_overlap_write_once_only_if_they_join(real, form, join):
     both_answered, writes = threading.Barrier(2), []
 
     def together(seen):
@@ -102,10 +103,10 @@ def test_two_equal_calls_that_overlap_write_once(real, form):
         return answer
 
     with Server(together) as proxy:
-        write = writer(qg.Gate(proxy.url, real.keys["agent"]), form, writes)
+        write = writer(qg.Gate(proxy.url, real.keys["agent"]), form, writes, join=join)
         for call in [background(write, 1) for _ in range(2)]:
             call.result(DEADLINE)
-    assert writes == [{"n": 1}]
+    assert len(writes) == (1 if join else 2)
 
 
 def test_a_doubt_of_the_released_sdk_stops_a_retry_on_another_object(real, released):

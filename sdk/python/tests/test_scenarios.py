@@ -65,6 +65,15 @@ class Player:
     def call(self, step):
         self._check(step, *self._invoke(step, step["call"]))
 
+    def together(self, step):
+        for call in [
+            background(self._invoke, step, step["together"]) for _ in range(step["times"])
+        ]:
+            self._check(step, *call.result(DEADLINE))
+
+    def resume(self, step):
+        self._check(step, *self._invoke(step, {}))
+
     def start(self, step):
         changes = self.agent.changes(after=0)
         self.started[step["intent"]] = background(self._invoke, step, step["start"])
@@ -120,6 +129,9 @@ class Player:
 
         with qg.call_context(step.get("surrounding")), qg.record_outcomes() as outcomes:
             try:
+                if "resume" in step:
+                    named = self.ids[step["resume"]], step.get("resource", options["resource"])
+                    return self.agent.resume(*named, lambda given: write(**given)), None, outcomes
                 return write(**arguments), None, outcomes
             except Exception as error:
                 return None, error, outcomes

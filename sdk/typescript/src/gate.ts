@@ -6,10 +6,13 @@ import { check, guard, type Guarded, type GuardOptions } from "./calls/guard.js"
 import { Memory } from "./calls/memory.js";
 import type { Outcome } from "./calls/outcome.js";
 import { type Perform, run } from "./calls/run.js";
+import { submittedPayload } from "./calls/submit.js";
 import { type Handle, work, type WorkOptions } from "./calls/worker.js";
 import { Client } from "./client/client.js";
 import type { Intent } from "./client/models.js";
 import { checkCa, type ClientOptions } from "./client/settings.js";
+import { Misconfigured } from "./errors.js";
+import type { JsonObject } from "./json.js";
 import { type OptionNames, refuseUnknownOptions } from "./options.js";
 
 /** `notDone`, `atomic` and `notDoneIf` apply to every write that the client runs. */
@@ -71,6 +74,31 @@ export class Gate extends Client {
     perform: Perform<Args, Result>,
   ): Promise<Outcome<Result>> {
     return run(this, new Call({ ...options }, args), perform);
+  }
+
+  /**
+   * Continues a call by its intent's id, without waiting for people or other processes.
+   *
+   * If the intent is approved, `perform` runs with its payload. Otherwise this returns the recorded
+   * result, or throws `Held` or the error that the call ended with. It never submits an intent, and
+   * it does not check the call's scope. To withdraw a call, use `cancel`.
+   */
+  async resume<Result, Args extends object = JsonObject>(
+    intentId: string,
+    resource: string,
+    perform: Perform<Args, Result>,
+  ): Promise<Outcome<Result>> {
+    const intent = await this.intent(intentId);
+    if (intent.raw.resource !== resource) {
+      throw intent.explain(Misconfigured, `the intent is not a call to ${resource}`);
+    }
+    const args = ((await submittedPayload(this, intent)) ?? {}) as Args;
+    const call = new Call<Args, Result>(
+      { resource, hold: "throw", timeoutMs: 0, join: true },
+      args,
+    );
+    call.resumes = intentId;
+    return run(this, call, perform);
   }
 
   /** Submits a call, or finds it by its key, without claiming it. `run` continues the call. */

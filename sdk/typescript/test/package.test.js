@@ -59,3 +59,15 @@ for (const name of ["after", "agent"]) {
     );
   });
 }
+
+test("the manifest for git URLs agrees with that of the SDK", async () => {
+  const read = async (base) => JSON.parse(await readFile(new URL("package.json", base), "utf8"));
+  const [root, sdk] = await Promise.all([ROOT, SDK].map(read));
+  for (const name of ["name", "version", "engines", "peerDependencies", "peerDependenciesMeta"]) {
+    assert.deepEqual(root[name], sdk[name]);
+  }
+  assert.equal(
+    JSON.stringify(root.exports).replaceAll("/sdk/typescript", ""),
+    JSON.stringify(sdk.exports),
+  );
+});

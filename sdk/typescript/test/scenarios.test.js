@@ -33,6 +33,17 @@ class Player {
     this.#check(step, await this.#invoke(step, step.call));
   }
 
+  together(step) {
+    const call = () => this.call({ ...step, call: step.together });
+    return Promise.all(Array.from({ length: step.times }, call));
+  }
+
+  async resume({ resume, resource = this.options.resource, ...step }) {
+    const write = ({ text, amount }) => this.writes.push([text, amount]) && amount;
+    const resumed = this.agent.gate.resume(this.#ids[resume], resource, write);
+    this.#check(step, await resumed.catch((error) => ({ error })));
+  }
+
   async start(step) {
     this.#started[step.intent] = this.#invoke(step, step.start);
     this.#name(step.intent, (await this.agent.entered("held"))[0]);

@@ -7,6 +7,7 @@ def update_contacts(records: list[dict]) -> int: ...
 """
 
 from ._context import call_context
+from ._transaction import Transaction
 from .call import Call, Hold, call_options
 from .client import AsyncGate, BaseGate, Gate
 from .errors import (
@@ -62,6 +63,7 @@ __all__ = [
     "Refused",
     "Rejected",
     "Simulation",
+    "Transaction",
     "Unavailable",
     "Unencodable",
     "call_context",

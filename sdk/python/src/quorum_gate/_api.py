@@ -62,9 +62,12 @@ class Api:
         self.watcher = Watcher(self.transport, self.intent)
         self.twins = Twins(self.intents, self.intent)
         self.claims = Claims()
-        self.held_places: Recent[str, dict[str, Any]] = Recent()
+        self.queues: Recent[str, asyncio.Lock] = Recent()
+        """By intent: the calls that waited for it, and now take turns to make their own writes."""
+        self.receivers: Recent[str, str] = Recent()
+        """By intent: the call that got the outcome of a connector or a worker."""
         self.was_returned: Recent[str, bool] = Recent()
-        """For recent intents: whether a call has returned their result."""
+        """For the intents of this client: whether a call has returned their result."""
         self._own_id: str | None = None
 
     async def submit(
@@ -99,27 +102,27 @@ class Api:
 
     async def send_submit(
         self, body: dict[str, Any], key: str, claim: Claim | None = None, refuse_twins: bool = False
-    ) -> tuple[Intent, bool]:
-        """The intent, and whether it is an earlier one that `claim` has no order for."""
+    ) -> tuple[Intent, bool, bool]:
+        """The intent, whether it is an earlier one without an order, and whether it was joined."""
 
-        def read(response: Response) -> tuple[Intent, bool]:
+        def read(response: Response) -> tuple[Intent, bool, bool]:
             answer = response.json()
             # The order has a token, which must not stay in `Intent.raw`.
             order = answer.pop("order", None)
             intent = read_intent(answer, response.endpoint)
-            if claim is not None and claim.answered(intent, order):
-                return intent, False
-            return intent, response.is_replay or bool(answer.get("joined"))
+            has_order = claim is not None and claim.answered(intent, order)
+            has_joined = bool(answer.get("joined"))
+            return intent, not has_order and (response.is_replay or has_joined), has_joined
 
         path = "/v1/intents?twins=refuse" if refuse_twins else "/v1/intents"
         request = Request("POST", path, dump(body), key=key, may_look_up=True)
         try:
-            intent, is_earlier = await self.transport.send(
+            intent, is_earlier, has_joined = await self.transport.send(
                 request if claim is None else claim.add_to(request), read
             )
         except Refused as error:
             raise self._specific(error) from None
-        return (await self.intent(intent.id) if is_earlier else intent), is_earlier
+        return (await self.intent(intent.id) if is_earlier else intent), is_earlier, has_joined
 
     async def batch(self, intents: Sequence[Mapping[str, Any]]) -> list[Intent | GateError]:
         """Submits up to 1,000 bodies of `POST /v1/intents`; returns an intent or an error for each.

@@ -17,12 +17,12 @@ from typing import Any
 
 from . import _io
 from ._api import Api
-from ._calls import places
+from ._calls import ownership
 from ._calls.claims import Claim
 from ._calls.settling import settled
 from ._calls.submit import submit
 from ._calls.withdrawal import ABANDONED, was_abandoned, withdraw
-from ._lease import RETRYABLE, Lease, Report, log
+from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
 from .call import Call, Cancellation
 from .errors import AlreadyDone, Cancelled, GateError, Held, InDoubt, NotDone, Refused, Unavailable
 from .models import Intent, Order, Simulation
@@ -42,21 +42,18 @@ class Recorded:
     is_replay: bool = True
 
 
-class _FailedElsewhere(Exception):
-    """The write that this call waited for was a declared failure or was abandoned."""
+class _SubmitAgain(Exception):
+    """The write that this call waited for was another call's, a declared failure or abandoned."""
 
 
 class Attempt:
     """Its coroutines run on the I/O thread."""
 
     def __init__(
-        self,
-        api: Callable[[], Api],
-        call: Call,
-        cancellation: Cancellation | None,
-        variables: places.Variables | None,
+        self, api: Callable[[], Api], call: Call, cancellation: Cancellation | None
     ) -> None:
-        self._variables = variables
+        self._has_joined = False
+        self._advice = ""
         self._cancellation = cancellation
         self._connect = api
         self._call = call
@@ -83,15 +80,26 @@ class Attempt:
             )
         if self._cancellation is not None:
             self._cancellation.withdrawals.append(self._withdraw)
+        turn = asyncio.Lock()
         while True:
             if self._cancellation is not None and self._cancellation.has_happened:
                 raise Cancelled(ABANDONED)
             self.intent = None
             try:
-                return await self._submit_and_proceed(api)
-            except _FailedElsewhere:
-                continue
+                async with turn:
+                    return await self._submit_and_proceed(api)
+            except _SubmitAgain:
+                # If all calls that waited submitted at once, all but one would have to wait again.
+                if (
+                    self.intent
+                    and call.key is None
+                    and call.hold == "wait"
+                    and call.timeout is None
+                ):
+                    turn = api.queues.setdefault(self.intent.id, asyncio.Lock())
             except GateError as error:
+                if isinstance(error, Held):
+                    error.detail += self._advice
                 if self.intent is not None and error.intent_id in (None, self.intent.id):
                     error.intent_id, error.url = self.intent.id, self.intent.url
                 raise
@@ -129,14 +137,13 @@ class Attempt:
     async def _submit(self, api: Api, claim: Claim) -> Lease | None:
         """None unless the submit has claimed the intent."""
         try:
-            self.intent, form = await submit(api, self._call, claim)
+            found = await submit(api, self._call, claim)
         except Unavailable:
             api.claims.keep_unanswered(self._call, claim)
             raise
-        self.submitted, self.phase = form.payload, self.intent.phase
+        self.intent, self.submitted, self.phase = found.intent, found.payload, found.intent.phase
+        self._has_joined, self._advice = found.has_joined, found.advice
         if claim.order is None:
-            if self._variables is not None and self.intent.phase in ("held", "allowed"):
-                places.remember(api, self.intent.id, self._variables)
             return None
         lease = self._lease(api, claim.order, came_with_submit=True)
         try:
@@ -146,7 +153,7 @@ class Attempt:
                 raise
             # The order of the unanswered attempt has ended unused, so this one starts afresh.
             await lease.finish(lease.unused(error.detail))
-            raise _FailedElsewhere from error
+            raise _SubmitAgain from error
         return lease
 
     async def _proceed(self, api: Api, intent: Intent) -> Lease | Recorded:
@@ -197,7 +204,9 @@ class Attempt:
     def _lease(self, api: Api, order: Order, came_with_submit: bool) -> Lease:
         if order.resource != self._call.resource or order.token is None:
             raise Unavailable("its order is not for this call")
-        return Lease(api, order, self._call.lease, came_with_submit)
+        lease = Lease(api, order, self._call.lease, came_with_submit)
+        lease.remarks |= ownership.signature(self._call, self._has_joined)
+        return lease
 
     async def _outcome(self, api: Api, intent: Intent) -> Recorded:
         with _as_doubt(intent):
@@ -205,11 +214,15 @@ class Attempt:
         self.phase = intent.phase
         if intent.phase in ("allowed", "claimed"):
             raise intent.explain(InDoubt, "it is still being carried out; a repeat waits for that")
-        if was_abandoned(intent):
-            raise _FailedElsewhere
+        may_submit = self._call.origin.intent_id is None
+        if may_submit and was_abandoned(intent):
+            raise _SubmitAgain
         error = intent.error()
         if error is not None and intent.phase not in ("failed", "in_doubt"):
             raise error
+        with _as_doubt(intent):
+            if await ownership.belongs_to_another(api, self._call, intent, self._has_joined):
+                raise _SubmitAgain
         try:
             order_id = intent.raw.get("execution_id")
             order = await api.execution(order_id) if order_id else {}
@@ -219,22 +232,22 @@ class Attempt:
             ) from unavailable
         result = order.get("result")
         members = result if isinstance(result, dict) else {}
-        if isinstance(error, NotDone) and members.get(RETRYABLE) is True:
-            raise _FailedElsewhere
+        if may_submit and isinstance(error, NotDone) and members.get(RETRYABLE) is True:
+            raise _SubmitAgain
         if error is not None:
             raise intent.explain(type(error), str(members.get("error") or error.detail))
         if order.get("status") == "in_doubt":
             # Its result is the error that caused the doubt.
             raise intent.explain(AlreadyDone, "a reviewer found that the write had happened")
-        if members.keys() == {"value"}:
+        names = members.keys() - {ownership.WRITER, ARGUMENTS_CHANGED}
+        if names == {"value"}:
             return Recorded(members["value"], is_returned=True, intent=intent)
-        if result is None or members.keys() == {"omitted"}:
+        if result is None or names == {"omitted"}:
             raise intent.explain(
                 AlreadyDone, str(members.get("omitted") or "no result was recorded")
             )
         # A connector writes as soon as it may, so even the first call can find its result there.
-        was_held = any(reason.outcome == "hold" for reason in intent.reasons)
-        is_replay = api.was_returned.get(intent.id, not was_held)
+        is_replay = api.was_returned.get(intent.id, not intent.was_held)
         api.was_returned[intent.id] = True
         return Recorded(result, is_returned=False, intent=intent, is_replay=is_replay)
 

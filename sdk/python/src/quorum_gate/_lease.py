@@ -24,6 +24,8 @@ RESULT_BYTES_MAX = 1024 * 1024
 _ORDER_SECONDS = 15 * 60
 RETRYABLE = "retryable"
 """Marks the result of a declared failure, after which a repeat runs the write again."""
+ARGUMENTS_CHANGED = "arguments_changed"
+"""Marks the result of a write whose arguments changed while it ran, perhaps not by its doing."""
 
 
 @dataclass(frozen=True)
@@ -75,6 +77,8 @@ class Lease:
     ) -> None:
         self.order = order
         self.came_with_submit = came_with_submit
+        self.remarks: dict[str, Any] = {}
+        """Members that are added to the result of its report."""
         self._api = api
         self._seconds = seconds
         self.patience = api.transport.settings.timeout
@@ -173,7 +177,10 @@ class Lease:
             while time.monotonic() < deadline:
                 try:
                     await self._api.report(
-                        self.order, report.status, result=result, effect=report.effect
+                        self.order,
+                        report.status,
+                        result=result | self.remarks,
+                        effect=report.effect,
                     )
                     return
                 except Unavailable:

@@ -10,8 +10,7 @@ import dataclasses
 import functools
 import hmac
 import inspect
-import uuid
-import weakref
+import re
 from collections import deque
 from collections.abc import Callable, Mapping, Set
 from dataclasses import dataclass
@@ -26,11 +25,6 @@ T = TypeVar("T")
 MEMBER = "quorum_gate"
 """The member of an intent's metadata that has the digests."""
 
-_PINNED_MAX = 32
-_tokens: dict[int, str] = {}
-# Objects without weak references stay alive while they have a token, or their id could be reused.
-_pinned: deque[object] = deque()
-
 
 @dataclass(frozen=True)
 class Origin:
@@ -43,11 +37,11 @@ class Origin:
     is_tool_call: bool = False
     """An adapter made the key, and a model's repeat has another."""
     owner: tuple[Any, ...] = ()
-    """For whom and where a tool writes, as far as an adapter can infer it."""
-    place: tuple[Any, ...] = ()
-    """The same, as far as the objects around the function show it."""
-    target: tuple[Any, ...] = ()
-    """The names and values of the settings that must not change between a pause and its resume."""
+    """Whose run it is, if the adapter's key may also be that of another run's call."""
+    run: tuple[Any, ...] = ()
+    """What else tells such runs apart."""
+    settings: Mapping[str, Any] = dataclasses.field(default_factory=dict)
+    """The plain values around the function that its code reads."""
     secrets: tuple[Any, ...] = ()
     """What the arguments contain, but their JSON masks or leaves out."""
     has_unique_key: bool = True
@@ -58,6 +52,8 @@ class Origin:
     """The adapter tells the model that the call is held, and the model repeats it."""
     generated: tuple[tuple[str | int, ...], ...] = ()
     """The places in the payload that get a new default whenever the call is made."""
+    intent_id: str | None = None
+    """The intent that the call resumes, so that it submits nothing."""
 
 
 def changed(frozen: T, /, **members: Any) -> T:
@@ -73,25 +69,15 @@ def seal(api_key: str, *parts: object) -> str:
     return digest.hexdigest()[:32]
 
 
-def pack_digests(digests: Mapping[str, str]) -> dict[str, str]:
-    """The value of `MEMBER`.
-
-    The target shares the member `origin`. A member of its own would change the intent's kind, and
-    so end the standing approvals that were given under earlier versions of the SDK.
-    """
-    packed = dict(digests)
-    if target := packed.pop("target", None):
-        packed["origin"] += f"-{target}"
-    return packed
+def digests_in(metadata: object) -> dict[str, str]:
+    """The value of `MEMBER` in an intent's metadata."""
+    digests = metadata.get(MEMBER) if isinstance(metadata, dict) else None
+    return digests if isinstance(digests, dict) else {}
 
 
-def unpack_digests(metadata: object) -> dict[str, str]:
-    """The digests in an intent's metadata, by name."""
-    packed = metadata.get(MEMBER) if isinstance(metadata, dict) else None
-    if not isinstance(packed, dict):
-        return {}
-    origin, _, target = str(packed.get("origin")).partition("-")
-    return packed | {"origin": origin, "target": target} if target else packed
+def main_digest(digests: Mapping[str, str], name: str) -> str | None:
+    """A digest without the settings that follow it after a dot, or in earlier versions a dash."""
+    return re.split("[-.]", str(digests.get(name, "")))[0] or None
 
 
 def name_of(function: Callable[..., Any]) -> str:
@@ -126,33 +112,6 @@ def data_of(value: object) -> list[Any] | None:
         return [encode(_unmasked(value), with_arrays=False)]
     except (Unencodable, RecursionError):
         return None
-
-
-def constant_of(value: object) -> list[Any] | None:
-    """`data_of` for what cannot change between a call and its repeat."""
-    try:
-        hash(value)
-    except TypeError:
-        return None
-    return data_of(value)
-
-
-def token_of(value: object) -> str:
-    """Names this very object, in this process."""
-    address = id(value)
-    if (known := _tokens.get(address)) is not None:
-        return known
-    token = uuid.uuid4().hex
-    if (known := _tokens.setdefault(address, token)) is not token:
-        return known
-    try:
-        weakref.finalize(value, _tokens.pop, address, None)
-    except TypeError:
-        _pinned.append(value)
-        if len(_pinned) > _PINNED_MAX:
-            oldest = _pinned.popleft()
-            del _tokens[id(oldest)]
-    return token
 
 
 @functools.lru_cache(maxsize=16)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import concurrent.futures
 import inspect
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from typing import Any
@@ -12,15 +12,16 @@ from typing import Any
 from . import _io
 from ._api import Api
 from ._attempt import Attempt, Recorded
-from ._calls import altered, places, tracing
+from ._calls import altered, tracing
 from ._context import with_surrounding
 from ._failures import NONE_DECLARED, Failures, describe_error
 from ._json import encode, same
-from ._lease import Lease, Report, log
+from ._lease import ARGUMENTS_CHANGED, Lease, Report, log
 from ._origin import changed
-from ._values.objects import masked_in
+from ._transaction import Uncommitted, defer, uncommitted
+from ._values.secrets import masked_in
 from .call import Call, Options, Permit, current_scope, scope
-from .errors import GateError, InDoubt, NotDone
+from .errors import GateError, InDoubt, KeyReused, NotDone
 from .models import Order, Simulation
 from .outcomes import Outcome, record, with_note
 
@@ -40,23 +41,28 @@ class Write:
     """What the adapter and the gate declare, in addition to the call."""
     read_again: Callable[[Call], Call | None] | None = None
     """Gives the call with its arguments as `perform` left them, if it can have changed them."""
-    variables: places.Variables | None = None
-    """What may decide where it writes, if the call has no scope that says so."""
-    read_scope: Callable[[], str] | None = None
-    """Gives the call's scope as it is now."""
+    find_moved: Callable[[], str | None] = lambda: None
+    """Names what decides where it writes and has changed since the call was made, if anything."""
+    give_back: Callable[[Any], Any] = lambda result: result
+    """Applies the changes of `perform` to the caller's objects, and puts those into its result."""
+    was_disturbed: Callable[[], bool] = lambda: False
+    """Whether an argument that could not be copied has changed while `perform` ran."""
 
 
 def snapshot(call: Call) -> Call:
     """The call as it is sent, detached from the caller's objects."""
     arguments, secrets = encode(call.arguments, "arguments"), masked_in(call.arguments)
+    # If it joined a write that cannot end before it does, a call would wait for itself.
+    is_inside = call.resource in current_scope().running
+    for write in () if call.has_own_key else uncommitted(call):
+        is_inside = is_inside or same(write.call.arguments, arguments)
     return changed(
         call,
         arguments=arguments,
         origin=changed(call.origin, secrets=secrets) if secrets else call.origin,
         metadata=encode(call.metadata, "metadata"),
         context=with_surrounding(call.context),
-        # Joining the write that it is part of, a call would wait for itself.
-        join=call.join and call.resource not in current_scope().running,
+        join=False if is_inside else call.join,
     )
 
 
@@ -79,6 +85,8 @@ def run_span(order: Order) -> AbstractContextManager[None]:
 
 
 def _carry_out(run: _Run, write: Write) -> Any:
+    if earlier := run.find_uncommitted():
+        return earlier.value
     try:
         begun = _io.block_on(run.attempt.begin())
         if not isinstance(begun, Lease):
@@ -89,8 +97,8 @@ def _carry_out(run: _Run, write: Write) -> Any:
                 run.returned(write.perform(approved))
         except Exception as error:
             run.raised(error)
-        reporting = _io.start(run.finish(begun))
-        begun.warn_unless(_io.block_for(reporting, begun.patience), run.final_report())
+        if reporting := run.finish(begun):
+            begun.warn_unless(_io.block_for(reporting, begun.patience), run.final_report())
         return run.result()
     except BaseException as error:
         if farewell := run.abandon(error):
@@ -99,6 +107,8 @@ def _carry_out(run: _Run, write: Write) -> Any:
 
 
 async def _carry_out_async(run: _Run, write: Write) -> Any:
+    if earlier := run.find_uncommitted():
+        return earlier.value
     try:
         begun = await _io.wait_on(run.attempt.begin())
         if not isinstance(begun, Lease):
@@ -110,8 +120,8 @@ async def _carry_out_async(run: _Run, write: Write) -> Any:
                 run.returned(await value if inspect.isawaitable(value) else value)
         except Exception as error:
             run.raised(error)
-        reporting = _io.start(run.finish(begun))
-        begun.warn_unless(await _io.wait_for(reporting, begun.patience), run.final_report())
+        if reporting := run.finish(begun):
+            begun.warn_unless(await _io.wait_for(reporting, begun.patience), run.final_report())
         return run.result()
     except BaseException as error:
         farewell = run.abandon(error)
@@ -145,7 +155,7 @@ class _Run:
         self._call = snapshot(call)
         self._api = api
         self._write = write
-        self.attempt = Attempt(api, self._call, current_scope().cancellation, write.variables)
+        self.attempt = Attempt(api, self._call, current_scope().cancellation)
         self._is_started = False
         self._has_returned = False
         self._permit: Permit | None = None
@@ -162,6 +172,20 @@ class _Run:
             "gate.intent.id": intent.id if intent else None,
             "gate.intent.phase": report.status if report else self.attempt.phase,
         }
+
+    def find_uncommitted(self) -> Uncommitted | None:
+        """The write under this key in the caller's transaction, which it must not wait for."""
+        call = self._call
+        for write in () if call.key is None else uncommitted(call):
+            if (write.call.idempotency_key, write.call.scope) == (call.idempotency_key, call.scope):
+                if (
+                    not same(write.call.arguments, call.arguments)
+                    or write.call.origin != call.origin
+                ):
+                    raise KeyReused("it has been used in this transaction")
+                record(Outcome(write.lease.order.intent_id, True, True, call.arguments))
+                return write
+        return None
 
     def without_write(self, begun: Recorded | Simulation) -> Any:
         if isinstance(begun, Simulation):
@@ -185,7 +209,8 @@ class _Run:
         return outcome
 
     def _told(self, value: Any, outcome: Outcome) -> Any:
-        return with_note(value, outcome.for_model) if self._call.hold == "tell" else value
+        is_told = self._call.hold == "tell" and not outcome.is_replay
+        return with_note(value, outcome.for_model) if is_told else value
 
     def approved(self, lease: Lease) -> dict[str, Any]:
         if lease.order.lost.is_set():
@@ -194,21 +219,20 @@ class _Run:
         if not isinstance(payload, dict):
             raise NotDone("the approved payload is no object")
         if not lease.came_with_submit:
-            self._refuse_if_moved(lease.order.intent_id)
+            self._refuse_if_moved()
         # The gate sorts members; an unchanged payload keeps the caller's order.
         return dict(self._call.arguments) if same(payload, self._call.arguments) else payload
 
-    def _refuse_if_moved(self, intent_id: str) -> None:
-        read_scope, variables = self._write.read_scope, self._write.variables
+    def _refuse_if_moved(self) -> None:
         try:
-            if read_scope is not None and read_scope() != self._call.scope:
-                raise places.moved("the scope")
-            if variables is not None:
-                places.refuse_if_moved(self._api(), intent_id, variables)
-        except NotDone:
-            raise
+            name = self._write.find_moved()
         except Exception as error:
             raise NotDone(f"where the call writes can no longer be read: {error}") from error
+        if name is not None:
+            raise NotDone(
+                f"{name} changed while the call was held, so the approval is for another target. "
+                "Set scope= if this value does not decide where it writes"
+            )
 
     def writing(self, approved: dict[str, Any]) -> AbstractContextManager[None]:
         gate = self._write.permit_for
@@ -223,7 +247,8 @@ class _Run:
         self._has_returned = True
         refuse_lazy(value)
         self._value = value
-        self._report = Report.of_value(value, self._call.keep_result, self._failures())
+        permit = self._permit if self._call.origin.intent_id else None
+        self._report = Report.of_value(value, (permit or self._call).keep_result, self._failures())
 
     def raised(self, error: Exception) -> None:
         failures = None if self._has_returned else self._failures()
@@ -233,9 +258,29 @@ class _Run:
         declared = self._call.failures.within(self._write.failures)
         return declared if self._permit is None else self._permit.failures.within(declared)
 
-    def finish(self, lease: Lease) -> Coroutine[Any, Any, None]:
-        self._remember_arguments(self.final_report())
-        return lease.finish_call(self._call, self.final_report())
+    def finish(self, lease: Lease) -> concurrent.futures.Future[None] | None:
+        """Starts the report, unless the caller's transaction has to end first."""
+        call, report = self._call, self.final_report()
+        has_succeeded = report.status == "succeeded"
+        if has_succeeded and self._write.was_disturbed():
+            lease.remarks[ARGUMENTS_CHANGED] = True
+            log.warning(
+                "The arguments of %s changed while it ran, so it may have written other values "
+                "than were approved. Pass plain data, which the guard can copy.",
+                lease.order.intent_id,
+            )
+        self._give_back(report)
+        if has_succeeded and defer(Uncommitted(call, lease, report, self._value, self._failures())):
+            return None
+        return _io.start(lease.finish_call(call, report))
+
+    def _give_back(self, report: Report) -> None:
+        try:
+            self._value = self._write.give_back(self._value)
+        except Exception:
+            # The write has happened, so its outcome must still be reported and returned.
+            log.exception("the function's changes to its arguments did not all reach the caller")
+        self._remember_arguments(report)
 
     def _remember_arguments(self, report: Report) -> None:
         read_again, intent = self._write.read_again, self.attempt.intent
@@ -273,5 +318,5 @@ class _Run:
             return None
         report = self._report or (Report.of_error(error) if self._is_started else None)
         if report is not None and self._report is None:
-            self._remember_arguments(report)
+            self._give_back(report)
         return _io.start(self.attempt.abandon(report))

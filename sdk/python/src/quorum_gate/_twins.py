@@ -6,7 +6,7 @@ import math
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 
-from ._origin import unpack_digests
+from ._origin import digests_in, main_digest
 from ._recent import Recent
 from .errors import Refused
 from .models import Intent
@@ -76,13 +76,13 @@ class Twins:
             if phase is None and (listed := listed + 1) > _NEWEST_MAX:
                 return
             is_alike = (row.raw.get("resource"), row.raw.get("action")) == (resource, action)
-            if is_alike and (await self._digests_of(row.id)).get(name) == mark:
+            if is_alike and main_digest(await self._digests_of(row.id), name) == mark:
                 yield row
 
     async def _digests_of(self, intent_id: str) -> dict[str, str]:
         if intent_id not in self._digests:
             metadata = (await self._read(intent_id)).raw.get("metadata")
-            self._digests[intent_id] = unpack_digests(metadata)
+            self._digests[intent_id] = digests_in(metadata)
         return self._digests[intent_id]
 
 

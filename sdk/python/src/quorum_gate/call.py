@@ -39,7 +39,8 @@ class Call:
             returns the `for_model` text of `Held`, and of every other `GateError`.
         timeout: seconds to wait for people, a connector or another process that runs this call.
             Then it raises `Held` or `InDoubt`, and a repeat continues it.
-        join: whether it continues an open call of this agent that is equal, also in key and scope.
+        join: by default, a call without a key uses the approval of an equal call but never its
+            result. With True it shares the result too. With False it ignores equal calls.
         keep_result: whether the gate stores the result. If not, a repeat raises `AlreadyDone`.
         dry_run: returns a `Simulation`, and writes nothing.
         expires_in: how long people may take, at most `30d`.
@@ -65,7 +66,7 @@ class Call:
     key: str | None = None
     hold: Hold = "wait"
     timeout: float | None = None
-    join: bool = True
+    join: bool | None = None
     keep_result: bool = True
     dry_run: bool = False
     expires_in: str = "3d"
@@ -77,7 +78,7 @@ class Call:
     not_done: ErrorTypes = ()
     atomic: bool | None = None
     not_done_if: ResultTest | None = None
-    origin: Origin = field(default=Origin(), repr=False)
+    origin: Origin = field(default_factory=Origin, repr=False)
 
     def __post_init__(self) -> None:
         if not isinstance(self.resource, str) or not self.resource:
@@ -101,6 +102,11 @@ class Call:
     @property
     def failures(self) -> Failures:
         return Failures.from_options(self.not_done, self.atomic, self.not_done_if)
+
+    @property
+    def has_own_key(self) -> bool:
+        """Whether the program gave it a key, rather than an adapter."""
+        return self.key is not None and not self.origin.is_tool_call
 
     @property
     def idempotency_key(self) -> str | None:
@@ -180,6 +186,7 @@ class Permit:
         self.approved = approved
         self.failures = NONE_DECLARED
         """What the guard that took it declares."""
+        self.keep_result = True
         self._unused = [True]
 
     def take(self) -> bool:

@@ -20,9 +20,11 @@ from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, overload
 
 from . import _io, _run
 from ._api import Api
+from ._calls.earlier import submitted_payload
 from ._calls.submit import submit as submit_call
 from ._context import ContextSource
 from ._failures import ErrorTypes, Failures, ResultTest
+from ._origin import Origin
 from ._settings import Settings, check_key, check_seconds, read_api_key, read_endpoints, without_key
 from ._worker import Flag, Worker
 from .call import Call, Hold, current_scope
@@ -109,7 +111,7 @@ class BaseGate:
         scope: str | Callable[..., str] | None = ...,
         action: str | None = ...,
         timeout: float | None = ...,
-        join: bool = ...,
+        join: bool | None = ...,
         keep_result: bool = ...,
         dry_run: Literal[False] = ...,
         expires_in: str = ...,
@@ -135,7 +137,7 @@ class BaseGate:
         scope: str | Callable[..., str] | None = ...,
         action: str | None = ...,
         timeout: float | None = ...,
-        join: bool = ...,
+        join: bool | None = ...,
         keep_result: bool = ...,
         dry_run: bool = ...,
         expires_in: str = ...,
@@ -160,7 +162,7 @@ class BaseGate:
         scope: str | Callable[..., str] | None = None,
         action: str | None = None,
         timeout: float | None = None,
-        join: bool = True,
+        join: bool | None = None,
         keep_result: bool = True,
         dry_run: bool = False,
         expires_in: str = "3d",
@@ -185,10 +187,8 @@ class BaseGate:
                 function runs only if they still map to what was approved.
             exclude: parameters that stay out of the payload. `self`, `cls` and the context objects
                 of agent frameworks always do.
-            scope: where the write goes, given like `key`: `"{self.region}"`. Without it, calls are
-                apart if anything outside the payload differs: data by value, and `self`, other
-                objects and the variables of a closure by identity, so only within one process.
-                With a `key`, the objects in a closure compare by the settings in them.
+            scope: where the write goes, given like `key`: `"{self.region}"`. Without it, the SDK
+                infers a scope from `self`, excluded arguments and the closure.
             action: the name that reviewers see, and that keys belong to. Default: the function's,
                 with its module. Set it to keep open calls and keys across a renaming.
             context: your claim about the call for rules and reviewers, which may differ in a retry:
@@ -257,6 +257,38 @@ class BaseGate:
         """`check` without blocking the event loop."""
         return await _io.wait_on(self._check(_run.snapshot(call)))
 
+    def resume(
+        self, intent_id: str, resource: str, perform: Callable[[dict[str, Any]], Any]
+    ) -> Any:
+        """Continues a call by its intent's id, without waiting for people or other processes.
+
+        If the intent is approved, `perform` runs as in `run`. Otherwise this returns the recorded
+        result, or raises `Held` or the error that the call ended with. It never submits an intent,
+        and it does not check the call's scope. To withdraw a call, use `cancel`.
+        """
+        return self.run(_io.block_on(self._resumed(intent_id, resource)), perform)
+
+    async def aresume(
+        self, intent_id: str, resource: str, perform: Callable[[dict[str, Any]], Any]
+    ) -> Any:
+        """`resume` without blocking the event loop."""
+        return await self.arun(await _io.wait_on(self._resumed(intent_id, resource)), perform)
+
+    async def _resumed(self, intent_id: str, resource: str) -> Call:
+        intent = await self._api().intent(intent_id)
+        if intent.raw.get("resource") != resource:
+            raise intent.explain(Misconfigured, f"the intent is not a call to {resource}")
+        return Call(
+            resource,
+            await submitted_payload(self._api(), intent) or {},
+            trigger=intent.raw.get("trigger") or "write",
+            action=intent.raw.get("action"),
+            hold="raise",
+            timeout=0,
+            join=True,
+            origin=Origin(intent_id=intent_id),
+        )
+
     def _write(self, perform: Callable[[dict[str, Any]], Any]) -> _run.Write:
         failures = current_scope().failures.within(self._failures)
         return _run.Write(perform, permit_for=self, failures=failures)
@@ -264,7 +296,7 @@ class BaseGate:
     async def _check(self, call: Call) -> Intent:
         if call.dry_run:
             raise Misconfigured("a dry run has no intent to check: use run or simulate")
-        return (await submit_call(self._api(), call))[0]
+        return (await submit_call(self._api(), call)).intent
 
     def _resolved(self) -> Settings:
         if not self._settings.api_key:

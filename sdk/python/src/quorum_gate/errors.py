@@ -226,8 +226,9 @@ class KeyReused(Refused):
 
     _what = "The key belongs to another call"
     _next = (
-        "Nothing was written. Repeat that call unchanged, or give this one its own key. If they "
-        "differ only in something that does not decide where the write goes, set scope=."
+        "This call wrote nothing, and the first one stands. To retry that call, repeat it "
+        "unchanged. If the two differ outside their arguments, set scope= for future calls to "
+        "say where each one writes."
     )
 
 

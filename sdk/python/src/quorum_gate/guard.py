@@ -4,22 +4,24 @@ from __future__ import annotations
 
 import functools
 import inspect
+import warnings
 from collections.abc import Callable, Collection, Mapping
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from typing import Any, Protocol
 
 from . import _run
 from ._api import Api
+from ._calls.earlier import is_repeated_by_caller
 from ._context import Context, ContextSource, read_context
 from ._failures import Failures
-from ._json import encode, same
-from ._origin import changed, name_of
-from ._values.functions import variables_of
-from ._values.hidden import Hidden
-from ._values.objects import masked_in
+from ._json import SCALARS, encode, same
+from ._origin import changed, data_of, name_of
+from ._scope import CREDENTIAL, Settings, SettingsReader, Surroundings, without_objects
+from ._values.copies import Copies
 from ._values.parameters import Parameters, Snapshot
 from ._values.restore import Mismatch
+from ._values.secrets import masked_in
 from .call import Call, Options, Permit, current_scope, scope
 from .errors import GateError, Misconfigured, NotDone
 
@@ -85,11 +87,15 @@ class Guard:
         self.context_names = _names(context, function) if self._context is None else []
         excluded = [exclude] if isinstance(exclude, str) else exclude
         self._parameters = Parameters(function, [*excluded, *self.context_names])
-        self._hidden = Hidden(function, self._parameters)
+        self._surroundings = Surroundings(function, self._parameters)
+        self._reader = SettingsReader(function)
+        self.is_async = _is_async(function)
+        if payload is None:
+            _warn_of_credentials(function, excluded)
 
     def call(self, /, *args: Any, **kwargs: Any) -> Call:
         """The call that the function makes for these arguments, for `Gate.check`."""
-        return self._placed(*self._prepare(args, kwargs), args, kwargs)
+        return _Invocation(self, args, kwargs).place()
 
     def wrap(self) -> Callable[..., Any]:
         function = self._function
@@ -120,7 +126,7 @@ class Guard:
             with _without_permit():
                 return await function(*args, **kwargs)
 
-        wrapper = functools.wraps(function)(guarded_async if _is_async(function) else guarded)
+        wrapper = functools.wraps(function)(guarded_async if self.is_async else guarded)
         setattr(wrapper, _ATTRIBUTE, self)
         return wrapper
 
@@ -128,96 +134,23 @@ class Guard:
         self, args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> tuple[Call | None, _run.Write]:
         """No call if an adapter above already holds the claim for it."""
-        call, snapshot, by_name = self._prepare(args, kwargs)
-        changed_by_caller: list[str] = []
-
-        def perform(approved: dict[str, Any]) -> Any:
-            try:
-                positional, named = args, kwargs
-                if snapshot is None:
-                    if not same(self._mapped(args, kwargs), approved):
-                        raise Mismatch("payload= maps the arguments to something else")
-                elif not snapshot.is_unchanged(approved):
-                    changed_by_caller.extend(snapshot.changed_names())
-                    positional, named = self._parameters.arguments(
-                        snapshot, approved, current_scope().submitted, call.origin.generated
-                    )
-            except Exception as error:
-                raise NotDone(f"what was approved does not fit the function: {error}") from error
-            return self._function(*positional, **named)
-
-        def read_again(sent: Call) -> Call | None:
-            if snapshot is None:
-                return changed(sent, arguments=self._mapped(args, kwargs))
-            if snapshot.is_flat:
-                return None
-            # What the caller changed while the call was held makes another call.
-            values = snapshot.values | {name: snapshot.copies[name] for name in changed_by_caller}
-            origin = changed(sent.origin, secrets=masked_in(values))
-            return changed(sent, arguments=encode(values), origin=origin)
-
-        def variables() -> list[tuple[str, object]]:
-            own = by_name if snapshot is None else snapshot.context
-            hidden = [item for item in own.items() if not self._parameters.is_injected(*item)]
-            return [*variables_of(self._function), *hidden]
-
-        options = current_scope()
-        failures = options.failures.within(self.gate._failures)
-        convert = self._parameters.result
-        has_scope = self._scope is not None
+        invocation, options = _Invocation(self, args, kwargs), current_scope()
         write = _run.Write(
-            perform,
-            convert,
-            failures=failures,
-            read_again=read_again,
-            variables=None if has_scope else variables,
-            read_scope=(lambda: self._scope_now(snapshot, args, kwargs)) if has_scope else None,
+            invocation.perform,
+            self._parameters.result,
+            failures=options.failures.within(self.gate._failures),
+            read_again=invocation.read_again,
+            find_moved=invocation.find_moved,
+            give_back=invocation.copies.give_back,
+            was_disturbed=invocation.was_disturbed,
         )
-        if options.permit is not None and self._is_claimed(options.permit, call, snapshot):
-            options.permit.failures = call.failures
+        if options.permit and self._is_claimed(
+            options.permit, invocation.call, invocation.snapshot
+        ):
+            options.permit.failures = invocation.call.failures
+            options.permit.keep_result = invocation.call.keep_result
             return None, write
-        call = self._placed(call, snapshot, by_name, args, kwargs)
-        return call, write
-
-    def _placed(
-        self,
-        call: Call,
-        snapshot: Snapshot | None,
-        named: Mapping[str, Any],
-        args: tuple[Any, ...],
-        kwargs: dict[str, Any],
-    ) -> Call:
-        """With the options around it, and what tells it from calls with an equal payload."""
-        options = current_scope()
-        # A key of its own holds across conversations.
-        origin = options.origin if options.origin and call.key is None else self.template.origin
-        if snapshot is not None and (options.origin or not snapshot.is_flat):
-            generated = tuple(options.find_generated(snapshot.values))
-            origin = changed(origin, generated=generated, secrets=masked_in(snapshot.values))
-        call = options.apply(call, self._own_context(named, args, kwargs))
-        if self._scope is not None:
-            text = _filled("scope", self._scope, named, args, kwargs)
-            return replace(call, scope=text, origin=changed(origin, owner=(), place=(), target=()))
-        hidden = named if snapshot is None else self._parameters.hidden(snapshot)
-        if self.context_names:
-            hidden = {n: value for n, value in hidden.items() if n not in self.context_names}
-        if origin.is_tool_call:
-            found, place = self._hidden.of_tool_call(hidden), origin.place
-        else:
-            has_key = call.key is not None
-            found, place = self._hidden.of_call(hidden, has_key), self._hidden.place(has_key)
-            if has_key:
-                origin = changed(origin, target=self._hidden.target)
-        return changed(call, origin=changed(origin, presumed=origin.presumed + found, place=place))
-
-    def _scope_now(
-        self, snapshot: Snapshot | None, args: tuple[Any, ...], kwargs: dict[str, Any]
-    ) -> Any:
-        """The scope for the arguments as they were submitted, and the objects as they are now."""
-        assert self._scope is not None, "only guards with scope= read it again"
-        if snapshot is not None and snapshot.changed_names():
-            args, kwargs = self._parameters.arguments(snapshot, snapshot.payload, None, ())
-        return _filled("scope", self._scope, self._parameters.bind(args, kwargs)[0], args, kwargs)
+        return invocation.place(), write
 
     def _own_context(
         self, named: Mapping[str, Any], args: tuple[Any, ...], kwargs: dict[str, Any]
@@ -252,15 +185,136 @@ class Guard:
         judged = permit.call
         if (call.resource, call.trigger) != (judged.resource, judged.trigger):
             return False
-        for name in ("policy", "metadata", "record_count"):
+        # A key of its own promises one write across calls that the adapter's key tells apart.
+        # A resumed intent was submitted by this guard, with all its options.
+        is_resumed = judged.origin.intent_id is not None and call.action == judged.action
+        for name in () if is_resumed else ("policy", "metadata", "record_count", "key"):
             if getattr(call, name) not in (None, getattr(judged, name)):
                 return False
-        # A key of its own promises one write across calls that the adapter's key tells apart.
-        if call.key not in (None, judged.key):
-            return False
         if snapshot is None:
             return same(call.arguments, permit.approved) and permit.take()
         return self._parameters.are_approved(snapshot, permit.approved) and permit.take()
+
+
+class _Invocation:
+    """One call of a guarded function, with the caller's own arguments."""
+
+    def __init__(self, guard: Guard, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
+        self.call, self.snapshot, self._named = guard._prepare(args, kwargs)
+        self.copies = Copies()
+        self._guard, self._args, self._kwargs = guard, args, kwargs
+        self._settings: Settings = {}
+        self._changed_by_caller: list[str] = []
+        self._shared: list[Any] = []
+
+    def place(self) -> Call:
+        """With the options around it, and what tells it from calls with an equal payload."""
+        guard, call, snapshot, options = self._guard, self.call, self.snapshot, current_scope()
+        # A key of its own holds across conversations.
+        origin = options.origin if options.origin and call.key is None else guard.template.origin
+        if snapshot is not None and (options.origin or not snapshot.is_flat):
+            generated = tuple(options.find_generated(snapshot.values))
+            origin = changed(origin, generated=generated, secrets=masked_in(snapshot.values))
+        call = options.apply(call, guard._own_context(self._named, self._args, self._kwargs))
+        if guard._scope is not None:
+            text = _filled("scope", guard._scope, self._named, self._args, self._kwargs)
+            origin = changed(origin, owner=(), run=(), settings={})
+            self.call = replace(call, scope=text, origin=origin)
+            return self.call
+        hidden = self._named if snapshot is None else guard._parameters.hidden(snapshot)
+        hidden = {n: value for n, value in hidden.items() if n not in guard.context_names}
+        self._objects = {
+            name: value
+            for name, value in hidden.items()
+            if not guard._parameters.is_injected(name, value) and (snapshot or not data_of(value))
+        }
+        self._settings = guard._reader.read(self._objects)
+        if origin.is_tool_call:
+            found, settings = guard._surroundings.of_tool_call(hidden), origin.settings
+        else:
+            found, settings = guard._surroundings.of_call(hidden, bool(call.key)), self._settings
+            if found and is_repeated_by_caller(call):
+                settings = {**settings, "its other values": without_objects(found)}
+        origin = changed(origin, presumed=origin.presumed + found, settings=settings)
+        self.call = changed(call, origin=origin)
+        return self.call
+
+    def find_moved(self) -> str | None:
+        guard, snapshot, args, kwargs = self._guard, self.snapshot, self._args, self._kwargs
+        if guard._scope is None:
+            # A lazy client has some settings at only one of the two times.
+            now = guard._reader.read(self._objects)
+            before = [(name, value) for name, value in self._settings.items() if value is not None]
+            return next(
+                (name for name, value in before if now.get(name) not in (None, value)), None
+            )
+        if snapshot is not None and snapshot.changed_names():
+            args, kwargs = guard._parameters.arguments(snapshot, snapshot.payload, None, ())
+        text = _filled("scope", guard._scope, guard._parameters.bind(args, kwargs)[0], args, kwargs)
+        return None if text == self.call.scope else "the scope"
+
+    def perform(self, approved: dict[str, Any]) -> Any:
+        try:
+            self._given = args, kwargs = self._arguments(approved)
+            self._shared = self._read_shared()
+        except Exception as error:
+            raise NotDone(f"what was approved does not fit the function: {error}") from error
+        return self._guard._function(*args, **kwargs)
+
+    def was_disturbed(self) -> bool:
+        # The function may have used up what payload= reads, such as a file that it has moved.
+        with suppress(Exception):
+            return self._read_shared() != self._shared
+        return False
+
+    def read_again(self, sent: Call) -> Call | None:
+        if (snapshot := self.snapshot) is None:
+            return changed(sent, arguments=self._guard._mapped(self._args, self._kwargs))
+        if snapshot.is_flat:
+            return None
+        # What the caller changed while the call was held makes another call.
+        values = snapshot.values | {name: snapshot.copies[name] for name in self._changed_by_caller}
+        origin = changed(sent.origin, secrets=masked_in(values))
+        return changed(sent, arguments=encode(values), origin=origin)
+
+    def _arguments(self, approved: dict[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
+        """Copies them first and checks the copies, so that no change can come in between."""
+        guard, snapshot, copies = self._guard, self.snapshot, self.copies
+        if snapshot is not None and not snapshot.is_flat:
+            values = {name: copies.make(value) for name, value in snapshot.values.items()}
+            snapshot = changed(snapshot, values=values)
+        elif guard._payload is not None:
+            # Other arguments may be a store or a client, which the function has to share.
+            copies.make(guard._payload(*self._args, **self._kwargs))
+            copies.make([value for value in self._named.values() if type(value) is list])
+        args = tuple(map(copies.find, self._args))
+        kwargs = {name: copies.find(value) for name, value in self._kwargs.items()}
+        if snapshot is None:
+            if not same(guard._mapped(args, kwargs), approved):
+                raise Mismatch("payload= maps the arguments to something else")
+        elif not snapshot.is_unchanged(approved):
+            self._changed_by_caller = snapshot.changed_names()
+            submitted, generated = current_scope().submitted, self.call.origin.generated
+            return guard._parameters.arguments(snapshot, approved, submitted, generated)
+        return args, kwargs
+
+    def _read_shared(self) -> list[Any]:
+        if self.snapshot is not None:
+            return list(map(data_of, self.copies.shared))
+        mutable = (one for one in self._named.values() if type(one) not in SCALARS)
+        is_shared = any(self.copies.find(one) is one for one in mutable)
+        return [self._guard._mapped(*self._given)] if is_shared else []
+
+
+def _warn_of_credentials(function: Callable[..., Any], excluded: Collection[str]) -> None:
+    for name, parameter in inspect.signature(function).parameters.items():
+        has_value = isinstance(parameter.default, str | bytes | tuple | dict) and parameter.default
+        if has_value and CREDENTIAL.search(name) and name not in excluded:
+            warnings.warn(
+                f"the default of {name} is sent to the gate, where reviewers can read it. If it is "
+                f'a credential, pass exclude=["{name}"] to the guard',
+                stacklevel=4,
+            )
 
 
 def _names(context: object, function: Callable[..., Any]) -> list[str]:

@@ -47,6 +47,11 @@ class Intent:
         """
         return self.phase == "held" and all(reason.outcome != "block" for reason in self.reasons)
 
+    @property
+    def was_held(self) -> bool:
+        """Whether a rule has asked for an approval."""
+        return any(reason.outcome == "hold" for reason in self.reasons)
+
     def error(self) -> GateError | None:
         """What a guarded call raises in this phase; None if allowed, claimed or succeeded."""
         kind = _ERRORS.get(self.phase)

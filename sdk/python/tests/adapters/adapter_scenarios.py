@@ -303,11 +303,20 @@ class SuspendScenarios(AdapterScenarios):
         assert crm.writes == [contacts(3)]
         assert len(crm.intents()) == 1
 
+    def test_equal_calls_in_one_turn_each_write_once_although_the_run_is_resumed(self, crm):
+        agent = crm.agent(self.driver)
+        paused = agent.call(*[contacts(1)] * 3, contacts(3))
+        crm.dev.reviewer.approve(*paused.intent_ids)
+        if agent.has_checkpoints:
+            agent.resume(paused)
+        assert crm.writes.count(contacts(1)) == 3
+
     def project_agent(self, crm, project, gate=None, person="ann"):
         settings = {"project": project, "customer_email": person, "token": uuid.uuid4().hex}
 
         def update_contacts(records: list[dict]) -> str:
             """Updates contacts."""
+            assert settings["customer_email"] and settings["token"]
             return crm.write(project=settings["project"])
 
         function = as_async(update_contacts) if self.driver.is_async else update_contacts
@@ -367,11 +376,11 @@ class SharedCodeScenarios:
         assert crm.writes == [{"description": "Correct it"}]
 
     @pytest.mark.parametrize("place", [None, "target", "guard"])
-    def test_equal_calls_in_one_turn_write_twice_only_without_join(self, crm, place):
+    def test_equal_calls_in_one_turn_write_once_only_if_they_join(self, crm, place):
         gate, function = crm.dev.agent, crm.function(self.driver.is_async)
         if place == "guard":
             function = gate.guard(crm.resource, join=False)(function)
-        target = Target(crm.resource, join=False) if place == "target" else crm.resource
+        target = crm.resource if place == "guard" else Target(crm.resource, join=place is None)
         agent = self.driver(gate, function, target, crm.folder)
         # Held calls are certain to be open at the same time.
         told = agent.call(*[contacts(3 if agent.suspends else 1)] * 2)
@@ -380,6 +389,15 @@ class SharedCodeScenarios:
                 crm.dev.reviewer.approve(intent_id, repeat=True)
             agent.resume(told)
         assert len(crm.writes) == len(crm.intents()) == (2 if place else 1)
+
+    def test_a_replay_leaves_a_json_result_as_it_is(self, crm):
+        @crm.dev.agent.guard(crm.resource, key="k")
+        def update_contacts(records: list[dict]) -> dict:
+            """Updates contacts."""
+            return {"count": len(records)}
+
+        agent = self.driver(crm.dev.agent, update_contacts, None, crm.folder)
+        assert agent.call(contacts(1)) == agent.call(contacts(1))
 
     def test_a_scope_may_be_a_text(self, crm):
         assert crm.agent(self.driver, scope="staging").call(contacts(1)) == "written"

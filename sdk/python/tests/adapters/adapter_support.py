@@ -3,6 +3,7 @@
 import asyncio
 import functools
 import importlib
+import inspect
 import json
 import os
 import signal
@@ -15,6 +16,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from types import FunctionType
 
 import quorum_gate
 from quorum_gate import Gate
@@ -150,6 +152,16 @@ def in_process(dev, function, *arguments):
     code = f"import {function.__module__} as m; m.{function.__name__}(*{arguments!r})"
     command = [sys.executable, "-c", code]
     return subprocess.run(command, env=environment(dev), timeout=DEADLINE_SECONDS).returncode
+
+
+def import_adapter(name, framework):
+    """Fails if that replaces anything in a class of the framework."""
+    importlib.import_module(framework)
+    modules = [m for n, m in list(sys.modules.items()) if n.startswith(framework.split(".")[0])]
+    classes = [one for module in modules for one in vars(module).values() if inspect.isclass(one)]
+    before = [(c, n, f) for c in classes for n, f in vars(c).items() if type(f) is FunctionType]
+    importlib.import_module(f"quorum_gate.adapters.{name}")
+    assert [(kind, n) for kind, n, function in before if vars(kind)[n] is not function] == []
 
 
 def die():

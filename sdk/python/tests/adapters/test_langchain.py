@@ -17,6 +17,7 @@ from adapter_support import (
     Paused,
     contacts,
     die,
+    import_adapter,
     in_process,
     is_replay,
 )
@@ -465,3 +466,7 @@ def test_a_misspelled_name_stops_the_run_and_other_tools_pass(crm):
     assert crm.writes == []
     assert told(run(allow_missing=True)) == ["written"]
     assert crm.intents() == []
+
+
+def test_importing_the_adapter_changes_nothing(crm):
+    assert in_process(crm.dev, import_adapter, "langchain", "langgraph.prebuilt") == 0

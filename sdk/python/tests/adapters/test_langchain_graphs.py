@@ -1,6 +1,7 @@
 """Tools without a gate next to gated ones, subagents, and calls that a run gives up."""
 
 import asyncio
+import contextvars
 import json
 import operator
 from concurrent.futures import ThreadPoolExecutor
@@ -145,22 +146,25 @@ def test_a_resume_continues_although_the_tool_was_built_with_other_constants(crm
     assert told(agent("b").invoke(None, config)) == ["written"]
 
 
-@pytest.mark.parametrize("is_shared", [True, False], ids=["inherited", "only its name"])
-def test_a_subagent_in_a_thread_cannot_run_an_inherited_tool(crm, is_shared):
+@pytest.mark.parametrize("is_inside", [True, False], ids=["subagent", "unrelated"])
+def test_an_agent_in_another_thread_is_refused_only_in_the_context_of_the_run(crm, is_inside):
     function = crm.function()
-    subagent = create_agent(Model(), [function if is_shared else crm.function()])
+    other = create_agent(Model(), [function])
 
     def delegate() -> str:
-        """Has a subagent do it."""
+        """Runs another agent."""
+        context = contextvars.copy_context() if is_inside else contextvars.Context()
         with ThreadPoolExecutor(1) as pool:
-            return told(pool.submit(subagent.invoke, ask((NAME, contacts(3)))).result())[0]
+            return told(pool.submit(context.run, other.invoke, ask((NAME, contacts(3)))).result())[
+                0
+            ]
 
     agent = agent_of(
         [function, delegate], GateMiddleware(crm.dev.agent, {NAME: crm.resource}), None
     )
-    with pytest.raises(Misconfigured, match="subagent") if is_shared else nullcontext():
+    with pytest.raises(Misconfigured, match="subagent") if is_inside else nullcontext():
         agent.invoke(ask(("delegate", {})))
-    assert len(crm.writes) == (0 if is_shared else 1)
+    assert len(crm.writes) == (0 if is_inside else 1)
 
 
 @pytest.mark.parametrize("is_async", [False, True])

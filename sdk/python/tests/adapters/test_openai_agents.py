@@ -11,7 +11,15 @@ from adapter_scenarios import (
     SuspendScenarios,
     released_adapter,
 )
-from adapter_support import Driver, Paused, cancel_when_held, contacts, is_replay
+from adapter_support import (
+    Driver,
+    Paused,
+    cancel_when_held,
+    contacts,
+    import_adapter,
+    in_process,
+    is_replay,
+)
 from agents import (
     Agent,
     FunctionTool,
@@ -407,3 +415,7 @@ def test_a_reused_id_that_ended_under_the_released_sdk_is_not_run_again(crm, rel
     result = asyncio.run(resume(agent(crm.dev.agent)))
     assert crm.phases() == ["succeeded"] * 2
     assert is_replay(result.final_output)
+
+
+def test_importing_the_adapter_changes_nothing(crm):
+    assert in_process(crm.dev, import_adapter, "openai_agents", "agents") == 0

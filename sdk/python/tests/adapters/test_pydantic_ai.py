@@ -3,11 +3,12 @@ import json
 import uuid
 from dataclasses import dataclass, field
 from datetime import date
+from operator import attrgetter
 from typing import Annotated
 
 import pytest
 from adapter_scenarios import ProcessScenarios, SharedCodeScenarios, SuspendScenarios, revise_to
-from adapter_support import Driver, Paused, cancel_when_held, contacts
+from adapter_support import Driver, Paused, cancel_when_held, contacts, import_adapter, in_process
 from pydantic import BaseModel, Field, SecretStr
 from pydantic_ai import (
     Agent,
@@ -289,7 +290,7 @@ def test_a_delegate_cannot_run_a_shared_tool_without_the_gate(crm, way):
     async def delegate() -> str:
         run = helper.run(ask(contacts(3)))
         if way == "in a thread":
-            run = asyncio.get_running_loop().run_in_executor(None, asyncio.run, run)
+            run = asyncio.to_thread(asyncio.run, run)
         return (await run).output
 
     capability = GateCapability(crm.dev.agent, {shared.name: crm.resource})
@@ -316,9 +317,16 @@ def test_a_resume_with_the_deps_of_another_tenant_writes_nothing(crm):
         history = paused.all_messages()
         return agent.run_sync(message_history=history, deferred_tool_results=results, deps=deps)
 
-    agent = gated(crm)
+    def update_contacts(ctx: RunContext[dict], records: list[dict]) -> str:
+        return crm.write(**attrgetter("deps")(ctx))
+
+    agent = gated(crm, update_contacts)
     paused = agent.run_sync(ask(contacts(3)), deps={"tenant": "ann", "token": "old"})
     crm.dev.reviewer.approve(*intent_ids(paused))
     with pytest.raises(Misconfigured, match="another place or person"):
         resume("bob")
     assert resume("ann").output == "written"
+
+
+def test_importing_the_adapter_changes_nothing(crm):
+    assert in_process(crm.dev, import_adapter, "pydantic_ai", "pydantic_ai") == 0

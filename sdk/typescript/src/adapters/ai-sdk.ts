@@ -1,8 +1,9 @@
 // Guards tools of the Vercel AI SDK.
 //
-// `toolApproval` only pauses the run. The tool itself submits, claims, writes and reports, under
-// the same key in a first and in a resumed run. An approval in the framework alone writes nothing.
+// `toolApproval` only pauses the run. The tool itself claims, writes and reports, so an approval in
+// the framework alone writes nothing.
 
+import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import {
   asSchema,
@@ -19,19 +20,31 @@ import type { Gate } from "../gate.js";
 import { isPlainObject } from "../json.js";
 import { refuseUnknownOptions } from "../options.js";
 import type { Abortable } from "../waiting.js";
+import {
+  type ChatTool,
+  chatTools,
+  INTENT_ID,
+  outputOf,
+  type PausedCall,
+  pausedCalls,
+  withdrawUnanswered,
+} from "./ai-sdk-chat.js";
 import { defaultedPaths, withValuesOf } from "./defaults.js";
 import {
   type Conversation,
   drain,
   GuardedTool,
   type Invocation,
+  isUnique,
   readConversation,
   type ToolOptions,
 } from "./tool-call.js";
 
 export type { ToolOptions };
+export { resumeChat } from "./ai-sdk-chat.js";
 
-const INTENT_ID = /^int_[0-9a-f]+$/;
+/** By its arguments: the id of an invocation whose model may reuse its call ids. */
+const invocationIds = new WeakMap<object, string>();
 
 /** For arguments that a schema made: the model's input, and the input that a resume parses. */
 const inputs = new WeakMap<object, { sent: unknown; stored: unknown }>();
@@ -73,6 +86,13 @@ type Approval = (input: unknown, options: ApprovalOptions) => Promise<ToolApprov
 export interface GuardedTools<Tools extends ToolSet, Names extends keyof Tools> {
   tools: { [Name in keyof Tools]: Name extends Names ? WithNotes<Tools[Name]> : Tools[Name] };
   toolApproval: Record<Names, Approval>;
+  /** Withdraws denied calls. An `onStart` of your own replaces it, and so has to call it. */
+  experimental_onStart: (event: StartEvent) => Promise<void>;
+}
+
+interface StartEvent {
+  messages?: readonly ModelMessage[] | undefined;
+  toolsContext?: unknown;
 }
 
 export function guardTools<Tools extends ToolSet, const Options extends GuardToolsOptions<Tools>>(
@@ -85,6 +105,13 @@ export function guardTools<Tools extends ToolSet, const Options extends GuardToo
   const result = {
     tools: { ...tools } as Record<string, unknown>,
     toolApproval: {} as Record<string, Approval>,
+    // Under its older name, it does not replace the `onStart` of a program.
+    experimental_onStart: ({ messages = [], toolsContext }: StartEvent): Promise<void> =>
+      withdrawUnanswered(result.tools as ToolSet, messages, toolsContext as never).catch(
+        (error: unknown) => {
+          gate.transport.logger.warn(`A denied call may not be withdrawn. ${String(error)}`);
+        },
+      ),
   };
   for (const [name, target] of Object.entries<unknown>(resources)) {
     const tool = Object.hasOwn(tools, name) ? (tools[name] as AnyTool) : undefined;
@@ -134,7 +161,14 @@ function guardedTool(
   conversation: Conversation<never>,
 ): AnyTool {
   const { execute, toModelOutput } = tool;
-  return {
+  const inside: ChatTool = {
+    guarded,
+    resumed: (args, paused, context) =>
+      resumed(args, paused, readConversation(conversation, context as never)),
+    run: (call, options) =>
+      guarded.run(call, (args) => drain(execute?.call(tool, args, options as never), "last item")),
+  };
+  const made: AnyTool = {
     ...tool,
     inputSchema: keepingDefaults(tool.inputSchema),
     // A note would not pass the tool's own schema.
@@ -146,15 +180,17 @@ function guardedTool(
           ? { type: "text", value: JSON.stringify(call.output) }
           : toModelOutput(call)),
     execute: async (input, options) => {
-      const call = invocation(input, { ...options, toolContext: options.context }, conversation);
-      const ending = await guarded.run({ ...call, signal: options.abortSignal }, (args) =>
-        drain(execute?.call(tool, args, options), "last item"),
+      const call = invocation(
+        guarded,
+        input,
+        { ...options, toolContext: options.context },
+        conversation,
       );
-      if (ending.kind === "stopped") return { gate: ending.note };
-      if (ending.kind === "ran" && !ending.note) return ending.result;
-      return { gate: ending.note || "The write was carried out.", result: ending.result };
+      return outputOf(await inside.run({ ...call, signal: options.abortSignal }, options));
     },
   };
+  chatTools.set(made, inside);
+  return made;
 }
 
 /**
@@ -213,7 +249,7 @@ function approval(
     if (typeof own === "function" ? await own(input, { ...options, context }) : own) {
       return "user-approval";
     }
-    const intentId = await guarded.pausesFor(invocation(input, options, conversation));
+    const intentId = await guarded.pausesFor(invocation(guarded, input, options, conversation));
     if (intentId === undefined) return undefined;
     const stored = inputs.get(input as object)?.stored;
     if (stored !== undefined && !(await parsesTo(tool.inputSchema, stored, input))) {
@@ -229,11 +265,20 @@ function approval(
 }
 
 function invocation(
+  { name }: GuardedTool,
   args: unknown,
   { toolCallId, messages, toolContext }: ApprovalOptions,
   conversation: Conversation<never>,
 ): Invocation {
-  // Some providers number their calls from 0 in each turn. Earlier results tell the turns apart.
+  const chat = readConversation(conversation, toolContext as never);
+  const paused = pausedCalls(messages).findLast((call) => call.toolCallId === toolCallId);
+  const isResumed = paused !== undefined && !paused.hasResult && messages.at(-1)?.role === "tool";
+  const hasUniqueId = isUnique(toolCallId, name);
+  if (isResumed && (paused.intentId !== undefined || !hasUniqueId))
+    return resumed(args, paused, chat);
+  if (!hasUniqueId && isPlainObject(args) && !invocationIds.has(args)) {
+    invocationIds.set(args, randomUUID());
+  }
   const turn = messages
     .flatMap((message) => (message.role === "tool" ? message.content : []))
     .filter((part) => part.type === "tool-result" && part.toolCallId === toolCallId).length;
@@ -241,9 +286,18 @@ function invocation(
     args,
     sent: inputs.get(args as object)?.sent,
     keepsArgs: true,
-    conversation: readConversation(conversation, toolContext as never),
-    identity: [turn, toolCallId],
+    conversation: chat,
+    identity: [invocationIds.get(args as object) ?? turn, toolCallId],
   };
+}
+
+function resumed(
+  args: unknown,
+  { approvalId, intentId }: PausedCall,
+  conversation: string,
+): Invocation {
+  const sent = inputs.get(args as object)?.sent;
+  return { args, sent, keepsArgs: true, conversation, identity: [approvalId], pausedFor: intentId };
 }
 
 function isNote(output: unknown): boolean {

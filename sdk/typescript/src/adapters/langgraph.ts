@@ -12,6 +12,7 @@ import {
 } from "@langchain/core/tools";
 import { getCurrentTaskInput, interrupt, isCommand, isGraphInterrupt } from "@langchain/langgraph";
 import { withNote } from "../calls/outcome.js";
+import { DENIED } from "../calls/submit.js";
 import type { Held } from "../errors.js";
 import type { Gate } from "../gate.js";
 import { isPlainObject } from "../json.js";
@@ -21,6 +22,7 @@ import {
   GuardedTool,
   type Invocation,
   isHeld,
+  isUnique,
   type ToolOptions,
 } from "./tool-call.js";
 
@@ -67,8 +69,12 @@ export function guardTool<Args = Record<string, unknown>>(
     };
     let ending = await guarded.run(call, invoke, { record: recordable });
     if (guarded.hold === "pause" && isHeld(ending) && !isTold) {
-      pauseIfPossible(ending.error);
-      ending = await guarded.run(call, invoke, { record: recordable, waits: true });
+      const isDenied = pauseIfPossible(ending.error) === "denied";
+      if (isDenied) await guarded.withdraw(ending.error.intentId, DENIED);
+      ending = await guarded.run({ ...call, isDenied }, invoke, {
+        record: recordable,
+        waits: !isDenied,
+      });
     }
     const content = contentOf(ending, tool.name, config.toolCall?.id);
     return hasArtifact ? [content, artifact] : content;
@@ -87,12 +93,15 @@ function invocation(args: unknown, config: Config): Invocation {
   const [messages, callId] = [messagesOf(config), config.toolCall?.id];
   const turn = messages.findLastIndex((message) => AIMessage.isInstance(message));
   const hasThread = typeof thread === "string" || typeof thread === "number";
+  // Without the model's message, only the graph's task tells turns apart and survives a resume.
+  const needsTask = turn < 0 && !isUnique(callId ?? "", config.toolCall?.name ?? "");
+  const task: unknown = needsTask ? config.metadata?.langgraph_checkpoint_ns : undefined;
   return {
     args,
     // Without a thread, the id of its first message is all that identifies a conversation.
     conversation: hasThread ? `thread ${thread}` : `message ${messages[0]?.id ?? randomUUID()}`,
     // Some providers number their calls from 0 in each turn.
-    identity: [messages[turn]?.id ?? turn, callId ?? randomUUID()],
+    identity: [messages[turn]?.id ?? task ?? turn, callId ?? randomUUID()],
     signal: config.signal,
   };
 }
@@ -115,14 +124,23 @@ function sharesItsNode(config: Config): boolean {
   }
 }
 
-/** Returns only if the run cannot be paused, because it has no checkpointer or is no graph. */
-function pauseIfPossible({ intentId, url, detail }: Held): void {
+/** Returns only if a resume has denied the call, or if the run has no checkpointer or graph. */
+function pauseIfPossible({ intentId, url, detail }: Held): "denied" | "impossible" {
   try {
     // `interrupt` returns the values of earlier resumes, none of which approves anything.
-    for (;;) interrupt<GateInterrupt>({ intentId, url, reason: detail });
+    for (;;) {
+      if (isDenial(interrupt<GateInterrupt>({ intentId, url, reason: detail }))) return "denied";
+    }
   } catch (error) {
     if (isGraphInterrupt(error)) throw error;
+    return "impossible";
   }
+}
+
+/** `false`, or a rejection in the form that LangChain's own review of tool calls takes. */
+function isDenial(resume: unknown): boolean {
+  if (!isPlainObject(resume)) return resume === false;
+  return resume.type === "reject" || [resume.decisions].flat().some(isDenial);
 }
 
 /** The gate keeps what the model reads, but no artifact and no update of the graph's state. */

@@ -3,7 +3,7 @@
 // `needsApproval` only pauses the run. The tool itself submits, claims, writes and reports, under
 // the same key in a first and in a resumed run, so `state.approve` alone writes nothing.
 
-import { createHash } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import {
   type FunctionTool,
   type RunContext,
@@ -16,14 +16,17 @@ import {
 import { Recent } from "../calls/memory.js";
 import { withNote } from "../calls/outcome.js";
 import { isSchema } from "../calls/revision.js";
+import { DENIED } from "../calls/submit.js";
 import { Misconfigured } from "../errors.js";
 import type { Gate } from "../gate.js";
 import { canonical, isPlainObject } from "../json.js";
 import type { Abortable } from "../waiting.js";
+import { keep, keptCalls } from "./openai-agents-state.js";
 import {
   type Conversation,
   GuardedTool,
   type Invocation,
+  isUnique,
   readConversation,
   type ToolOptions,
 } from "./tool-call.js";
@@ -49,9 +52,6 @@ interface Definition {
 }
 
 type Details = Parameters<FunctionTool["invoke"]>[2];
-
-/** For each run: the ids of the intents that it paused for, by the id of the tool call. */
-const paused = new WeakMap<object, Map<string, string>>();
 
 /** The model's input for the arguments that a schema made of it. */
 const inputs = new WeakMap<object, unknown>();
@@ -98,16 +98,21 @@ export function guardedTool<Params extends ToolInputParameters = undefined, Cont
     args,
     sent: inputOf(args as object),
     conversation: readConversation(conversation, run?.context as Context),
-    identity: callId === undefined ? undefined : [callId],
+    identity: callId === undefined ? undefined : [keptCalls(run).get(callId)?.id ?? callId],
   });
   const wrapped: Pick<Definition, "needsApproval" | "execute"> = {
     needsApproval: async (run, args, callId) => {
+      // An approved call that is not kept was paused by an earlier version, under the model's id.
+      if (callId !== undefined && !isUnique(callId, name) && !keptCalls(run).has(callId)) {
+        const isResumed = run.isToolApproved({ toolName: made.name, callId });
+        keep(run, callId, { toolName: made.name, id: isResumed ? undefined : randomUUID() });
+      }
       // The user is asked first, so that a decision at the gate cannot stand in for the user's.
       if (typeof own === "function" ? await own(run, args, callId) : own) return true;
       if (callId === undefined) return false;
       const intentId = await guarded.pausesFor(invocation(args, run, callId));
       if (intentId) {
-        paused.set(run, (paused.get(run) ?? new Map<string, string>()).set(callId, intentId));
+        keep(run, callId, { ...keptCalls(run).get(callId), toolName: made.name, intentId });
       }
       return intentId !== undefined;
     },
@@ -122,6 +127,22 @@ export function guardedTool<Params extends ToolInputParameters = undefined, Cont
   const made = tool({ ...definition, ...wrapped, name, parameters: watched } as typeof definition);
   // Zod keeps a schema's description by the identity of the schema, which a proxy does not have.
   made.parameters = tool({ ...definition, name } as typeof definition).parameters;
+  // A tool is told nothing of `state.reject`, but it is asked this before each turn.
+  const { isEnabled } = made;
+  made.isEnabled = async (run, agent) => {
+    for (const [callId, { intentId, ...call }] of keptCalls(run)) {
+      const { toolName } = call;
+      if (
+        intentId &&
+        toolName === made.name &&
+        run.isToolApproved({ toolName, callId }) === false
+      ) {
+        await guarded.withdraw(intentId, DENIED);
+        keep(run, callId, call);
+      }
+    }
+    return isEnabled(run, agent);
+  };
   return made;
 }
 
@@ -165,7 +186,9 @@ export function intentIdOf(
   { runContext }: Pick<PausedRun, "runContext">,
   { rawItem }: RunToolApprovalItem,
 ): string | undefined {
-  return rawItem.type === "function_call" ? paused.get(runContext)?.get(rawItem.callId) : undefined;
+  return rawItem.type === "function_call"
+    ? keptCalls(runContext as RunContext).get(rawItem.callId)?.intentId
+    : undefined;
 }
 
 /**

@@ -2,10 +2,12 @@
 
 import { createHash } from "node:crypto";
 import { types } from "node:util";
+import { withdraw } from "../calls/attempt.js";
 import { Call, CALL_OPTIONS, type CallOptions, checkCallOptions } from "../calls/call.js";
 import { check } from "../calls/guard.js";
 import { isSchema, type Schema } from "../calls/revision.js";
 import { run } from "../calls/run.js";
+import { DENIED, pausedIntent } from "../calls/submit.js";
 import {
   AlreadyDone,
   GateError,
@@ -13,6 +15,7 @@ import {
   InDoubt,
   KeyReused,
   Misconfigured,
+  NotDone,
   Refused,
   Unavailable,
 } from "../errors.js";
@@ -27,6 +30,9 @@ const ABOUT_THE_CALL = [400, 409, 413, 422];
 /** The phases of the intents that a model's new call may repeat. */
 const REPEATED = ["in_doubt"] as const;
 const REPEATED_AFTER_TELL = ["held", "allowed", "in_doubt"] as const;
+
+/** The ids of most providers, which no other call has. Some count from 0 in each turn instead. */
+const RANDOM_ID = /[A-Za-z0-9]{20}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/;
 
 const NOT_REPRODUCED =
   "the call was not run, because it differs from its first attempt. Either the tool's options " +
@@ -58,6 +64,10 @@ export interface Invocation {
   conversation: string;
   /** Tells the call from others in the conversation, and survives a resume. */
   identity: readonly unknown[] | undefined;
+  /** The intent that the paused state names. */
+  pausedFor?: string | undefined;
+  /** Whether the user has denied the call, so that it may only learn its outcome. */
+  isDenied?: boolean;
   signal?: AbortSignal | undefined;
 }
 
@@ -66,12 +76,13 @@ export type Ending<Result> =
   /** The tool ran. `note` tells the model of a revision. */
   | { kind: "ran"; result: Result; note: string }
   /** An earlier run, or the gate itself, made the write. */
-  | { kind: "recorded"; result: unknown; note: string }
+  | { kind: "recorded"; result: unknown; note: string; isReplay?: boolean }
   /** There is no result, and `note` says why. */
   | { kind: "stopped"; error: GateError; note: string };
 
 export class GuardedTool {
   readonly hold: "pause" | "wait" | "tell";
+  readonly name: string;
   readonly #gate: Gate;
   readonly #inputSchema: Schema | undefined;
   readonly #options: CallOptions<object, unknown>;
@@ -84,6 +95,7 @@ export class GuardedTool {
       throw new Misconfigured('hold must be "pause", "wait" or "tell"');
     }
     this.hold = hold;
+    this.name = name;
     this.#gate = gate;
     this.#inputSchema = isSchema(schema) ? schema : undefined;
     this.#options = {
@@ -109,6 +121,16 @@ export class GuardedTool {
     }
   }
 
+  /** Whether the intent that the paused state names is that of this call. */
+  async hasPausedFor(invocation: Invocation): Promise<boolean> {
+    const call = this.#calls(invocation, "throw")(invocation.args as object);
+    return (await pausedIntent(this.#gate, call)) !== undefined;
+  }
+
+  withdraw(intentId: string, reason: string): Promise<void> {
+    return withdraw(this.#gate, intentId, reason);
+  }
+
   /** `record` makes what the gate keeps of the tool's result. */
   async run<Result>(
     invocation: Invocation,
@@ -118,6 +140,7 @@ export class GuardedTool {
     const ran: Result[] = [];
     let hasStarted = false;
     const perform = async (args: object) => {
+      if (invocation.isDenied) throw new NotDone(DENIED);
       hasStarted = true;
       ran.push(await invoke(args as never));
       return ran[0];
@@ -126,15 +149,17 @@ export class GuardedTool {
       // The model sees only the JSON of a result, so that is what a replay has to give.
       const asJson = (result: unknown): unknown =>
         JSON.parse(JSON.stringify(record(result as Result) ?? null));
-      const { value, forModel: note } = await this.#inFirstForm(
+      const { value, forModel, isReplay, revised } = await this.#inFirstForm(
         invocation,
         waits ? "wait" : "throw",
         (call) => run(this.#gate, call, perform, asJson),
         () => hasStarted,
       );
+      // A replay leaves JSON as it is, because programs read it too.
+      const note = isReplay && revised === undefined && !isProse(value) ? "" : forModel;
       return ran.length > 0
         ? { kind: "ran", result: value as Result, note }
-        : { kind: "recorded", result: value, note };
+        : { kind: "recorded", result: value, note, isReplay };
     } catch (error) {
       if (!(error instanceof GateError)) throw error;
       if (error instanceof InDoubt || stopsTheRun(error)) {
@@ -193,7 +218,7 @@ export class GuardedTool {
   }
 
   #calls(invocation: Invocation, hold: "wait" | "throw"): (args: object) => Call {
-    const { args, sent, keepsArgs, conversation, identity, signal } = invocation;
+    const { args, sent, keepsArgs, conversation, identity, signal, pausedFor } = invocation;
     const input = sent === undefined || keepsArgs ? encode(args, "arguments") : sent;
     // With the input in its id, a call never gets the result of another that had the same id.
     const callId =
@@ -201,7 +226,10 @@ export class GuardedTool {
       createHash("sha256")
         .update(canonical([identity, input]))
         .digest("hex");
-    return (form) => new Call({ ...this.#options, hold, signal }, form, { conversation, callId });
+    // A denied call must not submit again if an equal call has used its intent.
+    const join = invocation.isDenied ? true : this.#options.join;
+    return (form) =>
+      new Call({ ...this.#options, hold, signal, join }, form, { conversation, callId, pausedFor });
   }
 }
 
@@ -215,6 +243,10 @@ export function readConversation<Context>(option: Conversation<Context>, context
     "conversation must be an id that is unique to the conversation, so that no other " +
       "conversation can use its approvals",
   );
+}
+
+export function isUnique(callId: string, toolName: string): boolean {
+  return RANDOM_ID.test(callId.replace(toolName, ""));
 }
 
 export function isHeld<Result>(ending: Ending<Result>): ending is Ending<Result> & { error: Held } {
@@ -237,4 +269,14 @@ export async function drain(output: unknown, keep: "last item" | "return value")
 function stopsTheRun(error: GateError): boolean {
   if (error instanceof Refused) return !ABOUT_THE_CALL.includes(error.status);
   return error instanceof Unavailable || error instanceof Misconfigured;
+}
+
+function isProse(result: unknown): boolean {
+  if (typeof result !== "string") return false;
+  try {
+    JSON.parse(result);
+    return false;
+  } catch {
+    return true;
+  }
 }

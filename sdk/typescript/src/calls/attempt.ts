@@ -20,6 +20,7 @@ import { abortable } from "../waiting.js";
 import type { AnyCall } from "./call.js";
 import { declaredFailure, Lease, reportOfError } from "./lease.js";
 import type { Memory } from "./memory.js";
+import { belongsToAnother, signature, WRITER } from "./ownership.js";
 import { ABANDONED, submitAndClaim, wasAbandoned } from "./submit.js";
 
 /** A claim is refused and tried again only if policy changes at that moment. */
@@ -38,7 +39,7 @@ export interface Recorded {
   isReplay: boolean;
 }
 
-/** Undefined means that the intent ended without a write, and that the call may ask again. */
+/** Undefined means that the intent ended without a write of this call, which submits again. */
 type Progress = Promise<Lease | Recorded | undefined>;
 
 export class Attempt {
@@ -49,6 +50,7 @@ export class Attempt {
   readonly #call: AnyCall;
   readonly #signal: AbortSignal | undefined;
   #cameWithSubmit = false;
+  #hasJoined = false;
 
   constructor(client: Client, memory: Memory, call: AnyCall) {
     this.#client = client;
@@ -74,20 +76,34 @@ export class Attempt {
   async #begin(): Promise<Lease | Recorded> {
     for (;;) {
       this.#signal?.throwIfAborted();
-      const begun = await this.#submit();
+      const begun = await this.#submitInTurn();
       if (begun) return begun;
     }
+  }
+
+  /** If all calls that waited submitted at once, all but one would have to wait again. */
+  #submitInTurn(): Progress {
+    const [{ options, hasOwnKey, isToolCall }, { queues }] = [this.#call, this.#memory];
+    const mayWait = options.hold !== "throw" && options.timeoutMs === undefined;
+    if (!this.intent || hasOwnKey || isToolCall || !mayWait) return this.#submit();
+    const turn = Promise.resolve(queues.get(this.intent.id)).then(() => this.#submit());
+    queues.set(
+      this.intent.id,
+      Promise.allSettled([turn]).then(() => undefined),
+    );
+    return turn;
   }
 
   async #submit(): Progress {
     this.intent = undefined;
     const askedAt = performance.now();
-    const { intent, order, isRepeat } = await submitAndClaim(
+    const { intent, order, isRepeat, hasJoined } = await submitAndClaim(
       this.#client,
       this.#memory,
       this.#call,
     );
     this.intent = intent;
+    this.#hasJoined = hasJoined;
     this.#cameWithSubmit = order !== undefined;
     if (!order) return this.#proceed(intent);
     try {
@@ -137,6 +153,7 @@ export class Attempt {
       throw new Unavailable("its order is not for this call");
     }
     const lease = new Lease(this.#client, order, this.#call.leaseMs);
+    lease.remarks = signature(this.#call, this.#hasJoined);
     const problem = await lease.problem(askedAt);
     if (problem === undefined) return lease;
     await lease.finish(this.#unused(problem));
@@ -148,7 +165,12 @@ export class Attempt {
     if (intent.phase === "allowed" || intent.phase === "claimed") {
       throw intent.explain(InDoubt, "it is still being carried out; a repeat waits for that");
     }
-    if (wasAbandoned(intent)) return undefined;
+    const maySubmit = this.#call.resumes === undefined;
+    if (maySubmit && wasAbandoned(intent)) return undefined;
+    const found = { intent, hasJoined: this.#hasJoined };
+    if (await asDoubt(intent, belongsToAnother(this.#client, this.#memory, this.#call, found))) {
+      return undefined;
+    }
     const error = intent.error();
     if (error && intent.phase !== "failed" && intent.phase !== "in_doubt") throw error;
     const order = await this.#order(intent).catch((cause: unknown) => {
@@ -157,7 +179,7 @@ export class Attempt {
     });
     const result = order?.result;
     const members = isPlainObject(result) ? result : {};
-    if (error instanceof NotDone && members.retryable === true) return undefined;
+    if (maySubmit && error instanceof NotDone && members.retryable === true) return undefined;
     if (error) {
       throw intent.explain(
         error instanceof NotDone ? NotDone : InDoubt,
@@ -168,7 +190,9 @@ export class Attempt {
       // Its result is the error that caused the doubt.
       throw intent.explain(AlreadyDone, "a reviewer found that the write had happened");
     }
-    const names = Object.keys(members).join();
+    const names = Object.keys(members)
+      .filter((name) => name !== WRITER)
+      .join();
     if (names === "value") return { value: members.value, isReplay: true };
     if (result === null || result === undefined || names === "omitted") {
       throw intent.explain(AlreadyDone, firstText(members.omitted, "no result was recorded"));
@@ -228,18 +252,18 @@ export class Attempt {
     const { intent } = this;
     // A program can repeat its call, but a framework that has aborted a tool call will not.
     if (this.#call.isToolCall && (intent?.phase === "held" || intent?.phase === "allowed")) {
-      await withdraw(this.#client, intent.id);
+      await withdraw(this.#client, intent.id, ABANDONED);
     }
   }
 }
 
 /** Cancels the intent, unless it has started or ended. */
-async function withdraw(client: Client, intentId: string): Promise<void> {
+export async function withdraw(client: Client, intentId: string, reason: string): Promise<void> {
   const { maxOutageMs, logger } = client.transport;
   const deadline = performance.now() + maxOutageMs;
   for (;;) {
     try {
-      await client.cancel(intentId, { reason: ABANDONED });
+      await client.cancel(intentId, { reason });
       return;
     } catch (error) {
       if (error instanceof Refused && [409, 410].includes(error.status)) return;
@@ -252,7 +276,7 @@ async function withdraw(client: Client, intentId: string): Promise<void> {
 }
 
 /** Somebody else is writing, so an error that says "nothing was written" would be wrong. */
-async function asDoubt(intent: Intent, waiting: Promise<Intent>): Promise<Intent> {
+async function asDoubt<T>(intent: Intent, waiting: Promise<T>): Promise<T> {
   try {
     return await waiting;
   } catch (cause) {

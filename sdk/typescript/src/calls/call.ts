@@ -39,7 +39,10 @@ export interface CallOptions<Args, Result>
   hold?: "wait" | "throw";
   /** How long to wait for reviewers or for another caller's write. The default is no limit. */
   timeoutMs?: number;
-  /** Whether the call continues an equal open call of this agent. The default is true. */
+  /**
+   * By default, a call without a key uses the approval of an equal call but never its result. With
+   * true it shares the result too. With false it ignores equal calls.
+   */
   join?: boolean;
   /** Whether the gate stores the result. If not, a repeat throws `AlreadyDone`. */
   keepResult?: boolean;
@@ -69,6 +72,8 @@ export interface ToolOrigin {
   conversation: string;
   /** Tells the call from others in the conversation, and survives a resume. */
   callId: string | undefined;
+  /** The intent that the paused state names. */
+  pausedFor?: string | undefined;
 }
 
 /** The parts of a call that do not depend on the types of its function. */
@@ -85,6 +90,8 @@ export class Call<Args extends object = object, Result = unknown> {
   readonly leaseMs: number;
   readonly deadline: number;
   readonly isToolCall: boolean;
+  /** The intent that `Gate.resume` continues, so that the call submits nothing. */
+  resumes: string | undefined;
   readonly #body: SubmitRequest & { payload: Json };
   readonly #key: string | undefined;
   readonly #scope: string | undefined;
@@ -127,6 +134,15 @@ export class Call<Args extends object = object, Result = unknown> {
 
   get hasOwnKey(): boolean {
     return this.#key !== undefined;
+  }
+
+  /** The id of an adapter's invocation, unless the call has a key of its own. */
+  get callId(): string | undefined {
+    return this.hasOwnKey ? undefined : this.#origin?.callId;
+  }
+
+  get pausedFor(): string | undefined {
+    return this.#origin?.pausedFor;
   }
 
   /** Whether the scope has changed since the call was made, or can no longer be read. */

@@ -45,6 +45,8 @@ export function declaredFailure(error: string): Report {
 
 export class Lease {
   readonly order: Order;
+  /** Members that are added to the result of its report. */
+  remarks: Record<string, string> = {};
   readonly #client: Client;
   readonly #leaseMs: number;
   readonly #lost = new AbortController();
@@ -112,7 +114,8 @@ export class Lease {
     const plain = { ...report, result: { omitted: "the gate refused the result" } };
     while (performance.now() < deadline) {
       try {
-        await this.#client.sendOnOrder(this.order, "report", report, { isBackground: true });
+        const body = { ...report, result: { ...report.result, ...this.remarks } };
+        await this.#client.sendOnOrder(this.order, "report", body, { isBackground: true });
         return;
       } catch (error) {
         if (error instanceof Unavailable) continue;

@@ -17,6 +17,10 @@ export class Memory {
   readonly unanswered = new Recent<string[]>();
   /** By intent: whether a call has returned its result. */
   readonly wasReturned = new Recent<boolean>();
+  /** By intent: the call that got the outcome of a connector or a worker. */
+  readonly receivers = new Recent<string>();
+  /** By intent: the last of the calls that waited for it, and now take turns to write. */
+  readonly queues = new Recent<Promise<unknown>>();
   /** By resource, trigger and action: the function that is guarded under them without a scope. */
   readonly unscoped = new Recent<unknown>();
 }

@@ -8,37 +8,50 @@ import type { Client } from "../client/client.js";
 import { type Intent, OPEN_PHASES, type Order } from "../client/models.js";
 import { duration } from "../client/settings.js";
 import { randomKey, type Request } from "../client/transport.js";
-import { GateError, Unavailable } from "../errors.js";
-import { canonical, isPlainObject } from "../json.js";
+import { GateError, Refused, Unavailable } from "../errors.js";
+import { canonical, isPlainObject, same } from "../json.js";
 import type { AnyCall } from "./call.js";
 import type { Memory } from "./memory.js";
+import { belongsToAnother } from "./ownership.js";
 
 /** The reason of a cancellation after which the same call may ask again. */
 export const ABANDONED = "the agent's run no longer waits for it";
+export const DENIED = "the call was denied in the agent's run";
+export const LEFT_BEHIND = "the conversation went on without the call";
 
 /** How many unanswered claims of equal calls are kept. */
 const NONCES_MAX = 100;
 
 export interface Submitted {
   intent: Intent;
-  order: Order | undefined;
+  order?: Order | undefined;
+  hasJoined: boolean;
 }
 
-/** The first intent under the call's key that was neither a declared failure nor abandoned. */
+/** Under a key, it skips declared failures, abandoned intents and the writes of other calls. */
 export async function submit(
   client: Client,
   memory: Memory,
   call: AnyCall,
   options: Partial<Request>,
 ): Promise<Submitted> {
+  if (call.resumes) return { intent: await client.intent(call.resumes), hasJoined: false };
   const { body, key } = call.request(client.transport.access.apiKey);
-  let submitted = await client.sendSubmit(body, { ...options, key: key ?? randomKey() });
-  while (key !== undefined && (await mayAskAgain(client, submitted.intent))) {
+  const paused = await pausedIntent(client, call);
+  let submitted: Submitted = paused
+    ? { intent: paused, hasJoined: false }
+    : await client.sendSubmit(body, { ...options, key: key ?? randomKey() });
+  while (
+    key !== undefined &&
+    ((await mayAskAgain(client, submitted.intent)) ||
+      (await belongsToAnother(client, memory, call, submitted)))
+  ) {
     // Every process derives the same key, so the retries of one failure are one call.
     submitted = await client.sendSubmit(body, { ...options, key: `${key}#${submitted.intent.id}` });
   }
   const { id, phase } = submitted.intent;
-  if (OPEN_PHASES.some((open) => open === phase)) memory.wasReturned.set(id, false);
+  if (!submitted.hasJoined && OPEN_PHASES.some((open) => open === phase))
+    memory.wasReturned.set(id, false);
   return submitted;
 }
 
@@ -71,6 +84,26 @@ export async function submitAndClaim(client: Client, memory: Memory, call: AnyCa
     }
     throw error;
   }
+}
+
+/** The intent that a paused state names, if it is that of this very call. */
+export async function pausedIntent(client: Client, call: AnyCall): Promise<Intent | undefined> {
+  if (call.pausedFor === undefined) return undefined;
+  const intent = await client.intent(call.pausedFor).catch((error: unknown) => {
+    if (error instanceof Refused && [403, 404].includes(error.status)) return undefined;
+    throw error;
+  });
+  const { body } = call.request(client.transport.access.apiKey);
+  const names = ["resource", "trigger", "action", "metadata"] as const;
+  if (!intent || !names.every((name) => same(body[name], intent.raw[name]))) return undefined;
+  return same(await submittedPayload(client, intent), call.payload) ? intent : undefined;
+}
+
+/** The payload before any revision. */
+export async function submittedPayload(client: Client, intent: Intent): Promise<unknown> {
+  if (intent.revision === 1) return intent.payload;
+  const first = await client.request("GET", `/v1/intents/${intent.id}/revisions/1`);
+  return (first as { payload: unknown }).payload;
 }
 
 export function wasAbandoned({ phase, raw }: Intent): boolean {

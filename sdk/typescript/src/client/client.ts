@@ -380,11 +380,11 @@ export class Client {
   /** @internal The intent in its current phase, and its order if the request has claimed it. */
   async sendSubmit(body: wire.SubmitRequest, options: Partial<Request>) {
     const request = { ...options, method: "POST", path: "/v1/intents", mayLookUp: true };
-    const { intent, order, isEarlier } = await this.transport
+    const { intent, order, isEarlier, hasJoined } = await this.transport
       .send({ ...request, body: JSON.stringify(body) }, readSubmitted)
       .catch((error: unknown) => this.#throwSpecific(error));
-    if (order || !isEarlier) return { intent, order };
-    return { intent: await this.intent(intent.id, { signal: options.signal }), order };
+    if (order || !isEarlier) return { intent, order, hasJoined };
+    return { intent: await this.intent(intent.id, { signal: options.signal }), order, hasJoined };
   }
 
   /** @internal Needs no key: the gate answers a repeated heartbeat or report like the first. */
@@ -460,7 +460,8 @@ function readSubmitted(response: Response) {
   const intent = new Intent(answer, response.endpoint);
   const order = claimed ? new Order(claimed, intent.id) : undefined;
   if (order?.runBy === "gate") throw new Malformed("the order is not for the caller");
-  return { intent, order, isEarlier: response.isReplay || answer.joined === true };
+  const hasJoined = answer.joined === true;
+  return { intent, order, isEarlier: response.isReplay || hasJoined, hasJoined };
 }
 
 function stringify(body: unknown): string {

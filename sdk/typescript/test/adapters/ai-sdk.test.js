@@ -177,3 +177,27 @@ test("the calls that every integration is compared on get the expected decisions
     assert.deepEqual((await gate.intent((await intents())[0].id)).payload, call.arguments);
   }
 });
+
+test("a reused call id is a new write although the history was pruned", async () => {
+  let writes = 0;
+  const { gate, intents } = await newAgent(dev);
+  const guarded = settings(gate, "allow.notes", { execute: () => ++writes });
+  const request = { ...guarded, model: scripted([ARGS], () => "call_0"), messages: [USER] };
+  await generateText(request);
+  await generateText(request);
+  assert.deepEqual([writes, (await intents()).length], [2, 2]);
+});
+
+test("a call that is denied, or that the chat has left behind, is withdrawn", async () => {
+  for (const approved of [false, true]) {
+    const { gate } = await newAgent(dev);
+    const guarded = settings(gate, "hold.notes", { execute: never });
+    const paused = await generateText({ ...guarded, model: scripted([ARGS]), messages: [USER] });
+    const { approvalId, reason } = paused.content.at(-1);
+    const content = [{ type: "tool-approval-response", approvalId, approved }];
+    const messages = [USER, ...paused.responseMessages, { role: "tool", content }];
+    if (approved) messages.push(USER);
+    await Promise.allSettled([generateText({ ...guarded, model: scripted([]), messages })]);
+    assert.equal((await gate.intent(reason)).phase, "cancelled");
+  }
+});

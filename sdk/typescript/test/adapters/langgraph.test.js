@@ -183,3 +183,16 @@ test("an error message or an interrupt of the tool leaves the call in doubt", as
     assert.match(messages.at(-1).content, /In doubt/);
   }
 });
+
+test("a call that a resume denies is withdrawn", async () => {
+  const { gate, intents } = await newAgent(dev);
+  const tools = [guardTool(gate, write(never), "hold.notes")];
+  const agent = createAgent({
+    model: new Scripted([ARGS]),
+    tools,
+    checkpointer: new MemorySaver(),
+  });
+  await agent.invoke(INPUT, THREAD);
+  await agent.invoke(new Command({ resume: { decisions: [{ type: "reject" }] } }), THREAD);
+  assert.equal((await intents())[0].phase, "cancelled");
+});

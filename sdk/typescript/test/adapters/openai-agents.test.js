@@ -14,7 +14,7 @@ setTracingDisabled(true);
 const dev = await startGate();
 const DEFINITION = { name: "write", description: "Writes.", parameters: schema };
 
-function scripted(calls) {
+function scripted(calls, newId = randomUUID) {
   return {
     async getResponse({ input }) {
       const results = [input].flat().filter(({ type }) => type === "function_call_result");
@@ -30,7 +30,7 @@ function scripted(calls) {
           ]
         : calls.map((args) => ({
             type: "function_call",
-            callId: randomUUID(),
+            callId: newId(),
             name: "write",
             arguments: JSON.stringify(args),
           }));
@@ -134,4 +134,32 @@ test("a finished tool, or one with an output schema, is refused", () => {
     const options = { resource: "allow.notes", conversation: "c1" };
     assert.throws(() => guardedTool(dev.agent, options, refused), { name: "Misconfigured" });
   }
+});
+
+test("each run that reuses a call id writes once, however often it is resumed", async () => {
+  let writes = 0;
+  const agent = agentWith(
+    (await newAgent(dev)).gate,
+    { resource: "hold.notes" },
+    { execute: () => ++writes },
+  );
+  agent.model = scripted([ARGS], () => "call_0");
+  for (const expected of [1, 2]) {
+    const paused = await run(agent, "Write.");
+    await dev.reviewer.approve(intentIdOf(paused, paused.interruptions[0]), { repeat: true });
+    for (let resumes = 0; resumes < 2; resumes++) {
+      const state = await RunState.fromString(agent, paused.state.toString());
+      state.approve(state.getInterruptions()[0]);
+      assert.equal((await run(agent, state)).finalOutput, `${expected}`);
+    }
+  }
+});
+
+test("a rejected call is withdrawn when its run continues", async () => {
+  const { gate, intents } = await newAgent(dev);
+  const agent = agentWith(gate, { resource: "hold.notes" }, { execute: never });
+  const state = await RunState.fromString(agent, (await run(agent, "Write.")).state.toString());
+  state.reject(state.getInterruptions()[0]);
+  await run(agent, state);
+  assert.equal((await intents())[0].phase, "cancelled");
 });

@@ -43,6 +43,17 @@ export function testAdapter(dev, framework) {
     );
   });
 
+  test("equal calls in one turn each write", async () => {
+    const { start, writes } = await setUp(ALLOW);
+    await start("c1", [ARGS, ARGS, ARGS]);
+    assert.equal(writes.length, 3);
+  });
+
+  test("a replay leaves a JSON result as it is", async () => {
+    const { start } = await setUp({ ...ALLOW, key: "k" }, () => ({ id: 7 }));
+    assert.equal((await start("c1")).told, (await start("c2")).told);
+  });
+
   test("a held call pauses the run, and a replay of its resume writes nothing", async () => {
     const { start, resume, writes, intents } = await setUp(HOLD);
     const paused = await start();

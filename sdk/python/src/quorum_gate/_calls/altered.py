@@ -56,7 +56,7 @@ def originals(api: Api, call: Call) -> list[Call]:
 async def refuse_retry_of_doubt(api: Api, call: Call) -> None:
     """Raises `InDoubt` if a write without an outcome left its arguments like these."""
     # A key of its own leads to its intent through `originals`.
-    if not _doubts or not call.join or (call.key is not None and not call.origin.is_tool_call):
+    if not _doubts or call.join is False or call.has_own_key:
         return
     if all(resource != call.resource for resource, _ in _doubts.copy().values()):
         return

@@ -1,8 +1,7 @@
 """The forms in which a call may have been submitted before, though it looks different now.
 
 Invariant: a form differs from its call only in generated values, in what its own write changed,
-and in its marks. An approval for another owner or place is used only under a key that names exactly
-one call, and never for another target.
+and in digests that do not contradict those of the call.
 """
 
 from __future__ import annotations
@@ -13,19 +12,19 @@ from typing import Any
 
 from .._api import Api
 from .._json import same
-from .._origin import seal, unpack_digests
+from .._origin import digests_in, main_digest, seal
 from .._values.fields import with_values_of
 from ..call import Call
 from ..errors import InDoubt, Misconfigured
 from ..models import Intent
-from . import altered, target_digest
+from . import altered
 from .settling import settled
 
 # None stands for the newest intents in any phase.
 _ALL_PHASES = ("held", "allowed", "claimed", "in_doubt", None)
 _OPEN_PHASES = ("held", "allowed", "claimed", "in_doubt")
-# The members of `Origin` that have digests of their own, in the order in which the SDK gained them.
-_MARKS = ("owner", "place", "secrets", "target")
+_PART_LENGTH = 8
+_PARTS_MAX = 64
 
 
 @dataclass(frozen=True)
@@ -33,18 +32,27 @@ class Form:
     """The parts of a request that can differ between two submits of one call."""
 
     payload: Any
-    marks: Mapping[str, str]
-    """Digests of the call's origin, by name. Earlier versions of the SDK sent fewer."""
+    digests: Mapping[str, str]
 
-    def agrees_with(self, own: Form, names: Sequence[str] = _MARKS) -> bool:
+    @property
+    def settings(self) -> set[str] | None:
+        """A short digest of each setting. Those of earlier versions cannot be compared."""
+        _, dot, parts = self.digests.get("origin", "").partition(".")
+        starts = range(0, len(parts), _PART_LENGTH)
+        return {parts[at : at + _PART_LENGTH] for at in starts} if dot else None
+
+    def has_settings_of(self, own: Form) -> bool:
+        """A client that connects on first use gains settings without becoming another client."""
+        theirs, ours = self.settings or set(), own.settings or set()
+        return theirs <= ours or ours <= theirs
+
+    def agrees_with(self, own: Form, any_owner: bool = False) -> bool:
         """Whether no digest says that this is another call than `own`."""
-        return all(
-            target_digest.agree(mark, own.marks.get(name, ""))
-            if name == "target"
-            else mark == own.marks.get(name)
-            for name, mark in self.marks.items()
-            if name in names
-        )
+        names = {"secrets"} if any_owner else {"secrets", "owner", "run"}
+        if self.settings is None:
+            names &= self.digests.keys() & own.digests.keys()
+        is_equal = all(self.digests.get(name) == own.digests.get(name) for name in names)
+        return is_equal and self.has_settings_of(own)
 
 
 def origin_digest(secret: str, call: Call) -> str | None:
@@ -57,7 +65,7 @@ def origin_digest(secret: str, call: Call) -> str | None:
 def repeated_phases(call: Call) -> list[str]:
     """The phases in which a call may repeat an intent that has another form."""
     origin = call.origin
-    if not call.join or not (origin.generated or origin.owner):
+    if call.join is False or not origin.generated:
         return []
     if call.hold == "tell" or origin.is_told:
         return ["held", "allowed", "in_doubt"]
@@ -65,10 +73,10 @@ def repeated_phases(call: Call) -> list[str]:
 
 
 def may_miss_join(call: Call) -> bool:
-    """Whether its marks may keep the gate from joining it to an open call that it repeats."""
+    """Whether its digests may keep the gate from joining it to an open call that it repeats."""
     origin = call.origin
-    is_found_by_key = call.key is not None and not origin.is_tool_call
-    return call.join and not is_found_by_key and any((origin.place, origin.secrets, origin.target))
+    may_differ = any((origin.is_tool_call, origin.settings, origin.secrets))
+    return call.join is not False and not call.has_own_key and may_differ
 
 
 async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Form:
@@ -88,8 +96,7 @@ async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Fo
             is_repeat = is_equal or "in_doubt" in repeated
         else:
             # What policy allowed at once is about to be written by its own caller.
-            was_held = any(reason.outcome == "hold" for reason in intent.reasons)
-            is_repeat = agrees and (is_equal or (was_held and intent.phase in repeated))
+            is_repeat = agrees and (is_equal or (intent.was_held and intent.phase in repeated))
         if is_repeat:
             return form
     return own
@@ -100,32 +107,68 @@ async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
     own, origin = own_form(api, call), call.origin
     for original in altered.originals(api, call):
         yield own_form(api, original)
-    if "target" in own.marks and len(own.marks) > 1:
-        yield Form(own.payload, {name: v for name, v in own.marks.items() if name != "target"})
-    if "owner" in own.marks and len(own.marks) > 1:
-        yield Form(own.payload, {"owner": own.marks["owner"]})
-    if own.marks:
-        yield Form(own.payload, {})
-    may_change_owner = origin.is_tool_call and origin.has_unique_key
-    if not (origin.generated or may_change_owner):
-        return
+    # The first version of the SDK sent only these.
+    first = {n: digest for n in ("origin", "twin") if (digest := main_digest(own.digests, n))}
+    if first != own.digests:
+        yield Form(own.payload, first)
+    is_resumed = origin.is_tool_call and origin.has_unique_key
     elsewhere = None
     async for intent, form in _matches(api, call, _ALL_PHASES):
-        if form.agrees_with(own, ["secrets", "target"] if may_change_owner else _MARKS):
+        # A call that wrote nothing has neither an approval nor a result to give away.
+        if form.agrees_with(own, any_owner=is_resumed) or intent.raw.get("effect") == "none":
             yield form
-        elif may_change_owner and not form.agrees_with(own, ["target"]):
+        elif is_resumed and not form.has_settings_of(own):
             elsewhere = elsewhere or (intent, form)
     if elsewhere is not None:
         intent, form = elsewhere
-        secret = api.transport.settings.api_key
-        names = target_digest.differing(secret, origin.target, form.marks["target"])
+        parts = _parts(api.transport.settings.api_key, origin.settings)
+        names = [name for name, part in parts.items() if part not in (form.settings or ())]
         raise intent.explain(
             Misconfigured,
             f"the call of {call.action} was not run, because it was made with a tool that was "
-            f"built for another place or person (it differs in: {', '.join(names) or 'settings'}). "
+            f"built for another place or person (it differs in: {', '.join(names)}). "
             "Resume the run with that tool. If both write to the same place, set scope= on the "
             "adapter for future runs",
         )
+
+
+async def unused_approval(api: Api, call: Call, own: Form, twins: Sequence[Intent] | None) -> str:
+    """Advice if an equal call with another inferred scope is approved. Raises if they look alike.
+
+    Otherwise a program that builds new objects for each attempt would ask for approvals forever.
+    """
+    if not is_repeated_by_caller(call) or not (call.origin.presumed or call.origin.settings):
+        return ""
+    name = "twin" if "twin" in own.digests else "origin"
+    digest, approved = (name, main_digest(own.digests, name)), []
+    for phase in ("held", "allowed"):
+        async for row in api.twins.marked(call.resource, call.action, digest, phase, twins):
+            intent = await api.intent(row.id)
+            form = Form(await submitted_payload(api, intent), digests_in(intent.raw["metadata"]))
+            if form == own:
+                return ""
+            if intent.phase == "allowed" and intent.was_held and same(form.payload, own.payload):
+                approved.append((intent, form))
+    for intent, form in approved:
+        if not call.origin.is_tool_call and form.settings == own.settings and form.agrees_with(own):
+            raise intent.explain(
+                Misconfigured,
+                "an equal call is approved, but it was made with other objects, and the SDK cannot "
+                "tell whether they write to the same place. Say where the call writes, as "
+                'scope="{self.region}", or pass scope="" if that is always the same place',
+            )
+    return "".join(
+        f" (An equal call with other settings is approved, {intent.id}. If this call repeats it, "
+        "the program has to set scope=)"
+        for intent, _ in approved[:1]
+    )
+
+
+def is_repeated_by_caller(call: Call) -> bool:
+    """Whether only an equal call can use its approval, because it neither waits nor has a key."""
+    if call.join is False or call.key is not None:
+        return call.join is not False and call.origin.is_told
+    return call.hold != "wait" or call.timeout is not None
 
 
 async def ended_under_older_key(api: Api, call: Call) -> tuple[Intent, Form] | None:
@@ -135,7 +178,10 @@ async def ended_under_older_key(api: Api, call: Call) -> tuple[Intent, Form] | N
     """
     own = own_form(api, call)
     async for intent, form in _matches(api, call, [None]):
-        if "target" in form.marks or intent.phase in _OPEN_PHASES:
+        if (
+            form.digests.get("origin") != main_digest(form.digests, "origin")
+            or intent.phase in _OPEN_PHASES
+        ):
             break
         if form.agrees_with(own):
             return intent, form
@@ -146,17 +192,17 @@ async def unstarted(api: Api, call: Call) -> list[Intent]:
     """The intents of a call that are held or allowed, found without submitting it."""
     own = own_form(api, call)
     found = [match async for match in _matches(api, call, ("held", "allowed"))]
-    # The owner and the place of a paused run may have changed since it made the call.
-    for names in [_MARKS, ["secrets"]] if call.origin.has_unique_key else [_MARKS]:
-        if intents := [intent for intent, form in found if form.agrees_with(own, names)]:
-            return intents
-    return []
+    # The owner and the settings of a paused run may have changed since it made the call.
+    secrets = own.digests.get("secrets")
+    alike = [intent for intent, form in found if form.digests.get("secrets", secrets) == secrets]
+    equal = [intent for intent, form in found if form.agrees_with(own)]
+    return equal or (alike if call.origin.has_unique_key else [])
 
 
 async def is_overtaken(api: Api, intent_id: str) -> bool:
     """Whether a later write with the same origin has succeeded."""
     raw = (await api.intent(intent_id)).raw
-    digest = ("origin", unpack_digests(raw.get("metadata")).get("origin"))
+    digest = ("origin", main_digest(digests_in(raw.get("metadata")), "origin"))
     async for row in api.twins.marked(raw["resource"], raw.get("action"), digest, None, None):
         if row.id == intent_id or row.phase == "succeeded":
             return row.id != intent_id
@@ -165,11 +211,25 @@ async def is_overtaken(api: Api, intent_id: str) -> bool:
 
 def own_form(api: Api, call: Call) -> Form:
     secret, origin = api.transport.settings.api_key, call.origin
-    parts = {"owner": origin.owner, "place": origin.place, "secrets": origin.secrets}
-    marks = {name: seal(secret, part) for name, part in parts.items() if part}
-    if origin.target:
-        marks["target"] = target_digest.digest(secret, origin.target)
-    return Form(call.arguments, marks)
+    parts = {"owner": origin.owner, "run": origin.run, "secrets": origin.secrets}
+    digests = {name: seal(secret, part) for name, part in parts.items() if part}
+    text = origin_digest(secret, call) or ""
+    if origin.settings or origin.owner:
+        text += "." + "".join(_parts(secret, origin.settings).values())
+    if text:
+        digests["origin"] = text
+    # Under a key of its own, a retry from another origin is refused by the gate.
+    if origin.presumed and not call.has_own_key:
+        digests["twin"] = seal(secret, call.scope, origin.known, call.trigger, call.arguments)
+    return Form(call.arguments, digests)
+
+
+def _parts(secret: str, settings: Mapping[str, Any]) -> dict[str, str]:
+    """Settings beyond the limit share one part, and so have to be equal."""
+    items = sorted(settings.items())
+    if rest := items[_PARTS_MAX:]:
+        items[_PARTS_MAX:] = [("other settings", rest)]
+    return {name: seal(secret, name, value)[:_PART_LENGTH] for name, value in items}
 
 
 async def _matches(
@@ -180,14 +240,13 @@ async def _matches(
         rows = api.twins.marked(call.resource, call.action, ("origin", digest), phase, twins)
         async for row in rows:
             intent = await api.intent(row.id)
-            submitted = await _submitted_payload(api, intent)
+            submitted = await submitted_payload(api, intent)
             payload = with_values_of(submitted, call.arguments, call.origin.generated)
             if intent.raw.get("trigger") == call.trigger and same(payload, submitted):
-                digests = unpack_digests(intent.raw.get("metadata"))
-                yield intent, Form(payload, {n: digests[n] for n in _MARKS if n in digests})
+                yield intent, Form(payload, digests_in(intent.raw.get("metadata")))
 
 
-async def _submitted_payload(api: Api, intent: Intent) -> Any:
+async def submitted_payload(api: Api, intent: Intent) -> Any:
     if intent.revision == 1:
         return intent.raw.get("payload")
     return (await api.request("GET", f"/v1/intents/{intent.id}/revisions/1")).get("payload")

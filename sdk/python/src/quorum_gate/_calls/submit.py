@@ -9,13 +9,13 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from .._api import Api, header_key
 from .._bodies import intent_body, submit_members
 from .._lease import RETRYABLE
-from .._origin import MEMBER, pack_digests, seal
+from .._origin import MEMBER, seal
 from .._transport import random_key
 from ..call import Call
 from ..errors import InDoubt, KeyReused, Refused
@@ -27,38 +27,53 @@ from .earlier import (
     ended_under_older_key,
     first_form,
     may_miss_join,
-    origin_digest,
     other_forms,
     own_form,
     repeated_phases,
+    unused_approval,
 )
+from .ownership import belongs_to_another
 from .settling import settled
 from .withdrawal import was_abandoned
 
 
-async def submit(api: Api, call: Call, claim: Claim | None = None) -> tuple[Intent, Form]:
-    """The call's intent, and the form in which the call was submitted.
+@dataclass(frozen=True)
+class Submitted:
+    intent: Intent
+    payload: Any
+    """As it was first submitted."""
+    has_joined: bool = False
+    advice: str = ""
+    """For the message of `Held`."""
 
-    That is the first intent under its key that has not ended in a declared failure or been
-    abandoned. If the submit has claimed it, `claim` has the order afterwards.
+
+async def submit(api: Api, call: Call, claim: Claim | None = None) -> Submitted:
+    """Finds or creates the call's intent. If that has claimed it, `claim` has the order afterwards.
+
+    Under a key, it skips declared failures, abandoned intents and the writes of other calls.
     """
+    if call.origin.intent_id is not None:
+        return Submitted(await api.intent(call.origin.intent_id), call.arguments)
     settings, key = api.transport.settings, call.idempotency_key
     await background.wait_for_equal(call, settings.timeout)
     await altered.refuse_retry_of_doubt(api, call)
     ended = await ended_under_older_key(api, call) if call.origin.may_have_older_key else None
     if ended is not None and not await _is_retryable(api, ended[0]):
-        return ended
+        return Submitted(ended[0], ended[1].payload)
     if key is not None and call.scope:
         key = f"{key}{seal(settings.api_key, call.scope)}"
     first_key = random_key() if key is None else header_key(key)
-    intent, form = await _Submit(api, call, first_key, claim).in_any_form()
-    while key is not None and await _is_retryable(api, intent):
-        # Every process derives the same key, so the retries of one failure are one call.
-        next_key = header_key(f"{key}#{intent.id}")
-        intent, form = await _Submit(api, call, next_key, claim).in_any_form()
-    if intent.phase in OPEN_PHASES:
-        api.was_returned[intent.id] = False
-    return intent, form
+    found = await _Submit(api, call, first_key, claim).in_any_form()
+    while key is not None and (
+        await _is_retryable(api, found.intent)
+        or await belongs_to_another(api, call, found.intent, found.has_joined)
+    ):
+        # Every process derives the same key, so the retries of one call stay one call.
+        next_key = header_key(f"{key}#{found.intent.id}")
+        found = await _Submit(api, call, next_key, claim).in_any_form()
+    if found.intent.phase in OPEN_PHASES and not found.has_joined:
+        api.was_returned[found.intent.id] = False
+    return found
 
 
 async def _is_retryable(api: Api, intent: Intent) -> bool:
@@ -80,7 +95,7 @@ class _Submit:
     key: str
     claim: Claim | None
 
-    async def in_any_form(self) -> tuple[Intent, Form]:
+    async def in_any_form(self) -> Submitted:
         api, call, twins = self.api, self.call, None
         if self._leaves_search_to_gate():
             try:
@@ -90,45 +105,40 @@ class _Submit:
             except Refused as error:
                 twins = await api.twins.named_by(error)
         form = await first_form(api, call, twins)
+        advice = await unused_approval(api, call, form, twins)
         try:
-            return await self._after_search(form, twins), form
+            return replace(await self._after_search(form, twins), advice=advice)
         except KeyReused:
             async for form in other_forms(api, call):
                 with suppress(KeyReused):
-                    return await self._after_search(form, None), form
+                    return await self._after_search(form, None)
             raise
 
     def _leaves_search_to_gate(self) -> bool:
-        may_be_repeat = bool(repeated_phases(self.call))
+        call = self.call
         # With generated defaults, a repeat has another payload and so is no twin.
-        if may_be_repeat and self.call.origin.generated:
+        if call.join is False or call.has_own_key or repeated_phases(call):
             return False
-        may_be_retry = (self.call.join and self._has_twin_mark()) or may_miss_join(self.call)
-        return (may_be_repeat or may_be_retry) and self.api.twins.are_known_to_gate()
+        may_be_retry = bool(call.origin.presumed) or may_miss_join(call)
+        return may_be_retry and self.api.twins.are_known_to_gate()
 
-    def _has_twin_mark(self) -> bool:
-        # Under a key of its own, a retry from another origin is refused by the gate.
-        origin = self.call.origin
-        return bool(origin.presumed) and (origin.is_tool_call or self.call.key is None)
-
-    async def _unless_twins(self, form: Form) -> tuple[Intent, Form]:
-        intent, is_earlier = await self._send(form, refuse_twins=True)
+    async def _unless_twins(self, form: Form) -> Submitted:
+        found, is_earlier = await self._send(form, refuse_twins=True)
         # The gate replays an answer without looking for twins.
-        if is_earlier and intent.phase in ("held", "allowed"):
+        if is_earlier and found.intent.phase in ("held", "allowed"):
             await self._refuse_doubtful_retry(form, None)
-        return intent, form
+        return found
 
-    async def _after_search(self, form: Form, twins: Sequence[Intent] | None) -> Intent:
+    async def _after_search(self, form: Form, twins: Sequence[Intent] | None) -> Submitted:
         await self._refuse_doubtful_retry(form, twins)
         return (await self._send(form, refuse_twins=False))[0]
 
     async def _refuse_doubtful_retry(self, form: Form, twins: Sequence[Intent] | None) -> None:
         """A retry may come with a new connection, or from a new process, and so would not join."""
         api, call = self.api, self.call
-        if not call.join or not self._has_twin_mark():
+        if call.join is False or "twin" not in form.digests:
             return
-        digests = self._digests(form)
-        for row in await api.twins.find(call.resource, call.action, digests["twin"], twins):
+        for row in await api.twins.find(call.resource, call.action, form.digests["twin"], twins):
             twin = await api.intent(row.id)
             # This may be the attempt that got no answer. The submit joins it, and gets its order.
             if self.claim and self.claim.is_repeat and twin.raw["metadata"] == self._metadata(form):
@@ -137,7 +147,7 @@ class _Submit:
             if twin.phase in ("claimed", "in_doubt"):
                 raise twin.explain(InDoubt, "an equal call, which this may repeat, has no outcome")
 
-    async def _send(self, form: Form, refuse_twins: bool) -> tuple[Intent, bool]:
+    async def _send(self, form: Form, refuse_twins: bool) -> tuple[Submitted, bool]:
         call = self.call
         if self.claim is not None and not self.claim.is_wanted:
             raise asyncio.CancelledError
@@ -148,19 +158,11 @@ class _Submit:
         body["payload"] = form.payload
         if (metadata := self._metadata(form)) is not None:
             body["metadata"] = metadata
-        body |= submit_members(call.action, call.expires_in, call.join)
-        return await self.api.send_submit(body, self.key, self.claim, refuse_twins)
+        body |= submit_members(call.action, call.expires_in, call.join is not False)
+        answer = await self.api.send_submit(body, self.key, self.claim, refuse_twins)
+        intent, is_earlier, has_joined = answer
+        return Submitted(intent, form.payload, has_joined), is_earlier
 
     def _metadata(self, form: Form) -> Mapping[str, Any] | None:
-        own, digests = self.call.metadata, self._digests(form)
-        return {**(own or {}), MEMBER: pack_digests(digests)} if digests else own
-
-    def _digests(self, form: Form) -> dict[str, str]:
-        secret, call, digests = self.api.transport.settings.api_key, self.call, {}
-        if digest := origin_digest(secret, call):
-            digests["origin"] = digest
-        digests |= form.marks
-        if self._has_twin_mark():
-            known = call.origin.known
-            digests["twin"] = seal(secret, call.scope, known, call.trigger, form.payload)
-        return digests
+        own = self.call.metadata
+        return {**(own or {}), MEMBER: form.digests} if form.digests else own

@@ -16,8 +16,8 @@ from typing import Any
 from .._json import SCALARS, encode, same
 from ..errors import Misconfigured, Unencodable
 from .fields import Path, keep_unset
-from .objects import masked_in
 from .restore import MISSING, Mismatch, restore, with_first_values
+from .secrets import masked_in
 
 # What frameworks hand to tools besides the model's arguments, by top-level package and class.
 _CONTEXTS = {

@@ -1,4 +1,7 @@
-"""What CrewAI does not tell a tool: which call this is, and which values the model left out."""
+"""What CrewAI does not tell a tool: which call this is, and which values the model left out.
+
+All uses of CrewAI that are not public are here. None of them changes CrewAI itself.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,8 @@ class History:
     """The gated calls of one attempt of an agent at its task.
 
     An equal call is a repeat, unless it has succeeded and another write has followed it, as in
-    on, off, on. Without `join`, it is also new if the first is running or has succeeded.
+    on, off, on. It is also new while the first is running, unless `join` is true, and after the
+    first has succeeded if `join` is false.
     A retry of the task starts a new history, and so arrives at the same keys again.
     """
 
@@ -49,12 +53,16 @@ class History:
         self._last_written: str | None = None
 
     @contextmanager
-    def running(self, call: str, identity: list[object], join: bool) -> Iterator[_Entry]:
+    def running(self, call: str, identity: list[object], join: bool | None) -> Iterator[_Entry]:
         """`call` is the same for equal calls. `identity` names the first of them."""
         with _lock:
             entry = self._entries.setdefault(call, _Entry(identity, 1))
             is_overtaken = entry.has_succeeded and self._last_written != call
-            if is_overtaken or (not join and (entry.has_succeeded or entry.is_running)):
+            if (
+                is_overtaken
+                or (entry.is_running and not join)
+                or (entry.has_succeeded and join is False)
+            ):
                 entry = self._entries[call] = _Entry(entry.identity, entry.round + 1)
             entry.is_running = True
         try:

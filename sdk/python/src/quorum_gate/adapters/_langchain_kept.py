@@ -18,11 +18,13 @@ from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.base import BaseCheckpointSaver, CheckpointTuple
 from langgraph.prebuilt.tool_node import ToolRuntime
 
-from ._langchain_turn import is_sent
+from ._langchain_internals import (
+    CHANNELS_OF_UNFINISHED_TASKS,
+    RESULT_CHANNEL,
+    checkpointer_of,
+    is_sent,
+)
 from ._tool_call import log
-
-_CHANNEL = "__return__"
-_OF_UNFINISHED_TASKS = ("__interrupt__", "__resume__", "__error__")
 
 
 class Kept:
@@ -33,7 +35,7 @@ class Kept:
         self._saver: BaseCheckpointSaver[Any] | None = None
         if info is None or info.thread_id is None or is_sent(config):
             return
-        self._saver = config.get("configurable", {}).get("__pregel_checkpointer")
+        self._saver = checkpointer_of(config)
         self._task_id = info.task_id
         self._id = str(uuid.uuid5(uuid.NAMESPACE_OID, json.dumps(position)))
         self._checkpoint: RunnableConfig = {
@@ -70,11 +72,13 @@ class Kept:
         return result
 
     def _writes(self, result: Any) -> list[tuple[str, Any]]:
-        return [(_CHANNEL, [self._task_id, result])]
+        return [(RESULT_CHANNEL, [self._task_id, result])]
 
     def _found_in(self, saved: CheckpointTuple) -> list[Any]:
         writes = saved.pending_writes or ()
-        finished = {task for task, channel, _ in writes if channel not in _OF_UNFINISHED_TASKS}
+        finished = {
+            task for task, channel, _ in writes if channel not in CHANNELS_OF_UNFINISHED_TASKS
+        }
         kept = [value for task, _, value in writes if task == self._id]
         return [result for task, result in kept if task not in finished]
 

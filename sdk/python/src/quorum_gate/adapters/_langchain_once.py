@@ -8,10 +8,8 @@ from contextlib import contextmanager
 from typing import Any
 
 from langchain_core.tools import BaseTool, ToolException
-from langchain_core.tools.base import _handle_tool_error
 
 from ..errors import NotDone
-from ._langchain_subagents import functions_of
 from ._schema import Schema
 from ._subagents import passing_gate
 
@@ -37,7 +35,9 @@ class Once:
 
         def handle(error: ToolException) -> Any:
             self.handled_error = error
-            return _handle_tool_error(error, flag=flag)
+            if flag is True:
+                return error.args[0] if error.args else "Tool execution error"
+            return flag(error) if callable(flag) else flag
 
         self._original = self._original.model_copy(update={"handle_tool_error": handle})
 
@@ -62,7 +62,7 @@ class Once:
     @contextmanager
     def _running(self) -> Iterator[None]:
         try:
-            with passing_gate(functions_of(self._original)):
+            with passing_gate([self._original.name]):
                 yield
         except Exception as error:
             self.error = error

@@ -1,23 +1,23 @@
-"""Tells `_subagents` of every tool that a model starts in LangChain.
-
-A subagent makes tools of its own from the same functions, so only a callback sees them all.
-"""
+"""Tells `_subagents` of the tools that models start inside a gated LangChain run."""
 
 from __future__ import annotations
 
-import inspect
+import functools
 import threading
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Any
 
 from langchain_core.callbacks import BaseCallbackHandler
-from langchain_core.runnables.config import RunnableConfig, var_child_runnable_config
+from langchain_core.runnables.config import var_child_runnable_config
 from langchain_core.tools import BaseTool
 from langchain_core.tracers.context import register_configure_hook
+from langgraph.prebuilt.tool_node import ToolCallRequest
 
 from .._recent import Recent
-from ._subagents import Gated, check_start
+from ._langchain_internals import graph_run
+from ._subagents import Gated, check_start, inside_tool_call
 
 _GRAPH_RUNS_MAX = 256
 
@@ -41,12 +41,25 @@ def functions_of(tool: BaseTool | None) -> list[object]:
     return [function for function in found if function is not None] or [tool]
 
 
-def graph_run(config: RunnableConfig) -> object:
-    """An object that a run of a graph shares with its subgraphs, and with no other run."""
-    return getattr((config.get("configurable") or {}).get("__pregel_runtime"), "control", None)
+def check_tool(request: ToolCallRequest) -> None:
+    """For a tool that a `ToolNode` is about to start."""
+    nearby = _graph_runs.get(_graph_run(), {}).values()
+    check_start(request.tool_call["name"], functions_of(request.tool), nearby)
+
+
+@contextmanager
+def watching_subagents(gated: Gated) -> Iterator[None]:
+    token = _callback().set(_ToolStarts())
+    try:
+        with inside_tool_call(gated):
+            yield
+    finally:
+        _callback().reset(token)
 
 
 class _ToolStarts(BaseCallbackHandler):
+    """Sees the tools of a subagent that has no `ToolNode`, though only by their names."""
+
     raise_error = True
     run_inline = True
     ignore_llm = ignore_chat_model = ignore_chain = ignore_retriever = ignore_custom_event = True
@@ -54,25 +67,14 @@ class _ToolStarts(BaseCallbackHandler):
     def on_tool_start(self, serialized: dict[str, Any], input_str: str, **details: Any) -> None:
         # Without an id, it is not a model's call but a step of the tool around it.
         if details.get("tool_call_id") is not None:
-            nearby = _graph_runs.get(_graph_run(), {}).values()
-            check_start(serialized["name"], functions_of(_starting_tool()), nearby)
+            check_start(serialized["name"], ())
 
 
-# As a default, the handler also reaches threads that have no context variables.
-_HANDLER = _ToolStarts()
-register_configure_hook(ContextVar("quorum_gate_tool_starts", default=_HANDLER), inheritable=False)
-
-
-def _starting_tool() -> BaseTool | None:
-    # A callback is told only the name, which unrelated agents may use for tools of their own.
-    frame = inspect.currentframe()
-    while frame is not None:
-        if frame.f_code.co_name in ("run", "arun"):
-            tool = frame.f_locals.get("self")
-            if isinstance(tool, BaseTool):
-                return tool
-        frame = frame.f_back
-    return None
+@functools.cache
+def _callback() -> ContextVar[Any]:
+    handler: ContextVar[Any] = ContextVar("quorum_gate_tool_starts", default=None)
+    register_configure_hook(handler, inheritable=False)
+    return handler
 
 
 def _graph_run() -> object:

@@ -11,7 +11,6 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import copy
-import functools
 import threading
 import weakref
 from collections import deque
@@ -25,7 +24,8 @@ from langchain_core.runnables import RunnableConfig
 from langgraph.prebuilt.tool_node import ToolCallRequest, ToolNode
 from langgraph.types import interrupt
 
-from ._langchain_subagents import graph_run
+from ._langchain_internals import graph_run, is_sent, task_run
+from ._langchain_subagents import check_tool
 
 # A gated call may never arrive: the node may have no free thread, or a wrapper may answer it.
 _ARRIVAL_SECONDS = 2.0
@@ -59,20 +59,13 @@ def turn_of(
     # A resumed task keeps its id, but is a new run for callbacks.
     run = getattr(config.get("callbacks"), "parent_run_id", None)
     key = (id(owner), task_id, run)
-    # A node may run several ToolNodes. They share a counter, which is new when the task resumes.
-    scratchpad = (config.get("configurable") or {}).get("__pregel_scratchpad")
-    task = (task_id, getattr(scratchpad, "interrupt_counter", run))
+    task = (task_id, task_run(config) or run)
     with _lock:
         if (turn := _turns.get(key)) is None:
             turn = _turns[key] = Turn(() if is_sent(config) else gated(), run, graph_run(config))
             turn._started = _tasks.setdefault(task, turn._started)
             _recent.append(turn)
         return turn
-
-
-def is_sent(config: RunnableConfig) -> bool:
-    """A task that `Send` started has only its own call, as those of `create_agent` do."""
-    return "__pregel_push" in (config.get("metadata") or {}).get("langgraph_path", ())
 
 
 class Turn:
@@ -181,8 +174,9 @@ def _is_denial(resume: object) -> bool:
 
 
 @contextmanager
-def _counted(node: ToolNode, request: ToolCallRequest) -> Iterator[None]:
+def around_tool(node: ToolNode, request: ToolCallRequest) -> Iterator[None]:
     """Counts a call that no middleware has seen as one without a gate."""
+    check_tool(request)
     info, call_id = getattr(request.runtime, "execution_info", None), request.tool_call["id"]
     with ExitStack() as stack:
         if info is not None and info.thread_id is not None:
@@ -191,27 +185,3 @@ def _counted(node: ToolNode, request: ToolCallRequest) -> Iterator[None]:
                 turn._admit(call_id)
                 stack.enter_context(turn.ungated_call(call_id))
         yield
-
-
-def _watch_tool_nodes() -> None:
-    """LangGraph does not tell a subagent of the other tools in the node around it."""
-    # These names are private. A version without them must not break the import of the adapter.
-    if not hasattr(ToolNode, "_execute_tool_sync") or not hasattr(ToolNode, "_execute_tool_async"):
-        return
-    execute, aexecute = ToolNode._execute_tool_sync, ToolNode._execute_tool_async
-
-    @functools.wraps(execute)
-    def counted(node: ToolNode, request: ToolCallRequest, *args: Any, **kwargs: Any) -> Any:
-        with _counted(node, request):
-            return execute(node, request, *args, **kwargs)
-
-    @functools.wraps(aexecute)
-    async def acounted(node: ToolNode, request: ToolCallRequest, *args: Any, **kwargs: Any) -> Any:
-        with _counted(node, request):
-            return await aexecute(node, request, *args, **kwargs)
-
-    ToolNode._execute_tool_sync = counted  # type: ignore[assignment]
-    ToolNode._execute_tool_async = acounted  # type: ignore[assignment]
-
-
-_watch_tool_nodes()

@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-import functools
 import threading
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
-from contextvars import ContextVar
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
-
-from agents.run import AgentRunner
 
 from .._origin import data_of
 from .._recent import Recent
@@ -33,19 +28,6 @@ class Turn:
 _lock = threading.Lock()
 # By intent, oldest first, with a hash of the conversation.
 _writes: Recent[str, tuple[int, Turn]] = Recent(size_max=_WRITES_MAX)
-# The session and the conversation id of each run around a tool, outermost first.
-_runs: ContextVar[tuple[tuple[Any, str | None], ...]] = ContextVar("quorum_gate_runs", default=())
-
-
-def current_sessions() -> tuple[str, ...]:
-    """The names of the conversations that this run, and the runs that started it, belong to."""
-    names = []
-    for session, conversation_id in _runs.get():
-        names.append(conversation_id)
-        # A session that a server stores has no id before its first use.
-        with suppress(AttributeError, ValueError):
-            names.append(session.session_id)
-    return tuple(str(name) for name in names if name is not None)
 
 
 def prompts_in(history: Sequence[Any]) -> list[Any]:
@@ -76,33 +58,3 @@ def is_followed(intent_id: str) -> bool:
         conversation, turn = _writes[intent_id]
         later = list(_writes.values())[list(_writes).index(intent_id) + 1 :]
     return any(one == conversation and turn.is_of_another_run(other) for one, other in later)
-
-
-@contextmanager
-def _inside_run(options: Mapping[str, Any]) -> Iterator[None]:
-    token = _runs.set((*_runs.get(), (options.get("session"), options.get("conversation_id"))))
-    try:
-        yield
-    finally:
-        _runs.reset(token)
-
-
-def _watch_sessions() -> None:
-    """Only the runner knows the session. Its `run_sync` calls `run`."""
-    run, run_streamed = AgentRunner.run, AgentRunner.run_streamed
-
-    @functools.wraps(run)
-    async def running(*args: Any, **options: Any) -> Any:
-        with _inside_run(options):
-            return await run(*args, **options)
-
-    @functools.wraps(run_streamed)
-    def streaming(*args: Any, **options: Any) -> Any:
-        with _inside_run(options):
-            return run_streamed(*args, **options)
-
-    AgentRunner.run = running  # type: ignore[method-assign]
-    AgentRunner.run_streamed = streaming  # type: ignore[method-assign]
-
-
-_watch_sessions()

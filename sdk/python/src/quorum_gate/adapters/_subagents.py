@@ -1,8 +1,7 @@
 """Keeps another agent from using a gated tool without the gate.
 
 A subagent may inherit its parent's tools, but not the middleware or capability that guards them.
-It may also run in a thread that has none of its parent's context variables. So while an agent's
-tool runs, no model in this process may start one of that agent's gated functions without the gate.
+Context variables show which runs a gated agent has started. Other runs are left alone.
 """
 
 from __future__ import annotations
@@ -24,7 +23,6 @@ class Gated:
     functions: Collection[object]
 
 
-_running: set[Gated] = set()
 _enclosing: ContextVar[tuple[Gated, ...]] = ContextVar("quorum_gate_gated_tools", default=())
 _passing: ContextVar[Collection[object]] = ContextVar("quorum_gate_passing_tool", default=())
 
@@ -32,13 +30,10 @@ _passing: ContextVar[Collection[object]] = ContextVar("quorum_gate_passing_tool"
 @contextmanager
 def inside_tool_call(gated: Gated) -> Iterator[None]:
     """In the block these tools may not start, except through `passing_gate`."""
-    own = Gated(gated.names, gated.functions)
-    token = _enclosing.set((*_enclosing.get(), own))
-    _running.add(own)
+    token = _enclosing.set((*_enclosing.get(), gated))
     try:
         yield
     finally:
-        _running.discard(own)
         _enclosing.reset(token)
 
 
@@ -57,7 +52,7 @@ def check_start(name: str, functions: Collection[object], nearby: Iterable[Gated
     if _overlap([name, *functions], _passing.get()):
         return
     enclosing = _enclosing.get()
-    gated = [f for agent in (*enclosing, *_running.copy(), *nearby) for f in agent.functions]
+    gated = [f for agent in (*enclosing, *nearby) for f in agent.functions]
     if _overlap(functions, gated) or any(name in agent.names for agent in enclosing):
         raise Misconfigured(
             f"a subagent called {name} without the gate, so the call was not run. Guard the tool "

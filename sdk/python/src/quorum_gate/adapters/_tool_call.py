@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import json
 import logging
 from collections.abc import (
     Awaitable,
@@ -27,7 +28,7 @@ from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode, same
 from .._origin import Origin
 from .._values.fields import Path
-from .._values.objects import masked_in
+from .._values.secrets import masked_in
 from ..call import Call, Cancellation, Options, current_scope, scope
 from ..client import BaseGate
 from ..errors import (
@@ -35,7 +36,6 @@ from ..errors import (
     GateError,
     Held,
     InDoubt,
-    KeyReused,
     Misconfigured,
     Refused,
     Unavailable,
@@ -73,7 +73,7 @@ class Target:
     expires_in: str = "3d"
     timeout: float | None = None
     lease: float = 30
-    join: bool = True
+    join: bool | None = None
     keep_result: bool = True
     context: ToolContextSource | None = None
     not_done: ErrorTypes = ()
@@ -172,7 +172,6 @@ class ToolCall:
                 secrets=() if route.guard else masked_in(asked),
             ),
         )
-        self._earlier: Call | None = None
         self._results: list[Any] = []
         self._outcomes: list[Outcome] = []
         self._cancellation = Cancellation()
@@ -190,11 +189,12 @@ class ToolCall:
         """What the model has to read after the result or the error, if anything."""
         return self._outcomes[-1].for_model if self._outcomes else ""
 
-    def add_to_place(self, values: tuple[Any, ...]) -> None:
-        """For what earlier SDKs did not compare. `arun` and `check` still find their calls."""
-        if values:
-            self._earlier, origin = self._call, self._call.origin
-            self._call = replace(self._call, origin=replace(origin, place=(*origin.place, values)))
+    def note_for(self, result: object) -> str:
+        """The note for a result. A replay leaves JSON as it is, because programs read it too."""
+        outcome = self.outcome
+        if outcome is not None and outcome.is_replay and not _is_prose(result):
+            return replace(outcome, is_replay=False).for_model
+        return self.note
 
     def run(
         self,
@@ -239,28 +239,19 @@ class ToolCall:
             with self._options():
                 if self._route.guard is None:
                     return self._result(await self._route.gate.arun(self._with_context(), perform))
-                return await invoke(None)
+                work = invoke(None)
+                return await (work if self._route.guard.is_async else self._in_own_task(work))
         except ErrorResult as failure:
             return failure.result
         except AlreadyDone as done:
             return Recorded(done.for_model)
-        except KeyReused:
-            # With an outcome, the tool has run and the error is its own.
-            if self._outcomes or not self._take_earlier_form():
-                raise
-            return await self.arun(invoke, record)
         except asyncio.CancelledError:
             await withdrawal.wait_on(self._cancellation.carry_out())
             raise
 
     async def check(self, *args: Any, **kwargs: Any) -> Intent:
         """Submits without claiming. The arguments are those that a guarded function would get."""
-        try:
-            return await self._route.gate.acheck(self._as_submitted(args, kwargs))
-        except KeyReused:
-            if not self._take_earlier_form():
-                raise
-            return await self.check(*args, **kwargs)
+        return await self._route.gate.acheck(self._as_submitted(args, kwargs))
 
     def withdrawal(
         self, reason: str, args: Sequence[Any], kwargs: Mapping[str, Any]
@@ -269,10 +260,14 @@ class ToolCall:
         call = _run.snapshot(self._as_submitted(args, kwargs))
         return withdrawal.withdraw_call(self._route.gate._api, call, reason)
 
-    def _take_earlier_form(self) -> bool:
-        earlier, self._earlier = self._earlier, None
-        self._call = earlier or self._call
-        return earlier is not None
+    async def _in_own_task(self, work: Awaitable[Any]) -> Any:
+        """A framework may delay a cancellation until the call's thread has ended."""
+        task = asyncio.ensure_future(work)
+        try:
+            return await asyncio.shield(task)
+        finally:
+            task.cancel()
+            task.add_done_callback(lambda done: done.cancelled() or done.exception())
 
     def _as_submitted(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Call:
         if self._route.guard is None:
@@ -317,6 +312,16 @@ class ToolCall:
 
     def _result(self, returned: Any) -> Any:
         return self._results[0] if self._results else Recorded(returned)
+
+
+def _is_prose(result: object) -> bool:
+    if not isinstance(result, str):
+        return False
+    try:
+        json.loads(result)
+    except (ValueError, RecursionError):
+        return True
+    return False
 
 
 def template_of(target: str | Target) -> Call:

@@ -27,11 +27,9 @@ from pydantic import PrivateAttr, ValidationError
 
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode
-from .._origin import Origin, constant_of
+from .._origin import Origin
+from .._scope import SettingsReader
 from .._values.fields import without
-from .._values.hidden import objects_around, place_of, target_of
-from .._values.objects import settings_of
-from .._values.targets import targets_in
 from ..client import BaseGate
 from ..errors import GateError, Misconfigured
 from ..outcomes import with_note
@@ -96,8 +94,7 @@ def guard_tool(
     fields["cache_function"] = _never
     fields["args_schema"] = noting_generated(tool.args_schema)
     guarded = GuardedTool(**fields)
-    guarded._scope, guarded._owner, guarded._place = scope, _owner(tool), _place(tool)
-    guarded._target = _target(tool)
+    guarded._scope = scope
     guarded._tool, guarded._route, guarded._hold, guarded._run_id = tool, route, hold, run_id
     return guarded
 
@@ -118,9 +115,6 @@ class GuardedTool(BaseTool):
     _hold: Literal["wait", "tell"] = PrivateAttr()
     _run_id: str | Callable[[], str] | None = PrivateAttr()
     _scope: str | Callable[[], str] | None = PrivateAttr()
-    _owner: tuple[Any, ...] = PrivateAttr()
-    _place: tuple[Any, ...] = PrivateAttr()
-    _target: tuple[Any, ...] = PrivateAttr()
 
     def _run(self, /, *args: Any, **kwargs: Any) -> Any:
         def invoke(revised: dict[str, Any] | None) -> Any:
@@ -176,13 +170,8 @@ class GuardedTool(BaseTool):
         # The keys of a guarded function's calls have always included its labels.
         identity: list[object] = ["crewai", run, self.name, payload if route.guard else essential]
         if self._scope is None:
-            origin = replace(
-                origin,
-                owner=self._owner,
-                place=self._place,
-                target=self._target,
-                has_unique_key=False,
-            )
+            settings = SettingsReader(getattr(self._tool, "func", self._tool._run)).read({})
+            origin = replace(origin, settings=settings, has_unique_key=False)
         else:
             scope = read_scope(self._scope)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
@@ -208,6 +197,9 @@ class GuardedTool(BaseTool):
         value = result.value if isinstance(result, Recorded) else result
         if call is None or not call.note:
             return value
+        # Without a key of its own, the model may have meant a second write, and has to be told.
+        if self._route.guard and self._route.guard.has_key and not call.note_for(value):
+            return value
         if isinstance(value, ToolFailure):
             return value.model_copy(update={"message": with_note(value.message, call.note)})
         return _NotedText(with_note(self._tool.format_output_for_agent(value), call.note))
@@ -230,34 +222,6 @@ def _finish(coroutine: Any) -> Any:
     """In a thread of its own, since `akickoff` may call sync tools from a running event loop."""
     with ThreadPoolExecutor(1) as thread:
         return thread.submit(contextvars.copy_context().run, asyncio.run, coroutine).result()
-
-
-def _owner(tool: BaseTool) -> tuple[Any, ...]:
-    constants = filter(None, map(constant_of, _own_fields(tool).values()))
-    return (*constants, *place_of(getattr(tool, "func", None)))
-
-
-def _place(tool: BaseTool) -> tuple[Any, ...]:
-    if hasattr(tool, "func"):
-        return objects_around(tool.func)
-    return (*map(settings_of, _own_attributes(tool).values()), *objects_around(type(tool)._run))
-
-
-def _target(tool: BaseTool) -> tuple[Any, ...]:
-    if hasattr(tool, "func"):
-        return target_of(tool.func)
-    return (*targets_in(_own_attributes(tool).items()), *target_of(type(tool)._run))
-
-
-def _own_attributes(tool: BaseTool) -> dict[str, object]:
-    private = (tool.__pydantic_private__ or {}).items()
-    inherited = BaseTool.__private_attributes__
-    return _own_fields(tool) | {name: value for name, value in private if name not in inherited}
-
-
-def _own_fields(tool: BaseTool) -> dict[str, object]:
-    names = sorted(type(tool).model_fields.keys() - BaseTool.model_fields.keys())
-    return {name: getattr(tool, name) for name in names}
 
 
 def _failure(error: GateError) -> ToolFailure:

@@ -30,19 +30,19 @@ from .._calls import withdrawal
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
 from .._origin import Origin, data_of
-from .._values.hidden import objects_around, place_of, target_of
-from .._values.targets import Setting, current_targets, people_of
+from .._scope import Settings, SettingsReader
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured
 from ..guard import guard_of
+from ._langchain_internals import watch_tool_nodes
 from ._langchain_kept import Kept
 from ._langchain_once import Once
 from ._langchain_paused import Paused, left_behind, note_paused, note_resumed, withdraw_all
 from ._langchain_results import append_note, are_blocks, content_of, messages_in
-from ._langchain_subagents import watch
-from ._langchain_turn import Turn, turn_of
+from ._langchain_subagents import watch, watching_subagents
+from ._langchain_turn import Turn, around_tool, turn_of
 from ._schema import Schema, invalid
-from ._subagents import Gated, inside_tool_call, passing_gate
+from ._subagents import Gated, passing_gate
 from ._tool_call import (
     Recorded,
     Route,
@@ -113,6 +113,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         self._failures = Failures.from_options(not_done, atomic, not_done_if)
         self._running: dict[str, set[asyncio.Future[None]]] = {}
         check_options(self._targets, hold, context=context)
+        watch_tool_nodes(around_tool)
 
     def wrap_model_call(self, request: _Request, handler: Callable[[_Request], T]) -> T:
         if left := self._before_model(request):
@@ -133,12 +134,12 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         gated = self._watch(request.runtime.tools)
         if route is None:
             turn.admit_ungated(call_id)
-            with turn.ungated_call(call_id), inside_tool_call(gated):
+            with turn.ungated_call(call_id), watching_subagents(gated):
                 return handler(request)
         run = _Run(request, route, self._hold, self._scope, turn)
 
         def invoke(revised: dict[str, Any] | None) -> _Result:
-            with inside_tool_call(gated), passing_gate([request.tool_call["name"]]):
+            with watching_subagents(gated), passing_gate([request.tool_call["name"]]):
                 return run.checked(handler(run.request_for(revised)))
 
         with turn.gated_call(call_id):
@@ -159,12 +160,12 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         gated = self._watch(request.runtime.tools)
         if route is None:
             await turn.aadmit_ungated(call_id)
-            with turn.ungated_call(call_id), inside_tool_call(gated):
+            with turn.ungated_call(call_id), watching_subagents(gated):
                 return await handler(request)
         run = _Run(request, route, self._hold, self._scope, turn)
 
         async def invoke(revised: dict[str, Any] | None) -> _Result:
-            with inside_tool_call(gated), passing_gate([request.tool_call["name"]]):
+            with watching_subagents(gated), passing_gate([request.tool_call["name"]]):
                 return run.checked(await handler(run.request_for(revised)))
 
         with turn.gated_call(call_id):
@@ -282,19 +283,13 @@ class _Run:
         request = self._request
         scope = None if self._scope is None else read_scope(self._scope, request.runtime)
         presumed = _context(request) if scope is None else ()
-        bodies = _bodies(request.tool) if scope is None else ()
-        place = tuple(setting for body in bodies for setting in objects_around(body))
+        settings = _settings(request) if scope is None else {}
         if self._thread_id is not None:
-            owner = (
-                place_of(_function(request.tool) or _method(request.tool)) if scope is None else ()
-            )
-            known = (str(self._thread_id), self._nodes, scope)
-            target = tuple(_target(request)) if scope is None else ()
-            return Origin(known, presumed, owner=owner, place=place, target=target)
+            return Origin((str(self._thread_id), self._nodes, scope), presumed, settings=settings)
         # Without a thread, only the history shows that a call is a repeat.
         asked = (m for m in turns if any(_are_equal(c, request.tool_call) for c in m.tool_calls))
         first = next((message.id for message in asked), None)
-        return Origin((self._nodes, scope), (*presumed, first or self.task_id), place=place)
+        return Origin((self._nodes, scope), (*presumed, first or self.task_id), settings=settings)
 
     def request_for(self, revised: dict[str, Any] | None) -> ToolCallRequest:
         if not self._is_guarded:
@@ -357,8 +352,8 @@ class _Run:
     def _noted(self, result: _Result) -> _Result:
         if self._call is not None and self._call.note:
             for message in messages_in(result):
-                if message.tool_call_id == self._id:
-                    append_note(message, self._call.note)
+                if message.tool_call_id == self._id and (note := self._call.note_for(message.text)):
+                    append_note(message, note)
         return result
 
     def refused(self, error: GateError) -> _Result | None:
@@ -406,24 +401,17 @@ def _function(tool: BaseTool | None) -> object:
     return function if getattr(tool, "coroutine", None) in (None, function) else None
 
 
-def _method(tool: BaseTool | None) -> object:
-    """For a tool that is a class of its own."""
-    return None if tool is None or hasattr(tool, "func") else tool._run
-
-
-def _bodies(tool: BaseTool | None) -> tuple[object, ...]:
-    return (getattr(tool, "func", None), getattr(tool, "coroutine", None), _method(tool))
-
-
-def _target(request: ToolCallRequest) -> Iterator[Setting]:
+def _settings(request: ToolCallRequest) -> Settings:
     """Any tool can read the run's values, with `get_config` and `get_runtime`."""
-    for read in (target_of, people_of):
-        for body in _bodies(request.tool):
-            yield from read(body)
+    tool, context = request.tool, request.runtime.context
     configurable = request.runtime.config.get("configurable") or {}
     own = {k: v for k, v in configurable.items() if not str(k).startswith(("__", "checkpoint_"))}
-    for name, values in (("configurable", own), ("context", request.runtime.context)):
-        yield from (setting for setting in current_targets(name, values) if setting[1] is not None)
+    # A tool that is a class of its own implements `_run`, and perhaps `_arun`.
+    names = ("func", "coroutine") if hasattr(tool, "func") else ("_run", "_arun")
+    found: Settings = {}
+    for body in filter(None, (getattr(tool, name, None) for name in names)):
+        found |= SettingsReader(body).read_in_run(configurable=own, context=context)
+    return found
 
 
 def _guarded_names(tools: Sequence[object]) -> set[str]:

@@ -12,7 +12,6 @@ held, the model is told so. `state.reject` withdraws the call at the gate.
 from __future__ import annotations
 
 import copy
-import functools
 import json
 import re
 from collections.abc import Callable, Coroutine
@@ -21,7 +20,6 @@ from typing import Any
 
 from agents import (
     FunctionTool,
-    ItemHelpers,
     RunContextWrapper,
     RunState,
     ToolApprovalItem,
@@ -49,16 +47,15 @@ from .._calls import withdrawal
 from .._calls.earlier import is_overtaken
 from .._failures import ErrorTypes, Failures, ResultTest, describe_error
 from .._json import canonical, encode
-from .._origin import Origin, data_of, token_of
+from .._origin import Origin, data_of
 from .._recent import Recent
-from .._values.hidden import objects_around, place_of, target_of
-from .._values.objects import contents_of
-from .._values.targets import current_targets, people_of
+from .._scope import SettingsReader, everything_in, token_of
 from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
 from ..outcomes import with_note
-from ._openai_history import Turn, current_sessions, has_used, is_followed, note_write, prompts_in
+from ._openai_history import Turn, has_used, is_followed, note_write, prompts_in
+from ._openai_internals import context_of, current_sessions, watch_rejections, watch_sessions
 from ._schema import Schema, invalid
 from ._tool_call import (
     Recorded,
@@ -121,6 +118,10 @@ def guard_tool(
     route = Route.find(gate, target, getattr(tool, "__wrapped__", None), context, failures)
     if route is None:
         raise Misconfigured(f"name the resource that {tool.name} writes to")
+    if hold == "suspend":
+        watch_rejections(_withdraw_rejected)
+    if run_id is None:
+        watch_sessions()
     gated = _Gated(tool, route, hold, run_id, scope)
     guarded = copy.copy(tool)
     # With its own invokers the SDK skips `needs_approval`, and pauses, if defaults fill arguments.
@@ -167,33 +168,15 @@ def _paused_call(
     for tool in item.agent.tools:
         gated = getattr(getattr(tool, "on_invoke_tool", None), "__self__", None)
         if isinstance(gated, _Gated) and gated.name == item.qualified_name and item.call_id:
-            # The SDK has no public way from a restored state to the context of its call.
-            while nested := state._find_nested_approval_state(item):
-                state, item = nested
-            context = copy.copy(state._context or RunContextWrapper(None))
-            context.turn_input = ItemHelpers.input_to_new_input_list(state._original_input)
-            return gated, context, item.arguments or "", str(item.call_id)
+            return gated, context_of(state, item), item.arguments or "", item.call_id
     return None
 
 
-def _watch_rejections() -> None:
-    """The SDK tells a tool nothing of `state.reject`, and the run may never be resumed."""
-    reject = RunState.reject
-
-    @functools.wraps(reject)
-    def rejecting(
-        self: RunState[Any, Any], approval_item: ToolApprovalItem, *args: Any, **kwargs: Any
-    ) -> None:
-        reject(self, approval_item, *args, **kwargs)
-        if call := _paused_call(self, approval_item):
-            gated, context, sent, call_id = call
-            if work := gated.withdrawal(context, sent, call_id, is_paused=True):
-                withdrawal.block_on(work)
-
-    RunState.reject = rejecting  # type: ignore[method-assign]
-
-
-_watch_rejections()
+def _withdraw_rejected(state: RunState[Any, Any], item: ToolApprovalItem) -> None:
+    if call := _paused_call(state, item):
+        gated, context, sent, call_id = call
+        if work := gated.withdrawal(context, sent, call_id, is_paused=True):
+            withdrawal.block_on(work)
 
 
 class _Gated:
@@ -212,13 +195,9 @@ class _Gated:
         self._hold = hold
         self._run_id = run_id
         self._scope = scope
-        function = getattr(tool, "__wrapped__", None)
-        self._constants = place_of(function) if scope is None else ()
-        self._place = objects_around(function or tool.on_invoke_tool) if scope is None else ()
-        self._target = target_of(function or tool.on_invoke_tool) if scope is None else ()
-        self._people = people_of(function or tool.on_invoke_tool) if scope is None else ()
+        self._reader = SettingsReader(getattr(tool, "__wrapped__", tool.on_invoke_tool))
         self._owners: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
-        self._targets: Recent[tuple[str, str], tuple[Any, ...]] = Recent(size_max=_OWNERS_MAX)
+        self._settings: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
         self._schema = Schema(tool.params_json_schema)
         self._function = _signature(tool)
         # By default the SDK turns exceptions and timeouts into results, which would be successes.
@@ -306,7 +285,7 @@ class _Gated:
                 await self._formatted(context, error) or NotDone(describe_error(error)).for_model
             )
         value = result.value if isinstance(result, Recorded) else result
-        return _noted(value, call.note if call else "")
+        return _noted(value, call.note_for(value) if call else "")
 
     async def _refuse_stale_replay(self, context: ToolContext[Any], call: ToolCall) -> None:
         """After on and off under one call id, another "on" may be a retry or a new call."""
@@ -359,19 +338,17 @@ class _Gated:
         key = (token_of(context.usage), call_id)
         if key not in self._owners:
             self._owners[key] = {
-                "owner": (_data_in(context.context), _prompt(context), *self._constants),
-                "place": (contents_of(context.context), *self._place),
+                "owner": (_data_in(context.context), _prompt(context)),
+                "run": (everything_in(context.context), current_sessions()),
             }
         return self._owners[key]
 
-    def _context_target(self, context: RunContextWrapper[Any], call_id: str) -> tuple[Any, ...]:
-        """The places and people in the run's context when the call was made."""
-        if self._scope is not None or (self._function and not self._function.takes_context):
-            return ()
+    def _settings_of(self, context: RunContextWrapper[Any], call_id: str) -> dict[str, Any]:
+        """As they were when the call was made."""
         key = (token_of(context.usage), call_id)
-        if key not in self._targets:
-            self._targets[key] = current_targets("context", context.context)
-        return self._targets[key]
+        if self._scope is None and key not in self._settings:
+            self._settings[key] = self._reader.read_in_run(context=context.context)
+        return self._settings.get(key, {})
 
     async def _formatted(self, context: ToolContext[Any], error: Exception) -> str | None:
         """What the application's own error function or formatter makes of the tool's error."""
@@ -398,27 +375,22 @@ class _Gated:
         # Another owner's call with this key is refused before it can pause.
         is_resumed = is_paused or bool(context.is_tool_approved(self.name, call_id))
         is_unique = is_resumed or self._is_random(call_id)
-        target = (*self._target, *self._context_target(context, call_id), *self._people)
-        origin = replace(origin, has_unique_key=is_unique, target=target)
+        settings = self._settings_of(context, call_id)
+        origin = replace(origin, has_unique_key=is_unique, settings=settings)
         if has_used(context.turn_input, call_id):
             identity.append(prompts_in(context.turn_input))
             # After `always_approve` every id counts as approved, also that of a new call.
             was_paused = is_paused or (is_resumed and not context.is_tool_approved(self.name, ""))
-            # With a target, this call's intent cannot be taken for one of an earlier version.
+            # With a setting, this call's intent cannot be taken for one of an earlier version.
             origin = replace(
-                origin, may_have_older_key=was_paused, target=(*target, ("turn", None))
+                origin, may_have_older_key=was_paused, settings=settings | {"turn": None}
             )
-        sessions: tuple[str, ...] = ()
         if self._may_be_reused(call_id):
             origin = replace(origin, **self._owner(context, call_id))
-            sessions = current_sessions()
-        elif run is not None:
-            origin = replace(origin, owner=self._constants, place=self._place)
         if self._scope is not None:
             scope = read_scope(self._scope, context)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
         call = ToolCall(self._route, self._schema, payload, identity, self._hold, self.name, origin)
-        call.add_to_place(sessions)
         return call, payload
 
     def _bind(

@@ -19,7 +19,6 @@ from typing import Any
 
 from pydantic import ValidationError
 from pydantic_ai import CallToolsNode, RunContext, ToolDenied
-from pydantic_ai._function_schema import FunctionSchema
 from pydantic_ai.capabilities import AbstractCapability
 from pydantic_ai.exceptions import ApprovalRequired, ToolFailed
 from pydantic_ai.messages import ModelResponse, ToolCallPart, ToolReturn, ToolReturnPart
@@ -28,19 +27,19 @@ from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
 from .._calls import withdrawal
 from .._failures import ErrorTypes, Failures, ResultTest
 from .._json import dump, encode, same
-from .._origin import Origin, constant_of
+from .._origin import Origin
+from .._scope import SettingsReader, constant_of
 from .._values.fields import Path, keep_unset
-from .._values.hidden import objects_around, place_of, target_of
-from .._values.objects import masked_in
 from .._values.restore import with_first_values
-from .._values.targets import current_targets, people_of
+from .._values.secrets import masked_in
 from ..call import current_scope
 from ..client import BaseGate
 from ..errors import GateError, Held, NotDone
 from ..guard import guard_of
 from ..outcomes import with_note
+from ._pydantic_ai_internals import bind, function_of, watch_subagents
 from ._schema import Schema, invalid
-from ._subagents import Gated, check_start, inside_tool_call, passing_gate
+from ._subagents import Gated, inside_tool_call, passing_gate
 from ._tool_call import (
     Recorded,
     Route,
@@ -97,6 +96,8 @@ class GateCapability(AbstractCapability[Any]):
 
     def __post_init__(self) -> None:
         check_options(self.tools, self.hold, context=self.context)
+        if self.tools:
+            watch_subagents()
         self._failures = Failures.from_options(self.not_done, self.atomic, self.not_done_if)
         self._denied: dict[str | None, list[tuple[ToolCallPart, str]]] = {}
 
@@ -142,12 +143,12 @@ class _GateToolset(WrapperToolset[Any]):
 
     def _route(self, name: str, tool: ToolsetTool[Any]) -> Route | None:
         options = self.options
-        target, function = options.tools.get(name), _function(tool)
+        target, function = options.tools.get(name), function_of(tool)
         return Route.find(options.gate, target, function, options.context, options._failures)
 
     def _gated(self, ctx: RunContext[Any]) -> Gated:
         tools = (ctx.tool_manager and ctx.tool_manager.tools) or {}
-        functions = [_function(tools[name]) for name in self.options.tools if name in tools]
+        functions = [function_of(tools[name]) for name in self.options.tools if name in tools]
         return Gated((), [one for one in functions if one is not None and not guard_of(one)])
 
     async def _withdraw(
@@ -163,7 +164,7 @@ class _GateToolset(WrapperToolset[Any]):
             sent, context = part.args_as_json_str(), ctx.validation_context
             values = tool.args_validator.validate_json(sent, context=context)
             call, _, _ = self._call(route, part.tool_name, values, ctx, tool)
-            bound: Any = _function_schema(tool)._call_args(values, ctx) if route.guard else ((), {})
+            bound: Any = bind(tool, values, ctx) if route.guard else ((), {})
             await withdrawal.wait_on(call.withdrawal(reason, *bound))
 
     def _call(
@@ -201,7 +202,7 @@ class _GateToolset(WrapperToolset[Any]):
             if revised is not None:
                 own = with_first_values(payload, current_scope().submitted or revised, generated)
                 arguments = _revised(revised, tool_args | own, ctx, tool)
-            with inside_tool_call(self._gated(ctx)), passing_gate([_function(tool)]):
+            with inside_tool_call(self._gated(ctx)), passing_gate([function_of(tool)]):
                 return await self.wrapped.call_tool(name, arguments, ctx, tool)
 
         call = None
@@ -214,7 +215,8 @@ class _GateToolset(WrapperToolset[Any]):
             if isinstance(error, Held) and options.hold == "suspend":
                 raise ApprovalRequired(describe(error)) from None
             raise ToolFailed(with_note(for_model(error), call.note if call else "")) from error
-        return _noted(result.value if isinstance(result, Recorded) else result, call.note)
+        value = result.value if isinstance(result, Recorded) else result
+        return _noted(value, call.note_for(_return_value(value)))
 
 
 def _uses(ctx: RunContext[Any]) -> list[ToolCallPart]:
@@ -244,14 +246,11 @@ def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any
     if options.scope is not None:
         return Origin(known=(ctx.conversation_id, read_scope(options.scope, ctx)))
     deps = None if ctx.deps is None else constant_of(ctx.deps)
-    function = _function(tool)
-    owner = (*place_of(function), *filter(None, [ctx.user_id]))
     return Origin(
         (ctx.conversation_id,),
         tuple(deps or ()),
-        owner=owner,
-        place=objects_around(function),
-        target=(*target_of(function), *current_targets("deps", ctx.deps), *people_of(function)),
+        owner=(ctx.user_id,) if ctx.user_id else (),
+        settings=SettingsReader(function_of(tool)).read_in_run(deps=ctx.deps),
         # Another owner's call with this key is refused before it can be deferred.
         has_unique_key=ctx.tool_call_approved,
     )
@@ -271,32 +270,6 @@ def _revised(
             raise NotDone(f"{name} has values that its JSON does not show, such as secrets")
     keep_unset(made, asked, current_scope().submitted is not None)
     return made
-
-
-def _function_schema(tool: ToolsetTool[Any]) -> Any:
-    while hasattr(tool, "source_tool"):
-        tool = tool.source_tool
-    return getattr(getattr(tool, "call_func", None), "__self__", None)
-
-
-def _function(tool: ToolsetTool[Any]) -> Any:
-    """The function behind a tool, if there is one."""
-    return getattr(_function_schema(tool), "function", None)
-
-
-def _watch_subagents() -> None:
-    """Pydantic AI has no hook for the runs of other agents, so all function tools have to check."""
-    call = FunctionSchema.call
-
-    @functools.wraps(call)
-    async def checked(self: FunctionSchema, /, *args: Any, **kwargs: Any) -> Any:
-        check_start(self.name, [self.function])
-        return await call(self, *args, **kwargs)
-
-    FunctionSchema.call = checked  # type: ignore[assignment]
-
-
-_watch_subagents()
 
 
 def _noted(result: Any, note: str) -> Any:

@@ -235,6 +235,7 @@ class Ledger:
             "intent_id": view["intentId"],
             "execution_token": f"gex_{secrets.token_hex(20)}",
             "run_by": "caller",
+            "mode": "runner_exec",
             "status": "scheduled",
             "fence": len(self._changes),
             "result": None,

@@ -1,0 +1,48 @@
+"""Decides whose outcome it is when several equal calls have shared one intent.
+
+The gate joins equal calls, so that a repeat finds its approval and a doubt stops a retry.
+Invariant: only one of them gets the outcome, unless they have one key or asked to join. The others
+submit again.
+"""
+
+from __future__ import annotations
+
+from .._api import Api
+from .._transport import random_key
+from ..call import Call
+from ..models import Intent
+
+WRITER = "written_by"
+"""The member of a result that names the call that wrote, if it did not create the intent."""
+_RESUMED = "resume"
+# The gate's label for an order that a guarded call claimed, rather than a worker or a connector.
+_CALLER_MODE = "runner_exec"
+
+
+def signature(call: Call, has_joined: bool) -> dict[str, str]:
+    """What a call adds to its report, so that a retry in any process knows whose write it was."""
+    if call.origin.intent_id is not None:
+        return {WRITER: _RESUMED}
+    return {WRITER: call.key} if has_joined and call.key and not call.has_own_key else {}
+
+
+async def belongs_to_another(api: Api, call: Call, intent: Intent, has_joined: bool) -> bool:
+    """For an intent that this attempt has not carried out."""
+    has_ended = intent.phase == "succeeded" or intent.raw.get("effect") == "none"
+    order_id = intent.raw.get("execution_id")
+    if call.join is not None or call.has_own_key or not has_ended or not order_id:
+        return False
+    order = await api.execution(order_id)
+    if order.get("status") == "in_doubt":
+        return False
+    result = order.get("result") or {}
+    is_of_a_call = order.get("run_by") == "caller" and order.get("mode") == _CALLER_MODE
+    if is_of_a_call and result.keys() & {"value", "omitted", "error"}:
+        if WRITER not in result:
+            return has_joined or call.key is None
+        if result[WRITER] != _RESUMED:
+            return bool(result[WRITER] != call.key)
+    # It was written for its caller, who may have come back for it after an approval or a timeout.
+    may_be_own = intent.was_held or (call.key is None and intent.id in api.was_returned)
+    name = call.key or random_key()
+    return (has_joined and not may_be_own) or api.receivers.setdefault(intent.id, name) != name

@@ -1,0 +1,61 @@
+"""All uses of LangChain and LangGraph that are not public.
+
+Importing this module changes nothing. The first `GateMiddleware` calls `watch_tool_nodes`.
+"""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from typing import Any
+
+from langchain_core.runnables import RunnableConfig
+from langgraph.prebuilt.tool_node import ToolCallRequest, ToolNode
+
+RESULT_CHANNEL = "__return__"
+CHANNELS_OF_UNFINISHED_TASKS = ("__interrupt__", "__resume__", "__error__")
+
+
+def checkpointer_of(config: RunnableConfig) -> Any:
+    return _configured(config, "__pregel_checkpointer")
+
+
+def graph_run(config: RunnableConfig) -> object:
+    """An object that a run of a graph shares with its subgraphs, and with no other run."""
+    return getattr(_configured(config, "__pregel_runtime"), "control", None)
+
+
+def task_run(config: RunnableConfig) -> object:
+    """An object that the ToolNodes of one task share, and that is new when the task resumes."""
+    return getattr(_configured(config, "__pregel_scratchpad"), "interrupt_counter", None)
+
+
+def is_sent(config: RunnableConfig) -> bool:
+    """A task that `Send` started has only its own call, as those of `create_agent` do."""
+    return "__pregel_push" in (config.get("metadata") or {}).get("langgraph_path", ())
+
+
+@functools.cache
+def watch_tool_nodes(
+    around: Callable[[ToolNode, ToolCallRequest], AbstractContextManager[None]],
+) -> None:
+    """LangGraph tells a middleware nothing of the tools of a subagent, or of the node around it."""
+    execute, aexecute = ToolNode._execute_tool_sync, ToolNode._execute_tool_async
+
+    @functools.wraps(execute)
+    def watched(node: ToolNode, request: ToolCallRequest, *args: Any, **kwargs: Any) -> Any:
+        with around(node, request):
+            return execute(node, request, *args, **kwargs)
+
+    @functools.wraps(aexecute)
+    async def awatched(node: ToolNode, request: ToolCallRequest, *args: Any, **kwargs: Any) -> Any:
+        with around(node, request):
+            return await aexecute(node, request, *args, **kwargs)
+
+    ToolNode._execute_tool_sync = watched  # type: ignore[assignment]
+    ToolNode._execute_tool_async = awatched  # type: ignore[assignment]
+
+
+def _configured(config: RunnableConfig, name: str) -> Any:
+    return (config.get("configurable") or {}).get(name)

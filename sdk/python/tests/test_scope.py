@@ -1,0 +1,133 @@
+"""The scope that is inferred for a call that states none."""
+
+import functools
+from types import SimpleNamespace
+
+import pytest
+from sqlalchemy import create_engine, text
+from sqlalchemy.orm import Session
+
+import quorum_gate as qg
+
+
+class Client:
+    def __init__(self, tenant=1, **others):
+        self.tenant, self.sent = tenant, 0
+        vars(self).update(others)
+
+    def send(self):
+        self.sent += 1
+        return self.tenant
+
+
+class Connected(Client):
+    def close(self):
+        pass
+
+
+def tenant_of(client):
+    return client.tenant
+
+
+def by_method(client):
+    return lambda: client.send()
+
+
+def by_helper(client):
+    return lambda: tenant_of(client)
+
+
+def as_a_whole(value):
+    return lambda: bool(value)
+
+
+def by_key(config):
+    return lambda: [config["db"]["host"], config.get("zone")]
+
+
+def in_range(client):
+    return lambda: 0 < client.tenant < 9
+
+
+def filling_rows(client):
+    def write():
+        rows = {}
+        rows[client.tenant] = {}
+        rows[client.tenant]["tenant"] = client.tenant
+
+    return write
+
+
+def with_session(session):
+    return lambda: session.execute(text("select 1")).scalar()
+
+
+def keyed(gate, function):
+    return gate.agent.guard("allow.r", key="k", action="write")(function)()
+
+
+OTHER_PLACES = {
+    "method": lambda n: by_method(Client(n)),
+    "helper": lambda n: by_helper(Client(n)),
+    "comparison": lambda n: in_range(Client(n)),
+    "assignments": lambda n: filling_rows(Client(n)),
+    "own connection": lambda n: by_method(Connected(n)),
+    "key": lambda n: by_key({"db": {"host": n}}),
+    "get": lambda n: by_key({"db": {"host": 1}, "zone": n}),
+    "any name": lambda n: as_a_whole(SimpleNamespace(shop=n)),
+    "class attribute": lambda n: by_helper(type("Config", (), {"tenant": n})()),
+    "partial": lambda n: functools.partial(tenant_of, client=Client(n)),
+    "callback": lambda n: as_a_whole(Client(n).send),
+    "address": lambda n: as_a_whole(Session(create_engine(f"sqlite:///{n}.db"))),
+}
+SAME_PLACE = {
+    "token": lambda n: as_a_whole(Client(access_token=str(n))),
+    "password in a URL": lambda n: as_a_whole({"dsn": f"postgres://app:{n}@db/crm"}),
+    "unread attribute": lambda n: by_method(Client(page_url=str(n))),
+    "unread key": lambda n: by_key({"db": {"host": 1}, "user": n}),
+    "counter": lambda n: by_method(Client(sent=n)),
+    "connection": lambda n: as_a_whole(Connected(pid=n)),
+    "session": lambda _: with_session(Session(create_engine("sqlite://"))),
+}
+
+
+@pytest.mark.parametrize("kind", OTHER_PLACES)
+def test_a_key_does_not_return_the_result_of_another_place(fake, kind):
+    build = OTHER_PLACES[kind]
+    assert keyed(fake, build(1)) == keyed(fake, build(1))
+    with pytest.raises(qg.KeyReused, match="scope="):
+        keyed(fake, build(2))
+
+
+@pytest.mark.parametrize("kind", SAME_PLACE)
+def test_a_retry_for_the_same_place_gets_the_recorded_result(fake, kind):
+    assert keyed(fake, SAME_PLACE[kind](1)) == keyed(fake, SAME_PLACE[kind](2))
+    assert len(list(fake.agent.intents())) == 1
+
+
+def test_an_object_that_moves_to_another_tenant_does_not_get_the_first_result(fake):
+    write = by_method(client := Client(1))
+    keyed(fake, write)
+    client.tenant = 2
+    with pytest.raises(qg.KeyReused):
+        keyed(fake, write)
+
+
+@pytest.mark.parametrize(("tenant", "error"), [(1, qg.Misconfigured), (2, qg.Held)])
+def test_a_repeat_with_a_new_object_is_told_to_set_a_scope(gate, tenant, error):
+    send = gate.agent.guard("hold.r", hold="raise")(Client.send)
+    with pytest.raises(qg.Held) as held:
+        send(Client(1))
+    gate.reviewer.approve(held.value.intent_id)
+    with pytest.raises(error, match="scope="):
+        send(Client(tenant))
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_default_that_is_named_like_a_credential_gets_a_warning():
+    def send(to, smtp_password="made up", max_tokens=5, page_token=""): ...
+
+    with pytest.warns(UserWarning, match=r'exclude=\["smtp_password"\]') as caught:
+        qg.Gate().guard("r")(send)
+    assert [warning.filename for warning in caught] == [__file__]
+    qg.Gate().guard("r", exclude=["smtp_password"])(send)
