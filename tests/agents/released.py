@@ -1,6 +1,7 @@
 """Compares the failures of a release's SDK tests with the list of exceptions.
 
 Usage: released.py RELEASE SUITE JUNIT_REPORT
+       released.py RELEASE    prints the filter for pytest that leaves out tests that never end
 """
 
 import sys
@@ -10,11 +11,16 @@ from xml.etree import ElementTree
 import tomllib
 
 EXCEPTIONS = Path(__file__).parents[2] / "sdk/contract/released-exceptions.toml"
+GROUPS = [group for kind in tomllib.loads(EXCEPTIONS.read_text()).values() for group in kind]
 
 
-def main(release: str, suite: str, report: str) -> bool:
-    groups = [group for kind in tomllib.loads(EXCEPTIONS.read_text()).values() for group in kind]
-    listed = [name for group in groups for name in group.get(release, [])]
+def pytest_filter(release: str) -> str:
+    endless = [group for group in GROUPS if group.get("never_ends")]
+    return " and ".join(f"not {name}" for group in endless for name in group.get(release, []))
+
+
+def check(release: str, suite: str, report: str) -> bool:
+    listed = [name for group in GROUPS for name in group.get(release, [])]
     cases = list(ElementTree.parse(report).iter("testcase"))
     failures = [
         (case.attrib["name"], problem.get("message", ""))
@@ -36,4 +42,7 @@ def main(release: str, suite: str, report: str) -> bool:
 
 
 if __name__ == "__main__":
-    sys.exit(0 if main(*sys.argv[1:]) else 1)
+    if len(sys.argv) == 2:
+        print(pytest_filter(sys.argv[1]))
+    elif not check(*sys.argv[1:]):
+        sys.exit(1)

@@ -157,9 +157,9 @@ def test_a_change_by_the_caller_during_the_write_is_kept_but_not_written(fake, o
         own[0].id = "changed"
         own.append(Invoice("b"))
         batch[0].attempts += 1
-        return [invoice.id for invoice in batch]
+        return batch
 
-    assert send(own) == ["a"]
+    assert send(own) == [Invoice("a", 1)]
     assert own == [Invoice("changed", 1), Invoice("b")]
 
 

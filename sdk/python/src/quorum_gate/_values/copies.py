@@ -56,13 +56,23 @@ class Copies:
 
     def give_back(self, result: Any) -> Any:
         """Applies the function's changes, and returns its result with the caller's own objects."""
+        # Objects that the caller has changed would make the result show what was not written.
+        are_intact = all(self._is_intact(made, before) for made, before in self._before)
         for made, before in self._before:
             original = self._originals[id(made)]
             if _is_array(made):
                 _apply_array(original, before, made)
             else:
                 self._apply(original, before, _state(made))
-        return self._restored(result) if self._originals else result
+        return self._restored(result) if self._originals and are_intact else result
+
+    def _is_intact(self, made: Any, before: Any) -> bool:
+        now = _state(self._originals[id(made)])
+        if isinstance(now, dict):
+            now, before = [*now, *now.values()], [*before, *before.values()]
+        if isinstance(now, list):
+            return [id(self.find(item)) for item in now] == list(map(id, before))
+        return now is None or bool(now == before)
 
     def _apply(self, original: Any, before: Any, after: Any) -> None:
         """What the caller has changed meanwhile stays, unless the function changed it too."""
