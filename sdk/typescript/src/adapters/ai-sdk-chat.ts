@@ -9,7 +9,6 @@ import {
   getToolName,
   isToolUIPart,
   type ModelMessage,
-  type Tool,
   type ToolSet,
   type UIMessage,
 } from "ai";
@@ -146,7 +145,7 @@ async function resume(
 
 async function find(paused: PausedCall, tools: ToolSet, contexts: Contexts) {
   const { toolName, intentId, input } = paused;
-  const definition = tools[toolName] as Tool<unknown> | undefined;
+  const definition = tools[toolName];
   const tool = definition && chatTools.get(definition);
   if (!tool || intentId === undefined) return undefined;
   const parsed = await asSchema(definition.inputSchema).validate?.(structuredClone(input));

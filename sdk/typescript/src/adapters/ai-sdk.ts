@@ -274,8 +274,9 @@ function invocation(
   const paused = pausedCalls(messages).findLast((call) => call.toolCallId === toolCallId);
   const isResumed = paused !== undefined && !paused.hasResult && messages.at(-1)?.role === "tool";
   const hasUniqueId = isUnique(toolCallId, name);
-  if (isResumed && (paused.intentId !== undefined || !hasUniqueId))
+  if (isResumed && (paused.intentId !== undefined || !hasUniqueId)) {
     return resumed(args, paused, chat);
+  }
   if (!hasUniqueId && isPlainObject(args) && !invocationIds.has(args)) {
     invocationIds.set(args, randomUUID());
   }

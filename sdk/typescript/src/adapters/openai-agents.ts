@@ -102,11 +102,7 @@ export function guardedTool<Params extends ToolInputParameters = undefined, Cont
   });
   const wrapped: Pick<Definition, "needsApproval" | "execute"> = {
     needsApproval: async (run, args, callId) => {
-      // An approved call that is not kept was paused by an earlier version, under the model's id.
-      if (callId !== undefined && !isUnique(callId, name) && !keptCalls(run).has(callId)) {
-        const isResumed = run.isToolApproved({ toolName: made.name, callId });
-        keep(run, callId, { toolName: made.name, id: isResumed ? undefined : randomUUID() });
-      }
+      if (callId !== undefined) nameInvocation(run, made.name, callId);
       // The user is asked first, so that a decision at the gate cannot stand in for the user's.
       if (typeof own === "function" ? await own(run, args, callId) : own) return true;
       if (callId === undefined) return false;
@@ -127,7 +123,22 @@ export function guardedTool<Params extends ToolInputParameters = undefined, Cont
   const made = tool({ ...definition, ...wrapped, name, parameters: watched } as typeof definition);
   // Zod keeps a schema's description by the identity of the schema, which a proxy does not have.
   made.parameters = tool({ ...definition, name } as typeof definition).parameters;
-  // A tool is told nothing of `state.reject`, but it is asked this before each turn.
+  withdrawRejected(made, guarded);
+  return made;
+}
+
+function nameInvocation(run: RunContext, toolName: string, callId: string): void {
+  if (isUnique(callId, toolName) || keptCalls(run).has(callId)) return;
+  // An approved call that is not kept was paused by an earlier version, under the model's id.
+  const isResumed = run.isToolApproved({ toolName, callId });
+  keep(run, callId, { toolName, id: isResumed ? undefined : randomUUID() });
+}
+
+/** A tool is told nothing of `state.reject`, but `isEnabled` is called before each turn. */
+function withdrawRejected<Context>(
+  made: Pick<FunctionTool<Context>, "name" | "isEnabled">,
+  guarded: GuardedTool,
+): void {
   const { isEnabled } = made;
   made.isEnabled = async (run, agent) => {
     for (const [callId, { intentId, ...call }] of keptCalls(run)) {
@@ -143,7 +154,6 @@ export function guardedTool<Params extends ToolInputParameters = undefined, Cont
     }
     return isEnabled(run, agent);
   };
-  return made;
 }
 
 /** The schema, which also reports what it parses. `needsApproval` has no other way to the input. */

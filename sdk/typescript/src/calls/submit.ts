@@ -50,8 +50,9 @@ export async function submit(
     submitted = await client.sendSubmit(body, { ...options, key: `${key}#${submitted.intent.id}` });
   }
   const { id, phase } = submitted.intent;
-  if (!submitted.hasJoined && OPEN_PHASES.some((open) => open === phase))
+  if (!submitted.hasJoined && OPEN_PHASES.some((open) => open === phase)) {
     memory.wasReturned.set(id, false);
+  }
   return submitted;
 }
 
