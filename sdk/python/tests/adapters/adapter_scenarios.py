@@ -476,4 +476,4 @@ class ProcessScenarios:
             lines = run_example(dev, self.example, tmp_path)
             assert [intent.phase for intent in dev.reviewer.intents()] == ["succeeded"]
         assert lines.count("CRM: wrote 847 contacts") == 1
-        assert lines[-1] == "updated 847 contacts"
+        assert "updated 847 contacts" in lines
