@@ -49,7 +49,8 @@ fn an_approval_is_bound_to_the_values_that_asked_and_to_pinned_ones() {
         .replace("id: record.order", "for_each: '[payload.order]', id: item");
     let line = asks("lookup.order.lines.exists(line, line.price > 5)");
     let when = with_when("lookup.order.total > 1000", "{require_approval: always}");
-    let silent = gates("{require_approval: always}, {require_approval_when: lookup.order.total > 5000}");
+    let silent =
+        gates("{require_approval: always}, {require_approval_when: lookup.order.total > 5000}");
     let budget = |max| gates(&format!("{{require_approval: always}}, {{budgets: [{{name: b, \
         sum: record.amount, max: lookup.order.{max}, within: 1h}}]}}"));
     let cases = [
@@ -77,7 +78,8 @@ fn an_approval_is_bound_to_the_values_that_asked_and_to_pinned_ones() {
     ];
     for (policy, pointer, value, phase) in cases {
         let mut order = json!({
-            "total": 1200, "seen": 1, "payee": { "iban": "A" }, "lines": [{ "price": 7, "seen": 1 }],
+            "total": 1200, "seen": 1, "payee": { "iban": "A" },
+            "lines": [{ "price": 7, "seen": 1 }],
         });
         let mut scene = Scene::checked(policy, &order);
         let intent = scene.payment();
@@ -86,7 +88,8 @@ fn an_approval_is_bound_to_the_values_that_asked_and_to_pinned_ones() {
         scene.set_order(&order);
         assert_eq!(scene.claim(intent), phase, "{order} under {policy}");
         if phase == "held" {
-            assert_eq!((scene.approve(intent).as_str(), scene.claim(intent)), ("approved", "claimed"));
+            assert_eq!(scene.approve(intent), "approved");
+            assert_eq!(scene.claim(intent), "claimed");
         }
     }
 }
