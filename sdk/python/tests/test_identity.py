@@ -112,3 +112,23 @@ def test_a_guarded_function_runs_under_the_claim_of_a_resume(gate):
     resumed = gate.client().aresume(intent.id, "hold.refunds", lambda given: refund(**given))
     assert asyncio.run(resumed) == refund("A-1") == {"refunded": "A-1"}
     assert len(list(gate.agent.intents())) == 1
+
+
+def test_a_held_write_of_a_destination_is_no_success_for_another_client(real):
+    call = qg.Call(f"hold.{uuid.uuid4().hex}", {"item": "mug"})
+
+    def approve_once_joined(seen):
+        answer = seen.forward(real)
+        if seen.path == "/v1/intents":
+            real.reviewer.approve(intent.id)
+        return answer
+
+    with Server(lambda _: http_answer(200, {})) as target, Server(approve_once_joined) as proxy:
+        document = json.dumps({"kind": "http", "request": {"url": target.url}})
+        real.admin.request("PUT", f"/v1/destinations/{call.resource}", yaml=document)
+        first = background(real.agent.run, call, pytest.fail)
+        (intent,) = real.held()
+        with pytest.raises(qg.Duplicate, match="none for this call"):
+            qg.Gate(proxy.url, real.keys["agent"]).run(call, pytest.fail)
+        first.result(DEADLINE)
+    assert len(target.requests) == 1

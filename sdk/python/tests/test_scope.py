@@ -1,6 +1,9 @@
 """The scope that is inferred for a call that states none."""
 
+import datetime
 import functools
+import sqlite3
+from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
@@ -62,6 +65,10 @@ def with_session(session):
     return lambda: session.execute(text("select 1")).scalar()
 
 
+def for_tenant(tenant, function):
+    return functools.wraps(function)(lambda *args: tenant and function(*args))
+
+
 def keyed(gate, function):
     return gate.agent.guard("allow.r", key="k", action="write")(function)()
 
@@ -97,6 +104,36 @@ def test_a_key_does_not_return_the_result_of_another_place(fake, kind):
     assert keyed(fake, build(1)) == keyed(fake, build(1))
     with pytest.raises(qg.KeyReused, match="scope="):
         keyed(fake, build(2))
+
+
+def test_a_key_does_not_return_the_result_of_another_database_file(real, tmp_path):
+    def write_to(name):
+        with closing(sqlite3.connect(tmp_path / name)) as db:
+            return keyed(real, lambda: db.execute("create table notes (text)").rowcount)
+
+    assert write_to("ann") == write_to("ann")
+    with pytest.raises(qg.KeyReused, match="scope=") as refused:
+        write_to("bob")
+    assert "new key" not in f"{refused.value} {refused.value.for_model}"
+
+
+@pytest.mark.parametrize("released", ["7f6b8c5c"], indirect=True)
+@pytest.mark.parametrize("key", [None, "{order}"])
+@pytest.mark.parametrize("is_decorated", [False, True])
+def test_a_standing_approval_outlasts_an_upgrade(real, released, key, is_decorated):
+    client, old = Client(), released.Gate(real.endpoints, real.keys["agent"])
+
+    def refund(order):
+        return client.send()
+
+    refund = for_tenant(1, lambda order: 1) if is_decorated else refund
+    with pytest.raises(released.Held) as held:
+        old.guard("hold.r", key=key, action="refund", hold="raise")(refund)("A-1")
+    sample = real.reviewer.intent(held.value.intent_id)
+    until = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(days=1)
+    body = {"like": sample.id, "digest": sample.approval_digest, "max_intents": 1, "until": until}
+    real.reviewer.request("POST", "/v1/standing-approvals", body)
+    assert real.agent.guard("hold.r", key=key, action="refund", hold="raise")(refund)("A-2") == 1
 
 
 @pytest.mark.parametrize("kind", SAME_PLACE)

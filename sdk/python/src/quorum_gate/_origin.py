@@ -42,6 +42,8 @@ class Origin:
     """What else tells such runs apart."""
     settings: Mapping[str, Any] = dataclasses.field(default_factory=dict)
     """The plain values around the function that its code reads."""
+    fields: frozenset[str] = frozenset()
+    """Members of the metadata that are sent even without a value. See `_scope.kind_fields`."""
     secrets: tuple[Any, ...] = ()
     """What the arguments contain, but their JSON masks or leaves out."""
     has_unique_key: bool = True

@@ -189,6 +189,8 @@ class SettingsReader:
             yield "", plain
         if plain is not None or value is None or depth >= _DEPTH_MAX:
             return
+        if file := _database_file(value):
+            yield ".file", file
         if issubclass(kind, _FUNCTIONS):
             inner = SettingsReader(value).read({}, depth + 1)
             yield from ((f".{path}", setting) for path, setting in inner.items())
@@ -242,6 +244,31 @@ class _FirstSeen:
 token_of: Callable[[object], Token] = _FirstSeen(lambda _: Token(uuid.uuid4().hex), 32)
 # A write may keep its own state in an object that it is given as a whole.
 _first_contents = _FirstSeen(lambda value: list(_contents(value, 0, False, itertools.count())), 256)
+
+
+def kind_fields(*functions: Any, with_closure: bool = True) -> frozenset[str]:
+    """The members that release 7f6b8c5 put into the metadata for these functions.
+
+    Their names are part of an intent's kind, so standing approvals stop matching without them.
+    """
+    around: list[object] = []
+    has_presets = False
+    for layers in filter(None, (list(_layers(function)) for function in functions)):
+        if with_closure:
+            bound = _bound(layers)
+            attributes = getattr(bound.get("self"), "__dict__", {}).values()
+            around += [*bound.values(), *_closure(layers[-1]).values()]
+            around += [value for value in list(attributes) if type(value) is str]
+        constants = (constant_of(v) for layer in layers[:-1] for v in _closure(layer).values())
+        presets = (v for name, v in SettingsReader(layers[0])._presets if name != "self")
+        objects = (
+            v is not inspect.Parameter.empty and _label(v) and not data_of(v) for v in presets
+        )
+        has_presets = has_presets or any(constants) or any(objects)
+    has_owner = any(constant_of(v) for v in around if not issubclass(type(v), type | None))
+    return frozenset(
+        ["owner", "place"] if has_owner else ["place"] if around or has_presets else []
+    )
 
 
 def without_objects(surroundings: tuple[Any, ...]) -> list[Any]:
@@ -336,6 +363,16 @@ def _skips(name: str) -> bool:
 
 def _is_connection(kind: type) -> bool:
     return hasattr(kind, "close") or hasattr(kind, "aclose") or hasattr(kind, "connect")
+
+
+def _database_file(value: Any) -> str:
+    """The standard library's database has no attribute with its address."""
+    sqlite = sys.modules.get("_sqlite3")
+    if sqlite and issubclass(type(value), sqlite.Connection):
+        with suppress(sqlite.Error):
+            # A cursor that is made directly ignores the connection's row factory.
+            return str(sqlite.Cursor(value).execute("PRAGMA database_list").fetchall()[0][2])
+    return ""
 
 
 def _is_runtime(kind: type) -> bool:

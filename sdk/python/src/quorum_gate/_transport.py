@@ -96,6 +96,9 @@ def refusal(status: int, body: dict[str, Any]) -> Refused:
     place = f"{body['field']}: " if body.get("field") else ""
     message = body.get("message") or body.get("block_reason") or ""
     kind = KeyReused if code == "idempotency_key_reused" else Refused
+    if kind is KeyReused:
+        # The gate advises a new key, which would make a retry write twice.
+        message = "this Idempotency-Key was used with another body"
     error = kind(f"{status} {code}: {place}{message}")
     error.status, error.code, error.body = status, code, body
     return error

@@ -16,7 +16,7 @@ from collections.abc import (
     Sequence,
 )
 from dataclasses import replace
-from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Concatenate, Literal, ParamSpec, TypedDict, TypeVar, overload
 
 from . import _io, _run
 from ._api import Api
@@ -32,9 +32,32 @@ from .errors import GateError, Misconfigured
 from .guard import Guard
 from .models import Intent, Order
 
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
 P = ParamSpec("P")
 T = TypeVar("T")
 Self = TypeVar("Self", bound="BaseGate")
+
+
+class _GuardOptions(TypedDict, total=False):
+    trigger: str
+    key: str | Callable[..., str | None] | None
+    payload: Callable[..., Mapping[str, Any]] | None
+    exclude: Collection[str]
+    scope: str | Callable[..., str] | None
+    action: str | None
+    timeout: float | None
+    join: bool | None
+    keep_result: bool
+    expires_in: str
+    lease: float
+    policy: str | None
+    metadata: Mapping[str, Any] | None
+    context: ContextSource | Collection[str] | None
+    not_done: ErrorTypes
+    atomic: bool | None
+    not_done_if: ResultTest | None
 
 
 class BaseGate:
@@ -103,25 +126,9 @@ class BaseGate:
         self,
         resource: str,
         *,
-        trigger: str = ...,
         hold: Literal["wait", "raise"] = ...,
-        key: str | Callable[..., str | None] | None = ...,
-        payload: Callable[..., Mapping[str, Any]] | None = ...,
-        exclude: Collection[str] = ...,
-        scope: str | Callable[..., str] | None = ...,
-        action: str | None = ...,
-        timeout: float | None = ...,
-        join: bool | None = ...,
-        keep_result: bool = ...,
         dry_run: Literal[False] = ...,
-        expires_in: str = ...,
-        lease: float = ...,
-        policy: str | None = ...,
-        metadata: Mapping[str, Any] | None = ...,
-        context: ContextSource | Collection[str] | None = ...,
-        not_done: ErrorTypes = ...,
-        atomic: bool | None = ...,
-        not_done_if: ResultTest | None = ...,
+        **options: Unpack[_GuardOptions],
     ) -> Callable[[Callable[P, T]], Callable[P, T]]: ...
 
     @overload
@@ -129,25 +136,9 @@ class BaseGate:
         self,
         resource: str,
         *,
-        trigger: str = ...,
         hold: Hold = ...,
-        key: str | Callable[..., str | None] | None = ...,
-        payload: Callable[..., Mapping[str, Any]] | None = ...,
-        exclude: Collection[str] = ...,
-        scope: str | Callable[..., str] | None = ...,
-        action: str | None = ...,
-        timeout: float | None = ...,
-        join: bool | None = ...,
-        keep_result: bool = ...,
         dry_run: bool = ...,
-        expires_in: str = ...,
-        lease: float = ...,
-        policy: str | None = ...,
-        metadata: Mapping[str, Any] | None = ...,
-        context: ContextSource | Collection[str] | None = ...,
-        not_done: ErrorTypes = ...,
-        atomic: bool | None = ...,
-        not_done_if: ResultTest | None = ...,
+        **options: Unpack[_GuardOptions],
     ) -> Callable[[Callable[P, Any]], Callable[P, Any]]: ...
 
     def guard(

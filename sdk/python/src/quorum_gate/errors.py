@@ -139,7 +139,7 @@ class Expired(GateError):
 
 
 class Duplicate(GateError):
-    """Policy found the same action in its dedup window. `intent_id` is the first intent."""
+    """An equal call came first, as in a dedup window. `intent_id` is the first intent."""
 
     _what = "Duplicate of an earlier call"
     _next = "This call wrote nothing. Check whether the first one did what you want."

@@ -17,7 +17,7 @@ from ._context import Context, ContextSource, read_context
 from ._failures import Failures
 from ._json import SCALARS, encode, same
 from ._origin import changed, data_of, name_of
-from ._scope import CREDENTIAL, Settings, SettingsReader, Surroundings, without_objects
+from ._scope import CREDENTIAL, Settings, SettingsReader, Surroundings, kind_fields, without_objects
 from ._values.copies import Copies
 from ._values.parameters import Parameters, Snapshot
 from ._values.restore import Mismatch
@@ -89,6 +89,8 @@ class Guard:
         self._parameters = Parameters(function, [*excluded, *self.context_names])
         self._surroundings = Surroundings(function, self._parameters)
         self._reader = SettingsReader(function)
+        self._keyed_fields = kind_fields(function) - {"owner"}
+        self._fields = kind_fields(function, with_closure=False)
         self.is_async = _is_async(function)
         if payload is None:
             _warn_of_credentials(function, excluded)
@@ -218,7 +220,7 @@ class _Invocation:
         call = options.apply(call, guard._own_context(self._named, self._args, self._kwargs))
         if guard._scope is not None:
             text = _filled("scope", guard._scope, self._named, self._args, self._kwargs)
-            origin = changed(origin, owner=(), run=(), settings={})
+            origin = changed(origin, owner=(), run=(), settings={}, fields=frozenset())
             self.call = replace(call, scope=text, origin=origin)
             return self.call
         hidden = self._named if snapshot is None else guard._parameters.hidden(snapshot)
@@ -233,6 +235,7 @@ class _Invocation:
             found, settings = guard._surroundings.of_tool_call(hidden), origin.settings
         else:
             found, settings = guard._surroundings.of_call(hidden, bool(call.key)), self._settings
+            origin = changed(origin, fields=guard._keyed_fields if call.key else guard._fields)
             if found and is_repeated_by_caller(call):
                 settings = {**settings, "its other values": without_objects(found)}
         origin = changed(origin, presumed=origin.presumed + found, settings=settings)

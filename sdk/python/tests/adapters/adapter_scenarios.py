@@ -432,6 +432,15 @@ class SharedCodeScenarios:
         assert self.told_agent(crm, "staging").call(contacts(3)) == "written"
         assert len(crm.intents()) == 1
 
+    @pytest.mark.parametrize("released", ["7f6b8c5c"], indirect=True)
+    @pytest.mark.parametrize("kind", [str, dict])
+    def test_an_intent_keeps_its_kind_after_an_upgrade(self, crm, released, kind):
+        with released_adapter(crm, self.driver, released) as gate:
+            self.told_agent(crm, "staging", gate, kind).call(contacts(3))
+        self.told_agent(crm, "staging", None, kind).call(contacts(4))
+        new, old = (crm.dev.reviewer.intent(row.id).raw["metadata"] for row in crm.intents())
+        assert new["quorum_gate"].keys() == old["quorum_gate"].keys()
+
 
 class ProcessScenarios:
     """Those that start gates or processes of their own, and so run for one driver only."""

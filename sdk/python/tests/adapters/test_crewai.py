@@ -189,3 +189,11 @@ def test_a_failure_that_a_tool_class_returns_is_a_doubt(crm):
     declared = guard_tool(crm.dev.agent, Note(), crm.resource, atomic=True).run(text="b")
     assert declared == ToolFailure(message="half done")
     assert crm.intents()[0].raw["effect"] == "none"
+
+
+@pytest.mark.parametrize(("join", "writes"), [(None, 1), (True, 1), (False, 2)])
+def test_a_second_equal_call_is_refused_unless_join_says_what_it_is(crm, join, writes):
+    function = crm.dev.agent.guard(crm.resource, join=join)(crm.function())
+    crew, model = crew_of(guard_tool(crm.dev.agent, tool(function)), [contacts(1)] * 2)
+    crew.kickoff()
+    assert ("second write was refused" in model.told, len(crm.writes)) == (join is None, writes)

@@ -1,11 +1,12 @@
 """Tools without a gate next to gated ones, subagents, and calls that a run gives up."""
 
 import asyncio
-import contextvars
 import json
 import operator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
+from multiprocessing.pool import ThreadPool
+from threading import Barrier
 from types import SimpleNamespace
 from typing import Annotated
 
@@ -146,25 +147,59 @@ def test_a_resume_continues_although_the_tool_was_built_with_other_constants(crm
     assert told(agent("b").invoke(None, config)) == ["written"]
 
 
-@pytest.mark.parametrize("is_inside", [True, False], ids=["subagent", "unrelated"])
-def test_an_agent_in_another_thread_is_refused_only_in_the_context_of_the_run(crm, is_inside):
+def in_pool(work):
+    with ThreadPoolExecutor(1) as pool:
+        return pool.submit(work).result()
+
+
+def in_thread(work):
+    with ThreadPool(1) as threads:
+        return threads.apply(work)
+
+
+@pytest.mark.parametrize("start", [in_pool, in_thread])
+@pytest.mark.parametrize("is_shared", [True, False], ids=["inherited", "only its name"])
+def test_a_subagent_in_a_thread_cannot_run_an_inherited_tool(crm, is_shared, start):
     function = crm.function()
-    other = create_agent(Model(), [function])
+    subagent = create_agent(Model(), [function if is_shared else crm.function()])
 
     def delegate() -> str:
-        """Runs another agent."""
-        context = contextvars.copy_context() if is_inside else contextvars.Context()
-        with ThreadPoolExecutor(1) as pool:
-            return told(pool.submit(context.run, other.invoke, ask((NAME, contacts(3)))).result())[
-                0
-            ]
+        """Has a subagent do it."""
+        return told(start(lambda: subagent.invoke(ask((NAME, contacts(3))))))[0]
 
-    agent = agent_of(
-        [function, delegate], GateMiddleware(crm.dev.agent, {NAME: crm.resource}), None
+    gated = GateMiddleware(crm.dev.agent, {NAME: crm.resource})
+    with pytest.raises(Misconfigured, match="subagent") if is_shared else nullcontext():
+        agent_of([function, delegate], gated, None).invoke(ask(("delegate", {})))
+    assert len(crm.writes) == (0 if is_shared else 1)
+
+
+def test_an_unrelated_agent_may_share_a_pool_with_a_busy_gated_agent(crm):
+    function, turns = crm.function(), Barrier(2, timeout=120)
+
+    def search() -> str:
+        """Starts the shared pool's thread, and stays busy."""
+        shared.submit(turns.wait).result()
+        return str(turns.wait())
+
+    agent = agent_of([function, search], GateMiddleware(crm.dev.agent, {NAME: crm.resource}), None)
+    with ThreadPoolExecutor(1) as shared, ThreadPoolExecutor(1) as own:
+        own.submit(agent.invoke, ask(("search", {})))
+        turns.wait()
+        other = shared.submit(create_agent(Model(), [function]).invoke, ask((NAME, contacts(3))))
+        shared.submit(turns.wait)
+    assert told(other.result()) == ["written"]
+
+
+def test_a_later_node_without_a_tool_node_cannot_run_the_tool(crm):
+    shared = StructuredTool.from_function(crm.function())
+    first = agent_of([shared], GateMiddleware(crm.dev.agent, {NAME: crm.resource}), None)
+    call = {"type": "tool_call", "id": "1", "name": NAME, "args": contacts(3)}
+    graph = StateGraph(MessagesState).add_sequence(
+        [("first", first), ("second", lambda _: {"messages": [shared.invoke(call)]})]
     )
-    with pytest.raises(Misconfigured, match="subagent") if is_inside else nullcontext():
-        agent.invoke(ask(("delegate", {})))
-    assert len(crm.writes) == (0 if is_inside else 1)
+    with pytest.raises(Misconfigured, match="subagent"):
+        graph.add_edge(START, "first").compile().invoke(ask())
+    assert crm.writes == []
 
 
 @pytest.mark.parametrize("is_async", [False, True])

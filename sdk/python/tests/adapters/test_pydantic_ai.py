@@ -290,7 +290,7 @@ def test_a_delegate_cannot_run_a_shared_tool_without_the_gate(crm, way):
     async def delegate() -> str:
         run = helper.run(ask(contacts(3)))
         if way == "in a thread":
-            run = asyncio.to_thread(asyncio.run, run)
+            run = asyncio.get_running_loop().run_in_executor(None, asyncio.run, run)
         return (await run).output
 
     capability = GateCapability(crm.dev.agent, {shared.name: crm.resource})

@@ -37,7 +37,7 @@ class Form:
     @property
     def settings(self) -> set[str] | None:
         """A short digest of each setting. Those of earlier versions cannot be compared."""
-        _, dot, parts = self.digests.get("origin", "").partition(".")
+        _, dot, parts = self.digests.get("origin", self.digests.get("place", "")).partition(".")
         starts = range(0, len(parts), _PART_LENGTH)
         return {parts[at : at + _PART_LENGTH] for at in starts} if dot else None
 
@@ -48,11 +48,11 @@ class Form:
 
     def agrees_with(self, own: Form, any_owner: bool = False) -> bool:
         """Whether no digest says that this is another call than `own`."""
-        names = {"secrets"} if any_owner else {"secrets", "owner", "run"}
+        names = {"secrets"} if any_owner else {"secrets", "owner", "place"}
+        pairs = {n: {main_digest(self.digests, n), main_digest(own.digests, n)} for n in names}
         if self.settings is None:
-            names &= self.digests.keys() & own.digests.keys()
-        is_equal = all(self.digests.get(name) == own.digests.get(name) for name in names)
-        return is_equal and self.has_settings_of(own)
+            pairs = {name: pair - {None} for name, pair in pairs.items() if name != "place"}
+        return all(len(pair) <= 1 for pair in pairs.values()) and self.has_settings_of(own)
 
 
 def origin_digest(secret: str, call: Call) -> str | None:
@@ -75,7 +75,7 @@ def repeated_phases(call: Call) -> list[str]:
 def may_miss_join(call: Call) -> bool:
     """Whether its digests may keep the gate from joining it to an open call that it repeats."""
     origin = call.origin
-    may_differ = any((origin.is_tool_call, origin.settings, origin.secrets))
+    may_differ = any((origin.is_tool_call, origin.settings, origin.secrets, origin.fields))
     return call.join is not False and not call.has_own_key and may_differ
 
 
@@ -211,13 +211,15 @@ async def is_overtaken(api: Api, intent_id: str) -> bool:
 
 def own_form(api: Api, call: Call) -> Form:
     secret, origin = api.transport.settings.api_key, call.origin
-    parts = {"owner": origin.owner, "run": origin.run, "secrets": origin.secrets}
-    digests = {name: seal(secret, part) for name, part in parts.items() if part}
+    parts = {"owner": origin.owner, "place": origin.run, "secrets": origin.secrets}
+    digests = dict.fromkeys(sorted(origin.fields), "-")
+    digests |= {name: seal(secret, part) for name, part in parts.items() if part}
     text = origin_digest(secret, call) or ""
     if origin.settings or origin.owner:
         text += "." + "".join(_parts(secret, origin.settings).values())
     if text:
-        digests["origin"] = text
+        # A further member would change the intent's kind.
+        digests["place" if text.startswith(".") and origin.fields else "origin"] = text
     # Under a key of its own, a retry from another origin is refused by the gate.
     if origin.presumed and not call.has_own_key:
         digests["twin"] = seal(secret, call.scope, origin.known, call.trigger, call.arguments)

@@ -10,6 +10,7 @@ from __future__ import annotations
 from .._api import Api
 from .._transport import random_key
 from ..call import Call
+from ..errors import Duplicate
 from ..models import Intent
 
 WRITER = "written_by"
@@ -27,7 +28,7 @@ def signature(call: Call, has_joined: bool) -> dict[str, str]:
 
 
 async def belongs_to_another(api: Api, call: Call, intent: Intent, has_joined: bool) -> bool:
-    """For an intent that this attempt has not carried out."""
+    """For an intent that this attempt has not carried out. Raises if nobody can tell."""
     has_ended = intent.phase == "succeeded" or intent.raw.get("effect") == "none"
     order_id = intent.raw.get("execution_id")
     if call.join is not None or call.has_own_key or not has_ended or not order_id:
@@ -45,4 +46,14 @@ async def belongs_to_another(api: Api, call: Call, intent: Intent, has_joined: b
     # It was written for its caller, who may have come back for it after an approval or a timeout.
     may_be_own = intent.was_held or (call.key is None and intent.id in api.was_returned)
     name = call.key or random_key()
-    return (has_joined and not may_be_own) or api.receivers.setdefault(intent.id, name) != name
+    if (has_joined and not may_be_own) or api.receivers.setdefault(intent.id, name) != name:
+        return True
+    is_foreign = has_joined and call.key is None and intent.id not in api.was_returned
+    if is_foreign and intent.phase == "succeeded":
+        raise intent.explain(
+            Duplicate,
+            "one write was made for an equal call of another client or an earlier process, and "
+            "none for this call. Give calls a key to tell a retry from a second write, or pass "
+            "join=True to share the result",
+        )
+    return False

@@ -1,6 +1,6 @@
 """All uses of LangChain and LangGraph that are not public.
 
-Importing this module changes nothing. The first `GateMiddleware` calls `watch_tool_nodes`.
+Importing this module changes nothing. `GateMiddleware` calls the functions that do.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 from langchain_core.runnables import RunnableConfig
+from langchain_core.tools import BaseTool
 from langgraph.prebuilt.tool_node import ToolCallRequest, ToolNode
 
 RESULT_CHANNEL = "__return__"
@@ -55,6 +56,28 @@ def watch_tool_nodes(
 
     ToolNode._execute_tool_sync = watched  # type: ignore[assignment]
     ToolNode._execute_tool_async = awatched  # type: ignore[assignment]
+
+
+@functools.cache
+def watch_tools(check: Callable[[BaseTool], None]) -> None:
+    """A callback would be told only a tool's name, which unrelated tools may have too."""
+    run, arun = BaseTool.run, BaseTool.arun
+
+    @functools.wraps(run)
+    def checked(tool: BaseTool, /, *args: Any, **kwargs: Any) -> Any:
+        # Without an id, it is not a model's call but a step of the program.
+        if kwargs.get("tool_call_id") is not None:
+            check(tool)
+        return run(tool, *args, **kwargs)
+
+    @functools.wraps(arun)
+    async def achecked(tool: BaseTool, /, *args: Any, **kwargs: Any) -> Any:
+        if kwargs.get("tool_call_id") is not None:
+            check(tool)
+        return await arun(tool, *args, **kwargs)
+
+    BaseTool.run = checked  # type: ignore[assignment]
+    BaseTool.arun = achecked  # type: ignore[assignment]
 
 
 def _configured(config: RunnableConfig, name: str) -> Any:

@@ -25,7 +25,6 @@ from langgraph.prebuilt.tool_node import ToolCallRequest, ToolNode
 from langgraph.types import interrupt
 
 from ._langchain_internals import graph_run, is_sent, task_run
-from ._langchain_subagents import check_tool
 
 # A gated call may never arrive: the node may have no free thread, or a wrapper may answer it.
 _ARRIVAL_SECONDS = 2.0
@@ -176,7 +175,6 @@ def _is_denial(resume: object) -> bool:
 @contextmanager
 def around_tool(node: ToolNode, request: ToolCallRequest) -> Iterator[None]:
     """Counts a call that no middleware has seen as one without a gate."""
-    check_tool(request)
     info, call_id = getattr(request.runtime, "execution_info", None), request.tool_call["id"]
     with ExitStack() as stack:
         if info is not None and info.thread_id is not None:

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from types import MethodType
 
 from ..errors import Misconfigured
+from ._threads import carry_into_threads
 
 
 @dataclass(frozen=True, eq=False)
@@ -24,16 +25,24 @@ class Gated:
 
 
 _enclosing: ContextVar[tuple[Gated, ...]] = ContextVar("quorum_gate_gated_tools", default=())
+# The gated functions of the tool calls that have started this thread, until those calls end.
+_inherited: ContextVar[tuple[list[object], ...]] = ContextVar("quorum_gate_inherited", default=())
 _passing: ContextVar[Collection[object]] = ContextVar("quorum_gate_passing_tool", default=())
 
 
 @contextmanager
 def inside_tool_call(gated: Gated) -> Iterator[None]:
     """In the block these tools may not start, except through `passing_gate`."""
+    functions = list(gated.functions)
+    if functions:
+        carry_into_threads(_inherited)
     token = _enclosing.set((*_enclosing.get(), gated))
+    inherited = _inherited.set((*filter(None, _inherited.get()), functions))
     try:
         yield
     finally:
+        functions.clear()
+        _inherited.reset(inherited)
         _enclosing.reset(token)
 
 
@@ -53,6 +62,7 @@ def check_start(name: str, functions: Collection[object], nearby: Iterable[Gated
         return
     enclosing = _enclosing.get()
     gated = [f for agent in (*enclosing, *nearby) for f in agent.functions]
+    gated += [function for call in _inherited.get() for function in call]
     if _overlap(functions, gated) or any(name in agent.names for agent in enclosing):
         raise Misconfigured(
             f"a subagent called {name} without the gate, so the call was not run. Guard the tool "

@@ -28,7 +28,7 @@ from pydantic import PrivateAttr, ValidationError
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode
 from .._origin import Origin
-from .._scope import SettingsReader
+from .._scope import SettingsReader, constant_of, kind_fields
 from .._values.fields import without
 from ..client import BaseGate
 from ..errors import GateError, Misconfigured
@@ -65,10 +65,9 @@ def guard_tool(
 ) -> BaseTool:
     """A tool with the same name and schema, that runs `tool` only as the gate allows.
 
-    CrewAI gives tools no call ids. So equal calls within one task of one kickoff are one call: the
-    first writes, and the others get its outcome with a note. Only if the agent has made another
-    write since the first succeeded, an equal call is a new one. With `join=False` on the target or
-    the guard, no other write is needed.
+    CrewAI gives tools no call ids, so an equal call within one task of one kickoff may be a retry.
+    It is refused, unless the agent has made another write since the first succeeded. With
+    `join=False` on the target or the guard it writes, and with `join=True` it gets the result.
 
     Args:
         target: the resource; not needed for a guarded function.
@@ -123,8 +122,9 @@ class GuardedTool(BaseTool):
 
         call = None
         try:
-            with self._call(args, kwargs) as call:
-                return self._noted(call.run(invoke), call)
+            with self._call(args, kwargs) as (call, is_ambiguous):
+                result = self._noted(call.run(invoke), call)
+                return _refused_repeat(result, call) if is_ambiguous else result
         except GateError as error:
             return self._noted(_failure(error), call)
 
@@ -140,8 +140,9 @@ class GuardedTool(BaseTool):
 
         call = None
         try:
-            with self._call(args, kwargs) as call:
-                return self._noted(await call.arun(invoke), call)
+            with self._call(args, kwargs) as (call, is_ambiguous):
+                result = self._noted(await call.arun(invoke), call)
+                return _refused_repeat(result, call) if is_ambiguous else result
         except GateError as error:
             return self._noted(_failure(error), call)
 
@@ -153,7 +154,10 @@ class GuardedTool(BaseTool):
         return self._tool.format_output_for_agent(raw_result)
 
     @contextmanager
-    def _call(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Iterator[ToolCall]:
+    def _call(
+        self, args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> Iterator[tuple[ToolCall, bool]]:
+        """The call, and whether it may be either a retry or a second write."""
         if args:
             raise TypeError(f"pass the arguments of {self.name} by name")
         if self._run_id is not None:
@@ -171,7 +175,8 @@ class GuardedTool(BaseTool):
         identity: list[object] = ["crewai", run, self.name, payload if route.guard else essential]
         if self._scope is None:
             settings = SettingsReader(getattr(self._tool, "func", self._tool._run)).read({})
-            origin = replace(origin, settings=settings, has_unique_key=False)
+            fields = _kind_fields(self._tool)
+            origin = replace(origin, settings=settings, fields=fields, has_unique_key=False)
         else:
             scope = read_scope(self._scope)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
@@ -185,11 +190,12 @@ class GuardedTool(BaseTool):
             ]
         )
         with history.running(equal, identity, route.template.join) as entry:
-            identity = entry.full_identity
+            identity, is_repeat = entry.full_identity, entry.has_succeeded
             call = ToolCall(
                 route, schema, payload, identity, self._hold, self.name, origin, lambda _: generated
             )
-            yield call
+            has_key = route.guard is not None and route.guard.has_key
+            yield call, is_repeat and not has_key and not route.template.join
             if call.has_succeeded:
                 history.succeeded(equal, entry)
 
@@ -218,6 +224,16 @@ class GuardedTool(BaseTool):
         return result
 
 
+def _kind_fields(tool: BaseTool) -> frozenset[str]:
+    if hasattr(tool, "func"):
+        return kind_fields(tool.func)
+    own = type(tool).model_fields.keys() - BaseTool.model_fields.keys()
+    if any(constant_of(getattr(tool, name)) for name in own):
+        return frozenset({"owner", "place"})
+    private = (tool.__pydantic_private__ or {}).keys() - BaseTool.__private_attributes__.keys()
+    return frozenset({"place"} if own or private or kind_fields(type(tool)._run) else ())
+
+
 def _finish(coroutine: Any) -> Any:
     """In a thread of its own, since `akickoff` may call sync tools from a running event loop."""
     with ThreadPoolExecutor(1) as thread:
@@ -227,6 +243,17 @@ def _finish(coroutine: Any) -> Any:
 def _failure(error: GateError) -> ToolFailure:
     details = {"error": type(error).__name__, "intent_id": error.intent_id, "url": error.url}
     return ToolFailure(message=for_model(error), details=details)
+
+
+def _refused_repeat(result: Any, call: ToolCall) -> Any:
+    if not isinstance(result, _NotedText) or call.outcome is None or not call.outcome.is_replay:
+        return result
+    advice = (
+        "A second write was refused, because it looks like a retry. If you meant one, tell the "
+        "user that it was not made, and that the tool needs join=False."
+    )
+    details = {"error": "Duplicate", "intent_id": call.outcome.intent_id}
+    return ToolFailure(message=f"{result} {advice}", details=details)
 
 
 def _never(_arguments: Any = None, _result: Any = None) -> bool:

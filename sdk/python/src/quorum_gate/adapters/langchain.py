@@ -30,19 +30,19 @@ from .._calls import withdrawal
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
 from .._origin import Origin, data_of
-from .._scope import Settings, SettingsReader
+from .._scope import Settings, SettingsReader, kind_fields
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured
 from ..guard import guard_of
-from ._langchain_internals import watch_tool_nodes
+from ._langchain_internals import watch_tool_nodes, watch_tools
 from ._langchain_kept import Kept
 from ._langchain_once import Once
 from ._langchain_paused import Paused, left_behind, note_paused, note_resumed, withdraw_all
 from ._langchain_results import append_note, are_blocks, content_of, messages_in
-from ._langchain_subagents import watch, watching_subagents
+from ._langchain_subagents import check_tool, watch
 from ._langchain_turn import Turn, around_tool, turn_of
 from ._schema import Schema, invalid
-from ._subagents import Gated, passing_gate
+from ._subagents import Gated, inside_tool_call, passing_gate
 from ._tool_call import (
     Recorded,
     Route,
@@ -114,6 +114,8 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         self._running: dict[str, set[asyncio.Future[None]]] = {}
         check_options(self._targets, hold, context=context)
         watch_tool_nodes(around_tool)
+        if self._targets:
+            watch_tools(check_tool)
 
     def wrap_model_call(self, request: _Request, handler: Callable[[_Request], T]) -> T:
         if left := self._before_model(request):
@@ -134,12 +136,12 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         gated = self._watch(request.runtime.tools)
         if route is None:
             turn.admit_ungated(call_id)
-            with turn.ungated_call(call_id), watching_subagents(gated):
+            with turn.ungated_call(call_id), inside_tool_call(gated):
                 return handler(request)
         run = _Run(request, route, self._hold, self._scope, turn)
 
         def invoke(revised: dict[str, Any] | None) -> _Result:
-            with watching_subagents(gated), passing_gate([request.tool_call["name"]]):
+            with inside_tool_call(gated), passing_gate([request.tool_call["name"]]):
                 return run.checked(handler(run.request_for(revised)))
 
         with turn.gated_call(call_id):
@@ -160,12 +162,12 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
         gated = self._watch(request.runtime.tools)
         if route is None:
             await turn.aadmit_ungated(call_id)
-            with turn.ungated_call(call_id), watching_subagents(gated):
+            with turn.ungated_call(call_id), inside_tool_call(gated):
                 return await handler(request)
         run = _Run(request, route, self._hold, self._scope, turn)
 
         async def invoke(revised: dict[str, Any] | None) -> _Result:
-            with watching_subagents(gated), passing_gate([request.tool_call["name"]]):
+            with inside_tool_call(gated), passing_gate([request.tool_call["name"]]):
                 return run.checked(await handler(run.request_for(revised)))
 
         with turn.gated_call(call_id):
@@ -284,12 +286,15 @@ class _Run:
         scope = None if self._scope is None else read_scope(self._scope, request.runtime)
         presumed = _context(request) if scope is None else ()
         settings = _settings(request) if scope is None else {}
+        fields = kind_fields(*_bodies(request.tool)) if scope is None else frozenset()
         if self._thread_id is not None:
-            return Origin((str(self._thread_id), self._nodes, scope), presumed, settings=settings)
+            known = (str(self._thread_id), self._nodes, scope)
+            return Origin(known, presumed, settings=settings, fields=fields)
         # Without a thread, only the history shows that a call is a repeat.
         asked = (m for m in turns if any(_are_equal(c, request.tool_call) for c in m.tool_calls))
         first = next((message.id for message in asked), None)
-        return Origin((self._nodes, scope), (*presumed, first or self.task_id), settings=settings)
+        presumed += (first or self.task_id,)
+        return Origin((self._nodes, scope), presumed, settings=settings, fields=fields - {"owner"})
 
     def request_for(self, revised: dict[str, Any] | None) -> ToolCallRequest:
         if not self._is_guarded:
@@ -401,15 +406,19 @@ def _function(tool: BaseTool | None) -> object:
     return function if getattr(tool, "coroutine", None) in (None, function) else None
 
 
+def _bodies(tool: BaseTool | None) -> list[object]:
+    # A tool that is a class of its own implements `_run`, and perhaps `_arun`.
+    names = ("func", "coroutine") if hasattr(tool, "func") else ("_run", "_arun")
+    return [body for name in names if (body := getattr(tool, name, None))]
+
+
 def _settings(request: ToolCallRequest) -> Settings:
     """Any tool can read the run's values, with `get_config` and `get_runtime`."""
     tool, context = request.tool, request.runtime.context
     configurable = request.runtime.config.get("configurable") or {}
     own = {k: v for k, v in configurable.items() if not str(k).startswith(("__", "checkpoint_"))}
-    # A tool that is a class of its own implements `_run`, and perhaps `_arun`.
-    names = ("func", "coroutine") if hasattr(tool, "func") else ("_run", "_arun")
     found: Settings = {}
-    for body in filter(None, (getattr(tool, name, None) for name in names)):
+    for body in _bodies(tool):
         found |= SettingsReader(body).read_in_run(configurable=own, context=context)
     return found
 

@@ -49,7 +49,7 @@ from .._failures import ErrorTypes, Failures, ResultTest, describe_error
 from .._json import canonical, encode
 from .._origin import Origin, data_of
 from .._recent import Recent
-from .._scope import SettingsReader, everything_in, token_of
+from .._scope import SettingsReader, everything_in, kind_fields, token_of
 from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
@@ -196,6 +196,10 @@ class _Gated:
         self._run_id = run_id
         self._scope = scope
         self._reader = SettingsReader(getattr(tool, "__wrapped__", tool.on_invoke_tool))
+        function = getattr(tool, "__wrapped__", None)
+        self._fields = kind_fields(function) or kind_fields(function or tool.on_invoke_tool) - {
+            "owner"
+        }
         self._owners: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
         self._settings: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
         self._schema = Schema(tool.params_json_schema)
@@ -387,6 +391,8 @@ class _Gated:
             )
         if self._may_be_reused(call_id):
             origin = replace(origin, **self._owner(context, call_id))
+        elif run is not None and self._scope is None:
+            origin = replace(origin, fields=self._fields)
         if self._scope is not None:
             scope = read_scope(self._scope, context)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]

@@ -28,7 +28,7 @@ from .._calls import withdrawal
 from .._failures import ErrorTypes, Failures, ResultTest
 from .._json import dump, encode, same
 from .._origin import Origin
-from .._scope import SettingsReader, constant_of
+from .._scope import SettingsReader, constant_of, kind_fields
 from .._values.fields import Path, keep_unset
 from .._values.restore import with_first_values
 from .._values.secrets import masked_in
@@ -251,6 +251,7 @@ def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any
         tuple(deps or ()),
         owner=(ctx.user_id,) if ctx.user_id else (),
         settings=SettingsReader(function_of(tool)).read_in_run(deps=ctx.deps),
+        fields=kind_fields(function_of(tool)),
         # Another owner's call with this key is refused before it can be deferred.
         has_unique_key=ctx.tool_call_approved,
     )
