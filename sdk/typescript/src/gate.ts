@@ -1,6 +1,7 @@
 // `Gate`: the plain client, and the guards that are built on it.
 
 import { Call, type CallOptions } from "./calls/call.js";
+import { runOnCopy } from "./calls/changes.js";
 import { checkFailureOptions, FAILURE_OPTIONS, type FailureOptions } from "./calls/failures.js";
 import { check, guard, type Guarded, type GuardOptions } from "./calls/guard.js";
 import { Memory } from "./calls/memory.js";
@@ -73,7 +74,7 @@ export class Gate extends Client {
     args: Args,
     perform: Perform<Args, Result>,
   ): Promise<Outcome<Result>> {
-    return run(this, new Call({ ...options }, args), perform);
+    return runOnCopy(this, { ...options }, args, perform);
   }
 
   /**

@@ -193,3 +193,27 @@ test("a guard can be asked without running, and takes options for one call", asy
   // `map` passes an index and the array too, as a framework passes its own options.
   assert.deepEqual(await Promise.all([{ n: 1 }].map(write)), [{ n: 1 }]);
 });
+
+test("a function's changes reach the caller, and a repeat under its key is a replay", async () => {
+  const { gate } = await newAgent(dev);
+  const line = { n: 2 };
+  const invoice = { draft: true, at: new Date(0), lines: [line, { n: 1 }] };
+  const send = gate.guard({ ...ALLOW, key: "k", action: "send" }, ({ invoice }) => {
+    delete invoice.draft;
+    invoice.at.setTime(5);
+    invoice.lines.reverse()[1].sent = true;
+  });
+  await send({ invoice });
+  assert.deepEqual(invoice, { at: new Date(5), lines: [{ n: 1 }, { n: 2, sent: true }] });
+  assert.equal(invoice.lines[1], line);
+  assert.equal((await send.run({ invoice })).isReplay, true);
+  invoice.lines.pop();
+  await assert.rejects(send({ invoice }), { name: "KeyReused" });
+});
+
+test("the changes of overlapping calls all reach the caller", async () => {
+  const [{ gate }, sent] = [await newAgent(dev), []];
+  const send = (to) => gate.run(ALLOW, { to, sent }, (args) => args.sent.push(args.to));
+  await Promise.all(["a", "b", "c"].map(send));
+  assert.deepEqual(sent.sort(), ["a", "b", "c"]);
+});

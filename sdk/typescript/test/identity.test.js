@@ -57,3 +57,19 @@ test("equal calls to a destination each write", async (t) => {
   await Promise.all(clients.map((one) => one.run({ resource: "allow.shop" }, { n: 1 }, never)));
   assert.equal(writes, 5);
 });
+
+test("a held write of a destination is no success for another client", async (t) => {
+  let writes = 0;
+  const { url } = await serve(t, () => ({ body: { number: ++writes } }));
+  const yaml = JSON.stringify({ kind: "http", request: { url } });
+  await dev.admin.request("PUT", "/v1/destinations/hold.shop", { yaml });
+  const { gate, client, entered } = await newAgent(dev);
+  const take = (one) => one.run({ resource: "hold.shop" }, { n: 1 }, never);
+  const first = take(gate);
+  const [id] = await entered("held");
+  // A call logs the link to its intent when it starts to wait.
+  const other = client({ logger: { warn: () => void dev.reviewer.approve(id) } });
+  await assert.rejects(take(other), { name: "Duplicate" });
+  await first;
+  assert.equal(writes, 1);
+});

@@ -24,6 +24,7 @@ import {
   isHeld,
   isUnique,
   type ToolOptions,
+  withdrawIfHeld,
 } from "./tool-call.js";
 
 export type { ToolOptions };
@@ -86,6 +87,23 @@ export function guardTool<Args = Record<string, unknown>>(
     ...{ name, description, schema, returnDirect, responseFormat, verboseParsingErrors },
     ...{ metadata, tags, callbacks, extras, defaultConfig, func },
   });
+}
+
+/**
+ * Before a follow-up message, this withdraws the paused calls that are still held, and returns
+ * whether to resume the run, so that the approved calls write and the model learns of the others.
+ */
+export async function withdrawHeld(
+  gate: Gate,
+  state: { tasks: readonly { interrupts: readonly { value?: unknown }[] }[] },
+): Promise<boolean> {
+  let isPaused = false;
+  for (const { value } of state.tasks.flatMap(({ interrupts }) => interrupts)) {
+    if (!isPlainObject(value) || typeof value.intentId !== "string" || !value.url) continue;
+    await withdrawIfHeld(gate, value.intentId);
+    isPaused = true;
+  }
+  return isPaused;
 }
 
 function invocation(args: unknown, config: Config): Invocation {

@@ -26,3 +26,8 @@ export function keep(run: RunContext, callId: string, call: KeptCall): void {
   const message = JSON.stringify([...keptCalls(run).set(callId, call)]);
   run.rejectTool(new RunToolApprovalItem(raw, undefined as never), { message });
 }
+
+/** A state that was loaded from a store has no public way to its context. */
+export function contextOf(state: object): RunContext {
+  return (state as { _context: RunContext })._context;
+}

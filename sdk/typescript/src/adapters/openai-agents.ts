@@ -21,7 +21,7 @@ import { Misconfigured } from "../errors.js";
 import type { Gate } from "../gate.js";
 import { canonical, isPlainObject } from "../json.js";
 import type { Abortable } from "../waiting.js";
-import { keep, keptCalls } from "./openai-agents-state.js";
+import { contextOf, keep, keptCalls } from "./openai-agents-state.js";
 import {
   type Conversation,
   GuardedTool,
@@ -29,6 +29,7 @@ import {
   isUnique,
   readConversation,
   type ToolOptions,
+  withdrawIfHeld,
 } from "./tool-call.js";
 
 export interface GuardOptions<Args, Context> extends ToolOptions<Args> {
@@ -220,4 +221,23 @@ export async function waitForDecisions(
     return true;
   });
   return (await Promise.all(decisions)).includes(true);
+}
+
+/**
+ * Before a follow-up message, this withdraws the paused calls that are still held, and returns
+ * whether to resume the run, so that the approved calls write and the model learns of the others.
+ */
+export async function withdrawHeld(
+  gate: Gate,
+  state: PausedRun["state"] & { getInterruptions(): RunToolApprovalItem[] },
+): Promise<boolean> {
+  let isPaused = false;
+  for (const interruption of state.getInterruptions()) {
+    const intentId = intentIdOf({ runContext: contextOf(state) }, interruption);
+    if (intentId === undefined) continue;
+    await withdrawIfHeld(gate, intentId);
+    state.approve(interruption);
+    isPaused = true;
+  }
+  return isPaused;
 }

@@ -7,7 +7,7 @@ import { Call, CALL_OPTIONS, type CallOptions, checkCallOptions } from "../calls
 import { check } from "../calls/guard.js";
 import { isSchema, type Schema } from "../calls/revision.js";
 import { run } from "../calls/run.js";
-import { DENIED, pausedIntent } from "../calls/submit.js";
+import { DENIED, LEFT_BEHIND, pausedIntent } from "../calls/submit.js";
 import {
   AlreadyDone,
   GateError,
@@ -243,6 +243,11 @@ export function readConversation<Context>(option: Conversation<Context>, context
     "conversation must be an id that is unique to the conversation, so that no other " +
       "conversation can use its approvals",
   );
+}
+
+/** An approval that has already been given stays, for the resumed run to use. */
+export async function withdrawIfHeld(gate: Gate, intentId: string): Promise<void> {
+  if ((await gate.intent(intentId)).phase === "held") await withdraw(gate, intentId, LEFT_BEHIND);
 }
 
 export function isUnique(callId: string, toolName: string): boolean {

@@ -5,8 +5,9 @@ import type { Intent, Simulation } from "../client/models.js";
 import { GateError, Misconfigured } from "../errors.js";
 import { refuseUnknownOptions } from "../options.js";
 import { Call, CALL_OPTIONS, type CallOptions, checkCallOptions } from "./call.js";
+import { runOnCopy } from "./changes.js";
 import { type Outcome, withNote } from "./outcome.js";
-import { type Perform, run, type Runner } from "./run.js";
+import type { Perform, Runner } from "./run.js";
 import { submit } from "./submit.js";
 
 export interface GuardOptions<Args, Result> extends Omit<CallOptions<Args, Result>, "hold"> {
@@ -59,17 +60,17 @@ export function guard<Args extends object, Result>(
   }
   if (options.scope === undefined) refuseLookAlike(gate, options, perform);
 
-  const callOf = (args: Args, overrides: Overrides<Args, Result> = {}) => {
+  const optionsWith = (overrides: Overrides<Args, Result> = {}): CallOptions<Args, Result> => {
     refuseUnknownOptions(overrides, OVERRIDES, "one call of a guard");
     // An override that is undefined must not remove the guard's key or scope.
     const set = Object.entries<unknown>(overrides).filter(([, value]) => value !== undefined);
-    return new Call<Args, Result>({ ...options, ...Object.fromEntries(set) }, args);
+    return { ...options, ...Object.fromEntries(set) };
   };
   const methods: Pick<Guarded<Args, Result>, "run" | "check" | "simulate"> = {
-    run: async (args, overrides) => run(gate, callOf(args, overrides), perform),
-    check: async (args, overrides) => check(gate, callOf(args, overrides)),
+    run: async (args, overrides) => runOnCopy(gate, optionsWith(overrides), args, perform),
+    check: async (args, overrides) => check(gate, new Call(optionsWith(overrides), args)),
     simulate: async (args, overrides) => {
-      const call = callOf(args, overrides);
+      const call = new Call(optionsWith(overrides), args);
       return gate.simulate(options.resource, call.payload, {
         ...call.options,
         context: call.context,

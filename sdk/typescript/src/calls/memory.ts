@@ -21,6 +21,8 @@ export class Memory {
   readonly receivers = new Recent<string>();
   /** By intent: the last of the calls that waited for it, and now take turns to write. */
   readonly queues = new Recent<Promise<unknown>>();
+  /** By a digest of a key and the arguments as its function left them: those that it was given. */
+  readonly firstArguments = new Recent<{ args: object; until: number }>();
   /** By resource, trigger and action: the function that is guarded under them without a scope. */
   readonly unscoped = new Recent<unknown>();
 }

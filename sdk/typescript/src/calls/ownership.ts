@@ -7,6 +7,7 @@
 import type { Client } from "../client/client.js";
 import type { Intent } from "../client/models.js";
 import { randomKey } from "../client/transport.js";
+import { Duplicate } from "../errors.js";
 import type { AnyCall } from "./call.js";
 import type { Memory } from "./memory.js";
 
@@ -23,7 +24,7 @@ export function signature(call: AnyCall, hasJoined: boolean): Record<string, str
   return isNeeded && call.callId !== undefined ? { [WRITER]: call.callId } : {};
 }
 
-/** For an intent that this attempt has not carried out. */
+/** For an intent that this attempt has not carried out. Throws if nobody can tell. */
 export async function belongsToAnother(
   client: Client,
   memory: Memory,
@@ -47,5 +48,15 @@ export async function belongsToAnother(
   if (hasJoined && !mayBeOwn) return true;
   const name = callId ?? randomKey();
   if (!memory.receivers.has(intent.id)) memory.receivers.set(intent.id, name);
-  return memory.receivers.get(intent.id) !== name;
+  if (memory.receivers.get(intent.id) !== name) return true;
+  const isForeign = hasJoined && callId === undefined && !memory.wasReturned.has(intent.id);
+  if (isForeign && intent.phase === "succeeded") {
+    throw intent.explain(
+      Duplicate,
+      "one write was made for an equal call of another client or an earlier process, and none " +
+        "for this call. Give calls a key to tell a retry from a second write, or set join: true " +
+        "to share the result",
+    );
+  }
+  return false;
 }

@@ -16,7 +16,7 @@ import {
 } from "@langchain/langgraph";
 import { ToolNode } from "@langchain/langgraph/prebuilt";
 import { createAgent } from "langchain";
-import { guardTool } from "quorum-gate-sdk/langgraph";
+import { guardTool, withdrawHeld } from "quorum-gate-sdk/langgraph";
 import { never, newAgent, startGate } from "../support/gate.js";
 import { ARGS, schema, testAdapter } from "./shared.js";
 
@@ -195,4 +195,27 @@ test("a call that a resume denies is withdrawn", async () => {
   await agent.invoke(INPUT, THREAD);
   await agent.invoke(new Command({ resume: { decisions: [{ type: "reject" }] } }), THREAD);
   assert.equal((await intents())[0].phase, "cancelled");
+});
+
+test("before a follow-up, an approved call writes and a held one is withdrawn", async () => {
+  const { gate, intents } = await newAgent(dev);
+  const calls = [ARGS, { ...ARGS, amount: 1 }];
+  const tools = [
+    guardTool(
+      gate,
+      write(() => "done"),
+      "hold.notes",
+    ),
+  ];
+  const agent = createAgent({ model: new Scripted(calls), tools, checkpointer: new MemorySaver() });
+  await agent.invoke(INPUT, THREAD);
+  await dev.reviewer.approve((await intents())[0].id);
+  if (await withdrawHeld(gate, await agent.graph.getState(THREAD))) {
+    await agent.invoke(null, THREAD);
+  }
+  assert.equal(await withdrawHeld(gate, await agent.graph.getState(THREAD)), false);
+  assert.deepEqual(
+    (await intents()).map(({ phase }) => phase),
+    ["succeeded", "cancelled"],
+  );
 });

@@ -4,7 +4,12 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { Agent, run, RunState, setTracingDisabled, tool, Usage } from "@openai/agents";
-import { guardedTool, intentIdOf, waitForDecisions } from "quorum-gate-sdk/openai-agents";
+import {
+  guardedTool,
+  intentIdOf,
+  waitForDecisions,
+  withdrawHeld,
+} from "quorum-gate-sdk/openai-agents";
 import { z } from "zod";
 import { never, newAgent, startGate } from "../support/gate.js";
 import { ARGS, schema, testAdapter } from "./shared.js";
@@ -162,4 +167,17 @@ test("a rejected call is withdrawn when its run continues", async () => {
   state.reject(state.getInterruptions()[0]);
   await run(agent, state);
   assert.equal((await intents())[0].phase, "cancelled");
+});
+
+test("before a follow-up, an approved call writes and a held one is withdrawn", async () => {
+  const { gate, intents } = await newAgent(dev);
+  const calls = [ARGS, { ...ARGS, amount: 1 }];
+  const agent = agentWith(gate, { resource: "hold.notes" }, { execute: () => "done" }, calls);
+  const state = await RunState.fromString(agent, (await run(agent, "Write.")).state.toString());
+  await dev.reviewer.approve((await intents())[0].id);
+  if (await withdrawHeld(gate, state)) await run(agent, state);
+  assert.deepEqual(
+    (await intents()).map(({ phase }) => phase),
+    ["succeeded", "cancelled"],
+  );
 });
