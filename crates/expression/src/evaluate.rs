@@ -140,17 +140,23 @@ impl<'a, 'e> Evaluator<'a, 'e> {
         count: usize,
         mut term: impl FnMut(&mut Self, usize) -> Outcome<bool>,
     ) -> Outcome<Value<'a>> {
-        let mut first_error = None;
+        let is_exhaustive = self.steps.reads.as_ref().is_some_and(|reads| reads.is_exhaustive);
+        let (mut first_error, mut is_decided) = (None, false);
         for index in 0..count {
             match term(self, index) {
-                Ok(value) if value == decisive => return Ok(Value::from_bool(decisive)),
-                Ok(_) => {}
+                Ok(value) => is_decided |= value == decisive,
                 Err(error) if error.is_limit() => return Err(error),
                 Err(error) => {
                     self.steps.charge(ERROR_STEPS)?;
                     first_error.get_or_insert(error);
                 }
             }
+            if is_decided && !is_exhaustive {
+                break;
+            }
+        }
+        if is_decided {
+            return Ok(Value::from_bool(decisive));
         }
         first_error.map_or(Ok(Value::from_bool(!decisive)), Err)
     }

@@ -45,7 +45,7 @@ pub enum BoundBy {
         #[n(2)]
         line: u32,
     },
-    /// The condition and the total of a standing approval.
+    /// The total of a standing approval.
     #[n(3)]
     Standing(#[n(0)] StandingId),
 }

@@ -80,7 +80,7 @@ impl Material {
     ) -> Result<Self, GateError> {
         let parsed = |text: Option<&str>| serde_json::from_str(text?).ok();
         let mut standing = None;
-        if let Some(id) = head.standing.filter(|_| content.decision.lookups().is_some()) {
+        if let Some(id) = head.standing {
             let all = query::standing_approvals(state, namespace, Some(head.agent))?;
             standing = all.into_iter().find(|row| row.id == id);
         }

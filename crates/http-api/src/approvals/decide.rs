@@ -301,8 +301,9 @@ fn in_phase(intent: IntentId, phase: Phase) -> api::DecideAnswer {
 
 fn policy_changed(intent: IntentId, digest: Digest) -> Problem {
     let message = format!(
-        "policies or destinations changed while {intent} was held, or a budget or an order rule \
-         objects to it now, so earlier votes are void; read it again and decide on digest {digest}"
+        "policies, destinations or look-ups changed while {intent} was held, or a budget or an \
+         order rule objects to it now, so earlier votes are void; read it again and decide on \
+         digest {digest}"
     );
     Problem::new(ErrorCode::PolicyChanged, message)
         .with(|body| &mut body.approval_digest, digest.to_string())

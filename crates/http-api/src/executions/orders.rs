@@ -52,7 +52,8 @@ pub(crate) async fn execute(
         Reply::Refused(refusal) => return Err(not_issued(refusal).committed(&issued.answer)),
         Reply::PolicyChanged { digest, .. } => {
             let message = "policies, destinations or the answers of look-ups changed since this \
-                           was allowed, and it is held again; read the intent for the reasons";
+                           was allowed, or an order rule objects now, and it is held again; \
+                           read the intent for the reasons";
             return Err(Problem::new(ErrorCode::PolicyChanged, message)
                 .with(|body| &mut body.status, Phase::Held.status())
                 .with(|body| &mut body.approval_digest, digest.to_string())

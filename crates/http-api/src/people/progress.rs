@@ -86,8 +86,7 @@ fn sentence(refusal: &Refusal) -> String {
         }
         Refusal::PolicyBlocks { .. } => "The current policy blocks this intent.".into(),
         Refusal::RuleBlocks(refusal) if refusal.cause == ledger::RuleCause::Unchecked => {
-            "A blocking rule cannot be checked, so nobody can approve this. Revise or reject it."
-                .into()
+            "A blocking rule cannot be checked, so nobody can approve this.".into()
         }
         Refusal::PreviewPending { .. } => {
             "The gate is still reading what this intent would change.".into()

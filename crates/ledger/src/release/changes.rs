@@ -8,17 +8,18 @@ use alloc::vec::Vec;
 use policy::bindings::{Binding, BoundBy};
 use policy::budgets::{AccountGroup, Charge, Mark, Quantity, Window};
 use policy::judge::BLOCK_UNCHECKED;
-use policy::{PolicySet, RuleKind};
+use policy::{Facts, PolicySet, RuleKind};
 use types::{Digest, Outcome, Phase, Reason};
 
 use crate::identities::Vote;
 use crate::intents::judge::Judged;
+use crate::people::queries::standing_approvals;
 use crate::read::{Fault, Read};
 use crate::release::context::Context;
 use crate::rows::{Decision, Head};
 use crate::rules::accounts::Accounts;
 use crate::rules::check::{Checker, Objection, Pending};
-use crate::rules::grounds::Grounds;
+use crate::rules::grounds::{Grounds, answers_digest};
 
 /// Compares the present with the stored decision of an intent.
 pub(super) struct Comparison<'c, R> {
@@ -64,6 +65,18 @@ impl<R: Read> Comparison<'_, R> {
             |grounds, wanted: &Binding| bindings(grounds).all(|one| one.digest != wanted.digest);
         bindings(earlier).any(|old| is_bound(old, &self.earlier.reasons) && lacks(now, old))
             || bindings(now).any(|new| is_bound(new, &judged.reasons) && lacks(earlier, new))
+    }
+
+    /// Whether other answers put the intent outside the bounds of its standing approval.
+    /// The bounds of one that is no longer stored cannot be checked.
+    pub(super) fn leaves_standing_bounds(&self, facts: &Facts) -> Result<bool, Fault> {
+        let has_changed = |_: &_| answers_digest(facts.answers()) != self.earlier.lookups();
+        let Some(id) = self.head.standing.filter(has_changed) else { return Ok(false) };
+        let Context { ledger, namespace, .. } = *self.context;
+        let stored = standing_approvals(ledger, namespace, Some(self.head.agent))?;
+        let is_unbounded = stored.iter().any(|row| row.id == id && row.bounds.is_none());
+        let mut checks = facts.bounds.iter().flatten();
+        Ok(!is_unbounded && !checks.any(|check| check.standing == id && check.amount.is_some()))
     }
 
     /// Whether look-ups that were read again lead to another objection, another amount or key, or a

@@ -150,7 +150,9 @@ impl<'r, R: Read> Review<'r, R> {
             has_other_values = self.reads_again && !is_unchecked && !has_other_rules;
             has_other_rules
         } else {
-            has_other_values |= self.reads_again && comparison.has_other_bound_values(&judged);
+            has_other_values |= self.reads_again
+                && (comparison.has_other_bound_values(&judged)
+                    || comparison.leaves_standing_bounds(facts)?);
             // If people must be asked again anyway, they see the new rules and their look-ups.
             let is_outdated = head.phase == Phase::Held && has_other_rules;
             comparison.is_stricter(&judged, has_other_rules)

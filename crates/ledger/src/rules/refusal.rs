@@ -46,8 +46,8 @@ impl fmt::Display for RuleRefusal {
             ),
             RuleCause::Unchecked => write!(
                 f,
-                "may block {intent} and cannot be checked, so nobody can approve it; revise its \
-                 payload, reject it, or try again once the rule or its look-up is repaired"
+                "may block {intent} and cannot be checked, so nobody can approve it; try again \
+                 once the rule or its look-up is repaired, or revise it unless it is a rollback"
             ),
             RuleCause::Together => write!(
                 f,

@@ -34,6 +34,8 @@ impl CompiledBounds {
         let had_failed = evaluator.has_failed.get();
         // Both are evaluated, so that their look-ups are wanted together.
         let is_met = self.condition.as_ref().is_none_or(|condition| is_true(condition, evaluator));
+        // The condition is checked again before the run, but the amount is booked only once.
+        evaluator.end_rule(false, || BoundBy::Standing(self.standing));
         let amount = self.sum.as_ref().map_or(Some(Quantity::ZERO), |sum| total(sum, evaluator));
         evaluator.has_failed.set(had_failed);
         evaluator.end_rule(true, || BoundBy::Standing(self.standing));

@@ -113,6 +113,14 @@ impl<'a> Evaluator<'a> {
                 None => Ok(()),
             }
         });
+        if (is_true || error.is_some()) && condition.has_lookups() {
+            // One large invoice decides `exists`, but people approve the others too. This second
+            // run only completes the trace, so it has steps of its own and cannot fail the rule.
+            self.trace.borrow_mut().reads.is_exhaustive = true;
+            let has_failed = self.has_failed.get();
+            self.for_each(fields, &mut |at, _, steps| self.test(condition, at, steps).map(drop));
+            self.has_failed.set(has_failed);
+        }
         match error {
             _ if is_true => {
                 let source = condition.source.split_whitespace().collect::<Vec<_>>().join(" ");

@@ -19,6 +19,10 @@ const REACTIONS: &str = "SELECT '' FROM stored WHERE EXISTS (\
      SELECT FROM pg_catalog.pg_constraint WHERE confrelid = id \
      AND (confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n', 'd'))) LIMIT 1";
 
+/// Returns a row if `$1` is a view.
+const IS_VIEW: &str =
+    "SELECT '' FROM pg_catalog.pg_class WHERE oid = $1::text::regclass AND relkind = 'v'";
+
 /// Names as the counters spell them. `$1`: each as `schema.table`.
 const COUNTED_NAMES: &str = "SELECT pg_catalog.format('%I.%I', split_part(t, '.', 1), \
      split_part(t, '.', 2)) FROM unnest($1::text[]) AS t";
@@ -56,9 +60,13 @@ impl<'s> SideEffects<'s> {
         let declared =
             session.texts(COUNTED_NAMES, &[(&target.also_changes, Type::TEXT_ARRAY)]).await?;
         let detached = if written.deleted > 0 { self.detached().await? } else { Vec::new() };
+        let name = quoted(&target.table);
+        let is_view = !session.texts(IS_VIEW, &[(&name, Type::TEXT)]).await?.is_empty();
         let mut unmatched = written;
         for (table, mut changes) in changed.into_iter().filter(|(name, _)| !declared.contains(name))
         {
+            // Further updates behind a view overwrite more records than were counted.
+            let is_behind_view = is_view && own.contains(&table) && unmatched.updated > 0;
             if own.contains(&table) {
                 (changes, unmatched) = (changes.beyond(unmatched), unmatched.beyond(changes));
                 // An update that moves a row to another partition is a delete and an insert.
@@ -69,7 +77,7 @@ impl<'s> SideEffects<'s> {
             // two totals.
             let bookkeeping = Changes {
                 inserted: written.total() + fields,
-                updated: if detached.contains(&table) {
+                updated: if is_behind_view || detached.contains(&table) {
                     0
                 } else {
                     written.total() + written.updated

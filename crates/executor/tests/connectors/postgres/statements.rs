@@ -277,6 +277,7 @@ async fn ordinary_statements_run_and_say_whether_their_rows_are_identified() {
         ("INSERT INTO @.log (SELECT 1, current_timestamp)",                              1,  true),
         ("INSERT INTO @.log SELECT id, now FROM @.mine",                                 30, false),
         ("INSERT INTO @.contacts VALUES (1) ON CONFLICT (id) DO UPDATE SET score = 1",   1,  false),
+        ("INSERT INTO @.log VALUES (1, (SELECT max(phone) FROM @.contacts))",            1,  false),
         ("UPDATE @.mine SET phone = 'x'",                                                30, false),
         ("UPDATE @.contacts SET score = random() WHERE id = 1",                          1,  true),
         ("DELETE FROM @.contacts WHERE id = (SELECT 100 + (random() * 400)::int)",       1,  false),

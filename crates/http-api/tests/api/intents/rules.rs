@@ -102,7 +102,7 @@ async fn a_reviewer_sees_the_lookups_and_the_budgets() {
     let seen = shown(&api, &api.submit(refund("a", 60.25)).await).await;
     let answer = json!({
         "name": "order", "destination": "shop", "keys": ["a"], "status": "found",
-        "value": { "customer": "Zebulon a", "total": 180 }, "error": null,
+        "value": { "customer": "Zebulon a", "total": 180 }, "error": null, "bound": ["/customer"],
     });
     assert_eq!(seen["lookups"]["answers"], json!([answer]));
     assert!(seen["judged_at"].is_string() && seen["judged_at"] == seen["lookups"]["now"]);
@@ -315,5 +315,33 @@ async fn the_condition_of_a_standing_approval_reads_lookups_of_its_own() {
             act(&api, &id, "approve", &api.reviewer).await.is(200);
         }
         execute(&api, &id).await.is(201);
+    }
+}
+
+#[tokio::test]
+async fn the_bounds_of_a_standing_approval_are_checked_again_before_the_run() {
+    let condition = json!({ "where": "lookup.order.total < 200" });
+    let total = json!({ "total": { "sum": "lookup.order.total", "max": 999 } });
+    let cases = [
+        (json!({}), 500, "claimed"),
+        (condition.clone(), 190, "claimed"),
+        (condition, 500, "held"),
+        (total.clone(), 180, "claimed"),
+        (total, 190, "held"),
+    ];
+    for (mut grant, later_total, phase) in cases {
+        let (api, shop) = open().await;
+        let like = api.submit(refund("a", 101.0)).await;
+        grant["digest"] = shown(&api, &like).await["approval_digest"].take();
+        grant["like"] = like.into();
+        grant["max_intents"] = 1.into();
+        grant["until"] = (api.log.leader_ms() + 3_600_000).into();
+        api.post("/v1/standing-approvals", &api.reviewer, grant.clone()).await.is(201);
+        let id = api.submit(refund("b", 102.0)).await;
+        assert_eq!(shown(&api, &id).await["phase"], "allowed", "{grant}");
+        shop.total.store(later_total, Ordering::SeqCst);
+        api.log.advance_ms(6_000);
+        execute(&api, &id).await;
+        assert_eq!(shown(&api, &id).await["phase"], phase, "{grant} at {later_total}");
     }
 }

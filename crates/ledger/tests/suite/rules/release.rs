@@ -69,6 +69,8 @@ fn an_approval_is_bound_to_the_values_that_asked_and_to_pinned_ones() {
         (&line, "/lines/0/price", json!(700), "held"),
         (&line, "/lines", json!([{ "price": 7 }, { "price": 700 }]), "held"),
         (&line, "/lines/0/seen", json!(2), "claimed"),
+        (&asks("payload.amount > 5 || lookup.order.total > 5000"), "/total", json!(9000), "held"),
+        (&asks("[9, lookup.order].exists(x, x == 9 || x.total > 5)"), "/total", json!(9), "held"),
         (&when, "/total", json!(1300), "held"),
         (&when, "/seen", json!(2), "claimed"),
         (&silent, "/total", json!(1300), "claimed"),

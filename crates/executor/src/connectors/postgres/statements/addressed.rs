@@ -42,7 +42,8 @@ impl<'s> Addressed<'s> {
         let mut is_computed = true;
         let (shown, compared, has_identity) = match &outline.rows {
             RowSource::Listed(_) => {
-                let is_identified = !outline.is_upsert;
+                let has_subquery = outline.names.iter().any(|word| word == "select");
+                let is_identified = !outline.is_upsert && !has_subquery;
                 return Ok(Self {
                     checked,
                     shown: None,
