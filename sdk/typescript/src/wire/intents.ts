@@ -238,6 +238,7 @@ interface components {
         };
         LinkTime: string | number;
         Lookup: {
+            bound?: string[];
             destination: string;
             error: string | null;
             keys: string[];
@@ -250,6 +251,7 @@ interface components {
             digest: string;
             leaf: number;
             now: string | null;
+            previous?: components["schemas"]["Lookup"][];
             read_at: string;
         };
         Mark: {

@@ -35,7 +35,12 @@ fn random_histories_keep_the_guarantees() {
     let (first, histories) = (setting("FIRST_SEED", 0), setting("HISTORIES", SHORT_CAMPAIGN));
     println!("FIRST_SEED={first} HISTORIES={histories}");
     let mut campaign = Campaign::at_level(setting("LEVEL", FEATURE_LEVEL));
-    (first..first + histories).for_each(|seed| campaign.run(seed));
+    for done in 1..=histories {
+        campaign.run(first + done - 1);
+        if done % SHORT_CAMPAIGN == 0 {
+            println!("{done} histories, {} kinds of violation", campaign.failures.len());
+        }
+    }
 
     println!("{}", campaign.pairs);
     for (violation, (seed, _)) in campaign.failures.clone() {

@@ -69,3 +69,23 @@ async fn changes_beyond_bookkeeping_are_refused_unless_they_are_declared() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_view_updates_one_row_for_each_record() {
+    let mut scene = Scene::of(0).await;
+    scene.target.table.name = "shown".into();
+    for (rows, expected) in [("id <= 2", "also_changes"), ("id = 1", "1 written now")] {
+        let setup = format!(
+            "{} DROP INDEX teams_name_idx; INSERT INTO teams VALUES (2, 'c');
+             CREATE OR REPLACE FUNCTION spread() RETURNS trigger LANGUAGE plpgsql
+             SET search_path FROM CURRENT
+             AS $$ BEGIN UPDATE teams SET name = new.name WHERE {rows}; RETURN new; END $$;
+             CREATE TRIGGER spread INSTEAD OF UPDATE ON shown
+             FOR EACH ROW EXECUTE FUNCTION spread()",
+            SETUP.replace("PARTITIONS", "")
+        );
+        scene.admin.batch_execute(&setup).await.unwrap();
+        let outcome = scene.call(1, 7, &json!([{ "id": 1, "set": { "name": "b" } }])).await;
+        assert!(described(&outcome).contains(expected), "{rows}: {outcome:?}");
+    }
+}
