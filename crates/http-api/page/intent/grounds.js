@@ -92,7 +92,7 @@ function lookup(id, { name, destination, keys, status, value, error, bound = [] 
             changes(before.value, value).map(({ path, from, to }) => [path, [code(from), " → ", code(to)]])),
         status === "found" && fieldList(`${id}-bound`, "An approval is bound to these values",
             bound.map(segments).map((path) => [path, code(path.reduce(child, value))])),
-        status === "found" && (isChanged || bound.length > 0) && el("p", { class: "quiet" }, "The answer"),
+        status === "found" && (isChanged || bound.length > 0) && el("p", { class: "part" }, "The whole answer"),
         status === "found" && (isObject(value) && Object.keys(value).length > 0
             ? members(id, `The whole answer of ${lookupName({ name, keys })}`, value) : el("p", null, code(value))));
 }
@@ -122,7 +122,7 @@ function fieldList(id, title, rows) {
         facts(some.map(([path, shown]) => [long(path.join(".") || "everything", NAME_CHARS), shown])));
     const rest = rows.slice(MEMBERS_SHOWN);
     return rows.length > 0 && el("div", { id },
-        el("p", null, el("span", { class: "mark warn" }, title)),
+        el("p", { class: "part" }, title),
         list(rows.slice(0, MEMBERS_SHOWN)),
         rest.length > 0 && el("details", { id: `more-${id}` },
             el("summary", null, counted(rest.length, "more value")), list(rest)));

@@ -96,14 +96,17 @@ class Page {
         const parts = { view, signal, changed: () => this.ask() }, batch = batchOf(found, diff);
         // Values that were read at the target take the place of a batch's own list, since there is room for one.
         const mails = batch && diff.state === "claimed" ? recordList({ ...shown, diff: batch }, parts) : undefined;
+        // A change that made the gate ask again must be seen before the buttons.
+        const hasNewLookups = Boolean(found.lookups?.previous);
         fill(root, heading(shown),
             el("div", { id: "notices" }, this.notices, missing(shown)?.node, concerns(shown), drifted(shown),
                 judgedAgain(shown),
                 found.phase === "held" && [same(found.equal_intents), tooFew(found.too_few_approvers)]),
             el("div", { class: "columns" },
-                el("div", null, asked(shown, mails), revised(shown), story(shown)),
+                el("div", null, asked(shown, mails), revised(shown), hasNewLookups && lookups(shown), story(shown)),
                 el("aside", null, reasons(shown, me), context(shown), decision(shown, me, (work) => this.act(work)),
-                    shadow(shown, me), budgetsUsed(shown), lookups(shown), running(shown, me), facing(shown, me)),
+                    shadow(shown, me), budgetsUsed(shown), !hasNewLookups && lookups(shown), running(shown, me),
+                    facing(shown, me)),
                 el("div", null, statement(shown), !mails && records(shown, parts), trail(found.id, events))));
         for (const id of open) document.getElementById(id)?.setAttribute("open", "");
         if (focused) document.getElementById(focused)?.focus({ preventScroll: true });

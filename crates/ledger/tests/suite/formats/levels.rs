@@ -29,6 +29,7 @@ pub(crate) fn all(gates: &str) -> [(&'static str, Node); 16] {
         ("refused.", crate::people::refused_actions::golden_log()),
         ("shadowed.", crate::rules::shadow::golden_log()),
         ("verified.", crate::intents::users::golden_log()),
+        ("bound.", crate::rules::release::golden_log()),
     ]
 }
 

@@ -4,7 +4,7 @@ mod budgets;
 mod lookups;
 mod model;
 mod order;
-mod release;
+pub(crate) mod release;
 pub(crate) mod shadow;
 
 use ledger::*;

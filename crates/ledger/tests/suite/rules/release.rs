@@ -295,3 +295,19 @@ fn a_new_budget_that_asks_again_shows_its_look_up() {
     assert!(scene.content(intent).decision.lookups().is_some());
     assert_eq!((scene.approve(intent).as_str(), scene.claim(intent)), ("approved", "claimed"));
 }
+
+/// The additions of feature level 16, for the golden bytes.
+pub(crate) fn golden_log() -> Node {
+    let rules = "{require_approval_when: lookup.order.total > 5}, \
+                 {hold_after: {resource: other, same: payload.order, within: 1h}}";
+    let policy = with_when("lookup.order != null", rules)
+        .replace("record.order}", "record.order, pin: [iban], accept: [cached]}")
+        .replace("name: pay,", "name: pay, formerly: payments,");
+    let mut scene = Scene::checked(&policy, &json!({ "total": 9, "iban": "A" }));
+    let intent = scene.payment();
+    assert_eq!(scene.approve(intent), "approved");
+    scene.submit_to("other", &json!({ "order": "o1" }));
+    scene.set_order(&json!({ "total": 9, "iban": "B" }));
+    assert_eq!(scene.claim(intent), "held");
+    scene.node
+}
