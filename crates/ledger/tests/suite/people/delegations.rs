@@ -66,3 +66,14 @@ fn nobody_approves_their_own_intent_through_one() {
         assert_eq!(scene.send(2, scene.approval(intent, Some(0))), expected, "{owner}");
     }
 }
+
+#[test]
+fn a_delegation_does_not_return_when_its_delegator_is_resumed() {
+    let mut scene = Scene::new("1");
+    scene.delegate(0, 1, "*");
+    for status in [AgentStatus::Suspended, AgentStatus::Active] {
+        scene.node.set_status(scene.people[0], status);
+    }
+    let intent = scene.held();
+    assert_eq!(scene.send(1, scene.approval(intent, Some(0))), "refused: NoDelegation");
+}
