@@ -42,6 +42,23 @@ fn an_intent_that_is_allowed_twice_hides_no_other_from_hold_after() {
     assert_eq!(phases(&[rule], &steps), [Phase::Allowed, Phase::Allowed, Phase::Held]);
 }
 
+#[test]
+fn an_earlier_objection_of_hold_after_stays_in_view_beside_a_new_one() {
+    let rule = Rule::HoldAfter(Order { resource: Resource::Debit, blocks: false });
+    let submits = [1, 2, 3].map(|name| submit(name, Resource::Debit, Fields::PLAIN));
+    let steps = [&submits[..], &[approve(3), Claim(1), approve(2), approve(1), approve(2)]];
+    assert_eq!(phases(&[rule], &steps.concat()), [Phase::Allowed; 3]);
+}
+
+#[test]
+fn an_intent_that_lost_its_dedup_window_does_not_run_in_that_of_another() {
+    let payout = |name| submit(name, Resource::Payout, Fields::PLAIN);
+    let hold_all = Step::EditPolicy { gate: 0, edit: Edit::Put(Rule::HoldAlways) };
+    let lost = [payout(1), Step::Wait(65), hold_all, payout(2), Claim(1)];
+    let steps = [&lost[..], &[approve(2), approve(1), Claim(2), Claim(1)]];
+    assert_eq!(phases(&[Rule::Dedup], &steps.concat()), [Phase::Allowed, Phase::Claimed]);
+}
+
 fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
     let request = Request { agent: 0, resource, account: 0, fields, extra: None };
     Step::Submit(name, request, SubmitMode::Plain)

@@ -31,6 +31,8 @@ pub(crate) struct Intent {
     pub(super) release: Option<Release>,
     /// The gates whose dedup windows it opened.
     pub(super) windows: Vec<usize>,
+    /// Those of them that ran out, and that another intent had when this one last moved on.
+    pub(super) lost_windows: Vec<usize>,
     /// When it was last allowed or claimed, which starts its dedup windows and its lease.
     pub(super) timer: Option<Moment>,
     pub(super) ended_at: Option<Moment>,
@@ -74,6 +76,7 @@ impl Intent {
             barred: Vec::new(),
             release: None,
             windows: Vec::new(),
+            lost_windows: Vec::new(),
             timer: None,
             ended_at: None,
             is_stalled: false,

@@ -59,6 +59,7 @@ impl Model {
     /// Checks an event against the guarantees, and remembers it.
     pub(crate) fn observe(&mut self, event: &Event) -> Check {
         self.now.event += 1;
+        let phases: Vec<_> = self.intents.values().map(|one| (one.name, one.phase)).collect();
         match event {
             Event::Submitted { name, request, joins, answer } => {
                 self.submitted(*name, *request, *joins, answer)?;
@@ -88,6 +89,12 @@ impl Model {
             Event::Waited(seconds) => self.now.time += seconds,
         }
         self.intents.values_mut().for_each(|intent| intent.apply_deadlines(self.now));
+        for (name, before) in phases {
+            let phase = self.intents[&name].phase;
+            if phase != before && phase.is_open() {
+                self.reopen_windows(name);
+            }
+        }
         Ok(())
     }
 

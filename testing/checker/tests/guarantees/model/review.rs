@@ -2,7 +2,7 @@
 
 use super::Guarantee::{Blocks, Duplicates, NoNeedlessHold, Quorum, Stops, WhatWasShown};
 use super::intent::{Authority, Release};
-use super::judge::{Objection, Severity, Verdict};
+use super::judge::{Cause, Objection, Severity, Verdict};
 use super::people::CastVote;
 use super::{Check, Intent, Model};
 use crate::scenario::*;
@@ -82,6 +82,7 @@ impl Model {
 
         let intent = self.intent(view.name);
         intent.windows = intent.shown.gates_with(Rule::Dedup);
+        intent.lost_windows.clear();
         if intent.shown.quorum.is_weaker_than(old.quorum) {
             intent.barred.push(by);
         }
@@ -126,7 +127,13 @@ impl Model {
         for earlier in &intent.shown.objections {
             let is_replaced =
                 |one: &Objection| (one.gate, one.key()) == (earlier.gate, earlier.key());
-            if earlier.depends_on_other_intents() && !verdict.objections.iter().any(is_replaced) {
+            let listed = view
+                .reasons
+                .iter()
+                .filter(|(gate, key)| (*gate, key.as_str()) == (earlier.gate, earlier.key()));
+            let is_kept = (listed.count() > 1 && matches!(earlier.cause, Cause::After(_)))
+                || !verdict.objections.iter().any(is_replaced);
+            if earlier.depends_on_other_intents() && is_kept {
                 verdict.objections.push(*earlier);
             }
         }

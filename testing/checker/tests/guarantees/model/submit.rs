@@ -74,13 +74,26 @@ impl Model {
 
     /// Whether the first intent keeps open a dedup window that the second one needs.
     pub(super) fn occupies_window(&self, first: &Intent, second: &Intent) -> bool {
+        second.windows.iter().any(|gate| self.occupies(first, second, *gate))
+    }
+
+    /// An intent that moves on opens its windows again, unless a later intent has them by now.
+    pub(super) fn reopen_windows(&mut self, name: Name) {
+        let intent = &self.intents[&name];
+        let mut lost = intent.windows.clone();
+        lost.retain(|gate| self.others(intent).any(|other| self.occupies(other, intent, *gate)));
+        self.intent(name).lost_windows = lost;
+    }
+
+    fn occupies(&self, first: &Intent, second: &Intent, gate: usize) -> bool {
         let is_left_to_agent = first.phase == Phase::Allowed && !first.is_run_by_gate();
         let is_open = (first.phase.is_open() && !is_left_to_agent)
             || first.timer.is_some_and(|at| self.is_in_window(at));
         is_open
             && first.request.resource == second.request.resource
             && first.request.account == second.request.account
-            && first.windows.iter().any(|gate| second.windows.contains(gate))
+            && first.windows.contains(&gate)
+            && !first.lost_windows.contains(&gate)
     }
 
     pub(super) fn previewed(&mut self, row: Option<Fields>, view: &View) -> Check {
