@@ -52,6 +52,8 @@ pub struct State {
     pub shows_records: bool,
     /// It copies the header `Authorization` into each record that is read.
     pub shows_keys: bool,
+    /// A proxy appends this to each `ETag`, which then never matches.
+    pub etag_suffix: &'static str,
 }
 
 /// A running CRM. Cheap to clone.
@@ -187,7 +189,7 @@ impl State {
                     row.insert("phone".into(), key.unwrap_or_default().into());
                 }
                 let version = self.versions.get(id).copied().unwrap_or_default();
-                (200, format!("ETag: \"{version}\"\r\n"), Value::Object(row))
+                (200, format!("ETag: \"{version}{}\"\r\n", self.etag_suffix), Value::Object(row))
             }
             None => (404, String::new(), json!({})),
         }

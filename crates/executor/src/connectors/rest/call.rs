@@ -16,6 +16,7 @@ use super::remaining::RemainingWrite;
 use super::results::refused;
 use super::settle::verify;
 use super::tally::{State, Stopped, Tally, Terms};
+use super::versions::if_match;
 use crate::connectors::answer::{self, denial};
 use crate::connectors::records::{Differences, Fault, Fields, Record, expect, place, records};
 use crate::connectors::request::{Rendered, Transport, Unanswered, own_headers, shown};
@@ -213,7 +214,7 @@ impl Writing<'_> {
         tally: &mut Tally,
     ) -> Result<(), Stopped> {
         let at_a_time = self.at_a_time();
-        // Where no version detects a stale write, and there were others to read, the record is read
+        // Where no version is sure to detect a stale write, and there were others to read, the record is read
         // again right before it.
         let looks_again = !self.target.has_versions && records.len() > at_a_time;
         let mut seen = seen.into_iter();
@@ -238,6 +239,7 @@ impl Writing<'_> {
     /// Writes the open fields of some records, until none is left or the target refuses them.
     async fn write(&self, mut chunk: Chunk<'_>, tally: &mut Tally) -> Result<(), Stopped> {
         let mut last = WriteResponse::Changed;
+        let mut refused_version = None;
         for tries in 0..REST_TRIES_MAX {
             let open = self.open(&chunk, tally);
             if self.order.attempt == 1 && !self.leaves && tally.is_untouched_and_changed() {
@@ -249,9 +251,13 @@ impl Writing<'_> {
             if self.reading.is_over() {
                 return Err(Stopped::Cancelled("the time-out of one claim was reached".into()));
             }
-            last = self.send(&chunk, &open, tries).await?;
+            let version = if_match(self.target, &chunk.seen[open[0].0], refused_version.as_deref());
+            last = self.send(&chunk, &open, version.as_deref(), tries).await?;
             match last {
-                WriteResponse::Changed => chunk.seen = self.look(chunk.records).await?,
+                WriteResponse::Changed => {
+                    refused_version = version;
+                    chunk.seen = self.look(chunk.records).await?;
+                }
                 WriteResponse::Busy { pause, .. } => {
                     sleep(pause).await;
                     chunk.seen = self.look(chunk.records).await?;
@@ -330,6 +336,7 @@ impl Writing<'_> {
         &self,
         chunk: &Chunk<'_>,
         open: &[(usize, RemainingWrite)],
+        version: Option<&str>,
         tries: u32,
     ) -> Result<WriteResponse, Stopped> {
         let RestContext { client, secrets, target, namespace, intent, .. } = self.reading.place;
@@ -346,10 +353,7 @@ impl Writing<'_> {
         let rendered = Rendered::of("write", &target.write, &context).map_err(Stopped::ForGood)?;
         let key = honours_key.then(|| key_of(intent, chunk.first + open[0].0, &named, self.leaves));
         let mut own = own_headers(intent, self.order.fence, key);
-        if target.has_versions {
-            let version = chunk.seen[open[0].0].version.clone().unwrap_or_default();
-            own.push(("If-Match".into(), version));
-        }
+        own.extend(version.map(|version| ("If-Match".into(), version.into())));
         let mut redactor = Redactor::new();
         self.steps.wait_for_the_lead().await;
         let retries = Some((self.retries, self.steps as &dyn CallGuard));
@@ -361,6 +365,9 @@ impl Writing<'_> {
                     answer::throttled(&answer, &target.write, is_retried, PAUSE_MAX)
                 {
                     return Err(Stopped::OverQuota(why, retry_after));
+                }
+                if answer.status == PRECONDITION_FAILED && version.is_some() {
+                    return Ok(WriteResponse::Changed);
                 }
                 let sent: Vec<&str> = named.iter().map(|(id, _)| *id).collect();
                 Ok(self.heard(&answer, &redactor, tries, &sent))
@@ -417,7 +424,6 @@ impl Writing<'_> {
                         .text(&format!("the target answered {}, but {why}", answer.status_line())),
                 )),
             },
-            PRECONDITION_FAILED if self.target.has_versions => WriteResponse::Changed,
             status if status == TOO_MANY || (status == CONFLICT && honours_key) => {
                 let pause = pause_after(answer, self.retries.first_pause, tries);
                 WriteResponse::Busy { pause, is_conflict: status == CONFLICT }

@@ -14,6 +14,7 @@ mod remaining;
 mod results;
 mod settle;
 mod tally;
+mod versions;
 
 use std::future;
 

@@ -17,6 +17,7 @@ use tokio::time::{Instant, sleep};
 use types::limits::{REST_ANSWER_BYTES_MAX, REST_MS_MAX, REST_READS_AT_A_TIME, ROWS_AT_A_TIME};
 use types::{Digest, IntentId, destination};
 
+use super::versions::check_strong;
 use super::{FIELDS, IDS, RECORDS, RestContext};
 use crate::connectors::records::{Current, Fault, Fields, Record, refused, shown, shows_a_secret};
 use crate::connectors::request::{Rendered, Transport, Unanswered};
@@ -265,7 +266,7 @@ impl<'a> Reading<'a> {
         if is_single {
             let version = reported.header("etag");
             if target.has_versions {
-                version_of(version).map_err(refused)?;
+                check_strong(version).map_err(refused)?;
             }
             let fields = self.fields_of(&body)?;
             let seen = records.iter().map(|record| self.current(record, fields));
@@ -385,18 +386,6 @@ fn unread(error: Unanswered, intent: IntentId, redactor: &Redactor) -> Fault {
     match error {
         SendError::NotSent(_) => refused(why),
         SendError::NotConnected { .. } | SendError::Lost(_) => Fault::Down { why },
-    }
-}
-
-/// Whether an `ETag` can go into `If-Match`, which never matches a weak one (RFC 9110, 13.1.1).
-fn version_of(tag: Option<&str>) -> Result<(), String> {
-    match tag {
-        None => Err("the target gives no `ETag`, which `precondition: etag` needs".into()),
-        Some(tag) if tag.trim_start().starts_with("W/") => Err(format!(
-            "the target's `ETag` is weak ({tag}), and `If-Match` takes strong ones alone: leave \
-             `precondition: etag` out, or have the target give strong ones"
-        )),
-        Some(_) => Ok(()),
     }
 }
 

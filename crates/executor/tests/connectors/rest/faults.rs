@@ -99,6 +99,26 @@ async fn a_version_keeps_a_write_from_going_over_another_one() {
     assert_eq!(scene.phones(), ["new-1", "new-2", "new-3"]);
 }
 
+#[tokio::test]
+async fn a_strong_etag_protects_a_record_without_being_declared() {
+    let (all, scene) = (new_phones(2), Scene::of(2).await);
+    scene.fails(1, Fault::Overtaken("phone".into(), json!("other")));
+    assert_eq!(told(scene.call(1, &all, &scene.looked(&all)).await).0, "drifted");
+    assert_eq!(scene.phones(), ["other", "555-2"]);
+}
+
+#[tokio::test]
+async fn a_target_that_refuses_its_own_etags_is_written_unless_they_are_declared() {
+    for (is_declared, phone) in [(false, "new-1"), (true, "555-1")] {
+        let (all, mut scene) = (new_phones(1), Scene::of(1).await);
+        scene.target.has_versions = is_declared;
+        scene.crm.state().etag_suffix = "-gzip";
+        let (word, why, _) = told(scene.call(1, &all, &scene.looked(&all)).await);
+        assert_eq!(word == "succeeded", !is_declared, "{why}");
+        assert_eq!(scene.phones(), [phone]);
+    }
+}
+
 /// Wanted until it was asked this many times.
 struct Until(AtomicUsize);
 
