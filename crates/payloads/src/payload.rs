@@ -193,6 +193,8 @@ pub struct View<'a> {
     pub on_behalf_of: Option<&'a str>,
     /// That user, if the identity was verified.
     pub verified_user: Option<&'a str>,
+    /// Whether the gate built the intent to undo another one.
+    pub is_rollback: bool,
     /// What can be inspected.
     pub content: Content<'a>,
     /// See [`Payload::payload_type`].
@@ -250,6 +252,7 @@ impl<'a> View<'a> {
             profile: subject.proposal.profile.as_deref(),
             on_behalf_of: subject.proposal.on_behalf_of.as_deref(),
             verified_user: subject.proposal.verified_user(),
+            is_rollback: subject.proposal.undoes.is_some(),
             content: Content::Absent,
             payload_type: subject.payload.payload_type(),
             media_type: None,

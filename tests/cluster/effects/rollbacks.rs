@@ -2,7 +2,7 @@
 //! restored, each once; and rolling back a rollback undoes only what that had restored, whatever
 //! others have changed since.
 
-use client::{Request, Resolution};
+use client::{Decision, Request, Resolution};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -184,5 +184,43 @@ async fn a_rollback_is_rolled_back_but_for_what_others_changed() {
         let expected = with_phone(&after, first, good);
         assert_eq!(target.rows().await, with_phone(&expected, second, "+1-555-000-0002"));
     }
+    node.stop();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rule_can_exempt_rollbacks_which_lack_the_field_that_it_reads() {
+    let home = TempDir::new().unwrap();
+    let mut node = Node::start(home.path(), LOOPBACK).await;
+    let (crm, before) = interfaces::contacts().await;
+    node.admin.send(interfaces::destination(&crm)).await.unwrap();
+    let policy = |condition| {
+        let rules = format!("[{{require_approval: always}}, {{block_when: '{condition}'}}]");
+        format!("gates: [{{name: contacts, resource: crm.contacts, policies: {rules}}}]")
+    };
+    node.put("policies", "contacts", &policy("payload.ticket == 0")).await;
+    let records = blanked(&before[..1]);
+    let id = node.submit("crm.contacts", json!({ "ticket": 7, "records": records })).await;
+    approve(&node.reviewer, &id, &diff(&node.reviewer, &id, 1).await).await;
+    node.in_phase(&id, "succeeded").await;
+
+    let undo = node.agent.post(&["v1", "intents", &id, "rollback"], &json!({})).await.unwrap();
+    let undo = undo.text("intentId").unwrap();
+    diff(&node.reviewer, undo, 1).await;
+    let refused = node.reviewer.approve(undo, &Decision::default()).await.unwrap_err();
+    assert!(refused.to_string().contains("`!rollback`"), "{refused}");
+
+    node.put("policies", "contacts", &policy("!rollback && payload.ticket == 0")).await;
+    // The first try may only show the judgement under the new policy.
+    eventually("it is approved", || async {
+        node.reviewer.approve(undo, &Decision::default()).await.ok()
+    })
+    .await;
+    node.in_phase(undo, "succeeded").await;
+    assert_eq!(crm.rows(), before);
+
+    let payload = json!({ "ticket": 0, "records": records });
+    let intent = json!({ "resource": "crm.contacts", "payload": payload });
+    let blocked = node.agent.submit(&intent, None).await.unwrap();
+    assert_eq!(blocked.answer.text("status"), Some("blocked"));
     node.stop();
 }

@@ -47,7 +47,8 @@ impl fmt::Display for RuleRefusal {
             RuleCause::Unchecked => write!(
                 f,
                 "may block {intent} and cannot be checked, so nobody can approve it; try again \
-                 once the rule or its look-up is repaired, or revise it unless it is a rollback"
+                 once the rule or its look-up is repaired, or revise it. A rollback cannot be \
+                 revised: if the rule is not meant for rollbacks, exempt them with `!rollback`"
             ),
             RuleCause::Together => write!(
                 f,

@@ -7,8 +7,8 @@ use policy::ApprovalRule;
 use policy::rules::RuleKind;
 use policy::set::{PolicySet, Rule, RuleList};
 use types::levels::{
-    CONDITIONS_LEVEL, FORMER_NAMES_LEVEL, LOOKUP_OPTIONS_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL,
-    SHADOW_LEVEL, STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL,
+    CONDITIONS_LEVEL, FORMER_NAMES_LEVEL, LOOKUP_OPTIONS_LEVEL, QUOTAS_LEVEL, RELEASE_CHECKS_LEVEL,
+    REVIEW_LEVEL, SHADOW_LEVEL, STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL,
 };
 
 use super::Problem;
@@ -108,8 +108,12 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
 
 /// Each use of a variable that is newer than conditions, with its level, document and line.
 fn newer_variables(set: &PolicySet) -> BTreeSet<(&'static str, u32, u32, u32)> {
-    const NEWER: [(&str, u32); 3] =
-        [("shell", STATEMENTS_LEVEL), ("sql", STATEMENTS_LEVEL), ("user", VERIFIED_USERS_LEVEL)];
+    const NEWER: [(&str, u32); 4] = [
+        ("shell", STATEMENTS_LEVEL),
+        ("sql", STATEMENTS_LEVEL),
+        ("user", VERIFIED_USERS_LEVEL),
+        ("rollback", RELEASE_CHECKS_LEVEL),
+    ];
     let declarations = Declarations::new(&set.named_lists, &set.lookups);
     let mut found = BTreeSet::new();
     let mut look = |expression: &Expression, document, line| {

@@ -9,9 +9,9 @@ use types::limits::LOOKUP_CHAIN_MAX;
 
 /// The variables of every expression, apart from `lists.NAME` and `lookup.NAME`.
 #[rustfmt::skip]
-pub(crate) const VARIABLES: [&str; 12] = [
+pub(crate) const VARIABLES: [&str; 13] = [
     "payload", "record", "count", "metadata", "context", "agent", "before", "recipients", "now",
-    "sql", "shell", "user",
+    "sql", "shell", "user", "rollback",
 ];
 
 /// The fields of the variable `agent`.

@@ -58,6 +58,7 @@ impl<'a> Variables<'a> {
             "metadata" => self.view.get().metadata.unwrap_or_else(empty),
             "context" => self.inputs.context.unwrap_or_else(empty),
             "count" => return self.count().map(Operand::from_u64).map_err(EvalError::new),
+            "rollback" => return Ok(Operand::from_bool(self.view.get().is_rollback)),
             "now" => {
                 let now_ms = i64::try_from(self.inputs.now.0).unwrap_or(i64::MAX);
                 return Ok(Operand::from_unix_ms(now_ms));
