@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod commands;
+mod declarations;
 mod dev;
 mod encryption;
 mod mixed;

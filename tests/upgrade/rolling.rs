@@ -138,7 +138,7 @@ fn place(node: u64) -> usize {
     usize::try_from(node - 1).unwrap()
 }
 
-fn raise_level(cluster: &Cluster, node: u64) -> Output {
+pub(crate) fn raise_level(cluster: &Cluster, node: u64) -> Output {
     let mut command = Command::new(Build::Current.binary());
     command.env("QGATE_ENDPOINT", cluster.text(&format!("/nodes/{}/http", place(node))));
     command.env("QGATE_API_KEY", cluster.text("/admin_key"));

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use gate::{Gate, LookupReader};
-use types::{Destination, LookupRequest, LookupResult, NamespaceId};
+use types::levels::LOOKUP_OPTIONS_LEVEL;
+use types::{Destination, Incomplete, LookupRequest, LookupResult, NamespaceId};
 
 use super::Lookups;
 
@@ -41,11 +42,29 @@ impl LookupReader for GateReader {
         request: &'a LookupRequest,
     ) -> BoxFuture<'a, LookupResult> {
         Box::pin(async move {
-            match self.gate.upgrade().map(|gate| gate.namespace_name(namespace)) {
-                Some(Ok(name)) => self.lookups.read(&name, destination, request).await,
-                Some(Err(error)) => LookupResult::Failed(error.to_string()),
-                None => LookupResult::Failed("this node is stopping".into()),
+            match self.prepare(namespace, request).await {
+                Ok((name, request)) => self.lookups.read(&name, destination, &request).await,
+                Err(why) => LookupResult::Failed(why),
             }
         })
+    }
+}
+
+impl GateReader {
+    /// Returns the name of the namespace, and the request to make. Incomplete answers are accepted
+    /// until the feature level lets a policy declare them.
+    async fn prepare(
+        &self,
+        namespace: NamespaceId,
+        request: &LookupRequest,
+    ) -> Result<(String, LookupRequest), String> {
+        let gate = self.gate.upgrade().ok_or("this node is stopping")?;
+        let level =
+            gate.level_for(LOOKUP_OPTIONS_LEVEL).await.map_err(|error| error.to_string())?;
+        let mut request = request.clone();
+        if level < LOOKUP_OPTIONS_LEVEL {
+            request.options.accepted = Incomplete::ALL.into();
+        }
+        Ok((gate.namespace_name(namespace).map_err(|error| error.to_string())?, request))
     }
 }

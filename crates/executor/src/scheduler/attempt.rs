@@ -4,6 +4,7 @@
 //! during the term of the executor that claimed. An attempt's outcome is reported until it is
 //! acknowledged.
 
+use std::borrow::Cow;
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -14,7 +15,11 @@ use gate::{Claimed, Gate, GateError, Work};
 use ledger::{AttemptEnd, OrderRow, Serving};
 use parking_lot::Mutex;
 use serde_json::Value;
-use types::{AgentStatus, Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId};
+use types::levels::SQL_EFFECTS_LEVEL;
+use types::{
+    AgentStatus, Connector, Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId,
+    PostgresTarget,
+};
 
 use crate::connectors::retry::CallGuard;
 use crate::connectors::{self, Outcome};
@@ -334,7 +339,20 @@ impl LeaderTerm {
         let expected = &expected;
         let order =
             connectors::Order { namespace, intent, fence, attempt, material, expected, account };
-        connectors::call(connectors::of(destination.writer()), &self.context, &order, wanted).await
+        let writer = self.writer(destination);
+        connectors::call(connectors::of(&writer), &self.context, &order, wanted).await
+    }
+
+    /// The connector of a destination. Triggers and cascades are not limited until the feature
+    /// level lets a destination declare them.
+    fn writer<'d>(&self, destination: &'d Destination) -> Cow<'d, Connector> {
+        let mut writer = Cow::Borrowed(destination.writer());
+        if self.gate.feature_level().is_ok_and(|level| level < SQL_EFFECTS_LEVEL)
+            && let Connector::Postgres(target) = writer.to_mut()
+        {
+            target.also_changes = vec![PostgresTarget::ANY_TABLE.into()];
+        }
+        writer
     }
 
     /// Whether no freeze covers a call, as of the state applied here.
