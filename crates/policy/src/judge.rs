@@ -140,6 +140,20 @@ pub fn with_message(message: &str, details: &str) -> String {
 /// The rule of the reason for which nobody can approve an intent.
 pub const BLOCK_UNCHECKED: &str = "block_unchecked";
 
+/// The [`BLOCK_UNCHECKED`] reason for the rule at `place`. `until` says what would lift it.
+#[must_use]
+pub fn unchecked_reason(place: SourceLocation, until: &str) -> Reason {
+    Reason {
+        source: RuleSource::System,
+        rule: BLOCK_UNCHECKED.into(),
+        outcome: Outcome::Hold,
+        message: format!("Nobody can approve this until {until}"),
+        place,
+        hits: Vec::new(),
+        hits_total: 0,
+    }
+}
+
 /// Code of the hold for facts that were made for another set.
 const FACTS_MISMATCH: &str = "facts_mismatch";
 
@@ -415,15 +429,9 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         let says = message.map(|message| format!(". The rule says: {message}")).unwrap_or_default();
         let has_lookups = !self.facts.answers().is_empty();
         let retry = if has_lookups { "; trying to approve repeats the look-ups" } else { "" };
-        self.unchecked.push(Reason {
-            source: RuleSource::System,
-            rule: BLOCK_UNCHECKED.into(),
-            outcome: Outcome::Hold,
-            message: format!("Nobody can approve this until `{rule}` can be checked{retry}{says}"),
-            place: self.set.place(rule_place.list.document, rule_place.line),
-            hits: Vec::new(),
-            hits_total: 0,
-        });
+        let place = self.set.place(rule_place.list.document, rule_place.line);
+        let until = format!("`{rule}` can be checked{retry}{says}");
+        self.unchecked.push(unchecked_reason(place, &until));
     }
 
     fn say_own(&mut self, outcome: Outcome, rule: &str, message: String) {

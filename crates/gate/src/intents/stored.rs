@@ -79,11 +79,10 @@ impl Material {
         content: Content,
     ) -> Result<Self, GateError> {
         let parsed = |text: Option<&str>| serde_json::from_str(text?).ok();
-        let mut standing = None;
-        if let Some(id) = head.standing {
-            let all = query::standing_approvals(state, namespace, Some(head.agent))?;
-            standing = all.into_iter().find(|row| row.id == id);
-        }
+        let standing = match head.standing {
+            Some(id) => query::standing_approval(state, namespace, head.agent, id)?,
+            None => None,
+        };
         Ok(Self {
             namespace,
             standing,

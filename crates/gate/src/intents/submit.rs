@@ -195,6 +195,7 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         let who =
             self.who_acts(caller.acting(request.on_behalf_of.as_deref()), Some(intent)).await?;
+        let channel = self.stated_channel(request.channel).await?;
         let mut facts = None;
         for _ in 0..TRIES_MAX {
             let command = Command::Approve(Box::new(Approve {
@@ -205,7 +206,7 @@ impl Gate {
                 guard: request.guard.clone(),
                 on_behalf_of: request.on_behalf_of.clone(),
                 who: who.clone(),
-                channel: self.stated_channel(request.channel).await?,
+                channel,
             }));
             let answer = self.command(caller, request.request_key, command).await?;
             match answer.reply {

@@ -63,6 +63,7 @@ impl Gate {
         if bounds.is_some() {
             self.need_level(REVIEW_LEVEL, "a standing approval with `where` or `total`").await?;
         }
+        let channel = self.stated_channel(request.channel).await?;
         for _ in 0..TRIES_MAX {
             let mut like = self.selected(caller.acting(None), &[like]).await?.1.remove(0);
             like.facts = self
@@ -70,7 +71,7 @@ impl Gate {
                 .await?
                 .map(Box::new);
             let id = StandingId(self.ids.next());
-            let (reason, channel) = (request.salted(), self.stated_channel(request.channel).await?);
+            let reason = request.salted();
             let new = NewStanding { id, like, limits, reason, bounds: bounds.clone(), channel };
             let answer =
                 self.change_standing(caller, ChangeStanding::Create(new.into()), &request).await?;

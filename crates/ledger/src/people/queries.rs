@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use minicbor::Decode;
 use types::codec::decode;
-use types::{AgentId, DelegationId, NamespaceId};
+use types::{AgentId, DelegationId, NamespaceId, StandingId};
 
 use crate::people::keys::{grant_key, group_key, identity_key};
 use crate::people::rows::{DelegationRow, GroupRow, Identity, StandingRow};
@@ -46,6 +46,20 @@ pub fn standing_approvals(
     agent: Option<AgentId>,
 ) -> Result<Vec<StandingRow>, Fault> {
     all(ledger, namespace, Table::StandingApprovals, agent)
+}
+
+/// One standing approval of an agent.
+///
+/// # Errors
+/// See [`group`].
+pub fn standing_approval(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    agent: AgentId,
+    id: StandingId,
+) -> Result<Option<StandingRow>, Fault> {
+    let key = grant_key(namespace, Table::StandingApprovals, agent, id.0);
+    row(ledger, &key, |bytes| decode(bytes, "standing approval"))
 }
 
 /// The delegations to one delegate or to all.

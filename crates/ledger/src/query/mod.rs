@@ -29,7 +29,9 @@ pub use crate::intents::approve::{approval_objection, void_votes};
 pub use crate::intents::judge::policy_set;
 pub use crate::intents::request_keys::is_known as knows_request_key;
 pub use crate::intents::turn::before_it;
-pub use crate::people::queries::{delegations, group, groups, principal_of, standing_approvals};
+pub use crate::people::queries::{
+    delegations, group, groups, principal_of, standing_approval, standing_approvals,
+};
 pub use crate::people::rejections::{rejected_before, rejected_requests};
 pub use crate::query::audit::{LeafEntry, TrailPage, leaf, shown_to, trail, trail_of};
 pub use crate::query::feed::{FeedPage, PhaseChange, feed};

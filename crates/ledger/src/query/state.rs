@@ -6,6 +6,7 @@ use core::ops::ControlFlow;
 
 use tlog::Edge;
 use types::codec::{CodecError, decode};
+use types::levels::RELEASE_CHECKS_LEVEL;
 use types::{AgentId, Digest, ExecutionId, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
 use crate::decoded;
@@ -73,6 +74,11 @@ pub fn tree(ledger: &(impl Read + ?Sized)) -> Result<(u64, Digest), Fault> {
 /// See [`cluster`].
 pub fn tree_size(ledger: &(impl Read + ?Sized)) -> Result<u64, Fault> {
     Ok(edge(ledger)?.size())
+}
+
+/// Whether the checks of [`RELEASE_CHECKS_LEVEL`] apply. Older logs replay without them.
+pub(crate) fn has_release_checks(ledger: &(impl Read + ?Sized)) -> Result<bool, Fault> {
+    Ok(feature_level(ledger)? >= RELEASE_CHECKS_LEVEL)
 }
 
 fn edge(ledger: &(impl Read + ?Sized)) -> Result<Edge, Fault> {

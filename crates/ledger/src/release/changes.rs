@@ -13,7 +13,8 @@ use types::{Digest, Outcome, Phase, Reason};
 
 use crate::identities::Vote;
 use crate::intents::judge::Judged;
-use crate::people::queries::standing_approvals;
+use crate::people::queries::standing_approval;
+use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::release::context::Context;
 use crate::rows::{Decision, Head};
@@ -73,8 +74,8 @@ impl<R: Read> Comparison<'_, R> {
         let has_changed = |_: &_| answers_digest(facts.answers()) != self.earlier.lookups();
         let Some(id) = self.head.standing.filter(has_changed) else { return Ok(false) };
         let Context { ledger, namespace, .. } = *self.context;
-        let stored = standing_approvals(ledger, namespace, Some(self.head.agent))?;
-        let is_unbounded = stored.iter().any(|row| row.id == id && row.bounds.is_none());
+        let stored = standing_approval(ledger, namespace, self.head.agent, id)?;
+        let is_unbounded = stored.is_some_and(|row| row.bounds.is_none());
         let mut checks = facts.bounds.iter().flatten();
         Ok(!is_unbounded && !checks.any(|check| check.standing == id && check.amount.is_some()))
     }
@@ -96,7 +97,7 @@ impl<R: Read> Comparison<'_, R> {
             return Ok(true);
         }
         let Some(booked) = self.earlier.grounds.as_deref() else { return Ok(false) };
-        let has_release_checks = self.context.has_release_checks()?;
+        let has_release_checks = state::has_release_checks(self.context.ledger)?;
         let has_new_policy = has_release_checks && grounds.policy_version != booked.policy_version;
         if has_new_policy && grounds.lookups == booked.lookups {
             // The charges can differ only by new limits, which are for later intents.
@@ -198,7 +199,7 @@ impl<R: Read> Comparison<'_, R> {
         let fit = self.checker(&Pending::default()).fit(span, charge)?;
         // The write is still to come, even if its booking has left the window.
         let has_left = self.head.booked_at.is_some_and(|at| at < span.since);
-        let adds_own = has_left && self.context.has_release_checks()?;
+        let adds_own = has_left && state::has_release_checks(self.context.ledger)?;
         Ok(if adds_own { fit.used.plus(fit.asked) } else { fit.used })
     }
 

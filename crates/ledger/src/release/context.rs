@@ -1,11 +1,8 @@
 //! What a release is decided on.
 
 use policy::Facts;
-use types::levels::RELEASE_CHECKS_LEVEL;
 use types::{NamespaceId, Stamp};
 
-use crate::query::state;
-use crate::read::{Fault, Read};
 use crate::rows::Head;
 
 /// The state of one namespace at one command.
@@ -20,11 +17,4 @@ pub(crate) struct Context<'l, R> {
 pub(crate) struct Stored<'s> {
     pub(crate) head: &'s Head,
     pub(crate) facts: Option<&'s Facts>,
-}
-
-impl<R: Read> Context<'_, R> {
-    /// Whether the checks of [`RELEASE_CHECKS_LEVEL`] apply. Older logs replay without them.
-    pub(super) fn has_release_checks(&self) -> Result<bool, Fault> {
-        Ok(state::feature_level(self.ledger)? >= RELEASE_CHECKS_LEVEL)
-    }
 }

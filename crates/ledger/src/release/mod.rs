@@ -21,6 +21,7 @@ use crate::event::Event;
 use crate::identities::Vote;
 use crate::people::roster::{Ballot, Roster};
 use crate::people::rows::StandingRow;
+use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::rows::Decision;
 use crate::rules::check::Pending;
@@ -62,7 +63,7 @@ pub(crate) fn decide(
         Request::Policy(decision) => Verdict::released_if(decision.outcome == Outcome::Allow),
         Request::Standing { rule, grant } => {
             let meets = |rule| is_met(context, Ballot { rule, since: None, votes: &grant.votes });
-            let counts_own_rule = context.has_release_checks()?;
+            let counts_own_rule = state::has_release_checks(context.ledger)?;
             Verdict::released_if(meets(&grant.rule)? && (!counts_own_rule || meets(rule)?))
         }
         Request::Votes { intent, votes, pending } => {

@@ -108,7 +108,7 @@ impl<'r, R: Read> Review<'r, R> {
         Ok(Self {
             context,
             head,
-            has_release_checks: context.has_release_checks()?,
+            has_release_checks: state::has_release_checks(context.ledger)?,
             reads_again: false,
             destination,
             has_new_rows: destination != content.decision.destination

@@ -10,9 +10,8 @@ use alloc::vec::Vec;
 
 use failpoints::Bug;
 use policy::budgets::{AccountGroup, Budget, Charge, Order, Quantity, Span, Window, shown_time};
-use policy::judge::{BLOCK_UNCHECKED, with_message};
+use policy::judge::{unchecked_reason, with_message};
 use policy::{PolicySet, RuleKind, ScopeRef};
-use types::levels::RELEASE_CHECKS_LEVEL;
 use types::limits::HITS_MAX;
 use types::{Digest, Hit, IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource};
 
@@ -126,15 +125,11 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             let is_unchecked = !stake.may_block
                 && stake.blocks(set)
                 && !matches!(stake.scope, ScopeRef::Shadow(_))
-                && self.has_release_checks()?;
+                && state::has_release_checks(self.accounts.ledger)?;
             all.extend(is_unchecked.then(|| unchecked(&objection.reason)));
             all.push(objection);
         }
         Ok(all)
-    }
-
-    fn has_release_checks(&self) -> Result<bool, Fault> {
-        Ok(state::feature_level(self.accounts.ledger)? >= RELEASE_CHECKS_LEVEL)
     }
 
     /// How a charge fits its account.
@@ -207,7 +202,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             return Ok(marked.is_empty().then(|| (alloc::vec![charge.account], message())));
         }
         let key = if marked.is_empty() { " with a key that could not be read" } else { &key };
-        if marked.is_empty() || self.has_release_checks()? {
+        if marked.is_empty() || state::has_release_checks(self.accounts.ledger)? {
             let unknown = AccountGroup::from_account(&charge.account).unknown_key();
             marked.extend(self.marked(&unknown, &window)?);
         }
@@ -292,17 +287,8 @@ impl Pending {
 
 /// The objection of a rule that would block, but whose gate may not apply.
 fn unchecked(broken: &Reason) -> Objection {
-    let rule = &broken.rule;
-    let reason = Reason {
-        source: RuleSource::System,
-        rule: BLOCK_UNCHECKED.into(),
-        outcome: Outcome::Hold,
-        message: format!("Nobody can approve this until it is known whether `{rule}` applies"),
-        place: broken.place.clone(),
-        hits: Vec::new(),
-        hits_total: 0,
-    };
-    Objection { reason, ids: Vec::new() }
+    let until = format!("it is known whether `{}` applies", broken.rule);
+    Objection { reason: unchecked_reason(broken.place.clone(), &until), ids: Vec::new() }
 }
 
 /// What adds nothing always fits.

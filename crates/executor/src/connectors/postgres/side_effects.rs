@@ -56,17 +56,21 @@ impl<'s> SideEffects<'s> {
         let mut changed = Vec::from_iter(before.since(session).await.map_err(advised)?);
         // Of a view's tables, the one with the fewest changes is taken to hold the records.
         changed.sort_by_key(|(_, changes)| changes.total());
-        let own = storage(session, &quoted(&target.table)).await?;
-        let declared =
-            session.texts(COUNTED_NAMES, &[(&target.also_changes, Type::TEXT_ARRAY)]).await?;
-        let detached = if written.deleted > 0 { self.detached().await? } else { Vec::new() };
         let name = quoted(&target.table);
-        let is_view = !session.texts(IS_VIEW, &[(&name, Type::TEXT)]).await?.is_empty();
+        let own = storage(session, &name).await?;
+        let declared = if target.also_changes.is_empty() {
+            Vec::new()
+        } else {
+            session.texts(COUNTED_NAMES, &[(&target.also_changes, Type::TEXT_ARRAY)]).await?
+        };
+        let detached = if written.deleted > 0 { self.detached().await? } else { Vec::new() };
+        let updates_view = written.updated > 0
+            && !session.texts(IS_VIEW, &[(&name, Type::TEXT)]).await?.is_empty();
         let mut unmatched = written;
         for (table, mut changes) in changed.into_iter().filter(|(name, _)| !declared.contains(name))
         {
             // Further updates behind a view overwrite more records than were counted.
-            let is_behind_view = is_view && own.contains(&table) && unmatched.updated > 0;
+            let is_behind_view = updates_view && own.contains(&table) && unmatched.updated > 0;
             if own.contains(&table) {
                 (changes, unmatched) = (changes.beyond(unmatched), unmatched.beyond(changes));
                 // An update that moves a row to another partition is a delete and an insert.
