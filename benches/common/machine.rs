@@ -35,14 +35,11 @@ impl Machine {
     pub(crate) fn of(directory: &Path) -> Result<Self> {
         let cpus = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
         let memory = fs::read_to_string("/proc/meminfo").unwrap_or_default();
-        let memory_kib = after(&memory, "MemTotal").and_then(|text| {
-            text.split_whitespace().next().and_then(|number| number.parse::<u64>().ok())
-        });
         Ok(Self {
             cores: std::thread::available_parallelism()?.get(),
             processor: after(&cpus, "model name").unwrap_or("processor unknown").to_owned(),
             kernel: read_word("/proc/sys/kernel/osrelease"),
-            memory_mib: memory_kib.unwrap_or_default() / 1024,
+            memory_mib: kib(&memory, "MemTotal").unwrap_or_default() / 1024,
             mount: Mount::of(directory)?,
         })
     }
@@ -166,6 +163,16 @@ fn ticks_of(process: u32) -> Option<u64> {
     let (_, rest) = text.rsplit_once(") ")?;
     let fields: Vec<&str> = rest.split(' ').collect();
     Some(fields.get(11)?.parse::<u64>().ok()? + fields.get(12)?.parse::<u64>().ok()?)
+}
+
+/// The resident memory of a process.
+pub(crate) fn resident_kib(process: u32) -> Option<u64> {
+    kib(&fs::read_to_string(format!("/proc/{process}/status")).ok()?, "VmRSS")
+}
+
+/// The number in a line such as `MemTotal: 1024 kB`.
+fn kib(table: &str, name: &str) -> Option<u64> {
+    after(table, name)?.split_whitespace().next()?.parse().ok()
 }
 
 /// The value after `name` and a colon, from the first line that begins with them.

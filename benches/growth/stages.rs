@@ -9,7 +9,7 @@ use rustix::process::Signal;
 use crate::Options;
 use crate::gates::Gates;
 use crate::load::{Numbers, Window};
-use crate::machine::Machine;
+use crate::machine::{Machine, resident_kib};
 use crate::measure::Meter;
 use crate::numbers::{quotient_down, quotient_up};
 use crate::submits::{BATCH, FILLERS, WARM_UP_SECONDS, fill, measure};
@@ -91,10 +91,8 @@ fn print_disk(home: &Path, gates: &Gates, stored: u64) -> Result<()> {
 fn print_memory(gates: &Gates) -> Result<()> {
     let mut resident = Vec::new();
     for process in gates.processes() {
-        let status = std::fs::read_to_string(format!("/proc/{process}/status"))?;
-        let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
-        let kib = line.and_then(|line| line.split_whitespace().next()).context("no VmRSS")?;
-        resident.push(kib.parse::<u64>()?.div_ceil(1_024));
+        let kib = resident_kib(process).context("the memory of a node cannot be read")?;
+        resident.push(kib.div_ceil(1_024));
     }
     println!("  resident memory of the nodes: {resident:?} MiB");
     Ok(())
