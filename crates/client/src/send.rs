@@ -24,7 +24,7 @@ use crate::tls::{self, TlsFiles};
 
 /// Deadline of a request with all retries, without its patience.
 const DEADLINE: Duration = Duration::from_secs(15);
-/// Time-out of one attempt while there are other endpoints.
+/// Initial time-out of one attempt while there are other endpoints.
 const TRY: Duration = Duration::from_secs(5);
 /// Time-out for connecting.
 const CONNECT: Duration = Duration::from_secs(2);
@@ -288,7 +288,9 @@ impl Client {
         let mut unavailable: Option<Refusal> = None;
         // A failure is reported only once it is certain that another attempt follows.
         let mut unreported: Option<FailedAttempt> = None;
+        let mut limit = TRY + request.patience;
         loop {
+            let began = Instant::now();
             let mut silent = Vec::with_capacity(self.endpoints.len());
             let mut asked_to_wait = Duration::ZERO;
             for endpoint in &self.endpoints {
@@ -299,7 +301,8 @@ impl Client {
                     continue;
                 }
                 unreported.take().inspect(self.on_retry);
-                match self.try_one(endpoint, request, &request_id, left).await? {
+                let within = if self.endpoints.len() > 1 { left.min(limit) } else { left };
+                match self.try_one(endpoint, request, &request_id, within).await? {
                     // A limit refuses before the key is read: an earlier attempt is still open.
                     AttemptResult::Answered(answer)
                         if answer.status == 503 || (answer.status == 429 && *may_have_happened) =>
@@ -319,6 +322,7 @@ impl Client {
                     }
                 }
             }
+            limit = next_limit(limit, began.elapsed(), silent.len() < self.endpoints.len());
             let pause = backoff.pause().max(asked_to_wait);
             let over = Instant::now() + pause >= ends;
             match unavailable {
@@ -341,10 +345,8 @@ impl Client {
         endpoint: &Endpoint,
         request: &Request,
         request_id: &str,
-        left: Duration,
+        limit: Duration,
     ) -> Result<AttemptResult, Error> {
-        let patience = TRY + request.patience;
-        let limit = if self.endpoints.len() > 1 { left.min(patience) } else { left };
         let failed = |error| FailedAttempt::at(endpoint, innermost(&error));
         let built = self.build(endpoint, request, request_id).timeout(limit);
         let response = match built.send().await {
@@ -413,6 +415,12 @@ impl Client {
     }
 }
 
+/// The time-out of the attempts after a round that `took` this long. If time ran out and no
+/// endpoint answered, the request itself may be slow. Otherwise fail-over must stay quick.
+fn next_limit(limit: Duration, took: Duration, was_answered: bool) -> Duration {
+    if was_answered || took < limit { limit } else { limit.saturating_mul(3) }
+}
+
 /// The body as JSON; lines become a list. `None` if it is something else.
 fn parsed(bytes: &[u8], is_lines: bool) -> Option<Value> {
     if bytes.is_empty() {
@@ -474,4 +482,16 @@ pub(crate) fn innermost(error: &reqwest::Error) -> String {
         innermost = source;
     }
     innermost.to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn attempts_get_longer_only_after_a_slow_round_without_answers() {
+        assert_eq!(next_limit(TRY, TRY, false), TRY * 3);
+        assert_eq!(next_limit(TRY, TRY, true), TRY);
+        assert_eq!(next_limit(TRY, Duration::ZERO, false), TRY);
+    }
 }
