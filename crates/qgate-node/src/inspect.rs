@@ -131,6 +131,21 @@ fn failed(error: &ReplayError) -> Failure {
         ReplayError::Store(StoreError::OtherDataKey) => {
             failure.next("name the cluster's data.key with --data-key-file")
         }
+        ReplayError::Purged(_) => failure.next(
+            "this is normal after a restore or a snapshot; to check the audit log instead, start \
+             the node and use `qgate audit export` and `qgate audit verify`",
+        ),
         _ => failure,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_purged_log_is_explained() {
+        let next = failed(&ReplayError::Purged(7)).next.unwrap_or_default();
+        assert!(next.contains("after a restore"), "{next}");
     }
 }
