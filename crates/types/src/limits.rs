@@ -40,7 +40,7 @@ pub const LARGE_BODIES_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub const STRING_BYTES_MAX: usize = 4 * 1024;
 /// Bytes of an intent's metadata as JSON.
 pub const METADATA_BYTES_MAX: usize = 64 * 1024;
-/// Nesting of a JSON body or payload.
+/// Nesting of a JSON body. The request around a payload counts as one level.
 pub const JSON_DEPTH_MAX: usize = 64;
 /// Values in a JSON body or payload: objects, lists, and their items.
 pub const JSON_VALUES_MAX: usize = 1_000_000;

@@ -19,11 +19,11 @@ export const REVIEWS = {
 /** Rules that have no text in a policy file. */
 const UNWRITTEN = {
     awaiting_review: "No other rule of the policy decided",
+    block_unchecked: "A blocking rule could not be checked",
     destination_changed: "The destination changed",
     destination_not_allowed: "The agent may not use the resource",
     idempotency_key: "The idempotency key was already used",
-    block_unchecked: "A blocking rule could not be checked",
-    rules_changed: "The rules changed",
+    invalid_statement: "The statement cannot run",
     lookups_changed: "A look-up changed",
     no_policy: "No policy covers the resource",
     payload: "The payload cannot be read safely",
@@ -33,6 +33,7 @@ const UNWRITTEN = {
     preview_pending: "The preview was not read yet",
     record_count: "The agent reported too few records",
     rows_changed: "The target’s records changed",
+    rules_changed: "The rules changed",
     trigger_unmatched: "No gate covers the trigger",
 };
 

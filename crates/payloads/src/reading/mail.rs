@@ -25,7 +25,7 @@ const DEPTH_MAX: usize = 32;
 const ENCODED_LEVELS: usize = 8;
 /// The subtype that [`hide_attached`] gives to attached mails. It is as long as those it replaces.
 const HIDDEN: &str = "x-mail";
-/// Headers that share a line are parsed repeatedly. This many bytes of that are tolerated.
+/// Headers that share a line are parsed repeatedly. This limits the bytes that are parsed again.
 const REPARSED_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// A mail exceeds the limits on its nesting or its headers and parts.

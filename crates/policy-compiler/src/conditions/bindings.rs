@@ -10,7 +10,7 @@ use policy::bindings::{Binding, BoundBy, BoundField};
 use serde_json::Value;
 use types::Digest;
 
-/// The bytes of the pointers that one binding lists.
+/// The limit on the total size of the pointers that one binding lists.
 const FIELDS_BYTES_MAX: usize = 4 * 1024;
 
 /// Which parts of a value are bound.
