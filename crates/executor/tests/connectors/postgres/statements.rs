@@ -295,3 +295,18 @@ async fn ordinary_statements_run_and_say_whether_their_rows_are_identified() {
         scene.forget_effects().await;
     }
 }
+
+#[tokio::test]
+async fn a_write_during_the_preview_is_not_taken_for_a_computed_value() {
+    let scene = contacts().await;
+    let copy = || payload(&scene, "INSERT INTO @.log SELECT id, phone FROM @.contacts", &json!([]));
+    let change = "BEGIN; LOCK contacts; UPDATE contacts SET phone = 'new' WHERE id = 1";
+    scene.admin.batch_execute(change).await.unwrap();
+    let commit = tokio::time::timeout(crate::DEADLINE, async {
+        while count(&scene, "pg_locks WHERE NOT granted").await == 0 {}
+        scene.admin.batch_execute("COMMIT").await.unwrap();
+    });
+    let (seen, _) = tokio::join!(preview(&scene, copy(), None), commit);
+    let outcome = scene.attempt((1, 7), copy(), &Expected::AtMost(seen.unwrap().tables)).await;
+    assert!(described(&outcome).contains("changed since the preview"), "{outcome:?}");
+}

@@ -19,8 +19,8 @@ use serde_json::json;
 use templates::data::Payload;
 use tokio::time::timeout;
 use tokio_postgres::Error;
-use types::PostgresTarget;
 use types::limits::{SQL_TABLES_MAX, SQL_TRANSACTION_MS_MAX};
+use types::{Digest, PostgresTarget};
 
 use self::addressed::Addressed;
 use self::checked::{CHANGES_EFFECTS, Checked, apply_settings};
@@ -74,14 +74,10 @@ pub(super) async fn preview(
         fingerprint: addressed.fingerprint().await?,
         is_identified: addressed.is_identified && own.is_none_or(|measured| measured == rows),
     };
-    // A view or a query may compute values from the time, which no later run would find again.
-    if addressed.is_computed {
-        let again = format!("ROLLBACK; {}", sql::reading(place.target));
-        session.run(&again).await.map_err(|error| session.fault(&error))?;
-        apply_settings(&session).await?;
-        if addressed.fingerprint().await? != own.fingerprint {
-            own.forget_rows();
-        }
+    if addressed.is_computed
+        && keeps_changing(&session, place.target, &addressed, own.fingerprint).await?
+    {
+        own.forget_rows();
     }
     session.end().await;
     let others = measured.into_iter().map(|(name, rows)| AffectedTable {
@@ -96,6 +92,28 @@ pub(super) async fn preview(
         rows: sample.into_iter().map(row).collect(),
         tables: [own].into_iter().chain(others).collect(),
     })
+}
+
+/// Whether each new transaction finds other rows, as when a view or a query computes values from
+/// the time. No run could then match the preview. One difference may be somebody's write.
+async fn keeps_changing(
+    session: &Session,
+    target: &PostgresTarget,
+    addressed: &Addressed<'_>,
+    mut last: Option<Digest>,
+) -> Result<bool, Fault> {
+    const COMPARISONS: usize = 3;
+    let again = format!("ROLLBACK; {}", sql::reading(target));
+    for _ in 0..COMPARISONS {
+        session.run(&again).await.map_err(|error| session.fault(&error))?;
+        apply_settings(session).await?;
+        let next = addressed.fingerprint().await?;
+        if next == last {
+            return Ok(false);
+        }
+        last = next;
+    }
+    Ok(true)
 }
 
 /// Runs the statement of an order, or finds that it has run. `wanted` is checked before the
