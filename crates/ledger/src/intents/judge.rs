@@ -9,7 +9,6 @@ use policy::{
     ApprovalRule, Context, DuplicateOf, Facts, LedgerView, OpenWindow, PolicySet, WindowToOpen,
 };
 use types::codec::{decode, encode};
-use types::levels::RELEASE_CHECKS_LEVEL;
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::decoded;
@@ -52,12 +51,12 @@ pub(crate) struct Judged {
 }
 
 impl Judged {
-    /// Adds what an enforced decision has from [`RELEASE_CHECKS_LEVEL`] on.
+    /// Adds what an enforced decision has from feature level 16 on.
     fn enforced(mut self, ledger: &impl Read, facts: &Facts) -> Result<Self, Fault> {
         if self.unchecked.is_empty() && facts.answers().is_empty() {
             return Ok(self);
         }
-        if state::feature_level(ledger)? < RELEASE_CHECKS_LEVEL {
+        if !state::has_release_checks(ledger)? {
             self.unchecked.clear();
             return Ok(self);
         }

@@ -11,7 +11,6 @@ use alloc::vec::Vec;
 
 use policy::RuleKind;
 use policy::budgets::{AccountGroup, Charge, Mark, Quantity, Span, Window};
-use types::levels::RELEASE_CHECKS_LEVEL;
 use types::{Digest, Effect, IntentId, LogTime, LookupAnswer, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
@@ -206,7 +205,7 @@ impl<R: Read> Recorder<R> {
             let span = Window::Sliding(mark.keeps_ms).at(now);
             let id = (namespace, &mark.account);
             let mut row = self.with_booking(id, (span, version), Quantity::ONE, intent)?;
-            if !mark.needs_success && state::feature_level(&self.ledger)? >= RELEASE_CHECKS_LEVEL {
+            if !mark.needs_success && state::has_release_checks(&self.ledger)? {
                 row.add_marker(now, intent);
             } else {
                 row.last = intent;

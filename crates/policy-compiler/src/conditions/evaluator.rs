@@ -256,6 +256,13 @@ impl<'a> Evaluator<'a> {
         if let Some(reads) = steps.reads.take() {
             self.trace.borrow_mut().reads = reads;
         }
+        if result.as_ref().is_err_and(EvalError::is_limit) {
+            self.trace.borrow_mut().is_cut_short = true;
+            // This adds the look-ups that the evaluation did not get to.
+            for (name, _) in &lookups {
+                _ = scope.variable(name);
+            }
+        }
         result.map_err(|error| error.to_string())
     }
 

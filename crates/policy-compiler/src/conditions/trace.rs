@@ -13,6 +13,8 @@ use super::bindings::{BoundValues, Part};
 #[derive(Default)]
 pub(super) struct Trace<'a> {
     pub(super) reads: Reads,
+    /// A limit ended an evaluation, which might have read any value of its look-ups.
+    pub(super) is_cut_short: bool,
     /// Keeping the values alive keeps the addresses in `reads` valid.
     reached: Vec<(&'a Lookup, Rc<Value>)>,
     known: Reads,
@@ -35,11 +37,13 @@ impl<'a> Trace<'a> {
     pub(super) fn values(&self) -> BoundValues {
         let mut values = BoundValues::default();
         for (lookup, value) in &self.reached {
-            let part = Part::Read(&self.reads);
+            let part = if self.is_cut_short { Part::Pinned("") } else { Part::Read(&self.reads) };
             match value.as_array().filter(|_| lookup.for_each.is_some()) {
                 None => values.add_answer(&lookup.name, value, part),
                 Some(answers) => {
-                    for answer in answers.iter().filter(|answer| self.reads.contains(answer)) {
+                    let is_read =
+                        |answer: &&Value| self.is_cut_short || self.reads.contains(answer);
+                    for answer in answers.iter().filter(is_read) {
                         values.add_answer(&lookup.name, answer, part);
                     }
                 }

@@ -53,7 +53,12 @@ fn an_approval_is_bound_to_the_values_that_asked_and_to_pinned_ones() {
         gates("{require_approval: always}, {require_approval_when: lookup.order.total > 5000}");
     let budget = |max| gates(&format!("{{require_approval: always}}, {{budgets: [{{name: b, \
         sum: record.amount, max: lookup.order.{max}, within: 1h}}]}}"));
+    // The steps run out before the last term, which the first one had made unnecessary.
+    let many = format!("{:?}", [0; 90]);
+    let slow = format!("{many}.all(a, {many}.all(b, {many}.all(c, a + b == c)))");
+    let cut_short = asks(&format!("payload.amount > 5 || {slow} || lookup.order.total > 5000"));
     let cases = [
+        (&cut_short, "/total", json!(9000), "held"),
         (&large, "/total", json!(120_000), "held"),
         (&large, "/total", json!(900), "held"),
         (&large, "/total", json!(1200.0), "claimed"),
