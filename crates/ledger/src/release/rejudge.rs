@@ -53,7 +53,7 @@ struct Review<'r, R> {
     reads_again: bool,
     /// The destination that serves it now.
     destination: Option<Digest>,
-    /// Whether that is another one, whose rows nobody has seen.
+    /// Whether the destination has changed, so that nobody has seen its rows.
     has_new_rows: bool,
 }
 
@@ -145,7 +145,7 @@ impl<'r, R: Read> Review<'r, R> {
         let is_void = if !self.has_release_checks {
             judged.outcome > earlier.outcome || comparison.asks_for_more(&judged)
         } else if self.refusal().is_some() {
-            // Nobody could approve the earlier decision, so whatever may have cured it replaces it.
+            // Nobody could approve the earlier decision, so a new policy or answer replaces it.
             let is_unchecked = comparison.is_unchecked(&policy.set, &judged)?;
             has_other_values = self.reads_again && !is_unchecked && !has_other_rules;
             has_other_rules
