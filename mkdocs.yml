@@ -77,6 +77,7 @@ nav:
           - guides/agents/grpc.md
           - guides/agents/workers.md
       - Write policy:
+          - guides/policy/README.md
           - guides/policy/conditions.md
           - guides/policy/packs.md
           - guides/policy/lookups.md
@@ -134,6 +135,8 @@ nav:
       - reference/http.md
       - reference/configuration.md
       - errors/README.md
+      - reference/payloads.md
+      - reference/backtests.md
       - reference/limits.md
       - reference/metrics.md
       - reference/glossary.md
