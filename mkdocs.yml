@@ -133,6 +133,7 @@ nav:
   - Reference:
       - reference/cli.md
       - reference/http.md
+      - reference/python.md
       - reference/configuration.md
       - errors/README.md
       - reference/payloads.md
