@@ -100,8 +100,9 @@ alerts: tools-alerts ## check alert rules, their tests and the dashboard with pr
 
 .PHONY: docs docs-images
 DOCS_PYTHON = "$$(scripts/python-env docs/site/docs.txt)/bin/python" -B
-docs: tools-python ## build the manual as a searchable site, and check its links and navigation; needs only Python
-	@$(STAGE) docs $(DOCS_PYTHON) -m mkdocs build --site-dir $(abspath $(TARGET))/docs
+docs: build tools-python ## build the manual as a searchable site, with the HTTP and command-line references, and check its links
+	@QGATE_BIN=$(BUILT)/qgate PYTHONPATH=sdk/python/src \
+		$(STAGE) docs $(DOCS_PYTHON) -m mkdocs build --site-dir $(abspath $(TARGET))/docs
 	@echo 'to read it, run: python3 -m http.server --bind 127.0.0.1 --directory $(TARGET)/docs'
 
 docs-images: build tools-python tools-browser ## renew the manual's screenshots from a browser test

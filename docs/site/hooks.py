@@ -2,6 +2,8 @@
 
 The manual links to directories, and to files outside docs/. Each of these becomes a page below
 repository/, so the site is self-contained and MkDocs checks those links like all others.
+
+A line such as `<!-- generated: cli -->` is replaced by the reference of that name.
 """
 
 import os
@@ -9,6 +11,8 @@ import posixpath
 import re
 from pathlib import Path
 
+import cli_reference
+import http_reference
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files, InclusionLevel
 
@@ -20,6 +24,8 @@ BUILD_OUTPUT = {"__pycache__", "node_modules", "target", "crm.db"}
 NOT_SEARCHED = "---\nsearch: {exclude: true}\n---\n"
 # Code is matched first, so that text in it is never taken for a link.
 CODE_OR_LINK = re.compile(r"(`+).*?\1|(?<=\]\()(?P<path>[^\s:#)]+)(?=[#)])", re.S)
+GENERATED = re.compile(r"(?m)^<!-- generated: (\w+) -->$")
+GENERATORS = {"cli": cli_reference.render, "http": http_reference.render}
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
@@ -27,7 +33,8 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
     pending = [(DOCS / file.src_uri, file) for file in files.documentation_pages()]
     while pending:
         source, file = pending.pop()
-        markdown, targets = rewrite_links(file.content_string, source)
+        markdown = GENERATED.sub(lambda line: GENERATORS[line[1]](), file.content_string)
+        markdown, targets = rewrite_links(markdown, source)
         file.content_string = indent_steps(unescape_pipes(markdown))
         for target in targets:
             if files.get_file_from_path(site_path(target)) is None:

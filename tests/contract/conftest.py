@@ -8,7 +8,7 @@ from remote import Remote
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--update", action="store_true", help="rewrite the goldens and the reference")
+    parser.addoption("--update", action="store_true", help="rewrite the goldens")
     parser.addoption(
         "--no-schema", action="store_true", help="skip validation, to record an older build"
     )

@@ -11,7 +11,6 @@ from jsonschema import Draft202012Validator  # type: ignore[import-untyped]
 
 class Document:
     def __init__(self, source: dict[str, Any]) -> None:
-        self.source = source
         self.schemas: dict[str, Any] = source["components"]["schemas"]
         self.operations: dict[str, Any] = {
             f"{method.upper()} {path}": operation

@@ -1,4 +1,4 @@
-"""The OpenAPI document is complete, and agrees with the parser, the SDK and the manual."""
+"""The OpenAPI document is complete, and agrees with the parser and the SDK."""
 
 import json
 import re
@@ -6,7 +6,6 @@ from pathlib import Path
 
 import goldens
 import pytest
-import reference
 from document import referenced
 from gates import JSON, Gate
 from jsonschema import Draft202012Validator  # type: ignore[import-untyped]
@@ -31,7 +30,9 @@ def test_everything_is_named_and_described(shared_gate: Gate) -> None:
         Draft202012Validator.check_schema(schema)
         assert schema["description"], name
         for member, value in schema.get("properties", {}).items():
-            assert reference.description(value), (name, member)
+            # The description of a nullable reference is inside its `oneOf`.
+            parts = [value, *value.get("oneOf", [])]
+            assert any(part.get("description", "").strip() for part in parts), (name, member)
 
 
 def test_older_spellings_are_deprecated(shared_gate: Gate) -> None:
@@ -132,11 +133,3 @@ def test_the_python_sdk_reads_declared_members(
         for member, kind in needed:
             assert member in schema["required"], name
             assert schema["properties"][member]["type"] == {"str": "string", "int": "integer"}[kind]
-
-
-def test_the_reference_is_current(shared_gate: Gate, pytestconfig: pytest.Config) -> None:
-    file, page = ROOT / "docs/reference/http.md", reference.render(shared_gate.document)
-    if pytestconfig.getoption("update"):
-        file.write_text(page, "utf-8")
-    is_current = file.read_text("utf-8") == page
-    assert is_current, "run `scripts/test-contract --update`"

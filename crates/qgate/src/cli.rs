@@ -10,10 +10,6 @@ use qgate_terminal::global::Global;
 
 use crate::node::{DemoArgs, DevArgs, InspectArgs, ServeArgs};
 
-#[cfg(test)]
-#[cfg(feature = "node")]
-mod reference;
-
 /// Quorum Gate checks an agent's writes against policy before they happen.
 #[derive(Debug, Parser)]
 #[command(
@@ -99,6 +95,9 @@ mod tests {
     fn every_command_shows_an_example_and_every_value_says_what_it_looks_like() {
         fn walk(command: &clap::Command, path: &str, faults: &mut Vec<String>) {
             let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+            if command.get_about().is_none() {
+                faults.push(format!("{path}: no description"));
+            }
             if !help.contains("Example") {
                 faults.push(format!("{path}: no example"));
             }

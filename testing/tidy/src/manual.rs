@@ -28,7 +28,12 @@ fn every_link_has_its_file_and_its_heading() {
 }
 
 fn has_heading(page: &Path, anchor: &str) -> bool {
-    read(page).lines().filter(|line| line.starts_with('#')).any(|line| {
+    let text = read(page);
+    // Such a page gets its headings when the site is built, and MkDocs then checks the link.
+    if text.contains("\n<!-- generated: ") {
+        return true;
+    }
+    text.lines().filter(|line| line.starts_with('#')).any(|line| {
         let mut heading = line.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
         heading.retain(|letter| letter.is_alphanumeric() || matches!(letter, '-' | '_'));
         heading == anchor
