@@ -62,13 +62,16 @@ fn run_steps(directory: &Path, steps: &[&str], words: &[&str]) -> (i32, String) 
 }
 
 #[test]
-fn the_example_of_the_manual_prints_what_the_manual_says() {
-    let page = include_str!("../../docs/guides/policy/testing.md");
-    let blocks: Vec<&str> = page.split("```").skip(1).step_by(2).collect();
-    let body = |number: usize| blocks[number].split_once('\n').unwrap().1;
-    let files = [("refunds.yaml", body(0)), ("refunds.test.yaml", body(1))];
-    let (code, printed) = run(TempDir::new().unwrap().path(), &files, &["test", "policies"]);
-    assert_eq!((code, format!("$ qgate policy test policies\n{printed}").as_str()), (0, body(2)));
+fn the_examples_of_the_manual_print_what_the_manual_says() {
+    let first = include_str!("../../docs/guides/policy/README.md");
+    for page in [first, include_str!("../../docs/guides/policy/testing.md")] {
+        let blocks: Vec<&str> = page.split("```").skip(1).step_by(2).collect();
+        let body = |number: usize| blocks[number].split_once('\n').unwrap().1;
+        let files = [("refunds.yaml", body(0)), ("refunds.test.yaml", body(1))];
+        let (code, printed) = run(TempDir::new().unwrap().path(), &files, &["test", "policies"]);
+        let shown = format!("$ qgate policy test policies\n{printed}");
+        assert_eq!((code, shown.as_str()), (0, body(2)));
+    }
 }
 
 #[test]

@@ -26,7 +26,8 @@ use crate::node::{DemoArgs, DevArgs, InspectArgs, ServeArgs};
         1   The request was refused, or a check such as `policy lint` failed.\n  \
         2   The command line is invalid.\n  \
         3   The gate is unreachable.\n  \
-        4   The cluster has no quorum.\n\
+        4   The cluster has no quorum.\n  \
+        5   A disk is full.\n\
         With --exit-decision:\n  \
         10  The intent is held for review.\n  \
         11  The intent is blocked.\n  \

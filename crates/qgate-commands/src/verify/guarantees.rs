@@ -32,7 +32,8 @@ pub(super) async fn durable(trial: &Trial, survey: &Survey) -> Finding {
     let voters = || survey.members().iter().filter(|member| member.role == "voter");
     let (reached, all) = (voters().filter(|voter| survey.reaches(voter)).count(), voters().count());
     if reached * 2 <= all {
-        let why = format!("{reached} of {all} voters are no majority: name more with --endpoint");
+        let why =
+            format!("{reached} of {all} voters are not a majority: name more with --endpoint");
         return Err(NotPassed::NotTestable(why));
     }
     Ok(format!("each answer was at once on {reached} of {all} voters; no power cut is tried"))

@@ -30,7 +30,7 @@ pub(super) fn nodes(survey: &Survey) -> Finding {
     let members = survey.members();
     if let Some(member) = members.iter().find(|member| !survey.reaches(member)) {
         let (id, http) = (&member.id, &member.http);
-        let why = format!("nothing is tried through node {id}: add {http} to --endpoint");
+        let why = format!("node {id} is not tested: add {http} to --endpoint");
         return Err(NotPassed::NotTestable(why));
     }
     let voters = members.iter().filter(|member| member.role == "voter").count();
