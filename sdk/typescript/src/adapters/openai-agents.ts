@@ -216,8 +216,9 @@ export async function waitForDecisions(
   const decisions = result.interruptions.map(async (interruption) => {
     const intentId = intentIdOf(result, interruption);
     if (intentId === undefined) return false;
-    await gate.wait(intentId, { signal });
-    result.state.approve(interruption);
+    if (!isRejected(result.runContext, interruption)) await gate.wait(intentId, { signal });
+    // The user may also have rejected it during the wait.
+    if (!isRejected(result.runContext, interruption)) result.state.approve(interruption);
     return true;
   });
   return (await Promise.all(decisions)).includes(true);
@@ -236,8 +237,15 @@ export async function withdrawHeld(
     const intentId = intentIdOf({ runContext: contextOf(state) }, interruption);
     if (intentId === undefined) continue;
     await withdrawIfHeld(gate, intentId);
-    state.approve(interruption);
+    if (!isRejected(contextOf(state), interruption)) state.approve(interruption);
     isPaused = true;
   }
   return isPaused;
+}
+
+/** `state.approve` would replace the user's rejection. */
+function isRejected(run: object, { rawItem }: RunToolApprovalItem): boolean {
+  if (rawItem.type !== "function_call") return false;
+  const { name: toolName, callId } = rawItem;
+  return (run as RunContext).isToolApproved({ toolName, callId }) === false;
 }

@@ -181,3 +181,16 @@ test("before a follow-up, an approved call writes and a held one is withdrawn", 
     ["succeeded", "cancelled"],
   );
 });
+
+test("a call that the user has rejected is not woken by a reviewer's approval", async () => {
+  for (const wake of [waitForDecisions, (gate, { state }) => withdrawHeld(gate, state)]) {
+    const { gate, intents } = await newAgent(dev);
+    const agent = agentWith(gate, { resource: "hold.notes" }, { execute: () => "done" });
+    const paused = await run(agent, "Write.");
+    paused.state.reject(paused.interruptions[0]);
+    await dev.reviewer.approve((await intents())[0].id, { repeat: true });
+    assert.equal(await wake(gate, paused), true);
+    await run(agent, paused.state);
+    assert.equal((await intents())[0].phase, "cancelled");
+  }
+});
