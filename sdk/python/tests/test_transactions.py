@@ -1,7 +1,8 @@
 """Writes inside the caller's transaction, with Django and SQLAlchemy."""
 
 import asyncio
-from contextlib import asynccontextmanager, suppress
+import threading
+from contextlib import asynccontextmanager, nullcontext, suppress
 from types import SimpleNamespace
 
 import django
@@ -10,8 +11,10 @@ from django.conf import settings
 from django.db import connection, transaction
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import Session
+from support import DEADLINE
 
 import quorum_gate as qg
+from quorum_gate import _io
 
 
 class Deadlock(Exception):
@@ -95,3 +98,28 @@ def test_a_commit_that_fails_is_in_doubt(real):
     with pytest.raises(ConnectionError):
         asyncio.run(main())
     assert phases(real) == ["in_doubt"]
+
+
+def test_a_dry_run_does_not_get_the_result_of_an_uncommitted_write(real):
+    with qg.Transaction(nullcontext(), "allow.*"):
+        real.agent.run(qg.Call("allow.credits", {}, key="k"), len)
+        result = real.agent.run(qg.Call("allow.credits", {}, key="k", dry_run=True), len)
+    assert isinstance(result, qg.Simulation)
+
+
+def test_a_commit_is_reported_although_its_task_is_cancelled(real):
+    has_left = threading.Event()
+
+    async def delay_reports():
+        has_left.wait(DEADLINE)
+
+    async def main():
+        async with qg.Transaction(nullcontext(), "allow.*"):
+            await real.agent.arun(qg.Call("allow.credits", {}, key="k"), len)
+            _io.start(delay_reports())
+            asyncio.current_task().cancel()
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(main())
+    has_left.set()
+    assert real.agent.run(qg.Call("allow.credits", {}, key="k", timeout=DEADLINE), pytest.fail) == 0

@@ -176,7 +176,7 @@ class _Run:
     def find_uncommitted(self) -> Uncommitted | None:
         """The write under this key in the caller's transaction, which it must not wait for."""
         call = self._call
-        for write in () if call.key is None else uncommitted(call):
+        for write in () if call.key is None or call.dry_run else uncommitted(call):
             if (write.call.idempotency_key, write.call.scope) == (call.idempotency_key, call.scope):
                 if (
                     not same(write.call.arguments, call.arguments)

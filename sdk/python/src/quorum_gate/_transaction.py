@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import fnmatch
-from collections.abc import Coroutine
+from concurrent.futures import Future
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -76,7 +76,7 @@ class Transaction(Generic[T]):
             failure = error
             raise
         finally:
-            _io.block_on(self._reports(raised[1], failure))
+            self._report(raised[1], failure).result()
 
     async def __aexit__(self, *raised: Any) -> Any:
         self._close()
@@ -87,7 +87,7 @@ class Transaction(Generic[T]):
             failure = error
             raise
         finally:
-            await _io.wait_on(self._reports(raised[1], failure))
+            await asyncio.shield(asyncio.wrap_future(self._report(raised[1], failure)))
 
     def _begin(self, entered: T) -> T:
         self._is_open, self._is_rolled_back, self._writes = True, False, []
@@ -98,7 +98,8 @@ class Transaction(Generic[T]):
         self._is_open = False
         _open.set(tuple(one for one in _open.get() if one is not self))
 
-    def _reports(self, raised: object, failure: BaseException | None) -> Coroutine[Any, Any, None]:
+    def _report(self, raised: object, failure: BaseException | None) -> Future[None]:
+        """Starts the reports, which have to continue if the caller is cancelled."""
         reports = []
         for write in self._writes:
             if raised is not None or self._is_rolled_back:
@@ -109,7 +110,7 @@ class Transaction(Generic[T]):
                 reports.append((write.lease, Report.of_error(failure, declared)))
             elif not defer(write):
                 reports.append((write.lease, write.report))
-        return _send(reports)
+        return _io.start(_send(reports))
 
 
 def defer(write: Uncommitted) -> bool:

@@ -1,7 +1,7 @@
 """Reports that are still on their way after their calls have returned.
 
 Invariant: an equal call of this process waits for such a report. Otherwise it would join the intent
-that is still open, and get its result instead of writing.
+that is still open, and with `join=True` get its result instead of writing.
 """
 
 from __future__ import annotations

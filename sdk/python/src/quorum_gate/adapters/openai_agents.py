@@ -195,11 +195,10 @@ class _Gated:
         self._hold = hold
         self._run_id = run_id
         self._scope = scope
-        self._reader = SettingsReader(getattr(tool, "__wrapped__", tool.on_invoke_tool))
         function = getattr(tool, "__wrapped__", None)
-        self._fields = kind_fields(function) or kind_fields(function or tool.on_invoke_tool) - {
-            "owner"
-        }
+        body = function or tool.on_invoke_tool
+        self._reader = SettingsReader(body)
+        self._fields = kind_fields(body) if function else kind_fields(body) - {"owner"}
         self._owners: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
         self._settings: Recent[tuple[str, str], dict[str, Any]] = Recent(size_max=_OWNERS_MAX)
         self._schema = Schema(tool.params_json_schema)
