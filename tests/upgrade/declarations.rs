@@ -27,7 +27,10 @@ const TABLES: &str = "
 
 const POLICY: &str = "
 lookups:
-  ban: { destination: teams, query: select name from public.bans where name = $1, params: [payload.name] }
+  ban:
+    destination: teams
+    query: select name from public.bans where name = $1
+    params: [payload.name]
 gates:
   - { name: teams, resource: teams, policies: [{ require_approval_over: 10 }] }
   - { name: invitations, resource: invitations, policies: [{ block_when: lookup.ban != null }] }

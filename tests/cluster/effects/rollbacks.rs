@@ -197,9 +197,12 @@ async fn a_rule_can_exempt_rollbacks_which_lack_the_field_that_it_reads() {
         let rules = format!("[{{require_approval: always}}, {{block_when: '{condition}'}}]");
         format!("gates: [{{name: contacts, resource: crm.contacts, policies: {rules}}}]")
     };
-    node.put("policies", "contacts", &policy("payload.ticket == 0")).await;
-    let records = blanked(&before[..1]);
-    let id = node.submit("crm.contacts", json!({ "ticket": 7, "records": records })).await;
+    node.put("policies", "contacts", &policy("metadata.ticket == 0")).await;
+    let intent = |ticket: u32| {
+        let payload = json!({ "records": blanked(&before[..1]) });
+        json!({ "resource": "crm.contacts", "payload": payload, "metadata": { "ticket": ticket } })
+    };
+    let id = node.agent.submit(&intent(7), None).await.unwrap().id;
     approve(&node.reviewer, &id, &diff(&node.reviewer, &id, 1).await).await;
     node.in_phase(&id, "succeeded").await;
 
@@ -209,18 +212,14 @@ async fn a_rule_can_exempt_rollbacks_which_lack_the_field_that_it_reads() {
     let refused = node.reviewer.approve(undo, &Decision::default()).await.unwrap_err();
     assert!(refused.to_string().contains("`!rollback`"), "{refused}");
 
-    node.put("policies", "contacts", &policy("!rollback && payload.ticket == 0")).await;
-    // The first try may only show the judgement under the new policy.
-    eventually("it is approved", || async {
-        node.reviewer.approve(undo, &Decision::default()).await.ok()
-    })
-    .await;
+    node.put("policies", "contacts", &policy("!rollback && metadata.ticket == 0")).await;
+    // The first try only replaces the judgement, which the reviewer has to see.
+    node.reviewer.approve(undo, &Decision::default()).await.unwrap_err();
+    approve(&node.reviewer, undo, &diff(&node.reviewer, undo, 1).await).await;
     node.in_phase(undo, "succeeded").await;
     assert_eq!(crm.rows(), before);
 
-    let payload = json!({ "ticket": 0, "records": records });
-    let intent = json!({ "resource": "crm.contacts", "payload": payload });
-    let blocked = node.agent.submit(&intent, None).await.unwrap();
+    let blocked = node.agent.submit(&intent(0), None).await.unwrap();
     assert_eq!(blocked.answer.text("status"), Some("blocked"));
     node.stop();
 }

@@ -214,8 +214,8 @@ impl Writing<'_> {
         tally: &mut Tally,
     ) -> Result<(), Stopped> {
         let at_a_time = self.at_a_time();
-        // Where no version is sure to detect a stale write, and there were others to read, the record is read
-        // again right before it.
+        // Where no version is sure to detect a stale write, and there were others to read, the
+        // record is read again right before it.
         let looks_again = !self.target.has_versions && records.len() > at_a_time;
         let mut seen = seen.into_iter();
         for (number, records) in records.chunks(at_a_time).enumerate() {
