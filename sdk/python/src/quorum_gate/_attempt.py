@@ -21,7 +21,7 @@ from ._calls import ownership
 from ._calls.claims import Claim
 from ._calls.settling import settled
 from ._calls.submit import submit
-from ._calls.withdrawal import ABANDONED, was_abandoned, withdraw
+from ._calls.withdrawal import ABANDONED, DENIED, was_abandoned, withdraw
 from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
 from .call import Call, Cancellation
 from .errors import AlreadyDone, Cancelled, GateError, Held, InDoubt, NotDone, Refused, Unavailable
@@ -53,6 +53,7 @@ class Attempt:
         self, api: Callable[[], Api], call: Call, cancellation: Cancellation | None
     ) -> None:
         self._has_joined = False
+        self._is_earlier = False
         self._advice = ""
         self._cancellation = cancellation
         self._connect = api
@@ -132,7 +133,21 @@ class Attempt:
                 claiming.cancel()
             raise
         assert self.intent is not None, "the submit was answered"
-        return lease or await self._proceed(api, self.intent)
+        return lease or await self._proceed(api, await self._withdraw_if_denied(api, self.intent))
+
+    async def _withdraw_if_denied(self, api: Api, intent: Intent) -> Intent:
+        # A withdrawn call reads its denial again, so that no later call takes it for its own.
+        may_be_denied = self._is_earlier and (
+            intent.phase in ("held", "allowed") or intent.raw.get("block_reason") == DENIED
+        )
+        if not (may_be_denied and self._cancellation and self._cancellation.is_denied()):
+            return intent
+        await withdraw(self._connect, intent.id, DENIED)
+        intent = await api.intent(intent.id)
+        if intent.phase in ("held", "allowed"):
+            # The withdrawal has failed, but this call still must not write.
+            raise Cancelled(DENIED)
+        return intent
 
     async def _submit(self, api: Api, claim: Claim) -> Lease | None:
         """None unless the submit has claimed the intent."""
@@ -143,6 +158,7 @@ class Attempt:
             raise
         self.intent, self.submitted, self.phase = found.intent, found.payload, found.intent.phase
         self._has_joined, self._advice = found.has_joined, found.advice
+        self._is_earlier = found.is_earlier
         if claim.order is None:
             return None
         lease = self._lease(api, claim.order, came_with_submit=True)

@@ -134,6 +134,8 @@ class Cancellation:
 
     withdrawals: list[Callable[[], Awaitable[None]]] = field(default_factory=list)
     has_happened: bool = False
+    is_denied: Callable[[], bool] = lambda: False
+    """Whether the user has denied it. Asked on the I/O thread, if it was submitted before."""
 
     async def carry_out(self) -> None:
         """On the I/O thread."""

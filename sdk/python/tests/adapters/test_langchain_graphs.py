@@ -20,7 +20,7 @@ from langchain_core.tools import StructuredTool, tool
 from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.prebuilt import ToolNode
-from langgraph.types import Command
+from langgraph.types import Command, interrupt
 from test_langchain import NAME, Model, agent_of, graph_of, intent_ids, thread, told
 
 from quorum_gate import Misconfigured
@@ -290,6 +290,56 @@ def test_a_denied_call_is_withdrawn(crm, build, denial, is_async):
     invoke(graph, ask((NAME, contacts(3)), NOTE), config, is_async)
     assert "Cancelled" in told(invoke(graph, Command(resume=denial), config, is_async))[0]
     assert (crm.phases(), notes) == (["cancelled"], ["asked"])
+
+
+def approve_all(crm):
+    for intent in crm.intents():
+        if intent.phase == "held":
+            crm.dev.reviewer.approve(intent.id)
+
+
+@pytest.mark.parametrize(("is_async", "is_guarded"), [(False, False), (True, True)])
+@pytest.mark.parametrize("build", [agent_of, graph_of])
+def test_a_denial_after_approval_withdraws_the_call(crm, build, is_async, is_guarded):
+    gated, config = GateMiddleware(crm.dev.agent, {NAME: crm.resource}), thread()
+    graph = build([crm.guarded_if(is_guarded)], gated, InMemorySaver())
+    paused = invoke(graph, ask((NAME, contacts(3)), (NAME, contacts(4))), config, is_async)
+    early = {one.id: True for one in paused["__interrupt__"]}
+    paused = invoke(graph, Command(resume=early), config, is_async)
+    approve_all(crm)
+    invoke(graph, Command(resume={paused["__interrupt__"][0].id: False}), config, is_async)
+    # The calls of one ToolNode share an interrupt, so the denial may be meant for either.
+    other = "succeeded" if build is agent_of else "cancelled"
+    assert sorted(crm.phases()) == ["cancelled", other]
+    assert crm.dev.agent.intent(intent_ids(paused)[0]).phase == "cancelled"
+
+
+def test_a_denial_after_approval_reaches_a_subagent(crm):
+    (graph, _), config = with_subagent(crm, agent_of), thread()
+    graph.invoke(ask(("delegate", {})), config)
+    approve_all(crm)
+    denial = Command(resume={"decisions": [{"type": "reject"}]})
+    assert "Cancelled" in told(graph.invoke(denial, config))[0]
+    assert (crm.phases(), crm.writes) == (["cancelled"], [])
+
+
+def test_the_answer_to_an_earlier_interrupt_is_no_denial(crm):
+    def one_by_one(tools, gated, saver):
+        def run_tools(state):
+            assert interrupt("Send a copy?") is False
+            node = ToolNode(tools, wrap_tool_call=gated.wrap_tool_call)
+            for call in Model().invoke(state["messages"]).tool_calls:
+                node.invoke({"messages": [AIMessage("", id=call["id"], tool_calls=[call])]})
+
+        graph = StateGraph(MessagesState).add_node(run_tools).add_edge(START, "run_tools")
+        return graph.compile(saver)
+
+    (graph, _), config = with_notes(crm, one_by_one), thread()
+    graph.invoke(ask((NAME, contacts(3)), (NAME, contacts(4))), config)
+    for answer in (False, True, False):
+        approve_all(crm)
+        result = graph.invoke(Command(resume=answer), config)
+    assert (crm.writes, intent_ids(result)) == ([contacts(3)], [])
 
 
 @pytest.mark.parametrize("is_async", [False, True])

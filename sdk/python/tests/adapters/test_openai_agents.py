@@ -329,6 +329,18 @@ def test_a_rejected_call_is_withdrawn_and_stays_rejected(crm, run_id, is_guarded
     assert [item["output"] for item in asyncio.run(run()) if "output" in item] == ["No.", "written"]
 
 
+def test_a_denial_after_approval_withdraws_the_call(crm):
+    async def run():
+        agent = gated(crm, function_tool(crm.function(), strict_mode=False))
+        state = (await start(agent, contacts(3))).to_state()
+        crm.dev.reviewer.approve(crm.intents()[0].id)
+        state.reject(state.get_interruptions()[0])
+        await Runner.run(agent, await wake(state))
+
+    asyncio.run(run())
+    assert (crm.phases(), crm.writes) == (["cancelled"], [])
+
+
 def test_a_call_that_a_guardrail_rejects_is_withdrawn(crm):
     guardrail = ToolInputGuardrail(lambda _: ToolGuardrailFunctionOutput.reject_content("No."))
     tool = function_tool(crm.function(), strict_mode=False, tool_input_guardrails=[guardrail])

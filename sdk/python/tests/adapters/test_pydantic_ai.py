@@ -265,6 +265,13 @@ def test_a_call_that_the_run_leaves_behind_is_withdrawn(crm, way):
     assert crm.phases()[-1] == "cancelled"
 
 
+def test_a_denial_after_approval_withdraws_the_call(crm):
+    result = gated(crm).run_sync(ask(contacts(3)))
+    crm.dev.reviewer.approve(crm.intents()[0].id)
+    wake(gated(crm), result, call_0=False)
+    assert (crm.phases(), crm.writes) == (["cancelled"], [])
+
+
 def test_a_call_that_is_denied_before_the_gate_makes_no_intent(crm):
     capability = GateCapability(crm.dev.agent, {"update_contacts": crm.resource})
     agent = agent_of(Tool(crm.function(), requires_approval=True), capability)

@@ -16,6 +16,7 @@ import { DENIED } from "../calls/submit.js";
 import type { Held } from "../errors.js";
 import type { Gate } from "../gate.js";
 import { isPlainObject } from "../json.js";
+import { unreadResumes } from "./langgraph-internals.js";
 import {
   drain,
   type Ending,
@@ -68,8 +69,10 @@ export function guardTool<Args = Record<string, unknown>>(
       }
       return content;
     };
-    let ending = await guarded.run(call, invoke, { record: recordable });
-    if (guarded.hold === "pause" && isHeld(ending) && !isTold) {
+    const mayPause = guarded.hold === "pause" && !isTold;
+    const readDenial = mayPause ? denialReader() : undefined;
+    let ending = await guarded.run({ ...call, readDenial }, invoke, { record: recordable });
+    if (mayPause && isHeld(ending)) {
       const isDenied = pauseIfPossible(ending.error) === "denied";
       if (isDenied) await guarded.withdraw(ending.error.intentId, DENIED);
       ending = await guarded.run({ ...call, isDenied }, invoke, {
@@ -153,6 +156,18 @@ function pauseIfPossible({ intentId, url, detail }: Held): "denied" | "impossibl
     if (isGraphInterrupt(error)) throw error;
     return "impossible";
   }
+}
+
+/** Looks for a denial at once, before a parallel call can consume it. Reading it never pauses. */
+function denialReader(): (() => boolean) | undefined {
+  const unread = unreadResumes();
+  const position = unread.findIndex(isDenial);
+  if (position < 0) return undefined;
+  return () => {
+    const later = unread.length - position - 1;
+    for (let left = unreadResumes().length; left > later; left--) interrupt(undefined);
+    return true;
+  };
 }
 
 /** `false`, or a rejection in the form that LangChain's own review of tool calls takes. */

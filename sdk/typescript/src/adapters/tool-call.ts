@@ -66,6 +66,8 @@ export interface Invocation {
   identity: readonly unknown[] | undefined;
   /** The intent that the paused state names. */
   pausedFor?: string | undefined;
+  /** Whether the user has denied the call. It is asked only if the call was submitted before. */
+  readDenial?: (() => boolean) | undefined;
   /** Whether the user has denied the call, so that it may only learn its outcome. */
   isDenied?: boolean;
   signal?: AbortSignal | undefined;
@@ -228,8 +230,8 @@ export class GuardedTool {
         .digest("hex");
     // A denied call must not submit again if an equal call has used its intent.
     const join = invocation.isDenied ? true : this.#options.join;
-    return (form) =>
-      new Call({ ...this.#options, hold, signal, join }, form, { conversation, callId, pausedFor });
+    const origin = { conversation, callId, pausedFor, readDenial: invocation.readDenial };
+    return (form) => new Call({ ...this.#options, hold, signal, join }, form, origin);
   }
 }
 

@@ -8,6 +8,7 @@ import type { Client, Report } from "../client/client.js";
 import type { Intent, Order } from "../client/models.js";
 import {
   AlreadyDone,
+  Cancelled,
   GateError,
   InDoubt,
   NotDone,
@@ -21,7 +22,7 @@ import type { AnyCall } from "./call.js";
 import { declaredFailure, Lease, reportOfError } from "./lease.js";
 import type { Memory } from "./memory.js";
 import { belongsToAnother, signature, WRITER } from "./ownership.js";
-import { ABANDONED, submitAndClaim, wasAbandoned } from "./submit.js";
+import { ABANDONED, DENIED, submitAndClaim, wasAbandoned } from "./submit.js";
 
 /** A claim is refused and tried again only if policy changes at that moment. */
 const CLAIMS_MAX = 8;
@@ -97,7 +98,7 @@ export class Attempt {
   async #submit(): Progress {
     this.intent = undefined;
     const askedAt = performance.now();
-    const { intent, order, isRepeat, hasJoined } = await submitAndClaim(
+    const { intent, order, isRepeat, hasJoined, isEarlier } = await submitAndClaim(
       this.#client,
       this.#memory,
       this.#call,
@@ -105,7 +106,7 @@ export class Attempt {
     this.intent = intent;
     this.#hasJoined = hasJoined;
     this.#cameWithSubmit = order !== undefined;
-    if (!order) return this.#proceed(intent);
+    if (!order) return this.#proceed(isEarlier ? await this.#withdrawIfDenied(intent) : intent);
     try {
       return await this.#lease(intent, order, isRepeat ? -Infinity : askedAt);
     } catch (error) {
@@ -113,6 +114,18 @@ export class Attempt {
       if (isRepeat && error instanceof NotDone) return undefined;
       throw error;
     }
+  }
+
+  async #withdrawIfDenied(intent: Intent): Promise<Intent> {
+    const isUnstarted = ({ phase }: Intent) => phase === "held" || phase === "allowed";
+    // A withdrawn call reads its denial again, so that no later call takes it for its own.
+    const mayBeDenied = isUnstarted(intent) || intent.raw.block_reason === DENIED;
+    if (!mayBeDenied || !this.#call.readDenial()) return intent;
+    await withdraw(this.#client, intent.id, DENIED);
+    this.intent = await this.#client.intent(intent.id);
+    // Even if the withdrawal has failed, this call must not write.
+    if (isUnstarted(this.intent)) throw intent.explain(Cancelled, DENIED);
+    return this.intent;
   }
 
   async #proceed(intent: Intent): Progress {

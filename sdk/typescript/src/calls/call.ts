@@ -74,6 +74,8 @@ export interface ToolOrigin {
   callId: string | undefined;
   /** The intent that the paused state names. */
   pausedFor?: string | undefined;
+  /** Whether the user has denied the call. It is asked only if the call was submitted before. */
+  readDenial?: (() => boolean) | undefined;
 }
 
 /** The parts of a call that do not depend on the types of its function. */
@@ -143,6 +145,10 @@ export class Call<Args extends object = object, Result = unknown> {
 
   get pausedFor(): string | undefined {
     return this.#origin?.pausedFor;
+  }
+
+  readDenial(): boolean {
+    return this.#origin?.readDenial?.() ?? false;
   }
 
   /** Whether the scope has changed since the call was made, or can no longer be read. */

@@ -26,6 +26,8 @@ export interface Submitted {
   intent: Intent;
   order?: Order | undefined;
   hasJoined: boolean;
+  /** Whether the gate answered with an intent that it had before this submit. */
+  isEarlier?: boolean;
 }
 
 /** Under a key, it skips declared failures, abandoned intents and the writes of other calls. */

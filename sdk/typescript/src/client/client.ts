@@ -383,8 +383,9 @@ export class Client {
     const { intent, order, isEarlier, hasJoined } = await this.transport
       .send({ ...request, body: JSON.stringify(body) }, readSubmitted)
       .catch((error: unknown) => this.#throwSpecific(error));
-    if (order || !isEarlier) return { intent, order, hasJoined };
-    return { intent: await this.intent(intent.id, { signal: options.signal }), order, hasJoined };
+    if (order || !isEarlier) return { intent, order, hasJoined, isEarlier };
+    const current = await this.intent(intent.id, { signal: options.signal });
+    return { intent: current, order, hasJoined, isEarlier };
   }
 
   /** @internal Needs no key: the gate answers a repeated heartbeat or report like the first. */

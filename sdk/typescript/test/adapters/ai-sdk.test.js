@@ -188,6 +188,18 @@ test("a reused call id is a new write although the history was pruned", async ()
   assert.deepEqual([writes, (await intents()).length], [2, 2]);
 });
 
+test("a denial after approval withdraws the call", async () => {
+  const { gate } = await newAgent(dev);
+  const guarded = settings(gate, "hold.notes", { execute: never });
+  const paused = await generateText({ ...guarded, model: scripted([ARGS]), messages: [USER] });
+  const { approvalId, reason } = paused.content.at(-1);
+  await dev.reviewer.approve(reason, { repeat: true });
+  const content = [{ type: "tool-approval-response", approvalId, approved: false }];
+  const messages = [USER, ...paused.responseMessages, { role: "tool", content }];
+  await generateText({ ...guarded, model: scripted([]), messages });
+  assert.equal((await gate.intent(reason)).phase, "cancelled");
+});
+
 test("a call that is denied, or that the chat has left behind, is withdrawn", async () => {
   for (const approved of [false, true]) {
     const { gate } = await newAgent(dev);

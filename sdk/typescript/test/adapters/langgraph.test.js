@@ -197,6 +197,53 @@ test("a call that a resume denies is withdrawn", async () => {
   assert.equal((await intents())[0].phase, "cancelled");
 });
 
+/** Pauses at two calls. `resume` approves what is held, resumes, and returns the phases. */
+async function pausedAtTwoCalls(build) {
+  const { gate, intents } = await newAgent(dev);
+  const original = write(() => "done");
+  const graph = build(guardTool(gate, original, "hold.notes"), [ARGS, { ...ARGS, amount: 1 }]);
+  await graph.invoke(INPUT, THREAD);
+  async function resume(value) {
+    for (const { id, phase } of await intents()) {
+      if (phase === "held") await dev.reviewer.approve(id, { repeat: true });
+    }
+    await graph.invoke(new Command({ resume: value }), THREAD);
+    return (await intents()).map(({ phase }) => phase);
+  }
+  return { gate, graph, resume };
+}
+
+test("a denial after approval withdraws the call that it names, or else all", async () => {
+  for (const isNamed of [true, false]) {
+    const { gate, graph, resume } = await pausedAtTwoCalls((tool, calls) =>
+      createAgent({ model: new Scripted(calls), tools: [tool], checkpointer: new MemorySaver() }),
+    );
+    const early = await graph.invoke(new Command({ resume: "approve" }), THREAD);
+    const [{ id, value }] = early.__interrupt__;
+    const denial = { decisions: [{ type: "reject" }] };
+    const phases = await resume(isNamed ? { [id]: denial } : denial);
+    assert.deepEqual(phases.sort(), ["cancelled", isNamed ? "succeeded" : "cancelled"]);
+    assert.equal((await gate.intent(value.intentId)).phase, "cancelled");
+  }
+});
+
+test("a denial after approval answers only its own interrupt", async () => {
+  const { resume } = await pausedAtTwoCalls((tool, calls) =>
+    new StateGraph(MessagesAnnotation)
+      .addNode("tools", async (_, config) => {
+        assert.equal(interrupt("Send a copy?"), false);
+        for (const args of calls) {
+          await tool.invoke({ type: "tool_call", id: "call_0", name: "write", args }, config);
+        }
+      })
+      .addEdge(START, "tools")
+      .compile({ checkpointer: new MemorySaver() }),
+  );
+  assert.deepEqual(await resume(false), ["held"]);
+  assert.deepEqual(await resume(false), ["held", "cancelled"]);
+  assert.deepEqual(await resume(true), ["succeeded", "cancelled"]);
+});
+
 test("before a follow-up, an approved call writes and a held one is withdrawn", async () => {
   const { gate, intents } = await newAgent(dev);
   const calls = [ARGS, { ...ARGS, amount: 1 }];

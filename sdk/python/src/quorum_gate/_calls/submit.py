@@ -45,6 +45,8 @@ class Submitted:
     has_joined: bool = False
     advice: str = ""
     """For the message of `Held`."""
+    is_earlier: bool = False
+    """Whether the gate had the intent before this submit."""
 
 
 async def submit(api: Api, call: Call, claim: Claim | None = None) -> Submitted:
@@ -123,15 +125,15 @@ class _Submit:
         return may_be_retry and self.api.twins.are_known_to_gate()
 
     async def _unless_twins(self, form: Form) -> Submitted:
-        found, is_earlier = await self._send(form, refuse_twins=True)
+        found = await self._send(form, refuse_twins=True)
         # The gate replays an answer without looking for twins.
-        if is_earlier and found.intent.phase in ("held", "allowed"):
+        if found.is_earlier and found.intent.phase in ("held", "allowed"):
             await self._refuse_doubtful_retry(form, None)
         return found
 
     async def _after_search(self, form: Form, twins: Sequence[Intent] | None) -> Submitted:
         await self._refuse_doubtful_retry(form, twins)
-        return (await self._send(form, refuse_twins=False))[0]
+        return await self._send(form, refuse_twins=False)
 
     async def _refuse_doubtful_retry(self, form: Form, twins: Sequence[Intent] | None) -> None:
         """A retry may come with a new connection, or from a new process, and so would not join."""
@@ -147,7 +149,7 @@ class _Submit:
             if twin.phase in ("claimed", "in_doubt"):
                 raise twin.explain(InDoubt, "an equal call, which this may repeat, has no outcome")
 
-    async def _send(self, form: Form, refuse_twins: bool) -> tuple[Submitted, bool]:
+    async def _send(self, form: Form, refuse_twins: bool) -> Submitted:
         call = self.call
         if self.claim is not None and not self.claim.is_wanted:
             raise asyncio.CancelledError
@@ -161,7 +163,7 @@ class _Submit:
         body |= submit_members(call.action, call.expires_in, call.join is not False)
         answer = await self.api.send_submit(body, self.key, self.claim, refuse_twins)
         intent, is_earlier, has_joined = answer
-        return Submitted(intent, form.payload, has_joined), is_earlier
+        return Submitted(intent, form.payload, has_joined, is_earlier=is_earlier)
 
     def _metadata(self, form: Form) -> Mapping[str, Any] | None:
         own = self.call.metadata

@@ -32,6 +32,13 @@ def task_run(config: RunnableConfig) -> object:
     return getattr(_configured(config, "__pregel_scratchpad"), "interrupt_counter", None)
 
 
+def resume_values(config: RunnableConfig) -> tuple[list[object], object]:
+    """The task's resume values, and the one without an interrupt's id. This consumes neither."""
+    if (scratchpad := _configured(config, "__pregel_scratchpad")) is None:
+        return [], None
+    return scratchpad.resume, scratchpad.get_null_resume(False)
+
+
 def is_sent(config: RunnableConfig) -> bool:
     """A task that `Send` started has only its own call, as those of `create_agent` do."""
     return "__pregel_push" in (config.get("metadata") or {}).get("langgraph_path", ())

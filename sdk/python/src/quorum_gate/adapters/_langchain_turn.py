@@ -16,15 +16,16 @@ import weakref
 from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping
 from concurrent.futures import Future
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from contextvars import ContextVar
 from typing import Any
 
 from langchain_core.runnables import RunnableConfig
+from langgraph.errors import GraphInterrupt
 from langgraph.prebuilt.tool_node import ToolCallRequest, ToolNode
 from langgraph.types import interrupt
 
-from ._langchain_internals import graph_run, is_sent, task_run
+from ._langchain_internals import graph_run, is_sent, resume_values, task_run
 
 # A gated call may never arrive: the node may have no free thread, or a wrapper may answer it.
 _ARRIVAL_SECONDS = 2.0
@@ -49,6 +50,8 @@ class _Started(set[tuple[object, str | None]]):
         super().__init__()
         self.known: set[tuple[object, str | None]] = set()
         """The calls, with or without a gate, that a middleware has seen."""
+        self.denied: set[object] = set()
+        """The runs of ToolNodes that have read a denial, through any middleware."""
 
 
 def turn_of(
@@ -74,7 +77,6 @@ class Turn:
         self._run = run
         self._graph = graph
         self._started = _Started()
-        self._is_denied = False
         self._lock = threading.RLock()
         self._arrived: dict[str | None, Future[None]] = {name: Future() for name in gated}
         self._decided: dict[str | None, Future[None]] = {name: Future() for name in gated}
@@ -110,12 +112,27 @@ class Turn:
             for turn, _ in calls:
                 stack.enter_context(turn.stopping())
             if any(turn._started - {(turn._run, own)} for turn, own in calls):
-                return self._is_denied
+                return self._run in self._started.denied
             # `interrupt` returns once for each earlier resume, and the gate has been asked since.
             with _interrupting:
-                while not self._is_denied:
-                    self._is_denied = _is_denial(interrupt(value))
+                self._read_until_denial(value)
         return True
+
+    def is_denied(self, config: RunnableConfig) -> bool:
+        """Whether a resume denies the turn's paused calls. This never interrupts."""
+        with _interrupting:
+            own, shared = resume_values(config)
+            # Reading consumes values, which the program's own interrupts may be waiting for.
+            if any(map(_is_denial, [*own, shared])):
+                with suppress(GraphInterrupt):
+                    self._read_until_denial(None)
+            # Only one task gets a value without an id, although it may be meant for any of them.
+            return self._run in self._started.denied or _is_denial(shared)
+
+    def _read_until_denial(self, value: dict[str, Any] | None) -> None:
+        while self._run not in self._started.denied:
+            if _is_denial(interrupt(value)):
+                self._started.denied.add(self._run)
 
     def decided(self, call_id: str | None) -> None:
         """This call will not interrupt any more."""

@@ -189,6 +189,10 @@ class ToolCall:
         """What the model has to read after the result or the error, if anything."""
         return self._outcomes[-1].for_model if self._outcomes else ""
 
+    def withdraw_if(self, is_denied: Callable[[], bool]) -> None:
+        """For a framework that runs a paused call again even if the user has denied it."""
+        self._cancellation.is_denied = is_denied
+
     def note_for(self, result: object) -> str:
         """The note for a result. A replay leaves JSON as it is, because programs read it too."""
         outcome = self.outcome

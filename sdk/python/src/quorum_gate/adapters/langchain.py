@@ -7,7 +7,8 @@
 
 Each interrupt's value has `intent_id`, `url`, `reason`, `tool` and `tool_call_id`. Resume with
 `agent.invoke(None, config)` or any `Command(resume=...)`: a call that is still held interrupts
-again. The value is ignored, except that `False` and LangChain's decision `reject` withdraw it.
+again. The value is ignored, except that `False` and LangChain's decision `reject` withdraw it,
+even if a reviewer has approved it.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ import json
 import uuid
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from contextvars import copy_context
 from typing import Any, TypeVar
 
 from langchain.agents.middleware import AgentMiddleware, ModelRequest
@@ -279,6 +281,9 @@ class _Run:
         self._call = ToolCall(
             self._route, self._schema, self._payload, identity, self._hold, self._name, origin
         )
+        if self._hold == "suspend":
+            context, config = copy_context(), self._request.runtime.config
+            self._call.withdraw_if(lambda: context.run(self._turn.is_denied, config))
         return self._call
 
     def _origin(self, turns: list[AIMessage]) -> Origin:
