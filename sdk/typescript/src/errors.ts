@@ -107,7 +107,9 @@ export class Blocked extends GateError {
   protected static override readonly wording: Wording = {
     name: "Blocked",
     what: "Blocked by policy",
-    next: "Nothing was written. Change the call, or have an admin change the rule.",
+    next:
+      "Nothing was written. Change the call, or have an admin change the rule. If the call has a " +
+      "key and its intent is in phase blocked, the next call needs a new key.",
     nextForModel:
       "Nothing was written. Do not repeat this call unchanged or work around the rule; if the " +
       "reason says how to correct it, do that.",
@@ -263,7 +265,7 @@ export class KeyReused extends Refused {
     ...super.wording,
     name: "KeyReused",
     what: "The key belongs to another call",
-    next: "Nothing was written. Repeat that call unchanged, or give this one its own key.",
+    next: "This call wrote nothing, and the first one stands. To retry it, repeat it unchanged.",
   };
 }
 

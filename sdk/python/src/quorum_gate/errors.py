@@ -99,7 +99,10 @@ class Blocked(GateError):
 
     _what = "Blocked by policy"
     _detail_chars_max = MESSAGES_CHARS_MAX
-    _next = "Nothing was written. Change the call, or have an admin change the rule."
+    _next = (
+        "Nothing was written. Change the call, or have an admin change the rule. If the call has a "
+        "key and its intent is in phase blocked, the next call needs a new key."
+    )
     _next_for_model = (
         "Nothing was written. Do not repeat this call unchanged or work around the rule; if the "
         "reason says how to correct it, do that."
