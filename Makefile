@@ -59,8 +59,8 @@ $(SUITES): test-%: build
 
 test-release: ## run the slow checks (as root): older upgrades, packages, planted bugs and campaigns
 	@$(MAKE) --no-print-directory PROFILE=release test-packages planted-bugs simulate fuzz guarantees
-	@$(MAKE) --no-print-directory test-old-upgrades moments faults planted-faults
-	@$(MAKE) --no-print-directory test-released-sdks test-frameworks
+	@$(MAKE) --no-print-directory PROFILE=release moments faults planted-faults
+	@$(MAKE) --no-print-directory test-old-upgrades test-released-sdks test-frameworks
 
 .PHONY: test-released-sdks test-frameworks
 test-released-sdks: tools-agents build ## run the SDK tests of each release against today's SDKs
