@@ -200,7 +200,7 @@ impl Caller for Loud {
                 "payload":{{"lead_id":"loud-{number}","notes":"{}"}}}}"#,
             self.notes
         );
-        let (status, answer) = self.connection.exchange("POST /v1/intents", &body).await?;
+        let (status, answer) = self.connection.submit(&body).await?;
         ensure!(status == 200, "the gate answered {status}: {}", String::from_utf8_lossy(answer));
         Ok(())
     }

@@ -14,6 +14,7 @@ import argparse
 import itertools
 import json
 import re
+import secrets
 import shutil
 import subprocess
 import sys
@@ -60,16 +61,16 @@ class Counts:
     allocations: int = 0
 
 
-def intent() -> str:
+def intent(**fields: str) -> str:
     """The intent of the other benchmarks, for a new lead."""
     payload = {"lead_id": f"lead-{next(LEADS):012}", "phone": "+1-555-010-2233", "rep": "rep-7"}
     payload |= {"script": "inbound-demo", "notes": NOTES}
     body = {"resource": "leads.outbound_call", "trigger": "webhook", "payload": payload}
-    return json.dumps(body, separators=(",", ":"))
+    return json.dumps(body | fields, separators=(",", ":"))
 
 
 def batch() -> str:
-    return "\n".join(intent() for _ in range(100))
+    return "\n".join(intent(request_key=secrets.token_hex(16)) for _ in range(100))
 
 
 def loads(stored: str) -> dict[str, Load]:
@@ -90,6 +91,8 @@ def send(connections: list[HTTPConnection], key: str, load: Load) -> bytes:
     if load.is_minimal:
         headers["Prefer"] = "return=minimal"
     for connection in connections[: load.callers]:
+        if load.path == "/v1/intents":
+            headers["Idempotency-Key"] = secrets.token_hex(16)
         connection.request(load.method, load.path, load.body().encode() or None, headers)
     body = b""
     for connection in connections[: load.callers]:

@@ -215,7 +215,7 @@ impl Subject {
         let mut connection = self.connect().await?;
         for key in [0, self.keys - 1] {
             let body = intent(&record(key, BUDGET_MAX));
-            let (_, answer) = connection.exchange("POST /v1/intents", &body).await?;
+            let (_, answer) = connection.submit(&body).await?;
             let answer: Value = serde_json::from_slice(answer)?;
             for rule in ["require_approval_when", "budgets"] {
                 let mut reasons = answer["reasons"].as_array().into_iter().flatten();
@@ -258,7 +258,7 @@ impl Subject {
 }
 
 async fn submit_allowed(connection: &mut HttpConnection, records: &str) -> Result<()> {
-    let (status, answer) = connection.exchange("POST /v1/intents", &intent(records)).await?;
+    let (status, answer) = connection.submit(&intent(records)).await?;
     let answer = String::from_utf8_lossy(answer);
     ensure!(answer.contains(r#""status":"approved""#), "the gate answered {status}: {answer}");
     Ok(())

@@ -2,8 +2,8 @@
 //!
 //! `cargo bench --workspace --bench three_nodes -- --help` lists the options. Everything runs on
 //! loopback, below one directory that is removed at the end, and every process that was started is
-//! stopped by its id. The gate does all of its work: HTTP, authentication, the policies of the
-//! incidents, deduplication, the audit leaf. etcd does the part of it that it supports: a
+//! stopped by its id. The gate does all of its work: HTTP, authentication, the idempotency key,
+//! policy, deduplication, the audit leaf. etcd does the part of it that it supports: a
 //! transaction that puts the payload unless the key exists. Promise: each figure is printed with
 //! what it was measured on, ratios are rounded against the gate, and a phase in which a request
 //! failed makes the run fail.

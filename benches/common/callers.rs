@@ -7,15 +7,19 @@ use std::sync::Arc;
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 
-use crate::http::HttpConnection;
+use crate::http::{HttpConnection, random_key};
 use crate::load::Caller;
+
+/// The resource of the intents. The policy deduplicates them by their lead.
+pub(crate) const RESOURCE: &str = "leads.outbound_call";
 
 /// Submits one intent a call.
 pub(crate) struct Submits(HttpConnection);
 
-/// Submits a batch a call.
+/// Submits a batch a call, with a `request_key` on each line, as the SDKs do.
 pub(crate) struct Batches {
     connection: HttpConnection,
+    pub(crate) resource: &'static str,
     items: u64,
     body: String,
 }
@@ -39,7 +43,7 @@ impl Submits {
 
     /// Submits the intent of a lead; status and body of the answer.
     pub(crate) async fn submit(&mut self, lead_id: &str) -> Result<(u16, &[u8])> {
-        self.0.exchange("POST /v1/intents", &intent(lead_id)).await
+        self.0.submit(&["{", &intent_fields(RESOURCE, lead_id), "}"].concat()).await
     }
 
     /// Submits one that is allowed; its id.
@@ -65,7 +69,7 @@ impl Batches {
     /// Connects with an agent's key; each batch has this many intents.
     pub(crate) async fn open(address: SocketAddr, key: &str, items: u64) -> Result<Self> {
         let connection = HttpConnection::open(address, key, "application/x-ndjson").await?;
-        Ok(Self { connection, items, body: String::new() })
+        Ok(Self { connection, resource: RESOURCE, items, body: String::new() })
     }
 
     /// Asks for minimal answers from now on. Older gates ignore that.
@@ -78,10 +82,11 @@ impl Caller for Batches {
     async fn call(&mut self, number: u64) -> Result<()> {
         self.body.clear();
         for item in 0..self.items {
-            self.body.push_str(&intent(&lead_id_in_batch(number, item)));
-            self.body.push('\n');
+            let fields = intent_fields(self.resource, &lead_id_in_batch(number, item));
+            self.body.extend([r#"{"request_key":""#, &random_key(), "\",", &fields, "}\n"]);
         }
-        let (status, body) = self.connection.exchange("POST /v1/intents/batch", &self.body).await?;
+        let (status, body) =
+            self.connection.exchange("POST /v1/intents/batch", None, &self.body).await?;
         let answer = String::from_utf8_lossy(body);
         ensure!(status == 200, "the gate answered {status}: {answer}");
         let approved = answer.matches(r#""answer_status":"approved""#).count();
@@ -110,7 +115,7 @@ impl Reads {
 impl Caller for Reads {
     async fn call(&mut self, number: u64) -> Result<()> {
         let place = usize::try_from(number)? % self.requests.len();
-        let (status, body) = self.connection.exchange(&self.requests[place], "").await?;
+        let (status, body) = self.connection.exchange(&self.requests[place], None, "").await?;
         ensure!(status == 200, "the gate answered {status}: {}", String::from_utf8_lossy(body));
         Ok(())
     }
@@ -126,14 +131,9 @@ pub(crate) fn lead_id_in_batch(number: u64, item: u64) -> String {
     format!("lead-{number:08}-{item:03}")
 }
 
-/// The body of a submit.
-fn intent(lead_id: &str) -> String {
-    [
-        r#"{"resource":"leads.outbound_call","trigger":"webhook","payload":"#,
-        payload(lead_id).as_str(),
-        "}",
-    ]
-    .concat()
+/// The members of a submit's JSON object.
+fn intent_fields(resource: &str, lead_id: &str) -> String {
+    format!(r#""resource":"{resource}","trigger":"webhook","payload":{}"#, payload(lead_id))
 }
 
 /// A payload of about 300 bytes, the same for every system.

@@ -16,7 +16,7 @@ const ANSWER_BYTES_MAX: usize = 4 * 1024 * 1024;
 pub(crate) struct HttpConnection {
     stream: TcpStream,
     headers: String,
-    request: Vec<u8>,
+    request: String,
     received: Vec<u8>,
     body: Vec<u8>,
 }
@@ -36,8 +36,7 @@ impl HttpConnection {
             " HTTP/1.1\r\nHost: {address}\r\nAuthorization: Bearer {key}\r\n\
              Content-Type: {content_type}\r\nContent-Length: "
         );
-        let [request, received, body] = [Vec::new(), Vec::new(), Vec::new()];
-        Ok(Self { stream, headers, request, received, body })
+        Ok(Self { stream, headers, request: String::new(), received: Vec::new(), body: Vec::new() })
     }
 
     /// Adds a header to every later request.
@@ -46,15 +45,27 @@ impl HttpConnection {
         self.headers = self.headers.replacen("\r\n", &format!("\r\n{name}: {value}\r\n"), 1);
     }
 
-    /// Sends a request, e.g. of `POST /v1/intents`, and returns the status and the body of its
-    /// answer.
-    pub(crate) async fn exchange(&mut self, what: &str, body: &str) -> Result<(u16, &[u8])> {
-        self.request.clear();
-        let length = body.len().to_string();
-        for part in [what, self.headers.as_str(), length.as_str(), "\r\n\r\n", body] {
-            self.request.extend_from_slice(part.as_bytes());
+    /// Submits an intent with a new `Idempotency-Key`, as the SDKs do. The gate stores its answer
+    /// under that key, so a submit without one is cheaper than a real one.
+    pub(crate) async fn submit(&mut self, intent: &str) -> Result<(u16, &[u8])> {
+        self.exchange("POST /v1/intents", Some(&random_key()), intent).await
+    }
+
+    /// Sends a request, such as `GET /livez`, and returns the status and the body of its answer.
+    pub(crate) async fn exchange(
+        &mut self,
+        what: &str,
+        idempotency_key: Option<&str>,
+        body: &str,
+    ) -> Result<(u16, &[u8])> {
+        let request = &mut self.request;
+        request.clear();
+        request.extend([what, &self.headers, &body.len().to_string()]);
+        if let Some(key) = idempotency_key {
+            request.extend(["\r\nIdempotency-Key: ", key]);
         }
-        self.stream.write_all(&self.request).await?;
+        request.extend(["\r\n\r\n", body]);
+        self.stream.write_all(request.as_bytes()).await?;
         self.received.clear();
         let head_end = loop {
             self.receive().await?;
@@ -131,6 +142,11 @@ impl Framing {
         let length = header("content-length").context("an answer without a length")?;
         Ok(Self::Length(length.parse()?))
     }
+}
+
+/// An idempotency key of the form that the SDKs use: 32 hexadecimal digits.
+pub(crate) fn random_key() -> String {
+    format!("{:032x}", rand::random::<u128>())
 }
 
 fn position(bytes: &[u8], wanted: &[u8]) -> Option<usize> {
