@@ -120,79 +120,83 @@ package: tools-package dist ## make the Debian package, the tarball, the contain
 test-packages: tools-test-packages $(if $(PROGRAMS),,build) ## pack the programs, and run each package on a clean system (as root); PROGRAMS=target/dist takes others
 	@$(STAGE) packages scripts/test-packages $(or $(PROGRAMS),$(BUILT))
 
-bench: tools-postgresql dist ## compare the release binary with its disk and PostgreSQL; BENCH='--seconds 5' changes a run
+# Benchmarks measure the shipped binary, unless PROGRAMS names a directory with another qgate.
+BUILD_GATE := $(if $(PROGRAMS),tools-build,dist)
+GATE := $(abspath $(or $(PROGRAMS),$(TARGET)/dist))/qgate
+
+bench: tools-postgresql $(BUILD_GATE) ## compare the release binary with its disk and PostgreSQL; BENCH='--seconds 5' changes a run; with PROGRAMS=target/release, no bench target builds dist
 	@$(STAGE) judgement cargo bench --workspace $(CARGO_FLAGS) --bench judgement
 	@$(STAGE) apply cargo bench --workspace $(CARGO_FLAGS) --bench apply
 	@$(STAGE) bench cargo bench --workspace $(CARGO_FLAGS) --bench one_node -- \
-		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+		--gate $(GATE) $(BENCH)
 
-bench-cluster: dist ## compare three nodes with three members of etcd; BENCH='--rounds 1' changes a run
-	@$(STAGE) fetch-etcd benches/fetch-etcd $(TARGET)/etcd
+bench-cluster: $(BUILD_GATE) ## compare three nodes with three members of etcd; BENCH='--rounds 1' changes a run
+	@$(if $(ETCD),,$(STAGE) fetch-etcd benches/fetch-etcd $(TARGET)/etcd)
 	@$(STAGE) bench-cluster cargo bench --workspace $(CARGO_FLAGS) --bench three_nodes -- \
-		--gate $(abspath $(TARGET))/dist/qgate --etcd $(abspath $(TARGET))/etcd/etcd $(BENCH)
+		--gate $(GATE) --etcd $(abspath $(or $(ETCD),$(TARGET)/etcd/etcd)) $(BENCH)
 
 .PHONY: bench-cost
-bench-cost: dist ## compare the processor time of an intent with that of the older binary in BEFORE
+bench-cost: $(BUILD_GATE) ## compare the processor time of an intent with that of the older binary in BEFORE
 	@$(STAGE) bench-cost cargo bench --workspace $(CARGO_FLAGS) --bench three_nodes -- \
-		--gate $(abspath $(TARGET))/dist/qgate --before $(abspath $(BEFORE)) --rounds 5 $(BENCH)
+		--gate $(GATE) --before $(abspath $(BEFORE)) --rounds 5 $(BENCH)
 
 .PHONY: bench-memory
-bench-memory: dist ## measure how far one request raises a node's peak memory; BENCH='--only csv' changes a run
-	@$(STAGE) bench-memory python3 benches/memory.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+bench-memory: $(BUILD_GATE) ## measure how far one request raises a node's peak memory; BENCH='--only csv' changes a run
+	@$(STAGE) bench-memory python3 benches/memory.py --gate $(GATE) $(BENCH)
 
 .PHONY: bench-guard
-bench-guard: dist ## compare an allowed call of a guarded function with one submit; BENCH='--calls 200' changes a run
-	@$(STAGE) bench-guard python3 benches/guard.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+bench-guard: $(BUILD_GATE) ## compare an allowed call of a guarded function with one submit; BENCH='--calls 200' changes a run
+	@$(STAGE) bench-guard python3 benches/guard.py --gate $(GATE) $(BENCH)
 
 .PHONY: bench-tracing
-bench-tracing: dist ## compare submits with and without tracing; BENCH='--ratio 1' changes a run
-	@$(STAGE) bench-tracing python3 benches/tracing.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+bench-tracing: $(BUILD_GATE) ## compare submits with and without tracing; BENCH='--ratio 1' changes a run
+	@$(STAGE) bench-tracing python3 benches/tracing.py --gate $(GATE) $(BENCH)
 
 .PHONY: bench-instructions
-bench-instructions: dist ## count instructions and allocations per request with valgrind; BENCH='--loads read' changes a run
-	@$(STAGE) bench-instructions python3 benches/instructions.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+bench-instructions: $(BUILD_GATE) ## count instructions and allocations per request with valgrind; BENCH='--loads read' changes a run
+	@$(STAGE) bench-instructions python3 benches/instructions.py --gate $(GATE) $(BENCH)
 
 .PHONY: bench-questions
-bench-questions: dist ## time an auditor's questions on 100,000 intents; BENCH='--intents 30000' changes a run
-	@$(STAGE) bench-questions python3 benches/questions.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+bench-questions: $(BUILD_GATE) ## time an auditor's questions on 100,000 intents; BENCH='--intents 30000' changes a run
+	@$(STAGE) bench-questions python3 benches/questions.py --gate $(GATE) $(BENCH)
 
 .PHONY: bench-backtest
-bench-backtest: dist ## time a backtest of 1,000,000 intents; BENCH='--intents 100000' changes a run
-	@$(STAGE) bench-backtest python3 benches/backtest.py --gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+bench-backtest: $(BUILD_GATE) ## time a backtest of 1,000,000 intents; BENCH='--intents 100000' changes a run
+	@$(STAGE) bench-backtest python3 benches/backtest.py --gate $(GATE) $(BENCH)
 
 .PHONY: bench-fleet
-bench-fleet: dist ## compare 1,000 quiet agents alone and next to loud ones; BENCH='--rounds 1' changes a run
+bench-fleet: $(BUILD_GATE) ## compare 1,000 quiet agents alone and next to loud ones; BENCH='--rounds 1' changes a run
 	@$(STAGE) bench-fleet cargo bench --workspace $(CARGO_FLAGS) --bench fleet -- \
-		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+		--gate $(GATE) $(BENCH)
 
 .PHONY: bench-readers
-bench-readers: dist ## compare submits alone and while 20 readers catch up on the audit log; BENCH='--rounds 1' changes a run
+bench-readers: $(BUILD_GATE) ## compare submits alone and while 20 readers catch up on the audit log; BENCH='--rounds 1' changes a run
 	@$(STAGE) bench-readers cargo bench --workspace $(CARGO_FLAGS) --bench readers -- \
-		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+		--gate $(GATE) $(BENCH)
 
-bench-growth: dist ## compare the cost of 1,000,000 stored intents with 10,000; BENCH='--intents …' changes a run
+bench-growth: $(BUILD_GATE) ## compare the cost of 1,000,000 stored intents with 10,000; BENCH='--intents …' changes a run
 	@$(STAGE) bench-growth cargo bench --workspace $(CARGO_FLAGS) --bench growth -- \
-		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+		--gate $(GATE) $(BENCH)
 
-bench-audit: dist ## search 1,000,000 entries of the audit log; BENCH='--before FILE' measures an older gate's submits too
+bench-audit: $(BUILD_GATE) ## search 1,000,000 entries of the audit log; BENCH='--before FILE' measures an older gate's submits too
 	@$(STAGE) bench-audit cargo bench --workspace $(CARGO_FLAGS) --bench audit -- \
-		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+		--gate $(GATE) $(BENCH)
 
-bench-review: dist ## time the queue with 10,000 held intents, and a decision on 50
+bench-review: $(BUILD_GATE) ## time the queue with 10,000 held intents, and a decision on 50
 	@$(STAGE) bench-review cargo bench --workspace $(CARGO_FLAGS) --bench review -- \
-		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+		--gate $(GATE) $(BENCH)
 
-bench-rules: dist ## measure what a condition and a budget add to a submit; BENCH='--periods 2' changes a run
+bench-rules: $(BUILD_GATE) ## measure what a condition and a budget add to a submit; BENCH='--periods 2' changes a run
 	@$(STAGE) bench-rules cargo bench --workspace $(CARGO_FLAGS) --bench rules -- \
-		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+		--gate $(GATE) $(BENCH)
 
-bench-failover: dist ## kill the leader of three 200 times under load; BENCH='--kills 20' changes a run
+bench-failover: $(BUILD_GATE) ## kill the leader of three 200 times under load; BENCH='--kills 20' changes a run
 	@$(STAGE) bench-failover cargo bench --workspace $(CARGO_FLAGS) --bench failover -- \
-		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+		--gate $(GATE) $(BENCH)
 
-bench-regions: tools-faults dist ## three regions with 40 ms between them (as root): failover and submits; BENCH='--cuts 5' changes a run
+bench-regions: tools-faults $(BUILD_GATE) ## three regions with 40 ms between them (as root): failover and submits; BENCH='--cuts 5' changes a run
 	@$(STAGE) bench-regions cargo bench --workspace $(CARGO_FLAGS) --bench regions -- \
-		--gate $(abspath $(TARGET))/dist/qgate $(BENCH)
+		--gate $(GATE) $(BENCH)
 
 .PHONY: simulate simulator planted-bugs
 SIMULATOR := --features sim/simulated --test simulated

@@ -73,7 +73,7 @@ pub(crate) struct Options {
     /// Asks the gate for minimal answers to submits, as the SDKs do for guarded calls
     #[arg(long)]
     minimal: bool,
-    /// The program etcd, version 3.5; `make bench-cluster` fetches it
+    /// The program etcd, version 3.4 or later; `make bench-cluster` fetches it
     #[arg(long, value_name = "FILE")]
     etcd: Option<PathBuf>,
     /// An older gate of the same build profile. Compares the processor time and the disk space of
