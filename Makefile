@@ -135,6 +135,11 @@ bench-cluster: $(BUILD_GATE) ## compare three nodes with three members of etcd; 
 	@$(STAGE) bench-cluster cargo bench --workspace $(CARGO_FLAGS) --bench three_nodes -- \
 		--gate $(GATE) --etcd $(abspath $(or $(ETCD),$(TARGET)/etcd/etcd)) $(BENCH)
 
+.PHONY: bench-executed
+bench-executed: tools-postgresql $(BUILD_GATE) ## compare executed writes with an outbox in replicated PostgreSQL; BENCH='--rounds 1' changes a run
+	@$(STAGE) bench-executed cargo bench --workspace $(CARGO_FLAGS) --bench executed -- \
+		--gate $(GATE) $(BENCH)
+
 .PHONY: bench-cost
 bench-cost: $(BUILD_GATE) ## compare the processor time of an intent with that of the older binary in BEFORE
 	@$(STAGE) bench-cost cargo bench --workspace $(CARGO_FLAGS) --bench three_nodes -- \
@@ -213,9 +218,9 @@ simulate: simulator ## run simulated clusters for three minutes, from new seeds 
 
 .PHONY: moments measured
 ROUNDS ?= 25
-measured: tools-build tools-postgresql ## measure executing, freezing and previewing on this machine
+measured: tools-build tools-postgresql ## measure freezing and previewing on this machine
 	@FREEZES=100 $(STAGE) measured cargo test --release $(CARGO_FLAGS) --test cluster measured:: -- \
-		--include-ignored --nocapture --test-threads 1
+		--nocapture --test-threads 1
 
 moments: tools-build tools-postgresql ## kill the leader at twelve moments of its calls, 25 times each; ROUNDS=1 changes it
 	@$(STAGE) build cargo test $(BUILD) --test cluster --no-run

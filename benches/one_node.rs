@@ -26,6 +26,8 @@ mod numbers;
 mod ports;
 #[path = "one_node/postgres.rs"]
 mod postgres;
+#[path = "common/postgres_server.rs"]
+mod postgres_server;
 #[path = "common/process.rs"]
 mod process;
 #[path = "one_node/rounds.rs"]

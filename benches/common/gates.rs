@@ -3,6 +3,7 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use client::Client;
@@ -15,6 +16,8 @@ use crate::support::cluster::Cluster;
 use crate::support::ports::base_port;
 use crate::support::scrape;
 
+/// Without load for this long, a node has flushed its state.
+pub(crate) const FLUSHED_AFTER: Duration = Duration::from_millis(3_500);
 const POLICIES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/incident");
 
 /// A running cluster.

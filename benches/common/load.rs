@@ -94,6 +94,28 @@ pub(crate) async fn closed<C: Caller>(
     Ok(Phase { latencies, measured: window.measured })
 }
 
+/// Makes at least this many calls in a closed loop, and returns their number.
+pub(crate) async fn counted<C: Caller>(
+    callers: &mut Vec<C>,
+    numbers: &Numbers,
+    calls: u64,
+) -> Result<u64> {
+    let count = u64::try_from(callers.len())?;
+    let each = calls.div_ceil(count.max(1));
+    let mut tasks = JoinSet::new();
+    for mut caller in callers.drain(..) {
+        let numbers = numbers.clone();
+        tasks.spawn(async move {
+            for _ in 0..each {
+                caller.call(numbers.next()).await?;
+            }
+            Ok((caller, Latencies::default()))
+        });
+    }
+    joined(tasks, callers).await?;
+    Ok(each * count)
+}
+
 /// Calls are due at this rate, whether earlier ones are answered or not.
 ///
 /// # Errors

@@ -10,6 +10,9 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 
+/// The unit of [`Ticks`].
+pub(crate) const NS_PER_TICK: u64 = 10_000_000;
+
 /// Cores, kernel, file system.
 #[derive(Debug)]
 pub(crate) struct Machine {

@@ -9,7 +9,7 @@ use anyhow::Result;
 use crate::callers::Batches;
 use crate::gates::Gates;
 use crate::load::{Caller, Numbers};
-use crate::machine::Ticks;
+use crate::machine::{NS_PER_TICK, Ticks};
 use crate::measure::{Figures, Meter};
 use crate::numbers::quotient_up;
 
@@ -70,7 +70,7 @@ pub(crate) async fn measure(gates: &Gates, meter: &Meter<'_>, callers: u16) -> R
     let submits = meter.numbers.next() - first - 2;
     let (spent, _) = Ticks::read(&processes).since(&ticks);
     LogCount::of(gates, leader)?.print_since(&log, submits);
-    let processor_ns = spent * 10_000_000 / submits.max(1);
+    let processor_ns = spent * NS_PER_TICK / submits.max(1);
     println!("  processor time of all nodes for one intent: {} us", processor_ns.div_ceil(1_000));
     Ok(Cost { figures, submits, processor_ns })
 }

@@ -11,7 +11,8 @@ use crate::load::{Numbers, Window};
 use crate::machine::{Machine, family};
 use crate::measure::{Figures, INDENT, Meter, per_call};
 use crate::numbers::{median, quotient_down, quotient_up};
-use crate::postgres::{Installed, Postgres};
+use crate::postgres::Postgres;
+use crate::postgres_server::Installed;
 
 /// Open-loop phases of each system.
 const OPEN_REPEATS: u32 = 2;

@@ -1,17 +1,14 @@
 //! The performance of executions, measured on real nodes and printed: nothing here fails for being
-//! slow. The throughput of executed intents compared with that of only submitted ones, the latency
-//! of a freeze under load, and what the preview of 100,000 records takes.
+//! slow. The latency of a freeze under load, and what the preview of 100,000 records takes.
 //!
 //! The numbers are of one run on one machine, which the targets share with the nodes.
 
 mod freezes;
 
 use std::path::Path;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use client::{Client, Method, Request, Verdict};
+use client::{Client, Method, Request};
 use faulty_target::{CallPlan, Target};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -25,11 +22,6 @@ use crate::support::shown;
 
 /// Everything small is carried out at once.
 const POLICY: &str = "gate:\n  default_policy:\n    - require_approval_over: 50\n";
-const INTENTS: usize = 2_000;
-/// Concurrent clients.
-const CLIENTS: usize = 64;
-/// Concurrent calls that the target accepts.
-const CALLS: usize = 256;
 /// Records of the large preview.
 const RECORDS: usize = 100_000;
 
@@ -52,60 +44,6 @@ pub(crate) async fn quick() -> (Target, String) {
     let target = Target::new(now).faring(|_| CallPlan::WELL);
     let document = http(listen(&target).await, false, "10s");
     (target, document)
-}
-
-/// Submits this many intents for a resource; returns how long that took.
-async fn submit(cluster: &Cluster, resource: &'static str) -> Duration {
-    let next = Arc::new(AtomicUsize::new(0));
-    let began = Instant::now();
-    let clients = (0..CLIENTS).map(|first| {
-        let (agent, next) = (cluster.client("/agent_key", first), next.clone());
-        tokio::spawn(async move {
-            loop {
-                let number = next.fetch_add(1, Ordering::Relaxed);
-                if number >= INTENTS {
-                    return;
-                }
-                let intent = json!({ "resource": resource, "payload": { "number": number } });
-                let submitted = agent.submit(&intent, None).await.unwrap();
-                assert_eq!(submitted.verdict, Verdict::Allowed);
-            }
-        })
-    });
-    for client in clients.collect::<Vec<_>>() {
-        client.await.unwrap();
-    }
-    began.elapsed()
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "a measurement: make measured"]
-async fn executed_intents_compared_with_submitted_ones() {
-    let home = TempDir::new().unwrap();
-    let (target, document) = quick().await;
-    let mut cluster = cluster(&home, 3);
-    // After a change of the leader some would end in doubt.
-    cluster.use_long_timeouts().await;
-    let document = format!("{document}concurrency: {CALLS}\n");
-    put(&cluster.client("/admin_key", 0), "called", document).await;
-    // Each runs once before it counts, so that neither includes a warm-up.
-    submit(&cluster, "noted").await;
-    let submitted = submit(&cluster, "noted").await;
-    let began = Instant::now();
-    submit(&cluster, "called").await;
-    eventually("all are carried out", || async {
-        (target.effects().len() == INTENTS).then_some(())
-    })
-    .await;
-    let executed = began.elapsed();
-    let per_second = |took: Duration| INTENTS as f64 / took.as_secs_f64();
-    let (submitted, executed) = (per_second(submitted), per_second(executed));
-    let ratio = executed / submitted;
-    shown(&format!("three nodes, {CLIENTS} clients: {submitted:.0} submits a second, alone"));
-    shown(&format!("{executed:.0} submitted and executed a second: {ratio:.2} of that"));
-    shown(&format!("(up to {CALLS} concurrent calls, in the target's document)"));
-    let all = cluster.ids();
-    cluster.stop(&all);
 }
 
 /// What a process holds of memory, and the most that it ever did, in MB.

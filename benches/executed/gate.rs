@@ -1,0 +1,76 @@
+//! The gate's side: three nodes, with or without an `http` destination for the submitted intents.
+
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use client::{Client, Method, Request};
+use serde_json::json;
+
+use crate::Options;
+use crate::callers::RESOURCE;
+use crate::gates::{FLUSHED_AFTER, Gates};
+use crate::load::{Numbers, counted};
+use crate::target::Target;
+use crate::timing::{Figures, Load, wait_for_count};
+
+const FROZEN_RESOURCE: &str = "leads.frozen";
+/// Frozen intents are submitted in batches of this size.
+const BATCH: u64 = 100;
+
+/// Measures intents that have no destination, and so are only accepted.
+pub(crate) async fn accepted(options: &Options, home: &Path) -> Result<Figures> {
+    let gates = Gates::start(&options.place.gate, home);
+    let admin = gates.client("/admin_key");
+    let mut load = Load::new(gates.submits(gates.leader().await, options.callers).await?);
+    let finished = async |writes| wait_for_phase(&admin, "allowed", writes).await;
+    load.measure(options.writes, &gates.processes(), finished).await
+}
+
+/// Measures executed intents, while this many frozen intents of another destination wait.
+pub(crate) async fn executed(options: &Options, home: &Path, frozen: u64) -> Result<Figures> {
+    let target = Target::start().await?;
+    let gates = Gates::start(&options.place.gate, home);
+    let admin = gates.client("/admin_key");
+    let destination = json!({
+        "kind": "http",
+        "request": { "url": format!("http://{}/calls", target.address) },
+        "idempotency": "header",
+        "concurrency": options.concurrency,
+    });
+    for resource in [RESOURCE, FROZEN_RESOURCE] {
+        let put = Request::new(Method::Put, &["v1", "destinations", resource]);
+        admin.send(put.yaml(serde_json::to_vec(&destination)?)).await?;
+    }
+    let waiting = if frozen > 0 { submit_frozen(&gates, &admin, frozen).await? } else { 0 };
+
+    let mut load = Load::new(gates.submits(gates.leader().await, options.callers).await?);
+    let finished = async |writes| {
+        target.wait_for_calls(writes).await?;
+        wait_for_phase(&admin, "succeeded", writes).await
+    };
+    let figures = load.measure(options.writes, &gates.processes(), finished).await?;
+    wait_for_phase(&admin, "allowed", waiting).await?;
+    drop(gates);
+    target.verify(load.submitted).await?;
+    Ok(figures)
+}
+
+/// Submits at least this many intents under a freeze, and returns their number.
+async fn submit_frozen(gates: &Gates, admin: &Client, intents: u64) -> Result<u64> {
+    let freeze = json!({ "scope": "resource", "match": FROZEN_RESOURCE, "reason": "benchmark" });
+    admin.send(Request::put(&["v1", "freezes"], &freeze)).await?;
+    let mut callers = gates.batches(gates.leader().await, 1, BATCH).await?;
+    callers[0].resource = FROZEN_RESOURCE;
+    let batches = counted(&mut callers, &Numbers::default(), intents.div_ceil(BATCH)).await?;
+    // Storing them is not part of what they cost while they wait.
+    tokio::time::sleep(FLUSHED_AFTER).await;
+    Ok(batches * BATCH)
+}
+
+async fn wait_for_phase(admin: &Client, phase: &str, intents: u64) -> Result<()> {
+    let count = async || {
+        let counts = admin.get(&["v1", "metrics"]).await?.body;
+        counts["phases"][phase].as_u64().with_context(|| format!("no {phase} in {counts}"))
+    };
+    wait_for_count(&format!("{phase} intents"), intents, count).await
+}
