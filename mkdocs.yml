@@ -165,7 +165,6 @@ nav:
           - development/decisions/0011-between-nodes.md
           - development/decisions/0012-when-a-disk-or-a-way-is-bad.md
           - development/decisions/0014-fault-injection.md
-          - development/decisions/0016-replies-take-turns.md
           - development/decisions/0017-freezes.md
           - development/decisions/0018-mail.md
           - development/decisions/0019-once-in-a-database.md

@@ -31,8 +31,6 @@ pub enum Bug {
     RequestKeyDropped,
     /// The effect of an entry depends on the clock of the node that applies it.
     ClockInApply,
-    /// A node votes immediately after its start, whatever it promised before.
-    LeaseWithoutWait,
     /// A leader's time follows its clock when that jumps ahead.
     LeaderTimeJumps,
     /// A node applies its last entry again at its start.
@@ -63,8 +61,6 @@ pub enum Bug {
     ExecuteBeforeClaim,
     /// All claims of one executor have the same fence.
     FenceReused,
-    /// The reply to a Raft request also counts for later requests.
-    ReplyCountsForLater,
     /// The leader keeps calling the old address of a node that has moved.
     LinkKeepsAddress,
     /// An intent in doubt is retried at a target that would execute it twice.
@@ -91,7 +87,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Self; 41] = [
+    pub const ALL: [Self; 39] = [
         Self::ReadsOwnState,
         Self::ReadsWithoutRound,
         Self::ReadsUnapplied,
@@ -105,7 +101,6 @@ impl Bug {
         Self::SnapshotWithoutWindows,
         Self::RequestKeyDropped,
         Self::ClockInApply,
-        Self::LeaseWithoutWait,
         Self::LeaderTimeJumps,
         Self::AppliedOneBehind,
         Self::RepliesSwapped,
@@ -121,7 +116,6 @@ impl Bug {
         Self::ApproverCountsTwice,
         Self::ExecuteBeforeClaim,
         Self::FenceReused,
-        Self::ReplyCountsForLater,
         Self::LinkKeepsAddress,
         Self::DoubtTriedAgain,
         Self::FreezeIgnored,
@@ -152,7 +146,6 @@ impl Bug {
             Self::SnapshotWithoutWindows => "snapshot-without-windows",
             Self::RequestKeyDropped => "request-key-dropped",
             Self::ClockInApply => "clock-in-apply",
-            Self::LeaseWithoutWait => "lease-without-wait",
             Self::LeaderTimeJumps => "leader-time-jumps",
             Self::AppliedOneBehind => "applied-one-behind",
             Self::RepliesSwapped => "replies-swapped",
@@ -168,7 +161,6 @@ impl Bug {
             Self::ApproverCountsTwice => "approver-counts-twice",
             Self::ExecuteBeforeClaim => "execute-before-claim",
             Self::FenceReused => "fence-reused",
-            Self::ReplyCountsForLater => "reply-counts-for-later",
             Self::LinkKeepsAddress => "link-keeps-address",
             Self::DoubtTriedAgain => "doubt-tried-again",
             Self::FreezeIgnored => "freeze-ignored",

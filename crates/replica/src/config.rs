@@ -223,11 +223,12 @@ impl Config {
             snapshot_policy: SnapshotPolicy::Never,
             max_in_snapshot_log_to_keep: u64::MAX,
             replication_lag_threshold: self.log_kept_entries,
-            // A leader cut off from the majority stops its heartbeats, so that a partly partitioned
-            // network can elect another; it must outlast the lease and an election.
-            quorum_loss_probe_interval: Some(4 * election_max_ms),
+            // A leader without a majority is silent for every other period of this length, so that
+            // a partly partitioned network can elect another. The period must last for the lease
+            // and an election, but no longer, because a majority that returns may have to wait too.
+            quorum_loss_probe_interval: Some(2 * election_max_ms),
             enable_pre_vote: Some(true),
-            // A restarted process must not keep leading under its old leader id: fences rely on it.
+            // A restarted leader must not campaign before it has checked its clock and its state.
             enable_leader_restore: Some(false),
             allow_log_reversion: Some(false),
             ..openraft::Config::default()

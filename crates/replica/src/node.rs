@@ -10,7 +10,6 @@ use std::sync::atomic::AtomicU32;
 use std::time::{Duration, Instant};
 
 use cluster_log::ProposeError;
-use failpoints::Bug;
 use futures::future::{BoxFuture, join_all};
 use openraft::Raft;
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -48,7 +47,7 @@ use crate::propose;
 use crate::queue::Queue;
 use crate::raft::ahead::Ahead;
 use crate::raft::log_store::RaftLog;
-use crate::raft::network::{Metrics, Network};
+use crate::raft::network::Network;
 use crate::raft::state_machine::{Listeners, StateMachine};
 use crate::reads;
 use crate::route::{Route, Routes};
@@ -124,14 +123,14 @@ impl Replica {
         let damage = state.damage().clone();
         let raft_log = RaftLog::new(log.clone(), state.clone(), ahead);
         let ends = raft_log.ends.clone();
-        let metrics = Metrics::default();
+        let stopping = watch::Sender::new(false);
         let network = Network {
-            metrics: metrics.clone(),
             peers: peers.clone(),
             pace,
             held: held.clone(),
             damage,
             ends: ends.clone(),
+            stopping: stopping.subscribe(),
         };
         let raft = Raft::new(
             config.node.0,
@@ -142,10 +141,7 @@ impl Replica {
         )
         .await
         .map_err(StartError::raft)?;
-        metrics.get_or_init(|| raft.metrics());
         let is_known = raft.is_initialized().await.map_err(StartError::raft)?;
-        // A single voter has promised no other node anything.
-        let must_wait = is_known && raft.voter_ids().count() > 1;
         let is_only_voter = if is_known {
             raft.voter_ids().eq([config.node.0])
         } else {
@@ -186,7 +182,7 @@ impl Replica {
             receiving: tokio::sync::Mutex::default(),
             backing_up: Arc::default(),
             reads,
-            stopping: watch::Sender::new(false),
+            stopping,
             fault: watch::Sender::new(None),
             leading: Mutex::new(None),
             level: AtomicU32::new(0),
@@ -199,9 +195,6 @@ impl Replica {
         });
         // No node leads before it has compared its clock with another voter's, if there is one.
         core.bar(|bars| bars.clocks.is_unknown = !is_only_voter);
-        if must_wait && !Bug::LeaseWithoutWait.is_planted() {
-            core.stay_silent(core.config.lease());
-        }
         if let Some((unfit, why)) = unfit {
             core.take_out_of_service(unfit, &why);
         }

@@ -27,9 +27,9 @@ use crate::peers::connections::Peers;
 use crate::peers::held::HeldBytes;
 use crate::peers::look::PeerView;
 use crate::queue::Queue;
+use crate::raft::pacing::LogEnds;
 use crate::raft::state_machine::{Listeners, StateMachine};
-use crate::raft::turns::LogEnds;
-use crate::raft::types::{NodeAddress, TypeConfig};
+use crate::raft::types::{NodeAddress, TypeConfig, Vote};
 use crate::route::{Route, Routes};
 
 /// The leader's clock, while this node leads.
@@ -129,12 +129,9 @@ impl Core {
         all.filter(|(node, _)| **node != metrics.id).map(|(node, at)| (*node, at.clone())).collect()
     }
 
-    /// Whether votes may be answered yet.
-    pub(crate) fn may_vote(&self) -> Result<(), tonic::Status> {
-        if self.look.has_just_started() {
-            return Err(tonic::Status::unavailable("this node has just started"));
-        }
-        Ok(())
+    /// The Raft vote on this node's disk.
+    pub(crate) fn saved_vote(&self) -> Vote {
+        self.metrics.borrow_watched().vote
     }
 
     pub(crate) fn term(&self) -> u64 {

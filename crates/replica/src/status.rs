@@ -45,7 +45,8 @@ pub(crate) fn of(core: &Core) -> Status {
         committed: index(&metrics.local_committed),
         applied: index(&metrics.last_applied),
         members: members.collect(),
-        changing: membership.get_joint_config().len() > 1,
+        changing: membership.get_joint_config().len() > 1
+            || metrics.membership_config.log_id() != metrics.committed_membership_config.log_id(),
         healthy: false,
         has_room: core.disk.has_room(),
         own: None,

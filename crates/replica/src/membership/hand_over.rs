@@ -2,8 +2,8 @@
 //!
 //! Promise: whatever the outcome of a transfer, this node leads and writes, or another one can.
 //! Invariant: Raft is asked for a transfer only to a node that is up to date and has just said
-//! that it is ready to lead: from then on Raft writes nothing more, sends no heartbeats, and never
-//! reverts that by itself.
+//! that it is ready to lead: from then on Raft writes nothing more and sends no heartbeats until
+//! the next election.
 
 use std::time::{Duration, Instant};
 
@@ -83,6 +83,7 @@ async fn hand_over_now(core: &Core, to: u64) -> Result<(), ChangeError> {
         if now.is_some() && now != began {
             return match now {
                 Some(route) if route.leader == to => Ok(()),
+                Some(route) if route.is_here() => break,
                 Some(route) => Err(refused(format!("node {} leads instead", route.leader))),
                 None => Err(ChangeError::NoLeader),
             };
@@ -105,7 +106,8 @@ pub(crate) async fn ask_to_lead(core: &Core, to: u64) -> Result<Instant, ChangeE
     asked.map(|()| ends).map_err(|error| ChangeError::Unknown(error.to_string()))
 }
 
-/// Makes sure that a failed transfer does not leave a leader that writes nothing.
+/// Makes sure that a failed transfer does not leave a leader that writes nothing. Raft ends that
+/// state itself only if this node may campaign and wins a pre-vote.
 pub(crate) async fn end_handing_over(core: &Core) {
     let failed = {
         let mut open = core.handing_over.lock();
@@ -133,7 +135,7 @@ async fn give_up_place(core: &Core, to: u64) {
     let mut next = Vote { committed: false, ..vote };
     next.leader_id.term += 1;
     next.leader_id.node_id = to;
-    let request = VoteRequest { vote: next, last_log_id, leadership_transfer: true };
+    let request = VoteRequest { vote: next, last_log_id, leadership_transfer_from: Some(vote) };
     match core.raft.vote(request).await {
         Ok(_) => tracing::warn!(to, "leadership transfer failed; this node stepped down"),
         Err(error) => tracing::warn!(%error, "leadership transfer failed, and raft has stopped"),

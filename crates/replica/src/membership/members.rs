@@ -222,6 +222,7 @@ async fn demote(core: &Core, node: NodeId, address: NodeAddress) -> Result<LogIn
 
 /// Changes the membership and waits until that is committed.
 pub(crate) async fn apply(core: &Core, change: Members) -> Result<LogIndex, Status> {
+    until_term_is_committed(core).await?;
     match core.raft.change_membership(change, true).await {
         Ok(done) => Ok(LogIndex(done.log_id.index)),
         Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => {
@@ -229,6 +230,18 @@ pub(crate) async fn apply(core: &Core, change: Members) -> Result<LogIndex, Stat
         }
         Err(RaftError::APIError(error)) => Err(Status::failed_precondition(error.to_string())),
         Err(RaftError::Fatal(error)) => Err(Status::unavailable(error.to_string())),
+    }
+}
+
+/// Raft refuses changes until a new leader has committed its first entry.
+async fn until_term_is_committed(core: &Core) -> Result<(), Status> {
+    let mut metrics = core.raft.metrics();
+    let committed = metrics.wait_until(|metrics| {
+        metrics.local_committed.is_some_and(|id| id.leader_id.term == metrics.current_term)
+    });
+    match tokio::time::timeout(core.config.leader_wait, committed).await {
+        Ok(Ok(_)) => Ok(()),
+        Ok(Err(_)) | Err(_) => Err(Status::unavailable("the leader has not reached a majority")),
     }
 }
 

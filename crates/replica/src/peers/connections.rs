@@ -9,6 +9,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use failpoints::Bug;
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use platform::net::TcpStream;
@@ -140,7 +141,7 @@ impl Peers {
         let At { node, address, data } = at;
         let mut kept = self.kept.lock();
         if let Some(found) = kept.get(&(node, purpose))
-            && found.address == address
+            && (found.address == address || Bug::LinkKeepsAddress.is_planted())
             && found.data == data
         {
             return Ok(found.client.clone());

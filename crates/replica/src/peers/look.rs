@@ -44,7 +44,6 @@ pub(crate) struct Contact {
 /// Why this node does not campaign.
 #[derive(Debug, Default)]
 pub(crate) struct ElectionBlocks {
-    pub(crate) has_just_started: bool,
     pub(crate) is_stopping: bool,
     /// Its clock is off, or was not compared yet.
     pub(crate) clocks: Clocks,
@@ -66,8 +65,6 @@ impl ElectionBlocks {
             Some("it is stopping")
         } else if self.disk_is_stuck {
             Some("a sync of its log hangs")
-        } else if self.has_just_started {
-            Some("it has just started")
         } else if self.clocks.is_off {
             Some("its clock is off")
         } else if self.clocks.is_ahead {
@@ -187,12 +184,6 @@ impl PeerView {
     /// Why this node must not lead.
     pub(crate) fn barred(&self) -> Option<&'static str> {
         self.bars.lock().why()
-    }
-
-    /// Before it stopped this node may have promised a leader to vote for no other, and does not
-    /// remember.
-    pub(crate) fn has_just_started(&self) -> bool {
-        self.bars.lock().has_just_started
     }
 
     /// Whether this node's state cannot be trusted.

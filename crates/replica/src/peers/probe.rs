@@ -52,18 +52,6 @@ impl Core {
         self.raft.runtime_config().elect(!bars.any());
     }
 
-    /// Keeps this node from standing for election for this long.
-    pub(crate) fn stay_silent(self: &Arc<Self>, lease: Duration) {
-        self.bar(|bars| bars.has_just_started = true);
-        let core = Arc::downgrade(self);
-        tokio::spawn(async move {
-            tokio::time::sleep(lease).await;
-            if let Some(core) = core.upgrade() {
-                core.bar(|bars| bars.has_just_started = false);
-            }
-        });
-    }
-
     /// The answer to another node's probe.
     pub(crate) fn probed(&self, request: &ProbeRequest) -> ProbeReply {
         // A node that cannot call the others still learns here how far they are.

@@ -3,11 +3,11 @@
 //! Promise: a call is accepted only from a node of this cluster that addresses this node, and whose
 //! certificate confirms it. Invariant: a heartbeat is answered without waiting for a disk.
 
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use futures::future::{Either, ready, select};
+use futures::future::ready;
 use futures::{Stream, StreamExt as _};
 use platform::net::TcpListener;
 use proto::peer::peer_server::{Peer, PeerServer};
@@ -31,7 +31,6 @@ use crate::peers::connections::{ALIVE_EVERY, CLUSTER, DATA, FROM, FROM_DATA, SIL
 use crate::peers::relay;
 use crate::peers::transport::{Certified, arrivals};
 use crate::raft::convert;
-use crate::raft::convert::StreamResult;
 use crate::reads;
 use crate::shared::Core;
 use crate::snapshots::receive;
@@ -196,45 +195,20 @@ impl Peer for PeerService {
         if !request.entries.is_empty() {
             return Err(Status::invalid_argument("a heartbeat has no entries"));
         }
-        let (vote, previous) = (request.vote, request.prev_log_id);
-        let raft = &core.raft;
-        let appended = pin!(raft.append_entries(request));
-        // Raft answers when everything that it has accepted is on the disk. That it has accepted
-        // the leader, and follows it, is known as soon as it has read the message, which it does in
-        // order; a vote is on the disk before the next message is read.
-        let heard = pin!(async {
-            let follows = raft.with_raft_state(move |state| *state.vote_ref() == vote).await;
-            match follows {
-                Ok(true) => {}
-                // Its own answer gives the reason.
-                Ok(false) | Err(_) => std::future::pending().await,
-            }
-        });
-        let result: StreamResult = match select(appended, heard).await {
-            Either::Left((answer, _)) => convert::stream_result(answer.map_err(stopped)?, previous),
-            Either::Right(((), appended)) => {
-                // A conflict is answered at once, so the answer is there by now.
-                match futures::future::poll_immediate(appended).await {
-                    Some(answer) => convert::stream_result(answer.map_err(stopped)?, previous),
-                    None => Ok(previous),
-                }
-            }
-        };
+        let result = core.raft.append_entries(request).await.map_err(stopped)?;
         Ok(Response::new(convert::append_reply(&result)))
     }
 
     async fn vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteReply>, Status> {
         let (core, _) = self.check(&request)?;
-        core.may_vote()?;
-        let request = convert::vote_request_of(request.into_inner())?;
+        let request = convert::vote_request_of(request.into_inner(), core.saved_vote())?;
         let reply = core.raft.vote(request).await.map_err(stopped)?;
         Ok(Response::new(convert::vote_reply(&reply)))
     }
 
     async fn pre_vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteReply>, Status> {
         let (core, _) = self.check(&request)?;
-        core.may_vote()?;
-        let request = convert::vote_request_of(request.into_inner())?;
+        let request = convert::vote_request_of(request.into_inner(), core.saved_vote())?;
         let reply = core.raft.pre_vote(request).await.map_err(stopped)?;
         Ok(Response::new(convert::vote_reply(&reply)))
     }

@@ -4,17 +4,14 @@
 
 use openraft::impls::leader_id_adv::LeaderId;
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, StreamAppendError, TransferLeaderError,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderError, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use proto::peer;
 use tonic::Status;
 
 use crate::raft::codec;
 use crate::raft::types::{Entry, LogId, TypeConfig, Vote};
-
-/// The answer to one request in a stream of appends.
-pub(crate) type StreamResult = Result<Option<LogId>, StreamAppendError<TypeConfig>>;
 
 fn missing(what: &str) -> Status {
     Status::invalid_argument(format!("the message has no {what}"))
@@ -52,6 +49,8 @@ pub(crate) fn append_request(request: &AppendEntriesRequest<TypeConfig>) -> peer
     }
 }
 
+/// Refuses entries with a gap, and the commit of a later leader than the sender. Either would
+/// corrupt this node, and the leaders of releases before `7f6b8c5` can send both.
 pub(crate) fn append_request_of(
     request: peer::AppendRequest,
 ) -> Result<AppendEntriesRequest<TypeConfig>, Status> {
@@ -59,51 +58,40 @@ pub(crate) fn append_request_of(
         codec::decode_parts(index, &header, batch)
             .map_err(|error| Status::invalid_argument(format!("entry {index}: {error}")))
     };
+    let first = request.previous.map_or(0, |previous| previous.index.saturating_add(1));
+    if request.entries.first().is_some_and(|entry| entry.index != first) {
+        return Err(Status::invalid_argument(format!("the entries do not begin at {first}")));
+    }
+    let (vote, leader_commit) = (vote_of(request.vote)?, request.committed.map(log_id_of));
+    if leader_commit.is_some_and(|commit| commit.leader_id > vote.leader_id) {
+        return Err(Status::invalid_argument("the commit is that of a later leader"));
+    }
     Ok(AppendEntriesRequest {
-        vote: vote_of(request.vote)?,
+        vote,
         prev_log_id: request.previous.map(log_id_of),
         entries: request.entries.into_iter().map(entry).collect::<Result<_, _>>()?,
-        leader_commit: request.committed.map(log_id_of),
+        leader_commit,
     })
 }
 
-pub(crate) fn append_reply(result: &StreamResult) -> peer::AppendReply {
+pub(crate) fn append_reply(result: &AppendResult<TypeConfig>) -> peer::AppendReply {
     use peer::append_reply::Result as Wire;
     let result = match result {
         Ok(matching) => Wire::Matching(peer::Matching { log_id: matching.as_ref().map(log_id) }),
-        Err(StreamAppendError::Conflict(at)) => Wire::Conflict(log_id(at)),
-        Err(StreamAppendError::HigherVote(higher)) => Wire::HigherVote(vote(higher)),
+        Err(AppendError::Conflict { log_id: at, .. }) => Wire::Conflict(log_id(at)),
+        Err(AppendError::HigherVote(higher)) => Wire::HigherVote(vote(higher)),
     };
     peer::AppendReply { result: Some(result) }
 }
 
-pub(crate) fn append_reply_of(reply: peer::AppendReply) -> Result<StreamResult, Status> {
+pub(crate) fn append_reply_of(
+    reply: peer::AppendReply,
+) -> Result<AppendResult<TypeConfig>, Status> {
     use peer::append_reply::Result as Wire;
     match reply.result.ok_or_else(|| missing("result"))? {
         Wire::Matching(peer::Matching { log_id }) => Ok(Ok(log_id.map(log_id_of))),
-        Wire::Conflict(at) => Ok(Err(StreamAppendError::Conflict(log_id_of(at)))),
-        Wire::HigherVote(higher) => Ok(Err(StreamAppendError::HigherVote(vote_of(Some(higher))?))),
-    }
-}
-
-/// The answer to a single append, which says less than that of a stream.
-pub(crate) fn single(result: StreamResult) -> AppendEntriesResponse<TypeConfig> {
-    result.into()
-}
-
-/// The answer to a single append without entries, in the form of a stream's answer.
-pub(crate) fn stream_result(
-    answer: AppendEntriesResponse<TypeConfig>,
-    previous: Option<LogId>,
-) -> StreamResult {
-    match (answer, previous) {
-        (AppendEntriesResponse::Conflict, Some(previous)) => {
-            Err(StreamAppendError::Conflict(previous))
-        }
-        (AppendEntriesResponse::HigherVote(vote), _) => Err(StreamAppendError::HigherVote(vote)),
-        // Nothing conflicts with the beginning of the log.
-        (AppendEntriesResponse::Conflict | AppendEntriesResponse::Success, _) => Ok(previous),
-        (AppendEntriesResponse::PartialSuccess(matching), _) => Ok(matching),
+        Wire::Conflict(at) => Ok(Err(AppendError::Conflict { log_id: log_id_of(at), hint: None })),
+        Wire::HigherVote(higher) => Ok(Err(AppendError::HigherVote(vote_of(Some(higher))?))),
     }
 }
 
@@ -111,15 +99,24 @@ pub(crate) fn vote_request(request: &VoteRequest<TypeConfig>) -> peer::VoteReque
     peer::VoteRequest {
         vote: Some(vote(&request.vote)),
         last: request.last_log_id.as_ref().map(log_id),
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer: request.leadership_transfer_from.is_some(),
+        leadership_transfer_from: request.leadership_transfer_from.as_ref().map(vote),
     }
 }
 
+/// Releases up to `7f6b8c5` do not say which leader has authorised a transfer. Their candidate asks
+/// for the term after that leader's, so the receiver's `own` vote stands in if it is of that term.
 pub(crate) fn vote_request_of(
     request: peer::VoteRequest,
+    own: Vote,
 ) -> Result<VoteRequest<TypeConfig>, Status> {
-    let mut asked = VoteRequest::new(vote_of(request.vote)?, request.last.map(log_id_of));
-    asked.leadership_transfer = request.leadership_transfer;
+    let mut asked =
+        VoteRequest::<TypeConfig>::new(vote_of(request.vote)?, request.last.map(log_id_of));
+    let is_next_term = asked.vote.leader_id.term.checked_sub(1) == Some(own.leader_id.term);
+    asked.leadership_transfer_from = match request.leadership_transfer_from {
+        None => (request.leadership_transfer && is_next_term).then_some(own),
+        named => Some(vote_of(named)?),
+    };
     Ok(asked)
 }
 
@@ -204,7 +201,7 @@ mod tests {
 
     #[test]
     fn what_travels_arrives() {
-        for (previous, batches) in [(None, 0), (Some(id(4)), 3)] {
+        for (previous, batches, last) in [(None, 0, 0), (Some(id(4)), 3, 8)] {
             let entries = (0..batches).map(|at| {
                 let batch = BatchBytes(Bytes::from(vec![7; at]));
                 Entry::new(id(5 + at as u64), Payload::Normal(batch))
@@ -212,7 +209,7 @@ mod tests {
             let request = AppendEntriesRequest::<TypeConfig> {
                 vote: a_vote(),
                 prev_log_id: previous,
-                entries: entries.chain([Entry::new(id(9), Payload::Blank)]).collect(),
+                entries: entries.chain([Entry::new(id(last), Payload::Blank)]).collect(),
                 leader_commit: previous,
             };
             let arrived = append_request_of(append_request(&request)).expect("whole");
@@ -221,14 +218,14 @@ mod tests {
         for result in [
             Ok(None),
             Ok(Some(id(9))),
-            Err(StreamAppendError::Conflict(id(2))),
-            Err(StreamAppendError::HigherVote(a_vote())),
+            Err(AppendError::Conflict { log_id: id(2), hint: None }),
+            Err(AppendError::HigherVote(a_vote())),
         ] {
             assert_eq!(append_reply_of(append_reply(&result)).expect("whole"), result);
         }
         let mut request = VoteRequest::<TypeConfig>::new(a_vote(), Some(id(3)));
-        request.leadership_transfer = true;
-        assert_eq!(vote_request_of(vote_request(&request)).expect("whole"), request);
+        request.leadership_transfer_from = Some(a_vote());
+        assert_eq!(vote_request_of(vote_request(&request), a_vote()).expect("whole"), request);
         let reply = VoteResponse::<TypeConfig>::new(a_vote(), Some(id(3)), true);
         assert_eq!(vote_reply_of(vote_reply(&reply)).expect("whole"), reply);
         let transfer = TransferLeaderRequest::<TypeConfig>::new(a_vote(), 3, Some(id(3)));
@@ -236,15 +233,46 @@ mod tests {
     }
 
     #[test]
+    fn a_gap_and_the_commit_of_a_later_leader_are_refused() {
+        for (first, commit_term, is_valid) in [(5, 8, true), (6, 8, false), (5, 9, false)] {
+            let leader_id = LeaderId { term: commit_term, node_id: 2 };
+            let request = AppendEntriesRequest::<TypeConfig> {
+                vote: a_vote(),
+                prev_log_id: Some(id(4)),
+                entries: vec![Entry::new(id(first), Payload::Blank)],
+                leader_commit: Some(LogId { leader_id, index: 9 }),
+            };
+            let arrived = append_request_of(append_request(&request));
+            assert_eq!(arrived.is_ok(), is_valid, "entry {first}, commit of term {commit_term}");
+        }
+    }
+
+    #[test]
+    fn a_transfer_without_its_leader_overrides_only_the_lease_of_the_term_before() {
+        let own = a_vote();
+        let cases = [(9, true, true), (9, false, false), (8, true, false), (10, true, false)];
+        for (term, is_transfer, overrides) in cases {
+            let candidate = Vote { leader_id: LeaderId { term, node_id: 3 }, committed: false };
+            let mut request = VoteRequest::<TypeConfig>::new(candidate, None);
+            request.leadership_transfer_from = is_transfer.then_some(own);
+            let old =
+                peer::VoteRequest { leadership_transfer_from: None, ..vote_request(&request) };
+            assert_eq!(old.leadership_transfer, is_transfer, "older releases read this field");
+            let arrived = vote_request_of(old, own).expect("whole");
+            assert_eq!(arrived.leadership_transfer_from, overrides.then_some(own), "term {term}");
+        }
+    }
+
+    #[test]
     fn what_makes_no_sense_is_refused() {
         assert!(append_request_of(peer::AppendRequest::default()).is_err(), "no vote");
         let entry =
-            peer::Entry { index: 1, header: Bytes::from_static(&[9]), ..Default::default() };
+            peer::Entry { index: 0, header: Bytes::from_static(&[9]), ..Default::default() };
         let vote = Some(vote(&a_vote()));
         let request = peer::AppendRequest { vote, entries: vec![entry], ..Default::default() };
         assert!(append_request_of(request).is_err(), "an unknown format");
         assert!(append_reply_of(peer::AppendReply::default()).is_err());
-        assert!(vote_request_of(peer::VoteRequest::default()).is_err());
+        assert!(vote_request_of(peer::VoteRequest::default(), a_vote()).is_err());
         assert!(transfer_request_of(peer::TransferRequest::default()).is_err());
     }
 }

@@ -20,7 +20,7 @@ use types::limits::REPLICATION_BYTES_MAX;
 
 use crate::raft::ahead::Ahead;
 use crate::raft::codec;
-use crate::raft::turns::LogEnds;
+use crate::raft::pacing::LogEnds;
 use crate::raft::types::{Entry, LogId, Payload, TypeConfig};
 
 /// The log in the form that Raft needs. Clones share it.
@@ -79,7 +79,7 @@ fn half_open(range: &impl RangeBounds<u64>) -> Range<u64> {
 }
 
 impl RaftLogReader<TypeConfig> for RaftLog {
-    /// Reads as the consumer proceeds, so that a long run of entries is never completely in memory.
+    /// The entries to apply. None may be left out, so a purged one is an error.
     async fn entries_stream<RB>(
         &mut self,
         range: RB,
@@ -118,11 +118,7 @@ impl RaftLogReader<TypeConfig> for RaftLog {
         start: u64,
         end: u64,
     ) -> Result<Vec<Entry>, io::Error> {
-        let entries = self.entries(start..end, REPLICATION_BYTES_MAX)?;
-        // A purge may have overtaken the stream that reads. Raft would send the rest as if there
-        // were no gap before it; for no entries it sends a heartbeat.
-        let has_gap = entries.first().is_some_and(|first| first.log_id.index != start);
-        Ok(if has_gap { Vec::new() } else { entries })
+        self.entries(start..end, REPLICATION_BYTES_MAX)
     }
 
     async fn read_vote(&mut self) -> Result<Option<VoteOf<TypeConfig>>, io::Error> {
@@ -149,7 +145,6 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
     }
 
     async fn save_vote(&mut self, vote: &VoteOf<TypeConfig>) -> Result<(), io::Error> {
-        self.ends.voted(*vote);
         let (sender, receiver) = oneshot::channel();
         let done = Box::new(move |result| _ = sender.send(result));
         self.log.save_meta(MetaKind::Vote, &codec::encode_vote(vote), done)?;

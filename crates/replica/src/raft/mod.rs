@@ -6,9 +6,9 @@ pub(crate) mod codec;
 pub(crate) mod convert;
 pub(crate) mod log_store;
 pub(crate) mod network;
+pub(crate) mod pacing;
 pub(crate) mod responder;
 pub(crate) mod state_machine;
-pub(crate) mod turns;
 pub(crate) mod types;
 
 pub use crate::raft::types::{NodeAddress, TypeConfig};

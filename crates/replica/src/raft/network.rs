@@ -4,26 +4,24 @@
 //! for ever. Invariant: an answer is that of the node it was meant for, in this cluster.
 
 use std::future::Future;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
-use failpoints::Bug;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{Stream, StreamExt as _, stream};
-use openraft::RaftMetrics;
-use openraft::alias::{SnapshotOf, VoteOf, WatchReceiverOf};
-use openraft::async_runtime::watch::WatchReceiver as _;
+use openraft::alias::{SnapshotOf, VoteOf};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{
     Backoff, RPCOption, RaftNetworkFactory, RaftNetworkV2, stream_append_sequential,
 };
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use parking_lot::Mutex;
 use store::state::Damage;
+use tokio::sync::watch;
 use tokio::time::Instant;
 use tonic::Status;
 
@@ -31,8 +29,8 @@ use crate::peers::connections::{At, Client, Peers, Purpose};
 use crate::peers::held::{Held, HeldBytes};
 use crate::peers::outstanding::Outstanding;
 use crate::raft::convert;
+use crate::raft::pacing::{LogEnds, Pacing, end_of};
 use crate::raft::state_machine::SnapshotDir;
-use crate::raft::turns::{LogEnds, Turns, end_of};
 use crate::raft::types::{NodeAddress, TypeConfig};
 use crate::snapshots::send;
 
@@ -45,17 +43,14 @@ const REST_MIN: Duration = Duration::from_millis(20);
 
 const REST_MAX: Duration = Duration::from_millis(500);
 
-/// Raft's view of the cluster, which exists once Raft has started.
-pub(crate) type Metrics = Arc<OnceLock<WatchReceiverOf<TypeConfig, RaftMetrics<TypeConfig>>>>;
-
 /// Creates the connections to each node.
 pub(crate) struct Network {
-    pub(crate) metrics: Metrics,
     pub(crate) peers: Arc<Peers>,
     pub(crate) pace: send::Pace,
     pub(crate) held: HeldBytes,
     pub(crate) damage: Damage,
     pub(crate) ends: LogEnds,
+    pub(crate) stopping: watch::Receiver<bool>,
 }
 
 impl Network {
@@ -63,14 +58,13 @@ impl Network {
         PeerLink {
             peers: self.peers.clone(),
             target,
-            metrics: self.metrics.clone(),
-            first_address: node.clone(),
+            address: node.clone(),
             purpose,
             pace: self.pace.clone(),
             held: self.held.clone(),
             damage: self.damage.clone(),
             ends: self.ends.clone(),
-            rest: REST_MIN,
+            stopping: self.stopping.clone(),
         }
     }
 }
@@ -95,17 +89,15 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 pub(crate) struct PeerLink {
     peers: Arc<Peers>,
     target: u64,
-    metrics: Metrics,
-    /// The address of the target when the link was made.
-    first_address: NodeAddress,
+    /// Raft makes a new link when the target moves.
+    address: NodeAddress,
     purpose: Purpose,
     pace: send::Pace,
     held: HeldBytes,
     /// Damage of the state whose snapshots it sends.
     damage: Damage,
     ends: LogEnds,
-    /// Back-off before the next stream, after one that failed.
-    rest: Duration,
+    stopping: watch::Receiver<bool>,
 }
 
 /// Raft backs off after this error and retries.
@@ -114,14 +106,8 @@ pub(crate) fn unreachable(status: &Status) -> Unreachable<TypeConfig> {
 }
 
 impl PeerLink {
-    /// A client for the target's current address. Raft keeps a link when its target moves.
     fn client(&self, purpose: Purpose) -> Result<Client, Status> {
-        let metrics = self.metrics.get().filter(|_| !Bug::LinkKeepsAddress.is_planted());
-        let current = metrics.and_then(|metrics| {
-            metrics.borrow_watched().membership_config.membership().get_node(&self.target).cloned()
-        });
-        let address = current.as_ref().unwrap_or(&self.first_address);
-        self.peers.client(At::member(self.target, address), purpose)
+        self.peers.client(At::member(self.target, &self.address), purpose)
     }
 
     /// Makes a call that must be answered within `wait`.
@@ -141,10 +127,7 @@ impl PeerLink {
     async fn append_stream<S>(
         &self,
         input: S,
-    ) -> Result<
-        BoxStream<'static, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>,
-        Status,
-    >
+    ) -> Result<BoxStream<'static, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>, Status>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + Send + Unpin + 'static,
     {
@@ -153,8 +136,8 @@ impl PeerLink {
         let held = Held::new(self.held.clone());
         let way = Arc::new((held, Mutex::new(waiting)));
         let sent = way.clone();
-        let turns = Turns::default();
-        let requests = turns.requests(input, self.ends.clone()).then(move |request| {
+        let pacing = Pacing::default();
+        let requests = pacing.requests(input, self.ends.clone()).then(move |request| {
             let sent = sent.clone();
             async move {
                 let (held, waiting) = sent.as_ref();
@@ -164,9 +147,8 @@ impl PeerLink {
             }
         });
         let replies = client.append(requests).await?.into_inner();
-        let state = (replies, way, turns);
-        let results = stream::try_unfold(state, |(mut replies, way, turns)| async move {
-            turns.has_read();
+        let state = (replies, way, pacing);
+        let results = stream::try_unfold(state, |(mut replies, way, pacing)| async move {
             loop {
                 let (held, waiting) = way.as_ref();
                 let (now, due) = (Instant::now(), waiting.lock().due());
@@ -184,9 +166,8 @@ impl PeerLink {
                 if let Ok(upto) = &result {
                     waiting.lock().acknowledged(upto.map(|id| id.index), Instant::now());
                 }
-                if turns.may_read(result.as_ref().ok().map(|upto| upto.map(|id| id.index))) {
-                    return Ok(Some((result, (replies, way, turns))));
-                }
+                pacing.answered();
+                return Ok(Some((result, (replies, way, pacing))));
             }
         });
         Ok(results.map(|result| result.map_err(|status| unreachable(&status).into())).boxed())
@@ -200,16 +181,14 @@ impl RaftNetworkV2<TypeConfig> for PeerLink {
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<TypeConfig>, RPCError<TypeConfig>> {
+    ) -> Result<AppendResult<TypeConfig>, RPCError<TypeConfig>> {
         let request = convert::append_request(&request);
         let call = async |mut client: Client| client.heartbeat(request).await;
         let reply = self.call(option.hard_ttl(), call).await;
         if reply.is_err() && self.purpose == Purpose::Urgent {
             self.peers.tallies.heartbeat_failed(self.target);
         }
-        let reply = reply?;
-        let result = convert::append_reply_of(reply).map_err(|status| unreachable(&status))?;
-        Ok(convert::single(result))
+        convert::append_reply_of(reply?).map_err(|status| unreachable(&status).into())
     }
 
     fn stream_append<'s, S>(
@@ -219,7 +198,7 @@ impl RaftNetworkV2<TypeConfig> for PeerLink {
     ) -> BoxFuture<
         's,
         Result<
-            BoxStream<'s, Result<StreamAppendResult<TypeConfig>, RPCError<TypeConfig>>>,
+            BoxStream<'s, Result<AppendResult<TypeConfig>, RPCError<TypeConfig>>>,
             RPCError<TypeConfig>,
         >,
     >
@@ -229,18 +208,19 @@ impl RaftNetworkV2<TypeConfig> for PeerLink {
         if self.purpose == Purpose::Urgent {
             return stream_append_sequential(self, input, option);
         }
+        // Raft reads a stopped stream to its end, and keeps the log open meanwhile. A node that
+        // stops must not wait for a silent follower.
+        let mut stopping = self.stopping.clone();
+        let mut stops = Box::pin(async move { _ = stopping.wait_for(|stopping| *stopping).await });
         Box::pin(async move {
-            match self.append_stream(input).await {
-                Ok(results) => {
-                    self.rest = REST_MIN;
-                    Ok(results)
-                }
-                Err(status) => {
-                    // Raft backs off where it reads the next entries, which did not happen here.
-                    tokio::time::sleep(self.rest).await;
-                    self.rest = (self.rest * 2).min(REST_MAX);
-                    Err(unreachable(&status).into())
-                }
+            let opened = tokio::select! {
+                biased;
+                () = &mut stops => Err(Status::unavailable("this node is stopping")),
+                opened = self.append_stream(input) => opened,
+            };
+            match opened {
+                Ok(results) => Ok(results.take_until(stops).boxed()),
+                Err(status) => Err(unreachable(&status).into()),
             }
         })
     }

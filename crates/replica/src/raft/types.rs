@@ -64,7 +64,9 @@ impl RaftTypeConfig for TypeConfig {
     type Term = u64;
     type LeaderId = LeaderId<u64, u64>;
     type Vote = openraft::impls::Vote<Self::LeaderId>;
-    type Payload = EntryPayload<BatchBytes, u64, NodeAddress>;
+    type Membership = openraft::Membership<u64, NodeAddress>;
+    type MembershipEdit = openraft::ChangeMembers<u64, NodeAddress>;
+    type Payload = EntryPayload<BatchBytes, Self::Membership>;
     type Entry = openraft::Entry<<Self::LeaderId as RaftLeaderId>::Committed, Self::Payload>;
     type AsyncRuntime = TokioRuntime;
     type Responder<T: OptionalSend + 'static> = Call<T>;

@@ -37,10 +37,7 @@ pub(crate) async fn receive(core: Arc<Core>, parts: Streaming<SnapshotPart>, rep
     };
     let mut stopping = core.stopping.subscribe();
     let result = tokio::select! {
-        result = async {
-            let vote = receive_one(&core, parts, &replies).await?;
-            until_log_is_synced(&core).await.map(|()| vote)
-        } => result,
+        result = receive_one(&core, parts, &replies) => result,
         _ = stopping.wait_for(|stopping| *stopping) => {
             Err(Status::unavailable("this node is stopping"))
         }
@@ -66,6 +63,7 @@ async fn receive_one(
     let manifest = header.manifest;
     let Some((mut incoming, wanted)) = blocking(move || begin(&state, &manifest)).await? else {
         // It is here already; the answer that said so was lost.
+        until_log_is_synced(core).await?;
         let vote = core.raft.with_raft_state(|state| *state.vote_ref()).await;
         return vote.map_err(|error| Status::unavailable(error.to_string()));
     };
@@ -99,8 +97,8 @@ async fn receive_one(
     }
 }
 
-/// A snapshot is skipped if this node has its entries already, but those may not be on the disk
-/// yet. The leader takes the answer as the promise that they are.
+/// Raft never sees a snapshot whose entries this node has applied already, but those may not be on
+/// the disk yet. The leader takes the answer as the promise that they are.
 async fn until_log_is_synced(core: &Core) -> Result<(), Status> {
     let failed = |error: &dyn std::fmt::Display| Status::unavailable(error.to_string());
     let (sender, synced) = oneshot::channel();

@@ -60,10 +60,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         let (applied, snapshot) = core.applied_and_snapshot();
         let entries_since = applied.saturating_sub(snapshot);
         let purged = core.log.purged().unwrap_or(0);
-        // After a crash that left the state ahead of the log, Raft purges past its snapshot. That
-        // snapshot would never bring another node up to the start of the log.
-        let is_due = snapshot < purged
-            || entries_since >= core.config.snapshot_entries
+        let is_due = entries_since >= core.config.snapshot_entries
             || (entries_since > 0 && bytes - marks.last_bytes() >= core.config.snapshot_bytes);
         if is_due {
             marks.push(Mark { index: applied, bytes });

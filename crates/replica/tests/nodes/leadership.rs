@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cluster_log::{Change, ChangeError, Log as _, Reach, Status};
 use proto::peer::change_request::Change as Wire;
-use proto::peer::{ChangeRequest, TransferRequest, Vote};
+use proto::peer::{ChangeRequest, LogId, TransferRequest, Vote, VoteRequest};
 use replica::clock::{MachineTime, Reading, TimeSource};
 use replica::{Config, Profile, Replica};
 use store::log::BeforeSync;
@@ -106,6 +106,48 @@ async fn leadership_passes_over_a_node_that_has_begun_to_stop_since_its_last_pro
     moved.expect("the other one takes over");
     cluster.stop(first).await;
     cluster.propose(second, create_namespace(2)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restarted_follower_keeps_the_lease_against_all_but_its_leaders_transfer() {
+    let mut cluster = Cluster::of(3).await;
+    let leader = cluster.leader();
+    let [voter, candidate] = cluster.others(leader)[..] else { panic!("three nodes") };
+    let [from, to] = [candidate, voter].map(|node| member_of(&cluster.running[&voter], node));
+    let Status { term, cluster_id, .. } = cluster.running[&voter].status();
+    for node in [voter, candidate, leader] {
+        cluster.stop(node).await;
+    }
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let address = listener.local_addr().expect("bound").to_string();
+    // The lease of this profile outlasts the test.
+    cluster.again_with(voter, Some(listener), |config| config.profile = Profile::Global).await;
+    let mut client = caller(&cluster_id, from, to, &address);
+    let earlier = Vote { term: term - 1, node: leader, committed: true };
+    // An election, a late transfer of an earlier leader, and a transfer of an older release.
+    let cases = [(false, None, false), (true, Some(earlier), false), (true, None, true)];
+    for (leadership_transfer, leadership_transfer_from, is_granted) in cases {
+        let request = VoteRequest {
+            vote: Some(Vote { term: term + 1, node: candidate, committed: false }),
+            last: Some(LogId { term, node: leader, index: 1_000 }),
+            leadership_transfer,
+            leadership_transfer_from,
+        };
+        let reply = client.vote(request).await.expect("an answer").into_inner();
+        assert_eq!(reply.granted, is_granted, "{request:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_leader_that_stops_releases_its_data_although_a_follower_hangs() {
+    let (mut cluster, disk) = (Cluster::of(2).await, Hang::default());
+    cluster.add_with(3, |config| disk.fit(config)).await;
+    cluster.until(3, |status| is_voter(status, 3) && !status.changing).await;
+    let leader = cluster.leader();
+    disk.set(true);
+    cluster.propose(leader, create_namespace(2)).await;
+    cluster.stop(leader).await;
+    cluster.again_with(leader, None, |_| {}).await;
 }
 
 /// A leader of distant voters.
