@@ -327,6 +327,12 @@ pub trait Log: Send + Sync + 'static {
     /// Changes membership or leadership, and returns once that has taken effect.
     fn change(&self, change: Change) -> BoxFuture<'_, Result<LogIndex, ChangeError>>;
 
+    /// Refuses if no live majority would be left without this node. Changes nothing. A log that is
+    /// not replicated has no majority to lose.
+    fn check_removal(&self, _node: NodeId) -> BoxFuture<'_, Result<(), ChangeError>> {
+        Box::pin(async { Ok(()) })
+    }
+
     /// Writes a backup of this node's state, with at least what is applied now, to the configured
     /// directory.
     fn back_up(&self) -> BoxFuture<'_, Result<Backup, ChangeError>> {

@@ -63,6 +63,8 @@ pub enum Bug {
     FenceReused,
     /// The leader keeps calling the old address of a node that has moved.
     LinkKeepsAddress,
+    /// A membership change is made although it leaves no live majority.
+    MajorityNotChecked,
     /// An intent in doubt is retried at a target that would execute it twice.
     DoubtTriedAgain,
     /// A freeze is ignored: claims continue, and calls start.
@@ -87,7 +89,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Self; 39] = [
+    pub const ALL: [Self; 40] = [
         Self::ReadsOwnState,
         Self::ReadsWithoutRound,
         Self::ReadsUnapplied,
@@ -117,6 +119,7 @@ impl Bug {
         Self::ExecuteBeforeClaim,
         Self::FenceReused,
         Self::LinkKeepsAddress,
+        Self::MajorityNotChecked,
         Self::DoubtTriedAgain,
         Self::FreezeIgnored,
         Self::FreezeAnsweredEarly,
@@ -162,6 +165,7 @@ impl Bug {
             Self::ExecuteBeforeClaim => "execute-before-claim",
             Self::FenceReused => "fence-reused",
             Self::LinkKeepsAddress => "link-keeps-address",
+            Self::MajorityNotChecked => "majority-not-checked",
             Self::DoubtTriedAgain => "doubt-tried-again",
             Self::FreezeIgnored => "freeze-ignored",
             Self::FreezeAnsweredEarly => "freeze-answered-early",

@@ -10,7 +10,7 @@ use cluster_log::{
 use futures::future::BoxFuture;
 use ledger::{Effect, Fault, Read};
 use tokio::sync::{broadcast, watch};
-use types::{LogIndex, LogTime};
+use types::{LogIndex, LogTime, NodeId};
 
 use crate::health::strain;
 use crate::membership::members;
@@ -97,6 +97,10 @@ impl Log for Replica {
 
     fn change(&self, change: Change) -> BoxFuture<'_, Result<LogIndex, ChangeError>> {
         Box::pin(members::change(&self.core, change))
+    }
+
+    fn check_removal(&self, node: NodeId) -> BoxFuture<'_, Result<(), ChangeError>> {
+        Box::pin(members::check_removal(&self.core, node))
     }
 
     fn back_up(&self) -> BoxFuture<'_, Result<Backup, ChangeError>> {

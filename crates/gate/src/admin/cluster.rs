@@ -74,6 +74,9 @@ impl Gate {
             Change::Remove(node) => {
                 // A removed id cannot be used again, so check first that the node can be removed.
                 is_made = self.has_left(node)?;
+                if !is_made {
+                    self.log.check_removal(node).await?;
+                }
                 ChangeCluster::Remove(node)
             }
             Change::TransferLeader(node) => ChangeCluster::TransferLeader(node),

@@ -17,6 +17,7 @@ use tonic::{Code, Status};
 use types::{LogIndex, NodeId};
 
 use crate::membership::hand_over::{end_handing_over, hand_over, transfer};
+use crate::membership::majority;
 use crate::peers::connections::{At, Purpose, was_not_sent};
 use crate::raft::types::NodeAddress;
 use crate::route::Route;
@@ -54,6 +55,10 @@ pub(crate) async fn change(core: &Core, change: Change) -> Result<LogIndex, Chan
         Change::Demote(node) | Change::Remove(node) => Some(node.0),
         Change::Promote(_) | Change::TransferLeader(_) => None,
     };
+    if let Some(node) = target {
+        // Before leadership is transferred in vain, and because an older leader does not check.
+        check_removal(core, NodeId(node)).await?;
+    }
     let ends = Instant::now() + core.config.leader_wait;
     loop {
         let Some(route) = core.route.now() else {
@@ -78,6 +83,36 @@ pub(crate) async fn change(core: &Core, change: Change) -> Result<LogIndex, Chan
             Err(ChangeFailure::LeadsNot) => tokio::time::sleep(LOOK_EVERY).await,
         }
     }
+}
+
+/// Asks the leader whether a live majority would be left without a node's vote. Changes nothing.
+pub(crate) async fn check_removal(core: &Core, node: NodeId) -> Result<(), ChangeError> {
+    let ends = Instant::now() + core.config.leader_wait;
+    loop {
+        if let Some(route) = core.leader() {
+            if route.is_here() {
+                return check_removal_here(core, node).await;
+            }
+            let answer = ask(core, route, Wire::CheckRemoval(node.0)).await;
+            let Err(status) = answer else { return Ok(()) };
+            match status.code() {
+                Code::FailedPrecondition => return Err(refused(status.message())),
+                // The leader runs a release without this check.
+                Code::InvalidArgument => return check_removal_here(core, node).await,
+                _ => {}
+            }
+        }
+        if Instant::now() > ends || core.is_cut_off() {
+            return Err(ChangeError::NoLeader);
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+async fn check_removal_here(core: &Core, node: NodeId) -> Result<(), ChangeError> {
+    last_voter(core, node)?;
+    let change = ChangeMembers::RemoveVoters(BTreeSet::from([node.0]));
+    majority::check(core, change).await.map_err(refused)
 }
 
 /// Transfers leadership to another voter if this node leads.
@@ -106,28 +141,29 @@ async fn at(core: &Core, route: Route, change: Change) -> Result<LogIndex, Chang
     if route.is_here() {
         return change_here(core, change).await;
     }
-    let address = core.address_of(route.leader).ok_or(ChangeError::NoLeader)?;
-    let client = core.peers.client(At::member(route.leader, &address), Purpose::Urgent);
-    let mut client = client.map_err(|status| refused(status.message()))?;
     let wire = match change {
         Change::Promote(node) => Wire::Promote(node.0),
         Change::Demote(node) => Wire::Demote(node.0),
         Change::Remove(node) => Wire::Remove(node.0),
         Change::TransferLeader(node) => Wire::TransferLeader(node.map_or(0, |node| node.0)),
     };
-    let asked = client.change(ChangeRequest { change: Some(wire) });
-    match tokio::time::timeout(ANSWER_WITHIN, asked).await {
-        Ok(Ok(reply)) => Ok(LogIndex(reply.into_inner().index)),
-        Ok(Err(status)) if status.code() == Code::FailedPrecondition => {
-            Err(refused(status.message()).into())
-        }
+    ask(core, route, wire).await.map_err(|status| match status.code() {
+        Code::FailedPrecondition => refused(status.message()).into(),
         // The change was not begun, or did not even arrive.
-        Ok(Err(status)) if status.code() == Code::Aborted || was_not_sent(&status) => {
-            Err(ChangeFailure::LeadsNot)
-        }
-        Ok(Err(status)) => Err(ChangeError::Unknown(status.message().to_owned()).into()),
-        Err(_) => Err(ChangeError::Unknown("the leader did not answer in time".into()).into()),
-    }
+        code if code == Code::Aborted || was_not_sent(&status) => ChangeFailure::LeadsNot,
+        _ => ChangeError::Unknown(status.message().to_owned()).into(),
+    })
+}
+
+/// Sends a request to the leader, which is another node.
+async fn ask(core: &Core, route: Route, wire: Wire) -> Result<LogIndex, Status> {
+    let address = core.address_of(route.leader);
+    let address = address.ok_or_else(|| Status::aborted("the leader's address is not known"))?;
+    let mut client = core.peers.client(At::member(route.leader, &address), Purpose::Urgent)?;
+    let asked = client.change(ChangeRequest { change: Some(wire) });
+    let late = |_| Status::deadline_exceeded("the leader did not answer in time");
+    let reply = tokio::time::timeout(ANSWER_WITHIN, asked).await.map_err(late)??;
+    Ok(LogIndex(reply.into_inner().index))
 }
 
 /// A change that another node forwarded to this one, the leader.
@@ -139,6 +175,11 @@ pub(crate) async fn passed_on(core: &Core, request: ChangeRequest) -> Result<Log
         Some(Wire::Remove(id)) => Change::Remove(node(id)),
         Some(Wire::TransferLeader(0)) => Change::TransferLeader(None),
         Some(Wire::TransferLeader(id)) => Change::TransferLeader(Some(node(id))),
+        Some(Wire::CheckRemoval(id)) => {
+            let checked = check_removal_here(core, node(id)).await;
+            checked.map_err(|error| Status::failed_precondition(error.to_string()))?;
+            return Ok(core.last_log());
+        }
         None => return Err(Status::invalid_argument("no change")),
     };
     change_here(core, change).await.map_err(|error| match error {
@@ -220,9 +261,11 @@ async fn demote(core: &Core, node: NodeId, address: NodeAddress) -> Result<LogIn
     apply(core, steps).await
 }
 
-/// Changes the membership and waits until that is committed.
+/// Changes the membership if that leaves a live majority, and waits until it is committed. Every
+/// change goes through here.
 pub(crate) async fn apply(core: &Core, change: Members) -> Result<LogIndex, Status> {
     until_term_is_committed(core).await?;
+    majority::check(core, change.clone()).await.map_err(Status::failed_precondition)?;
     match core.raft.change_membership(change, true).await {
         Ok(done) => Ok(LogIndex(done.log_id.index)),
         Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => {

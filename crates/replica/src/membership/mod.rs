@@ -3,5 +3,6 @@
 pub(crate) mod begin;
 pub(crate) mod hand_over;
 pub(crate) mod join;
+pub(crate) mod majority;
 pub(crate) mod members;
 pub(crate) mod restore;

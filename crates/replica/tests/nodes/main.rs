@@ -8,6 +8,7 @@ mod cluster;
 mod common;
 mod joining;
 mod leadership;
+mod majority;
 mod moving;
 mod restore;
 mod single;
