@@ -8,6 +8,7 @@ mod effects;
 mod encrypted;
 mod failover;
 mod followed;
+mod keys;
 mod kill;
 mod measured;
 mod membership;

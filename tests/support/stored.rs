@@ -14,7 +14,7 @@ use store::state::StateStore;
 pub fn master_key(data_dir: &Path) -> MasterKey {
     let mut files = data_dir.ancestors().map(|dir| fs::read_to_string(dir.join("data.key")));
     let text = files.find_map(Result::ok).expect("a data key");
-    replica::master_key(&DataKey::from_hex(&text).expect("64 hex digits"))
+    replica::master_key(&DataKey::parse(&text).expect("a key file"))
 }
 
 /// The state of a stopped node.

@@ -253,6 +253,7 @@ impl Node {
     /// Waits for a leader; gives a new cluster its first admin and shows the key once. The key is
     /// on disk before it is proposed to the cluster.
     async fn open(&self, config: &Config) -> Result<(), Failure> {
+        data_key::check_members(&self.replica, &self.gate.settings().data_key).await?;
         let cannot = |what: String| Failure::refused(format!("node {} {what}", self.id));
         let found = tokio::select! {
             found = self.replica.wait_for_leader(LEAD_WITHIN) => found,

@@ -13,8 +13,8 @@ use crate::failure::Failure;
 use crate::files;
 use crate::files::Readable;
 
-/// Bytes of such a file: 64 hex digits and room for line ends.
-const FILE_BYTES_MAX: usize = 256;
+/// Bytes of such a file: room for a data key that was replaced 60 times.
+const FILE_BYTES_MAX: usize = 4096;
 
 /// Reads a signing key, or creates it: a lost one can be replaced.
 ///
@@ -33,13 +33,9 @@ pub fn signing(path: &Path, name: &str) -> Result<SigningKey, Failure> {
 /// An invalid key file, and I/O errors.
 pub fn read(path: &Path, name: &str) -> Result<Option<DataKey>, Failure> {
     match files::read_word(path, FILE_BYTES_MAX) {
-        Ok(word) => match DataKey::from_hex(&word) {
-            Some(key) => Ok(Some(key)),
-            None => {
-                let path = path.display();
-                Err(Failure::refused(format!("{path}: invalid {name}: not 64 hex digits")))
-            }
-        },
+        Ok(text) => DataKey::parse(&text).map(Some).map_err(|error| {
+            Failure::refused(format!("{}: invalid {name}: {error}", path.display()))
+        }),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Failure::refused(format!("the {name} cannot be read: {error}"))),
     }

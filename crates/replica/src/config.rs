@@ -187,12 +187,6 @@ impl Config {
         master_key(&self.data_key)
     }
 
-    /// Lets nodes compare their data keys without revealing them.
-    pub(crate) fn data_key_id(&self) -> u64 {
-        let derived = self.data_key.derived("data key id");
-        u64::from_be_bytes(std::array::from_fn(|at| derived[at]))
-    }
-
     /// The lease: how long a leader may assume that a voter which answered it votes for no other
     /// node.
     pub(crate) fn lease(&self) -> Duration {
@@ -240,7 +234,9 @@ impl Config {
 /// The key under which the stores of a cluster with this data key keep their own keys.
 #[must_use]
 pub fn master_key(data_key: &DataKey) -> MasterKey {
-    MasterKey::new(data_key.derived("storage keys v1"))
+    let derive = |key: &DataKey| key.derived("storage keys v1");
+    let others = data_key.others().map(|other| derive(&other)).collect();
+    MasterKey::new(derive(data_key)).with_others(others)
 }
 
 #[cfg(test)]

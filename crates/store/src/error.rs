@@ -67,7 +67,7 @@ pub enum StoreError {
     /// The storage keys cannot be decrypted.
     #[error(
         "the data key differs from the one that the stored data is encrypted with; use the \
-         data.key of the cluster that wrote the data"
+         data.key of the cluster that wrote the data, with all of its lines in their order"
     )]
     OtherDataKey,
     /// The disk has no space for a second copy of the state.

@@ -26,13 +26,23 @@ type Secret = [u8; 32];
 
 /// Encrypts the storage keys. All nodes of a cluster derive it from the cluster's data key.
 #[derive(Clone)]
-pub struct MasterKey(Secret);
+pub struct MasterKey {
+    current: Secret,
+    others: Vec<Secret>,
+}
 
 impl MasterKey {
     /// The key with these bytes.
     #[must_use]
     pub const fn new(secret: Secret) -> Self {
-        Self(secret)
+        Self { current: secret, others: Vec::new() }
+    }
+
+    /// Also decrypts storage keys that one of these master keys has encrypted. They move to the
+    /// current key with the first value that is encrypted afterwards.
+    #[must_use]
+    pub fn with_others(self, others: Vec<Secret>) -> Self {
+        Self { others, ..self }
     }
 }
 
@@ -67,7 +77,8 @@ impl Keyring {
     pub(crate) fn load(master: &MasterKey, stored: Option<&[u8]>) -> Result<Self, StoreError> {
         let mut keys = Keys::default();
         if let Some(stored) = stored {
-            let plain = open(&cipher(&master.0), KEYS_CONTEXT, stored);
+            let mut masters = std::iter::once(&master.current).chain(&master.others);
+            let plain = masters.find_map(|master| open(&cipher(master), KEYS_CONTEXT, stored));
             let plain = plain.ok_or(StoreError::OtherDataKey)?;
             let secrets: BTreeMap<KeyNumber, ByteArray<32>> = decode(&plain, "storage keys")?;
             let usable =
@@ -108,7 +119,7 @@ impl Keyring {
             .collect();
         let nonce: [u8; NONCE_LEN] = random();
         let mut stored = [nonce.as_slice(), &encode(&secrets)].concat();
-        seal(&cipher(&self.master.0), KEYS_CONTEXT, &mut stored, 0);
+        seal(&cipher(&self.master.current), KEYS_CONTEXT, &mut stored, 0);
         Some(stored)
     }
 

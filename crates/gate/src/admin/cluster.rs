@@ -110,6 +110,26 @@ impl Gate {
         self.command(caller, request_key, Command::RaiseFeatureLevel(level)).await
     }
 
+    /// Says why a replaced data key might still decrypt new storage keys, and what to do about it.
+    #[must_use]
+    pub fn unfinished_key_replacement(&self) -> Option<String> {
+        let (key, status) = (&self.settings().data_key, self.log().status());
+        status.members.iter().find_map(|member| {
+            let problem = match &member.seen {
+                _ if member.node == status.node => {
+                    key.has_next().then_some("still has a data key that is marked `next`")
+                }
+                Some(seen) => seen.has_other_data_key.then_some("uses another data key"),
+                None => key.others().next().map(|_| "does not answer, so its data key is unknown"),
+            }?;
+            Some(format!(
+                "node {} {problem}; a replaced key could then decrypt the new storage keys, so \
+                 first run every node with the same data.key, without `next`",
+                member.node.0
+            ))
+        })
+    }
+
     /// Makes every node encrypt its data with new keys, in the background.
     ///
     /// # Errors

@@ -141,6 +141,9 @@ pub(crate) async fn rotate_storage_keys(
 ) -> Result<Success, Problem> {
     let (call, key, fields) = opened(call, body).await?;
     fields.nothing_else(&[])?;
+    if let Some(message) = app.gate.unfinished_key_replacement() {
+        return Err(Problem::new(ErrorCode::ClusterChangeRefused, message));
+    }
     let answer = app.gate.rotate_storage_keys(&call.caller, key).await?;
     changed(&app, "rotate_storage_keys", None, &ChangedCluster { index: answer.index, answer })
 }

@@ -189,7 +189,7 @@ fn redirect_url<'s>(settings: &'s Settings, headers: &HeaderMap) -> Result<&'s s
 /// The sign-in that this browser began, unless it is too old.
 fn pending(app: &App, settings: &Settings, headers: &HeaderMap) -> Option<PendingSignIn> {
     let sealed = BASE64_URL_SAFE_NO_PAD.decode(Cookie::SignIn.read(settings, headers)?).ok()?;
-    let text = app.gate.settings().data_key.unseal(SEALED_FOR, &sealed).ok()?;
+    let text = app.gate.settings().data_key.current().unseal(SEALED_FOR, &sealed).ok()?;
     let SignInCookie(ends_ms, pending) = serde_json::from_str(&text).ok()?;
     (unix_ms() < ends_ms).then_some(pending)
 }

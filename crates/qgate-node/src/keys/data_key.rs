@@ -8,10 +8,11 @@ use std::path::Path;
 use cluster_keys::seal::DataKey;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::key_file;
+use replica::Replica;
 
 const NAME: &str = "data key";
 
-const NEXT: &str = "restore the file of the first start, or copy it from another node of the \
+const NEXT: &str = "restore the file from your copy, or copy it from another node of the \
                     cluster; data_key_file is its path";
 
 /// Reads the key, or creates it where that is allowed: for a new cluster.
@@ -27,6 +28,25 @@ pub fn load(path: &Path, may_make: bool) -> Result<DataKey, Failure> {
             Err(Failure::refused(what).next(NEXT))
         }
     }
+}
+
+/// Keeps a node from serving if it and a running member could not decrypt each other's data.
+pub(crate) async fn check_members(replica: &Replica, key: &DataKey) -> Result<(), Failure> {
+    if let Some(other) = replica.find_data_key_conflict().await {
+        let what = format!(
+            "this node and node {} have different lines in data.key, so one could not decrypt what \
+             the other encrypts",
+            other.0
+        );
+        return Err(Failure::refused(what).next(
+            "give every node the same lines, and delete none; keep a new line marked `next` until \
+             every node has restarted with it (docs/guides/operate/encryption.md)",
+        ));
+    }
+    if key.has_next() {
+        tracing::warn!("the data key is not replaced yet: its new line is still marked `next`");
+    }
+    Ok(())
 }
 
 #[cfg(test)]

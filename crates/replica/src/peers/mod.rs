@@ -1,6 +1,7 @@
 //! Other nodes: connections, health probes, and what is sent between them.
 
 pub(crate) mod connections;
+mod data_keys;
 pub(crate) mod detours;
 pub(crate) mod distance;
 pub(crate) mod forward;

@@ -85,7 +85,8 @@ impl Core {
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).ok(),
             cut_off: self.is_cut_off(),
             behind: self.is_behind(),
-            data_key_id: self.config.data_key_id(),
+            data_key_id: self.config.data_key.id(),
+            other_data_key_ids: self.config.data_key.others().map(|key| key.id()).collect(),
         }
     }
 
@@ -151,7 +152,7 @@ fn newest(core: &Core) -> Vec<u64> {
     places.filter_map(|place| hashes.get(place).map(|(index, _)| index.0)).collect()
 }
 
-async fn look(
+pub(super) async fn look(
     core: &Core,
     node: u64,
     address: &NodeAddress,
@@ -186,7 +187,7 @@ async fn look(
         profile: Profile::named(&reply.profile).map(Profile::name),
         version: Some(reply.version.clone()).filter(|version| !version.is_empty()),
         may_lead: reply.may_lead,
-        has_other_data_key: ![0, core.config.data_key_id()].contains(&reply.data_key_id),
+        has_other_data_key: ![0, core.config.data_key.id()].contains(&reply.data_key_id),
     };
     let mono_us = before.mono_us.saturating_add(half);
     let clock = ClockAnchor::on(Reading { wall_us: reply.wall_us, mono_us });

@@ -141,7 +141,7 @@ fn purged_entries_leave_the_tables_and_the_reused_files_of_the_log() {
 #[test]
 fn the_log_keeps_a_key_for_as_long_as_an_entry_needs_it() {
     let dir = tempfile::tempdir().unwrap();
-    let open = |master| LogStore::open(dir.path(), &SMALL_FILES, master);
+    let open = |master: &MasterKey| LogStore::open(dir.path(), &SMALL_FILES, master);
     let log = open(&MASTER).unwrap();
     append(&log, 0, b"plain");
     log.begin_encryption();
