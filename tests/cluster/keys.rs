@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Output;
 
 use client::Request;
 use cluster_keys::join_token;
@@ -16,7 +17,7 @@ use types::LogTime;
 use crate::support::cluster::Cluster;
 use crate::support::node::{LOOPBACK, Node, eventually};
 use crate::support::ports::base_port;
-use crate::support::stored::holds;
+use crate::support::stored::{files_with, holds};
 use crate::support::target::Target;
 use crate::support::{DEADLINE, fixture, incident, qgate};
 
@@ -47,6 +48,18 @@ fn opened_backups(key: &str, directory: &Path) -> Vec<bool> {
         Backup::open(backup).unwrap().unpack(scratch.path(), &master).is_ok()
     };
     all.iter().map(|backup| opens(backup)).collect()
+}
+
+fn recover_admin(config: &Path) -> Output {
+    let words = ["cluster", "recover-admin", "--by", "Ada", "--output", "json", "--config"];
+    qgate().args(words).arg(config).output().unwrap()
+}
+
+fn recovered_key(config: &Path) -> String {
+    let output = recover_admin(config);
+    assert!(output.status.success(), "{output:?}");
+    let created: Value = serde_json::from_slice(&output.stdout).unwrap();
+    created["api_key"].as_str().unwrap().to_owned()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -90,8 +103,15 @@ async fn a_replaced_data_key_opens_nothing_new_and_nothing_is_lost() {
     node.reviewer.send(Request::post(&approve, &json!({})).anonymous()).await.unwrap();
     // A webhook is called only if its secret can be decrypted.
     receiver.next().await.answer(200, "").await;
-    let admin_key = fs::read_to_string(home.path().join("admin.key")).unwrap();
-    let issued = node.qgate(admin_key.trim(), &["cluster", "token"]);
+
+    let config = home.path().join("node.yaml");
+    let admin_key = recovered_key(&config);
+    assert!(files_with(home.path(), &admin_key).is_empty());
+    fs::write(&file, &old).unwrap();
+    let refused = recover_admin(&config);
+    assert!(holds(&refused.stderr, "runs with another data key"), "{refused:?}");
+
+    let issued = node.qgate(&admin_key, &["cluster", "token"]);
     let issued = String::from_utf8(issued.stdout).unwrap();
     let signed = [&old, &both].map(|key| {
         let cluster = join_token::cluster_of(&issued).unwrap();
@@ -159,6 +179,14 @@ async fn a_cluster_replaces_its_keys_and_refuses_skipped_steps() {
     })
     .await;
     agent.get(&["v1", "intents", &id]).await.unwrap();
+
+    let follower = cluster.follower().await;
+    let key = recovered_key(&home.path().join(format!("dev/node-{follower}/node.yaml")));
+    cluster.equal().await;
+    let search =
+        Request::get(&["v1", "audit", "entries"]).query("kind", "cluster_change_requested");
+    let recorded = cluster.client_as(&key, 0).send(search).await.unwrap().body.to_string();
+    assert!(recorded.contains("recover_admin") && recorded.contains("Ada"), "{recorded}");
 
     cluster.stop(&cluster.ids());
     for node in 1..=3 {

@@ -152,6 +152,24 @@ async fn an_older_standing_approval_for_a_statement_is_outdated_once_the_level_i
     }
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_released_cluster_gets_a_new_data_key_and_a_new_admin() {
+    let mut sample = Sample::unpack(&Path::new(FOLDER).join("7f6b8c5.tar.xz"), "{id: 1}", "data");
+    let keys = ["0", "7"].map(|digit| digit.repeat(64)).join("\n");
+    fs::write(sample.home.path().join("data.key"), keys).unwrap();
+    let (_node, admin) = sample.serve().await;
+    let mut recover = qgate();
+    recover.args(["cluster", "recover-admin", "--config", "node.yaml", "--by", "Ada"]);
+    recover.args(["--raise-level", "--output", "json"]).current_dir(&sample.home);
+    let output = recover.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let created: Value = serde_json::from_slice(&output.stdout).unwrap();
+    sample.admin_key = created["api_key"].as_str().unwrap().to_owned();
+    assert_eq!(get(&admin, "/v1/cluster").await["feature_level"], 16);
+    sample.run(&["cluster", "rotate-storage-keys"]);
+    sample.verify_audit_log("trusted.txt");
+}
+
 fn archives() -> Vec<PathBuf> {
     let all: Vec<_> = fs::read_dir(FOLDER).unwrap().map(|entry| entry.unwrap().path()).collect();
     assert!(!all.is_empty(), "no samples in {FOLDER}");

@@ -29,6 +29,7 @@ pub use admin::checks::{
 };
 pub use admin::cluster::{ChangedCluster, JoinToken, NewJoinToken};
 pub use admin::freezes::{FreezeRequest, NewFreeze};
+pub use admin::recovery::RecoveryError;
 pub use admin::settings::{NewSetting, NewSettings, SettingChange};
 pub use audit::checkpoints::run_checkpoints;
 pub use audit::heads::NewestHead;

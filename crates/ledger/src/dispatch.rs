@@ -130,6 +130,7 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::LiftLegalHold(command) => legal_hold::lift(ledger, stamp, envelope, command),
         Command::KeepCosigned(command) => witness::keep(ledger, command),
         Command::RestoreCluster(command) => restore::begin(ledger, stamp, command),
+        Command::RecoverAdmin(node, admin) => bootstrap::recover_admin(ledger, stamp, *node, admin),
         Command::DoubtAll => restore::doubt_all(ledger, stamp),
         Command::ApplySinks(command) => settings::apply_sinks(ledger, stamp, envelope, command),
         Command::ReportSink(command) => sinks::report(ledger, stamp, envelope, command),

@@ -17,6 +17,7 @@ mod serve;
 mod service_manager;
 
 pub use crate::inspect::{InspectArgs, inspect};
+pub use crate::keys::admin_recovery::recover_admin;
 pub use crate::listeners::BIND_WITHIN;
 pub use crate::restore::{force_new, restore};
 pub use crate::serve::{ServeArgs, serve};

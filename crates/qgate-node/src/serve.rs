@@ -31,6 +31,7 @@ use types::NodeId;
 
 use crate::config::egress::{Egress, unusable};
 use crate::config::{Config, sign_in};
+use crate::keys::admin_recovery;
 use crate::keys::audit_key;
 use crate::keys::data_key;
 use crate::keys::first_key::FirstKeyFile;
@@ -321,6 +322,7 @@ impl Node {
             version = env!("CARGO_PKG_VERSION"),
             "serving"
         );
+        let recovery = admin_recovery::serve(&self.gate, &config.data_dir);
         let issuers = self.issuers.clone();
         let config =
             HttpConfig { version: env!("CARGO_PKG_VERSION"), audit_is_public: config.audit.public };
@@ -338,6 +340,7 @@ impl Node {
                 Ok(())
             }
             reason = self.replica.failed() => Err(self.failed(&reason)),
+            never = recovery => match never {},
             ended = &mut server => {
                 outgoing.iter().for_each(JoinHandle::abort);
                 return Err(listeners::ended(ended));

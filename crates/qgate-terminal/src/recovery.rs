@@ -1,5 +1,5 @@
-//! The options of `qgate cluster restore` and `force-new`. They are parsed with the client
-//! commands, and carried out by the node's code.
+//! The options of `qgate cluster restore`, `force-new` and `recover-admin`. They are parsed with
+//! the client commands, and carried out by the node's code.
 
 use std::path::PathBuf;
 
@@ -9,13 +9,15 @@ use clap::builder::NonEmptyStringValueParser;
 use crate::failure::Outcome;
 use crate::output::Output;
 
-/// What carries out the two commands in this build.
+/// What carries out these commands in this build.
 #[derive(Debug, Clone, Copy)]
 pub struct Recovery {
     /// Runs `qgate cluster restore`.
     pub restore: fn(Output, RestoreArgs) -> Outcome,
     /// Runs `qgate cluster force-new`.
     pub force_new: fn(Output, ForceNewArgs) -> Outcome,
+    /// Runs `qgate cluster recover-admin`.
+    pub recover_admin: fn(Output, RecoverAdminArgs) -> Outcome,
 }
 
 /// Restore a backup into an empty data directory, as a new single-node cluster. This works offline.
@@ -67,4 +69,23 @@ pub struct BeginArgs {
     /// the new cluster starts, e.g. "the site burnt down"
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub reason: String,
+}
+
+/// Create a new admin and print its API key, if all admin keys are lost. Run this on the machine of
+/// a running node.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: qgate cluster recover-admin --config node.yaml \
+    --by \"Ada Lovelace\"\n\n\
+    You need no API key, but you must be able to read the node's data key and to write to its\n\
+    data directory. The audit log records the new admin and the node.")]
+pub struct RecoverAdminArgs {
+    /// Configuration file of the running node, e.g. node.yaml
+    #[arg(long, value_name = "FILE")]
+    pub config: PathBuf,
+    /// Your name, which becomes the name of the new admin, e.g. "Ada Lovelace"
+    #[arg(long, value_name = "NAME", value_parser = NonEmptyStringValueParser::new())]
+    pub by: String,
+    /// Raise the cluster's feature level to 16 if it is lower. You cannot undo this
+    #[arg(long)]
+    pub raise_level: bool,
 }

@@ -19,7 +19,11 @@ use crate::cli::{Cli, Command};
 
 const PROGRAM: Program = Program {
     definition: cli::command,
-    recovery: Recovery { restore: node::restore, force_new: node::force_new },
+    recovery: Recovery {
+        restore: node::restore,
+        force_new: node::force_new,
+        recover_admin: node::recover_admin,
+    },
 };
 
 /// A node allocates and frees many small objects per intent, across threads.

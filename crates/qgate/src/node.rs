@@ -6,6 +6,8 @@ mod unavailable;
 #[cfg(feature = "node")]
 pub(crate) use qgate_demo::{DemoArgs, DevArgs, demo, dev};
 #[cfg(feature = "node")]
-pub(crate) use qgate_node::{InspectArgs, ServeArgs, force_new, inspect, restore, serve};
+pub(crate) use qgate_node::{
+    InspectArgs, ServeArgs, force_new, inspect, recover_admin, restore, serve,
+};
 #[cfg(not(feature = "node"))]
 pub(crate) use unavailable::*;

@@ -5,5 +5,6 @@ pub(crate) mod checks;
 pub(crate) mod cluster;
 pub(crate) mod freezes;
 mod history;
+pub(crate) mod recovery;
 pub(crate) mod settings;
 mod warnings;

@@ -36,6 +36,7 @@ const REFUSED_BECAUSE = {
 const CLUSTER_CHANGES = {
     promote: "a promotion", demote: "a demotion", transfer_leader: "a change of leader",
     back_up: "a backup", rotate_storage_keys: "new storage keys",
+    recover_admin: "a new admin key through access to a node",
 };
 
 /** A template whose values may be elements. They stay nodes and texts, and never become HTML. */

@@ -1,12 +1,13 @@
-//! Bootstrap of the cluster, and its feature level.
+//! Bootstrap of the cluster, recovery of its admin, and its feature level.
 
 use alloc::boxed::Box;
 
-use types::levels::{FEATURE_LEVEL, FIRST_FEATURE_LEVEL};
-use types::{NamespaceId, Stamp};
+use types::levels::{ADMIN_RECOVERY_LEVEL, FEATURE_LEVEL, FIRST_FEATURE_LEVEL};
+use types::{NamespaceId, NodeId, Stamp};
 
-use crate::admin::agents::{admin, first_agent, first_key};
-use crate::command::{Bootstrap, Envelope};
+use crate::admin::agents::{admin, first_agent, first_is_taken, first_key};
+use crate::command::cluster::ClusterChange;
+use crate::command::{Bootstrap, Envelope, FirstKey};
 use crate::event::Event;
 use crate::query::state;
 use crate::read::Read;
@@ -36,6 +37,30 @@ pub(crate) fn bootstrap(
         }],
         effects: alloc::vec![Effect::PrincipalsChanged],
     })
+}
+
+/// Adds an admin of `default`, and records on which node that was requested.
+pub(crate) fn recover_admin(
+    ledger: &impl Read,
+    stamp: Stamp,
+    node: NodeId,
+    new: &FirstKey,
+) -> Result<Transition, Stop> {
+    if first_is_taken(ledger, NamespaceId::DEFAULT, new)? {
+        return Ok(Transition::reply(Reply::IdTaken));
+    }
+    let agent = Box::new(first_agent(new, stamp.time));
+    let key = first_key(new, NamespaceId::DEFAULT, stamp.time);
+    let by = new.agent;
+    let mut events = alloc::vec![
+        Event::AgentRegistered { agent: agent.clone(), key, by: None },
+        Event::ClusterChangeRequested { change: ClusterChange::RecoverAdmin, node: Some(node), by },
+    ];
+    if state::feature_level(ledger)? < ADMIN_RECOVERY_LEVEL {
+        events.push(Event::FeatureLevelRaised { level: ADMIN_RECOVERY_LEVEL, by });
+    }
+    let effects = alloc::vec![Effect::PrincipalsChanged];
+    Ok(Transition { reply: Reply::Agent(agent), events, effects })
 }
 
 /// Accepts commands of a newer level from now on.

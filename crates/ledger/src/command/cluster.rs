@@ -66,6 +66,9 @@ pub enum ClusterChange {
     /// Makes every node encrypt its data with new keys.
     #[n(4)]
     RotateStorageKeys,
+    /// Creates an admin for someone with access to a node.
+    #[n(6)]
+    RecoverAdmin,
 }
 
 impl ClusterChange {
@@ -78,6 +81,7 @@ impl ClusterChange {
             Self::TransferLeader => "transfer_leader",
             Self::BackUp => "back_up",
             Self::RotateStorageKeys => "rotate_storage_keys",
+            Self::RecoverAdmin => "recover_admin",
         }
     }
 }

@@ -25,7 +25,7 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use policy::{Facts, PolicySet};
-use types::{AgentId, AgentStatus, Digest, Effect, IntentId, KeyId, NamespaceId, Role};
+use types::{AgentId, AgentStatus, Digest, Effect, IntentId, KeyId, NamespaceId, NodeId, Role};
 
 use crate::command::audit::{ApplySinks, EndorseKey, KeepCheckpoint, ReportSink};
 use crate::command::breaker::SwitchBreaker;
@@ -224,6 +224,10 @@ pub enum Command {
     /// Marks intents as in doubt that were allowed or claimed when the copy was made.
     #[n(51)]
     DoubtAll,
+    /// Someone with access to a node creates an admin. No API key authorises it. It raises a lower
+    /// feature level to 16, which otherwise only an admin could do.
+    #[n(90)]
+    RecoverAdmin(#[n(0)] NodeId, #[n(1)] FirstKey),
     /// Replaces the payload of a held intent; from feature level 5 on.
     #[n(52)]
     Revise(#[n(0)] Box<Revise>),

@@ -28,6 +28,7 @@ fn are_short(command: &Command) -> bool {
             is_short(destination) && policy.as_deref().is_none_or(is_short)
         }
         Command::Bootstrap(new) => is_short(&new.cluster_id),
+        Command::RecoverAdmin(_, admin) => is_short(&admin.name),
         Command::RestoreCluster(new) => is_short(&new.cluster_id),
         Command::CreateNamespace(new) => is_short(&new.name),
         Command::CreateTemporaryNamespace(new) => is_short(&new.name),

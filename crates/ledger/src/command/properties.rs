@@ -116,6 +116,7 @@ commands! {
     KeepCosigned       "keep_cosigned"        Leader  Continues  Never
     RestoreCluster     "begin_anew"           Client  Continues  Always
     DoubtAll           "doubt_all"            Client  Continues  Always
+    RecoverAdmin       "recover_admin"        Client  Continues  Always
     ApplySinks         "apply_sinks"          Client  Waits      Always
     ReportSink         "report_sink"          Leader  Continues  Never
     Revise             "revise"               Client  Waits      Always

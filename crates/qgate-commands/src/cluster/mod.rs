@@ -10,7 +10,7 @@ use qgate_terminal::global::Global;
 use qgate_terminal::output::{
     Column, bytes, cell, harmless, line, micros, narrow_table_of, note, table_of, wrapped,
 };
-use qgate_terminal::recovery::{ForceNewArgs, Recovery, RestoreArgs};
+use qgate_terminal::recovery::{ForceNewArgs, RecoverAdminArgs, Recovery, RestoreArgs};
 use types::limits::CLUSTER_CHANGE_MS_MAX;
 
 use crate::agent::seconds;
@@ -110,6 +110,7 @@ pub(crate) enum ClusterCommand {
     RotateStorageKeys,
     Restore(RestoreArgs),
     ForceNew(ForceNewArgs),
+    RecoverAdmin(RecoverAdminArgs),
     Certificates(CertificatesArgs),
 }
 
@@ -161,6 +162,7 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand, recovery: Reco
         }
         ClusterCommand::Restore(args) => (recovery.restore)(global.output(), args),
         ClusterCommand::ForceNew(args) => (recovery.force_new)(global.output(), args),
+        ClusterCommand::RecoverAdmin(args) => (recovery.recover_admin)(global.output(), args),
         ClusterCommand::Token(args) => token(global, args.valid).await,
         ClusterCommand::Promote(args) => {
             change(global, "promote", &api::NodeRequest { node: args.node }).await

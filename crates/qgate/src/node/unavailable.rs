@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use clap::Args;
 use qgate_terminal::failure::{Failure, Outcome};
 use qgate_terminal::output::Output;
-use qgate_terminal::recovery::{ForceNewArgs, RestoreArgs};
+use qgate_terminal::recovery::{ForceNewArgs, RecoverAdminArgs, RestoreArgs};
 
 const NEXT: &str = "use a release package, or build qgate again without --no-default-features";
 
@@ -45,6 +45,10 @@ pub(crate) fn restore(_: Output, _: RestoreArgs) -> Outcome {
 
 pub(crate) fn force_new(_: Output, _: ForceNewArgs) -> Outcome {
     unavailable("cluster force-new")
+}
+
+pub(crate) fn recover_admin(_: Output, _: RecoverAdminArgs) -> Outcome {
+    unavailable("cluster recover-admin")
 }
 
 fn unavailable(command: &str) -> Outcome {

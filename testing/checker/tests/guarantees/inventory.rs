@@ -45,7 +45,7 @@ inventory! {
         ChangeGroup SetAgentStatus SetRole AskForRows KeepRows EndReading IssueOrder ClaimOrder
         Claim ReportOrder ReportAttempt Resolve TakeOver Freeze SettleFreezes Unfreeze Redact;
     excluded "it concerns authentication, and every step has a known caller":
-        RotateKey SignIn SignOut ChangeAccess;
+        RotateKey SignIn SignOut ChangeAccess RecoverAdmin;
     excluded "it delays or refuses work, and cannot release a write":
         SetQuota SwitchBreaker Heartbeat ChangeTokens ReportSecrets;
     excluded "it notifies others of a decision":

@@ -108,3 +108,19 @@ async fn a_node_that_is_behind_records_the_channel_of_a_rejection() {
     let entries = found.body["entries"].as_array().expect("a list");
     assert!(entries.iter().any(|entry| entry["metadata"]["channel"] == "api"), "{entries:?}");
 }
+
+#[tokio::test]
+async fn recovering_an_admin_raises_no_level_unasked_or_with_a_node_down() {
+    let api = TestApi::at_level(15, false).await;
+    let key = gate::keys::ApiKey::draw();
+    let recover = |may_raise| api.gate.recover_admin("Ada".into(), key.hash(), may_raise);
+    assert!(matches!(recover(false).await, Err(gate::RecoveryError::LevelTooLow(15))));
+    assert!(matches!(recover(true).await, Err(gate::RecoveryError::NodeNotReady(2))));
+    assert!(api.gate.authenticate(key.reveal()).is_err());
+
+    raise_elsewhere(&api).await;
+    recover(false).await.expect("an admin");
+    let admin = api.gate.authenticate(key.reveal()).expect("a valid key");
+    assert_eq!(admin.agent.role, types::Role::Admin);
+    assert!(matches!(recover(false).await, Err(gate::RecoveryError::Refused(_))));
+}

@@ -275,12 +275,15 @@ fn durable_forms_stay_as_they_are() {
         by: Digest([2; 32]),
         reason: Digest([3; 32]),
     };
+    let admin =
+        FirstKey { agent: AgentId(1), name: "a".into(), key: KeyId(2), key_hash: Digest([5; 32]) };
     let commands = [
         (
             Command::RestoreCluster(Box::new(begin)),
             format!("8218328187626331{node}000961616172{}", bytes("05")),
         ),
         (Command::DoubtAll, "82183380".to_owned()),
+        (Command::RecoverAdmin(NodeId(4), admin), format!("82185a82048401616102{}", bytes("05"))),
         (Command::ChangeCluster(ChangeCluster::BackUp(NodeId(2))), "8218198182068102".to_owned()),
     ];
     for (command, expected) in commands {

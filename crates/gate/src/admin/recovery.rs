@@ -1,0 +1,74 @@
+//! A new admin for a cluster whose admin keys are lost.
+//!
+//! Invariant: no route calls this. The node does, for someone who has access to its files.
+
+use ledger::{Command, FirstKey, Reply};
+use types::levels::ADMIN_RECOVERY_LEVEL;
+use types::{AgentId, Digest, KeyId, NamespaceId};
+
+use crate::errors::GateError;
+use crate::handle::Gate;
+
+/// Why no admin was created, or why that is unknown.
+#[derive(Debug, thiserror::Error)]
+pub enum RecoveryError {
+    /// The cluster has this feature level, and the caller has not agreed to raise it.
+    #[error(
+        "this needs feature level {ADMIN_RECOVERY_LEVEL}, and the cluster has {0}; upgrade every \
+         node and add --raise-level, which cannot be undone"
+    )]
+    LevelTooLow(u32),
+    /// This node might not be able to follow a raise of the level.
+    #[error(
+        "the feature level cannot be raised: first make sure that node {0} is running, is \
+         upgraded, and has the cluster's data key"
+    )]
+    NodeNotReady(u64),
+    /// The ledger refused the command.
+    #[error("{0}")]
+    Refused(String),
+    /// The command has no answer.
+    #[error(transparent)]
+    Gate(#[from] GateError),
+}
+
+impl Gate {
+    /// Creates an admin of the namespace `default`, whose API key has this hash.
+    ///
+    /// # Errors
+    /// [`RecoveryError`].
+    pub async fn recover_admin(
+        &self,
+        name: String,
+        key_hash: Digest,
+        may_raise_level: bool,
+    ) -> Result<AgentId, RecoveryError> {
+        let level = self.level_for(ADMIN_RECOVERY_LEVEL).await?;
+        if level < ADMIN_RECOVERY_LEVEL {
+            if !may_raise_level {
+                return Err(RecoveryError::LevelTooLow(level));
+            }
+            self.check_members_for_recovery()?;
+        }
+        let (agent, key) = (AgentId(self.ids.next()), KeyId(self.ids.next()));
+        let command = Command::RecoverAdmin(self.node(), FirstKey { agent, name, key, key_hash });
+        match self.without_key(NamespaceId::DEFAULT, command).await?.reply {
+            Reply::Agent(admin) => Ok(admin.id),
+            Reply::Refused(refusal) => Err(RecoveryError::Refused(refusal.to_string())),
+            _ => Err(RecoveryError::Refused("the key or its id is in use; try again".into())),
+        }
+    }
+
+    fn check_members_for_recovery(&self) -> Result<(), RecoveryError> {
+        let status = self.log().status();
+        for member in status.members.iter().filter(|member| member.node != status.node) {
+            let is_ready = member.seen.as_ref().is_some_and(|seen| {
+                seen.feature_level >= ADMIN_RECOVERY_LEVEL && !seen.has_other_data_key
+            });
+            if !is_ready {
+                return Err(RecoveryError::NodeNotReady(member.node.0));
+            }
+        }
+        Ok(())
+    }
+}
