@@ -6,8 +6,8 @@
 node: {id: 1}
 data_dir: /var/lib/quorum-gate/data
 backup_dir: /var/lib/quorum-gate/backups
-# Created by the first start. Keep a copy elsewhere: no backup can be restored without it.
-data_key_file: /var/lib/quorum-gate/data.key
+# Created by the package. Keep a copy elsewhere: no backup can be restored without it.
+data_key_file: /etc/quorum-gate/data.key
 admin_key_file: /var/lib/quorum-gate/admin.key
 http: {listen: "127.0.0.1:4000"}
 grpc: {listen: "127.0.0.1:4001"}

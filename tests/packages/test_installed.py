@@ -6,12 +6,15 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
 from commands import FIXTURES, PACKAGES, ROOT, package, run
 from conftest import Timed
 from containers import Container, Image, Mount, Network, volume
 from system import System
 
 STATE = "/var/lib/quorum-gate"
+CONFIG = "/etc/quorum-gate/node.yaml"
+DATA_KEY = "/etc/quorum-gate/data.key"
 ADMIN = f"export QGATE_API_KEY=$(cat {STATE}/admin.key); qgate health --ready --wait 120s >&2"
 SUBMIT = "qgate intent submit /mnt/fixtures/bulk-overwrite.json --output json"
 # As a node that was just created needs it.
@@ -67,6 +70,12 @@ def test_debian_package_from_installation_to_purge(system: System, timed: Timed)
         "root:quorum-gate 750",
         "quorum-gate:quorum-gate 700",
     ]
+    assert system.sh(f"stat -c '%U:%G %a' {DATA_KEY}") == "root:quorum-gate 640"
+    system.sh(f"{ADMIN}; qgate cluster backup")
+    assert not system.succeeds(f"grep -RqFf {DATA_KEY} {STATE}")
+    recover = f"umask 077; qgate cluster recover-admin --config {CONFIG} --by Ada --output json"
+    recovered = json.loads(system.sh(recover))["api_key"]
+    system.sh(f"QGATE_API_KEY={recovered} qgate agent register second")
     assert "gate_sk_" not in system.sh("journalctl --unit quorum-gate")
     verify_audit_log(system.sh, f"cd /srv; {ADMIN}")
     verify_schemas(system, "/usr/share/quorum-gate/schemas")
@@ -83,8 +92,32 @@ def test_debian_package_from_installation_to_purge(system: System, timed: Timed)
     system.sh("apt-get remove -y quorum-gate; grep changed /etc/quorum-gate/node.yaml")
     assert system.sh(process) == "0"
     assert "are kept" in system.sh("apt-get purge -y quorum-gate")
-    assert system.sh("find /etc /usr -name '*quorum-gate*' -o -name 'qgate*'") == ""
+    left = system.sh("find /etc /usr -path '*quorum-gate*' -o -name 'qgate*'")
+    assert left.splitlines() == ["/etc/quorum-gate", DATA_KEY]
     system.sh(f"{install}; systemctl start quorum-gate; {ADMIN}; qgate intent show {intent}")
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+def test_debian_upgrade_keeps_a_key_next_to_the_data(system: System, is_edited: bool) -> None:
+    new = f"/mnt/packages/{package('*.deb').name}"
+    # In released packages, the configuration is a conffile, and the node creates its key.
+    system.sh(f"""cd /srv; dpkg-deb --raw-extract {new} old
+        sed 's,{DATA_KEY},{STATE}/data.key,' old/usr/share/quorum-gate/node.yaml >old{CONFIG}
+        echo {CONFIG} >old/DEBIAN/conffiles
+        sed -i 's/^Version: .*/Version: 0.0.1/' old/DEBIAN/control
+        dpkg-deb -Znone --build old old.deb; rm -r old
+        apt-get install -y ./old.deb; rm old.deb
+        systemctl start quorum-gate""")
+    intent = held(system.sh(FIRST_SUBMIT))
+    if is_edited:
+        system.sh(f"echo '# changed' >>{CONFIG}")
+    before = system.sh(f"cat {CONFIG}")
+    restart = f"systemctl restart quorum-gate; {ADMIN}; qgate intent show {intent}"
+
+    system.sh(f"apt-get install -y {new} </dev/null; {restart}")
+    assert system.sh(f"cat {CONFIG}") == before
+    system.sh(f"apt-get purge -y quorum-gate; apt-get install -y {new}; {restart}")
+    assert not system.succeeds(f"test -e {DATA_KEY}")
 
 
 def test_tarball(system: System, timed: Timed) -> None:
@@ -119,7 +152,10 @@ def test_image(image: Image, network: Network, timed: Timed, tmp_path: Path) -> 
         assert (image.root / STATE[1:] / folder.relative_to(state)).stat().st_uid == 10001
         volume(folder)
     container = Container(image, network, tmp_path)
-    config = Mount(ROOT / "deploy/debian/node.yaml", "/etc/quorum-gate/node.yaml")
+    # Here the node creates its own key, and can write only to the volume.
+    text = (ROOT / "deploy/debian/node.yaml").read_text().replace(DATA_KEY, f"{STATE}/data.key")
+    (tmp_path / "node.yaml").write_text(text)
+    config = Mount(tmp_path / "node.yaml", CONFIG)
 
     def sh(script: str) -> str:
         return run(*container.exec(), "sh", "-euc", script)
