@@ -28,6 +28,7 @@ use tokio::sync::watch;
 use types::{LogTime, NodeId};
 
 use crate::clock::{Clock, Drift};
+use crate::mistakes::Mistakes;
 use crate::moves::Moves;
 
 /// The ids of the nodes.
@@ -74,6 +75,7 @@ pub(crate) struct Cluster {
     /// Whether refunds and their budgets are part of the workload.
     pub(crate) has_budgets: bool,
     pub(crate) moves: Moves,
+    pub(crate) mistakes: Mistakes,
 }
 
 /// All API keys.
@@ -110,6 +112,9 @@ pub(crate) struct Counts {
     pub(crate) clock_jumps: u64,
     /// Restarts of a node at another address.
     pub(crate) moves: u64,
+    /// Mistaken membership changes that were refused, and demotions that were made.
+    pub(crate) refused_changes: u64,
+    pub(crate) demotions: u64,
     /// Disks with a flipped bit, and those whose nodes detected it.
     pub(crate) flipped_bits: u64,
     pub(crate) damage_found: u64,
@@ -146,6 +151,7 @@ impl fmt::Display for Counts {
         let Self { delays, full_disks, failed_syncs, installs, clock_jumps, .. } = self;
         write!(f, "{delays} delays, {full_disks} full-disks, {failed_syncs} failed-syncs, ")?;
         write!(f, "{installs} installs, {} moves, ", self.moves)?;
+        write!(f, "{} refused-changes, {} demotions, ", self.refused_changes, self.demotions)?;
         let Self { flipped_bits, damage_found, votes, effects, in_doubt, terms, .. } = self;
         write!(f, "{clock_jumps} clock-jumps, {flipped_bits} flipped-bits, ")?;
         write!(f, "{damage_found} damage-found, {votes} votes, {effects} effects, ")?;
@@ -242,6 +248,7 @@ impl Cluster {
             is_to_be_damaged,
             has_budgets,
             moves,
+            mistakes: Mistakes::default(),
         }
     }
 

@@ -95,7 +95,8 @@ pub(crate) fn drive(
         let is_over = now >= lasts;
         let mut at = 0;
         while let Some(fault) = under_way.get(at) {
-            if (is_over || fault.until <= now) && fault.kind != Kind::BitFlipped {
+            let is_kept = fault.nodes.iter().any(|node| cluster.mistakes.keeps_down(*node));
+            if (is_over || fault.until <= now) && !is_kept && fault.kind != Kind::BitFlipped {
                 let fault = under_way.remove(at);
                 end(sim, cluster, &fault, &under_way);
             } else {
@@ -152,6 +153,7 @@ fn begin(sim: &mut Sim<'_>, cluster: &Cluster, plan: &mut StdRng, fault: &Fault)
         match fault.kind {
             Kind::Killed => {
                 sim.crash(name(node));
+                cluster.mistakes.crashed(node);
                 cluster.count(|counts| counts.kills += 1);
             }
             Kind::CutOff => {
@@ -165,6 +167,7 @@ fn begin(sim: &mut Sim<'_>, cluster: &Cluster, plan: &mut StdRng, fault: &Fault)
             }
             Kind::PowerLost | Kind::Blackout => {
                 sim.crash(name(node));
+                cluster.mistakes.crashed(node);
                 let kept = |bytes| plan.random_range(0..=bytes);
                 let lost = disk::cut_power(&data_dir(node), kept).expect("files in memory");
                 tracing::info!(node, lost, "power lost");
@@ -235,6 +238,7 @@ fn end(sim: &mut Sim<'_>, cluster: &Cluster, fault: &Fault, others_under_way: &[
 
 fn start(sim: &mut Sim<'_>, cluster: &Cluster, node: u64) {
     cluster.starts(node);
+    cluster.mistakes.restarts(node);
     if cluster.moves.restart(node) {
         tracing::info!(node, port = cluster.moves.peer_port(node), "a node moves");
         cluster.count(|counts| counts.moves += 1);

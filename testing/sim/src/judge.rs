@@ -76,6 +76,9 @@ pub(crate) async fn judge(cluster: &Cluster) {
         listed.iter().try_for_each(|listed| history.check(&guarded::check(&calls, listed)?));
     let checked = checked.and_then(|()| audit::check(&shown, &history.seen));
     let checked = checked.and(lives).and_then(|lives| {
+        if entries.iter().any(|entry| entry["event_type"] == "node_removed") {
+            return Err("a removal that had to be refused has used up a node's id".to_owned());
+        }
         let heard = cluster.heard.borrow();
         let mut contents = history.contents();
         contents.extend(calls.iter().map(|call| (call.intent().into(), call.content().into())));

@@ -16,6 +16,7 @@ mod guarded;
 mod http;
 mod jobs;
 mod judge;
+mod mistakes;
 mod moves;
 mod node;
 mod notes;
@@ -104,7 +105,7 @@ fn main() -> ExitCode {
         .build();
     let (drift, is_to_be_damaged) = (Drift::of(args.seed), damage::befalls(args.seed));
     let has_budgets = refunds::are_in_run(args.seed);
-    let moves = Moves::of(args.seed, is_to_be_damaged, drift);
+    let moves = Moves::of(args.seed, is_to_be_damaged);
     let cluster = Rc::new(Cluster::new(&mut plan, drift, is_to_be_damaged, has_budgets, moves));
     let operator = Operator::of(args.seed);
     for id in NODES {

@@ -16,7 +16,7 @@ pub(crate) use crate::cluster::now;
 use crate::cluster::{Cluster, NODES, TARGET, TARGET_PORT};
 use crate::encryption::Operator;
 use crate::http::{self, SimResponse};
-use crate::{changes, freezing, guarded, jobs, judge, notes, refunds};
+use crate::{changes, freezing, guarded, jobs, judge, mistakes, notes, refunds};
 
 /// The host of all clients.
 pub(crate) const CLIENTS: &str = "clients";
@@ -103,6 +103,10 @@ async fn run_clients(cluster: Rc<Cluster>, seed: u64) -> turmoil::Result {
     if guarded::are_in_run(seed) {
         let (cluster, keys) = (cluster.clone(), keys.clone());
         asking.push(tokio::task::spawn_local(async move { guarded::run(&cluster, &keys).await }));
+    }
+    if mistakes::are_in_run(seed) {
+        let cluster = cluster.clone();
+        asking.push(tokio::task::spawn_local(async move { mistakes::run(&cluster).await }));
     }
     if cluster.has_budgets {
         let cluster = cluster.clone();
