@@ -56,6 +56,9 @@ pub enum StoreError {
         /// What this build reads and writes.
         known: u64,
     },
+    /// Intact data in a format that came after this build.
+    #[error("this build cannot read {0}, because a newer version wrote it; run that version")]
+    Newer(String),
     /// A state whose feature level was raised by a newer build.
     #[error("the state has feature level {found}, this build knows {known}; run a newer one")]
     Level {

@@ -30,7 +30,8 @@ pub(crate) fn encode(index: u64, payload: &[u8], keys: Option<&Keyring>) -> Vec<
 /// The payload of a stored value.
 ///
 /// # Errors
-/// [`StoreError::Damaged`] if the format is unknown, the checksum differs or it does not decrypt.
+/// [`StoreError::Damaged`] if the checksum differs or it does not decrypt, and
+/// [`StoreError::Newer`] if the format is unknown.
 pub(crate) fn decode(index: u64, value: &[u8], keys: &Keyring) -> Result<Bytes, StoreError> {
     let damaged = |what: &str| StoreError::damaged(format!("log entry {index}: {what}"));
     let (framed, stored) = value.split_last_chunk().ok_or_else(|| damaged("short"))?;
@@ -45,7 +46,7 @@ pub(crate) fn decode(index: u64, value: &[u8], keys: &Keyring) -> Result<Bytes, 
             Some(payload) => Ok(payload.into()),
             None => Err(damaged("it cannot be decrypted")),
         },
-        _ => Err(damaged("unknown format; a newer version wrote it")),
+        newer => Err(StoreError::Newer(format!("log entry {index} (format {newer})"))),
     }
 }
 
@@ -75,6 +76,16 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn an_intact_entry_of_an_unknown_format_is_called_newer() {
+        let keys = Keyring::load(&MasterKey::new([1; 32]), None).expect("no keys yet");
+        let mut value = vec![200, 7];
+        value.extend(checksum(9, &value).to_be_bytes());
+        assert!(matches!(decode(9, &value, &keys), Err(StoreError::Newer(_))));
+        value[0] += 1;
+        assert!(matches!(decode(9, &value, &keys), Err(StoreError::Damaged(_))));
     }
 
     /// The stored form is a contract: an older build must find the same bytes.

@@ -46,9 +46,7 @@ fn check_format(db: &DB) -> Result<(), StoreError> {
         None => db
             .put_cf(family(db, META), [META_FORMAT], [FORMAT])
             .context("write the format of the log"),
-        Some(other) => {
-            Err(StoreError::damaged(format!("the log has format {other:?}, this build reads 1")))
-        }
+        Some(newer) => Err(StoreError::Newer(format!("the log (format {newer:?})"))),
     }
 }
 

@@ -90,6 +90,9 @@ impl Backup {
             let bytes = bytes.ok_or_else(|| StoreError::damaged("its manifest is missing"))?;
             let manifest: BackupManifest = decode(&bytes, "backup manifest")
                 .map_err(|error| StoreError::damaged(error.to_string()))?;
+            if manifest.format > FORMAT {
+                return Err(StoreError::Newer(format!("the backup (format {})", manifest.format)));
+            }
             let snapshot = Snapshot::open(&dir.join(STATE))?;
             snapshot.verify_files()?;
             Ok(Self { dir: dir.to_owned(), manifest, snapshot })

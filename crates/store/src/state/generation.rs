@@ -272,8 +272,10 @@ pub(super) fn applied(db: &DB, options: &ReadOptions) -> Result<Option<AppliedMe
     let Some(bytes) = read(META_APPLIED)? else { return Ok(None) };
     let damaged = |error: CodecError| StoreError::damaged(error.to_string());
     let format = read(META_FORMAT)?.map(|bytes| decode(&bytes, "format").map_err(damaged));
-    if !matches!(format.transpose()?, Some(FORMAT | GUARDED_FORMAT | ENCRYPTED_FORMAT)) {
-        return Err(StoreError::Format { known: FORMAT });
+    match format.transpose()? {
+        Some(FORMAT | GUARDED_FORMAT | ENCRYPTED_FORMAT) => {}
+        None | Some(0..FORMAT) => return Err(StoreError::Format { known: FORMAT }),
+        Some(newer) => return Err(StoreError::Newer(format!("the state (format {newer})"))),
     }
     let key = table::meta(Meta::FeatureLevel);
     let level = db.get_cf_opt(family(db, ROW_FAMILIES[family_of(&key)]), &key, options);
@@ -324,6 +326,9 @@ fn check_families(dir: &Path) -> Result<(), StoreError> {
     let known = family_names().chain(["default"]);
     let (found, known): (BTreeSet<&str>, BTreeSet<&str>) =
         (found.iter().map(String::as_str).collect(), known.collect());
+    if found != known && found.is_superset(&known) {
+        return Err(StoreError::Newer("the state".into()));
+    }
     if found == known { Ok(()) } else { Err(StoreError::Format { known: FORMAT }) }
 }
 

@@ -92,6 +92,9 @@ impl Manifest {
         }
         let manifest: Self =
             decode(body, "manifest").map_err(|error| damaged(error.to_string()))?;
+        if manifest.format > FORMAT {
+            return Err(StoreError::Newer(format!("the snapshot (format {})", manifest.format)));
+        }
         if manifest.format != FORMAT {
             return Err(StoreError::Format { known: FORMAT });
         }

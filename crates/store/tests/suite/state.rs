@@ -157,6 +157,14 @@ fn the_rows_of_another_build_are_not_read() {
     let families = rocksdb::DB::list_cf(&options, &path).expect("a database");
     let mut database = rocksdb::DB::open_cf(&options, &path, families).expect("open");
     let meta = database.cf_handle("meta").expect("there");
+    database.put_cf(meta, b"format", types::codec::encode(&999_u64)).expect("a later format");
+    drop(database);
+    let refused = StateStore::open(dir.path(), &MASTER).err().expect("newer rows");
+    assert!(matches!(refused, StoreError::Newer(_)), "{refused}");
+
+    let families = rocksdb::DB::list_cf(&options, &path).expect("a database");
+    database = rocksdb::DB::open_cf(&options, &path, families).expect("open");
+    let meta = database.cf_handle("meta").expect("there");
     database.delete_cf(meta, b"format").expect("as it was before there were formats");
     drop(database);
     let refused = StateStore::open(dir.path(), &MASTER).err().expect("other rows");
