@@ -116,7 +116,7 @@ groups:
         expr: gate_state_damaged_total > 0
         labels: {severity: critical}
         annotations:
-          summary: "The stored data of {{ $labels.instance }} is corrupt"
+          summary: "The stored data of {{ $labels.instance }} is corrupt or lost"
           description: "It is out of service: check its disk, and replace the node."
       - alert: GateCertificateEnds
         expr: gate_certificate_expiry_seconds < 14 * 24 * 3600

@@ -90,6 +90,9 @@ pub struct ServeArgs {
 /// How long a node that failed may take to release its data.
 const STOP_WITHIN: Duration = Duration::from_secs(30);
 
+/// How long a node that damage has stopped keeps serving its metrics, so that the alert fires.
+const REPORT_DAMAGE_FOR: Duration = Duration::from_secs(90);
+
 /// What is to be done with the first admin's key.
 const TAKE_AWAY: &str = "keep it somewhere safe and delete that file";
 
@@ -153,6 +156,7 @@ async fn run(args: ServeArgs) -> Outcome {
         Ok(()) => node.serve(&config, Listeners { http, grpc }, &mut stop).await,
         Err(failure) => Err(failure),
     };
+    let replica = node.replica.clone();
     match &served {
         Ok(()) => node.stop().await,
         // This may never end: a disk that hangs blocks threads that nobody can end.
@@ -167,8 +171,14 @@ async fn run(args: ServeArgs) -> Outcome {
         Err(_) => {}
     }
     if let Some(metrics) = metrics {
+        if served.is_err() && replica.is_damaged() {
+            let seconds = REPORT_DAMAGE_FOR.as_secs();
+            tracing::error!(target: LOG_TARGET, seconds, "serving only metrics before exiting");
+            _ = tokio::time::timeout(REPORT_DAMAGE_FOR, stop.wait()).await;
+        }
         metrics.close().await;
     }
+    drop(replica);
     served?;
     tracing::info!(target: LOG_TARGET, node = config.node.id, "stopped");
     Ok(Exit::Done)
@@ -376,6 +386,10 @@ impl Node {
         if self.replica.is_disk_full() {
             return Failure::disk_full(what)
                 .next("free disk space as described in docs/operations.md, then start it again");
+        }
+        if self.replica.is_damaged() || replica::reports_damage(reason) {
+            return Failure::refused(what)
+                .next("see \"Damaged or lost data\" in docs/guides/operate/operations.md");
         }
         Failure::refused(what).next("see what its log says before this line, then start it again")
     }

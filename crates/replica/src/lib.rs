@@ -39,4 +39,4 @@ pub use raft::ahead::Ahead;
 pub use raft::log_store::RaftLog;
 pub use raft::state_machine::{Listeners, SnapshotBuilder, SnapshotDir, StateMachine};
 pub use replay::{ReplayError, ReplayReport, ReplayVerdict, replay};
-pub use store::StoreError;
+pub use store::{StoreError, reports_damage};

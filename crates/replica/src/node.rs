@@ -15,6 +15,7 @@ use openraft::Raft;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use parking_lot::Mutex;
 use platform::net::TcpListener;
+use store::FileWatch;
 use store::log::{LogStats, LogStore};
 use store::state::StateStore;
 use tokio::sync::watch;
@@ -25,11 +26,13 @@ use crate::config::{Begin, Config};
 use crate::health::degradation::Degradation;
 use crate::health::disk;
 use crate::health::disk::DiskWatch;
+use crate::health::files;
 use crate::health::lag::Lag;
 use crate::health::report;
 use crate::health::scrub;
 use crate::health::service;
 use crate::health::strain;
+use crate::health::unfit::StateFault;
 use crate::membership::begin::{StartError, check_state, identify, must_be_first};
 use crate::membership::join;
 use crate::membership::members;
@@ -65,6 +68,7 @@ const HAND_OVER_WAIT: Duration = Duration::from_secs(3);
 /// The replicated log of one node.
 pub struct Replica {
     pub(crate) core: Arc<Core>,
+    file_watch: Arc<FileWatch>,
     tasks: Mutex<Vec<JoinHandle<()>>>,
     /// The server for other nodes.
     peer_server: Mutex<Option<JoinHandle<()>>>,
@@ -89,6 +93,7 @@ impl Replica {
         if is_unfinished(&config.data_dir) {
             return Err(StartError::Unfinished(config.data_dir));
         }
+        files::check_marker(&config.data_dir)?;
         let meters = ReplicaMeters::default();
         // Before anything is written: a disk that was full at the stop is full at the start.
         let disk = DiskWatch::new(config.disk);
@@ -105,6 +110,9 @@ impl Replica {
             must_be_first(&config).await?;
         }
         let identity = identify(&log, &config, state.applied().is_some())?;
+        let file_watch = Arc::new(FileWatch::new(&config.data_dir));
+        // Later checks compare the files with those that this one sees.
+        file_watch.check(&log, &state);
         let unfit = service::remembered(&log)?;
         let cluster_id = identity.cluster_id.clone();
         config.address.incarnation = identity.incarnation;
@@ -203,6 +211,7 @@ impl Replica {
             tokio::spawn(reads::run(core.clone(), asks)),
             tokio::spawn(upkeep::run(core.clone())),
             tokio::spawn(erasure::run(core.clone())),
+            tokio::spawn(files::run(core.clone(), file_watch.clone())),
             tokio::spawn(scrub::run(core.clone())),
             tokio::spawn(members::run(core.clone())),
             tokio::spawn(probe::run(core.clone())),
@@ -220,7 +229,7 @@ impl Replica {
         if let Some(listener) = listener {
             *peer_server.lock() = Some(server::open(core.clone(), listener));
         }
-        Ok(Arc::new(Self { core, tasks: Mutex::new(tasks), peer_server }))
+        Ok(Arc::new(Self { core, file_watch, tasks: Mutex::new(tasks), peer_server }))
     }
 
     /// Waits until a leader is known, at most this long.
@@ -252,6 +261,12 @@ impl Replica {
         self.core.disk.is_at_end() || self.core.fault.borrow().as_deref().is_some_and(disk::no_room)
     }
 
+    /// Whether it is out of service because its files are damaged or lost.
+    #[must_use]
+    pub fn is_damaged(&self) -> bool {
+        self.core.look.bars.lock().unfit == Some(StateFault::Damaged)
+    }
+
     /// Stops the node: answers what waits, and releases the disk.
     pub async fn shutdown(&self) {
         self.core.stopping.send_replace(true);
@@ -271,6 +286,7 @@ impl Replica {
             task.abort();
             _ = task.await;
         }
+        files::record_at_stop(&self.core, self.file_watch.clone()).await;
         let state = self.core.state.clone();
         if let Ok(Err(error)) = platform::blocking(move || state.flush()).await {
             tracing::warn!(%error, "the last flush failed; the next start replays more");

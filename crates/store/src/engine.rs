@@ -12,10 +12,27 @@ pub(crate) use rocks::*;
 #[cfg(feature = "simulated")]
 pub(crate) use simulated::*;
 
+use std::path::PathBuf;
+
 use crate::error::{Context as _, StoreError};
 
 /// The log's single values are stored next to its entries.
 pub(crate) const LOG_FAMILIES: [&str; 2] = ["log", "meta"];
+
+/// A file or directory without which a node cannot start again.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct NeededFile {
+    pub(crate) path: PathBuf,
+    /// The length of a file that is never written again.
+    pub(crate) final_bytes: Option<u64>,
+}
+
+impl NeededFile {
+    /// A directory, or a file that is still being written.
+    pub(crate) fn in_use(path: PathBuf) -> Self {
+        Self { path, final_bytes: None }
+    }
+}
 
 /// A column family that was opened with the database.
 pub(crate) fn family<'d>(db: &'d DB, name: &'static str) -> &'d ColumnFamily {

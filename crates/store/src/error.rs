@@ -129,6 +129,12 @@ pub enum StoreError {
 /// What the system reports for a full disk, as the database passes it on.
 pub const NO_SPACE: &str = "No space left";
 
+/// Whether the text of an error says that stored data is damaged. Raft passes on only the text.
+#[must_use]
+pub fn reports_damage(text: &str) -> bool {
+    text.contains("stored data is damaged: ") || text.contains(": Corruption: ")
+}
+
 impl StoreError {
     pub(crate) fn file(action: &'static str, path: &Path, source: io::Error) -> Self {
         Self::File { action, path: path.to_owned(), source: Arc::new(source) }
@@ -138,9 +144,12 @@ impl StoreError {
         Self::Damaged(what.into())
     }
 
-    /// Whether the database read back other bytes than it had written.
-    pub(crate) fn is_corruption(&self) -> bool {
-        matches!(self, Self::Database { source, .. } if source.kind() == ErrorKind::Corruption)
+    /// Whether other bytes were read back than had been written.
+    pub(crate) fn is_damage(&self) -> bool {
+        match self {
+            Self::Database { source, .. } => source.kind() == ErrorKind::Corruption,
+            other => matches!(other, Self::Damaged(_)),
+        }
     }
 
     /// Whether the disk is full. Reads still work; the node must stop accepting work.

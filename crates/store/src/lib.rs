@@ -9,6 +9,7 @@ pub mod ballast;
 pub mod disk;
 mod engine;
 mod error;
+mod file_watch;
 mod files;
 mod keyring;
 pub mod log;
@@ -17,5 +18,6 @@ pub mod state;
 
 #[cfg(feature = "simulated")]
 pub use engine::simulated::disk as simulated;
-pub use error::{NO_SPACE, StoreError};
+pub use error::{NO_SPACE, StoreError, reports_damage};
+pub use file_watch::{FileWatch, Loss};
 pub use keyring::MasterKey;

@@ -127,7 +127,7 @@ impl Window {
 
 /// The log of one node, open in one process.
 pub struct LogStore {
-    db: Arc<DB>,
+    pub(crate) db: Arc<DB>,
     keys: Keyring,
     window: RwLock<Window>,
     queue: Arc<Queue>,

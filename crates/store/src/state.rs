@@ -34,6 +34,7 @@ use parking_lot::{Mutex, RwLock};
 use sha2::{Digest as _, Sha256};
 use types::Digest;
 
+use crate::engine::DB;
 use crate::error::StoreError;
 use crate::files;
 use crate::keyring::MasterKey;
@@ -289,6 +290,11 @@ impl StateStore {
             Err(_) => f64::NAN,
         };
         self.meters.snapshot_bytes.set(bytes);
+    }
+
+    /// Runs `inspect` on the live database, whose directory is kept meanwhile.
+    pub(crate) fn with_database<T>(&self, inspect: impl FnOnce(&DB) -> T) -> T {
+        inspect(self.generation().db())
     }
 
     fn generation(&self) -> Arc<Generation> {

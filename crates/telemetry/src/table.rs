@@ -180,7 +180,7 @@ table! {
     /// Counts the times that this node found its state to differ from the majority's, or restarted
     /// after such a finding. In both cases, the node stops serving requests.
     STATE_HASH_MISMATCHES: Counter in Count, "gate_state_hash_mismatch_total" [];
-    /// Counts the times that this node found its state to be damaged, or restarted after such a
+    /// Counts the times that this node found its files damaged or lost, or restarted after such a
     /// finding. In both cases, the node stops serving requests.
     STATE_DAMAGED: Counter in Count, "gate_state_damaged_total" [];
 

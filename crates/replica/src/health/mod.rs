@@ -2,6 +2,7 @@
 
 pub(crate) mod degradation;
 pub(crate) mod disk;
+pub(crate) mod files;
 pub(crate) mod lag;
 pub(crate) mod report;
 pub(crate) mod scrub;

@@ -42,8 +42,7 @@ pub(crate) async fn run(core: Arc<Core>) {
             () = tokio::time::sleep(LOOK_EVERY) => {}
         }
         scrubber.look(&core).await;
-        if let Some(what) = core.state.damage().what() {
-            let why = format!("{what}; remove this node and let it join under a new id");
+        if let Some(why) = service::damage_found(&core) {
             service::leave(&core, StateFault::Damaged, why, true).await;
         }
     }

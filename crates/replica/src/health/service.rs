@@ -24,16 +24,27 @@ impl Core {
 /// Takes a node out of service, permanently if `for_good`, and transfers leadership.
 pub(crate) async fn leave(core: &Core, unfit: StateFault, why: String, for_good: bool) {
     core.take_out_of_service(unfit, &why);
+    if for_good {
+        futures::future::join(remember(core, unfit, why), step_aside(core)).await;
+    } else {
+        step_aside(core).await;
+    }
+}
+
+/// Keeps a node out of service after its next start.
+pub(crate) async fn remember(core: &Core, unfit: StateFault, why: String) {
     let log = core.log.clone();
-    let keep = move || log.save_meta_wait(unfit.kept_as(), why.as_bytes());
-    let kept = for_good.then(|| platform::blocking(keep));
-    step_aside(core).await;
-    if let Some(kept) = kept
-        && let Ok(Err(error)) = kept.await
-    {
+    let save = move || log.save_meta_wait(unfit.kept_as(), why.as_bytes());
+    if let Ok(Err(error)) = platform::blocking(save).await {
         // After a restart it detects the fault again.
         tracing::error!(%error, "cannot save that this node is out of service");
     }
+}
+
+/// The damage that any part of this node has found, with what to do about it.
+pub(crate) fn damage_found(core: &Core) -> Option<String> {
+    let what = core.state.damage().what()?;
+    Some(format!("{what}; remove this node and let it join under a new id"))
 }
 
 /// The permanent fault of the state that was saved before a restart, and its reason.

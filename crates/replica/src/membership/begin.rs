@@ -71,6 +71,13 @@ pub enum StartError {
          under a new id with an empty directory"
     )]
     LogLost,
+    /// Files of the log were lost while the node ran, as this marker file records.
+    #[error(
+        "files of the Raft log were deleted or replaced while this node ran; remove it from the \
+         cluster and let it join under a new id. If the original files are back, and not a copy \
+         of them, delete {marker} instead", marker = .0.display()
+    )]
+    FilesLost(PathBuf),
     /// A restore into this directory did not complete.
     #[error(
         "the data in {dir} is incomplete, because restoring a cluster there was interrupted; \

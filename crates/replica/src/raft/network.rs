@@ -260,7 +260,7 @@ impl RaftNetworkV2<TypeConfig> for PeerLink {
         }
         let client = self.client(Purpose::Snapshot).map_err(|status| unreachable(&status))?;
         let on_its_way = self.peers.tallies.sending(self.target);
-        let sending = send::send(client, &vote, snapshot.snapshot, &self.pace);
+        let sending = send::send(client, &vote, snapshot.snapshot, &self.pace, &self.damage);
         tokio::select! {
             closed = cancel => Err(closed.into()),
             sent = sending => match sent {

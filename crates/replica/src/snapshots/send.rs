@@ -7,6 +7,7 @@ use std::io;
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -16,11 +17,11 @@ use proto::peer::snapshot_reply::Reply;
 use proto::peer::{
     SnapshotEnd, SnapshotFile, SnapshotHeader, SnapshotPart, SnapshotReply, SnapshotWanted,
 };
-use store::state::{Held, Snapshot};
+use store::state::{Damage, Held, Snapshot};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::{Code, Status};
+use tonic::Status;
 use types::limits::SNAPSHOT_CHUNK_BYTES;
 
 use crate::peers::connections::Client;
@@ -33,6 +34,9 @@ const CHUNKS_AHEAD: usize = 4;
 
 /// A receiver that is silent for this long is down; it may be busy comparing and installing.
 const ANSWER_WITHIN: Duration = Duration::from_secs(300);
+
+/// How often a receiver hears from a sender that is still verifying its snapshot.
+const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(10);
 
 /// How often a receiver may request files for one snapshot: files that repeatedly arrive damaged
 /// have another cause than the network.
@@ -64,28 +68,73 @@ impl Pace {
     }
 }
 
-/// Sends a snapshot and waits until it is installed; the answer is the receiver's vote.
+/// Sends a snapshot and waits until it is installed; the answer is the receiver's vote. A damaged
+/// snapshot is recorded in `damage`, and is not sent.
 pub(crate) async fn send(
-    mut client: Client,
+    client: Client,
     vote: &Vote,
     snapshot: SnapshotDir,
     pace: &Pace,
+    damage: &Damage,
 ) -> Result<Vote, Status> {
-    let failed = |error: &dyn std::error::Error| Status::internal(format!("snapshot: {error}"));
+    let noted = damage.clone();
     // Newer ones are published meanwhile, and the oldest are deleted.
-    let held = platform::blocking(move || Snapshot::open(&snapshot.0)?.hold());
-    let held = held.await.map_err(|error| failed(&error))?;
-    let snapshot = Arc::new(held.map_err(|error| failed(&error))?);
+    let hold =
+        move || Snapshot::open(&snapshot.0)?.hold().inspect_err(|error| noted.note_error(error));
+    let snapshot = Arc::new(platform::blocking(hold).await.map_err(internal)?.map_err(internal)?);
+    transmit(client, vote, &snapshot, pace, verify(snapshot.clone(), damage.clone())).await
+}
+
+/// Reads the whole snapshot in another thread, which stops if this future is dropped.
+async fn verify(snapshot: Arc<Held>, damage: Damage) -> Result<(), Status> {
+    let is_abandoned = Arc::new(AtomicBool::new(false));
+    let _abandons = SetOnDrop(is_abandoned.clone());
+    let verified = platform::blocking(move || snapshot.verify_contents(&is_abandoned)).await;
+    verified.map_err(internal)?.inspect_err(|error| damage.note_error(error)).map_err(internal)
+}
+
+struct SetOnDrop(Arc<AtomicBool>);
+
+impl Drop for SetOnDrop {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+fn internal(error: impl std::fmt::Display) -> Status {
+    Status::internal(format!("snapshot: {error}"))
+}
+
+/// `verification` runs before the first file is sent, so it costs nothing if the receiver is down.
+async fn transmit(
+    mut client: Client,
+    vote: &Vote,
+    snapshot: &Snapshot,
+    pace: &Pace,
+    verification: impl Future<Output = Result<(), Status>>,
+) -> Result<Vote, Status> {
+    let mut verification = Some(Box::pin(verification));
     let manifest = snapshot.manifest.to_bytes().into();
     let (parts, receiver) = mpsc::channel::<SnapshotPart>(CHUNKS_AHEAD);
     let parts = Parts(parts);
     parts.push(Part::Header(SnapshotHeader { vote: Some(convert::vote(vote)), manifest })).await?;
     let mut replies = within(client.snapshot(ReceiverStream::new(receiver))).await?.into_inner();
     for _ in 0..ROUNDS_MAX {
-        match next(&mut replies).await.inspect_err(|status| look_at_own(status, &snapshot))? {
+        match next(&mut replies).await? {
             Reply::Installed(vote) => return convert::vote_of(Some(vote)),
             Reply::Wanted(SnapshotWanted { files }) => {
-                let sending = send_files(&snapshot, files, pace, &parts);
+                if let Some(first) = files.first()
+                    && let Some(mut verification) = verification.take()
+                {
+                    loop {
+                        match tokio::time::timeout(KEEP_ALIVE_EVERY, &mut verification).await {
+                            Ok(verified) => break verified?,
+                            // Naming a file again changes nothing for the receiver.
+                            Err(_) => parts.push(Part::File(first.clone())).await?,
+                        }
+                    }
+                }
+                let sending = send_files(snapshot, files, pace, &parts);
                 tokio::select! {
                     biased;
                     sent = sending => match sent {
@@ -98,7 +147,7 @@ pub(crate) async fn send(
             }
         }
     }
-    match next(&mut replies).await.inspect_err(|status| look_at_own(status, &snapshot))? {
+    match next(&mut replies).await? {
         Reply::Installed(vote) => convert::vote_of(Some(vote)),
         Reply::Wanted(_) => Err(Status::invalid_argument("files were requested too often")),
     }
@@ -136,18 +185,6 @@ fn refusal(answer: Result<Option<SnapshotReply>, Status>) -> Status {
         Ok(Some(_)) => Status::invalid_argument("an answer before everything was sent"),
         Ok(None) => Status::unavailable("the receiver of a snapshot sent no answer"),
     }
-}
-
-/// What repeatedly arrives damaged may be damaged here already.
-fn look_at_own(status: &Status, snapshot: &Arc<Held>) {
-    if status.code() != Code::DataLoss {
-        return;
-    }
-    let snapshot = snapshot.clone();
-    drop(platform::blocking(move || match snapshot.verify_files() {
-        Ok(()) => tracing::warn!("a snapshot was damaged in transit; it is intact here"),
-        Err(error) => tracing::error!(%error, "the snapshot that this node sends is damaged"),
-    }));
 }
 
 /// The stream of a snapshot's parts.
@@ -213,6 +250,7 @@ mod tests {
     use platform::net::TcpListener;
     use store::state::StateStore;
     use tempfile::TempDir;
+    use tonic::Code;
     use types::{LogIndex, NodeId};
 
     use super::*;
@@ -267,8 +305,8 @@ mod tests {
 
         async fn send(&self) -> Result<Vote, Status> {
             let vote = Vote { leader_id: LeaderId { term: 9, node_id: 2 }, committed: true };
-            let snapshot = SnapshotDir(self.snapshot.dir.clone());
-            send(self.client.clone(), &vote, snapshot, &Pace::new(u64::MAX)).await
+            let (pace, unverified) = (Pace::new(u64::MAX), std::future::ready(Ok(())));
+            transmit(self.client.clone(), &vote, &self.snapshot, &pace, unverified).await
         }
 
         async fn applied(&self) -> u64 {

@@ -6,6 +6,7 @@ mod catching_up;
 mod cluster;
 #[path = "../common/mod.rs"]
 mod common;
+mod damage;
 mod joining;
 mod leadership;
 mod majority;

@@ -15,7 +15,7 @@ pub(crate) use rocksdb::{
     ReadOptions, SnapshotWithThreadMode, WriteBatch, checkpoint, properties,
 };
 
-use super::{LOG_FAMILIES, family};
+use super::{LOG_FAMILIES, NeededFile, family};
 use crate::error::{Context as _, StoreError};
 
 /// Bytes of the database's own diagnostic log file before it rolls.
@@ -160,6 +160,71 @@ pub(crate) fn rewrite_tables(
     let after = db.live_files().context(ACTION)?.into_iter();
     let mut kept = after.filter(|table| before.contains(&table.name));
     kept.next().map_or(Ok(()), |table| Err(StoreError::NotRewritten(table.name)))
+}
+
+/// The files that a database needs now. What cannot be listed at the moment is left out.
+pub(crate) fn needed_files(db: &DB, has_wal: bool) -> Vec<NeededFile> {
+    const MANIFEST_LINE: &str = "MANIFEST-000000\n";
+    let (dir, current) = (db.path(), db.path().join("CURRENT"));
+    let mut needed = vec![NeededFile::in_use(dir.to_owned())];
+    // `CURRENT` has one line with the name of the manifest, and is replaced with the manifest.
+    match std::fs::read(&current) {
+        Ok(line) if line.len() >= MANIFEST_LINE.len() => {
+            needed.push(NeededFile::in_use(dir.join(String::from_utf8_lossy(&line).trim_end())));
+        }
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {}
+        _ => {
+            let final_bytes = Some(MANIFEST_LINE.len() as u64);
+            needed.push(NeededFile { path: current, final_bytes });
+        }
+    }
+    if has_wal && let Some(number) = current_wal(db) {
+        needed.push(NeededFile::in_use(dir.join(format!("{number:06}.log"))));
+    }
+    needed.extend(db.live_files().unwrap_or_default().iter().map(|table| NeededFile {
+        path: dir.join(table.name.trim_start_matches('/')),
+        final_bytes: Some(table.size as u64),
+    }));
+    needed
+}
+
+/// The number of the WAL file that is being written. Those below the first in use are spares.
+fn current_wal(db: &DB) -> Option<u64> {
+    let mut newest = db.property_int_value(properties::MIN_LOG_NUMBER_TO_KEEP).ok()??;
+    for entry in std::fs::read_dir(db.path()).ok()? {
+        let name = entry.ok()?.file_name();
+        let number = name.to_str().and_then(|name| name.strip_suffix(".log")?.parse::<u64>().ok());
+        newest = newest.max(number.unwrap_or(0));
+    }
+    Some(newest)
+}
+
+/// Fails if a compaction or a flush has stopped the state's database. Only a write reveals why.
+pub(crate) fn check_background_work(db: &DB) -> Result<(), StoreError> {
+    const ACTION: &str = "compact the state";
+    match db.property_int_value(properties::BACKGROUND_ERRORS).context(ACTION)? {
+        None | Some(0) => Ok(()),
+        Some(_) => write(db, WriteBatch::default, false).context(ACTION),
+    }
+}
+
+/// Reads all rows of some families, so that the database verifies their checksums.
+pub(crate) fn read_all(
+    db: &DB,
+    families: &[&'static str],
+    continues: impl Fn() -> bool,
+) -> Result<(), StoreError> {
+    for name in families {
+        let mut options = ReadOptions::default();
+        options.fill_cache(false);
+        let mut rows = db.raw_iterator_cf_opt(family(db, name), options);
+        rows.seek_to_first();
+        while rows.valid() && continues() {
+            rows.next();
+        }
+        rows.status().context("read the snapshot")?;
+    }
+    Ok(())
 }
 
 /// Opens a database with its column families; a second process gets [`StoreError::InUse`].

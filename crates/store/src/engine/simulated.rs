@@ -317,6 +317,25 @@ pub(crate) fn rewrite_tables(
     Ok(())
 }
 
+/// The simulation changes files only while their node is down, so the directory is enough.
+pub(crate) fn needed_files(db: &DB, _has_wal: bool) -> Vec<super::NeededFile> {
+    vec![super::NeededFile::in_use(db.dir.clone())]
+}
+
+/// Nothing runs in the background.
+pub(crate) fn check_background_work(_db: &DB) -> Result<(), StoreError> {
+    Ok(())
+}
+
+/// The checksum of the only file was verified when it was opened.
+pub(crate) fn read_all(
+    _db: &DB,
+    _families: &[&'static str],
+    _continues: impl Fn() -> bool,
+) -> Result<(), StoreError> {
+    Ok(())
+}
+
 /// Options of a flush.
 #[derive(Default)]
 pub(crate) struct FlushOptions {

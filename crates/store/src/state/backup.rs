@@ -124,8 +124,14 @@ impl StateStore {
     /// If nothing is applied yet, or the disk returns an error. Nothing has the name of a backup
     /// then.
     pub fn back_up(&self, to: &Path) -> Result<Backup, StoreError> {
+        // An empty state has no snapshot, which is not damage.
+        let was_empty = self.applied().is_none();
         // Newer snapshots may be published while this one is copied.
-        let snapshot = self.held_checkpoint()?;
+        let snapshot = self.held_checkpoint().inspect_err(|error| {
+            if !was_empty {
+                self.damage.note_error(error);
+            }
+        })?;
         let name = format!("backup-{:020}", snapshot.manifest.index);
         let dir = to.join(&name);
         if dir.is_dir() {
@@ -137,6 +143,12 @@ impl StateStore {
             files::rename(&unfinished, &dir)?;
             Ok(made)
         });
+        // The copy may also have been damaged by the disk that it was written to.
+        if made.as_ref().is_err_and(StoreError::is_damage)
+            && let Err(error) = snapshot.verify_contents(&self.is_closing)
+        {
+            self.damage.note_error(&error);
+        }
         let (copy, manifest) = made.inspect_err(|_| _ = files::remove(&unfinished))?;
         let snapshot = Snapshot { dir: dir.join(STATE), ..copy };
         Ok(Backup { dir, manifest, snapshot })

@@ -241,11 +241,7 @@ impl Reader<'_> {
 
     /// Returns what was read. Damage is recorded: the next caller need not find it again.
     fn noted<T>(&self, read: Result<T, StoreError>) -> Result<T, StoreError> {
-        read.inspect_err(|error| {
-            if error.is_corruption() || matches!(error, StoreError::Damaged(_)) {
-                self.generation.damage.note(error.to_string());
-            }
-        })
+        read.inspect_err(|error| self.generation.damage.note_error(error))
     }
 
     /// A version that a head row names.

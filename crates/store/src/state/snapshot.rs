@@ -18,6 +18,7 @@ use sha2::{Digest as _, Sha256};
 use types::Digest;
 use types::codec::{decode, encode};
 
+use crate::engine;
 use crate::engine::checkpoint::Checkpoint;
 use crate::error::{Context as _, StoreError};
 use crate::files;
@@ -116,6 +117,24 @@ impl Manifest {
 #[derive(Debug)]
 pub struct Held(Snapshot);
 
+impl Held {
+    /// Checks every file against the manifest, and every row against the database's checksums,
+    /// because a file may have been damaged before its digest was taken. Setting `is_abandoned`
+    /// ends the check early, and a success means nothing then.
+    ///
+    /// # Errors
+    /// The first damage, or an error of the disk.
+    pub fn verify_contents(&self, is_abandoned: &AtomicBool) -> Result<(), StoreError> {
+        self.compare_files(is_abandoned)?;
+        let families: Vec<_> = generation::family_names().collect();
+        let continues = || !is_abandoned.load(Ordering::Relaxed);
+        let scratch = scratch(&self.dir)?;
+        let read = engine::open_image(&self.dir, &families, &scratch)
+            .and_then(|db| engine::read_all(&db, &families, continues));
+        read.and(files::remove(&scratch)).and(tidy(&self.dir))
+    }
+}
+
 impl Deref for Held {
     type Target = Snapshot;
 
@@ -162,15 +181,27 @@ impl Snapshot {
     /// newer snapshots are published meanwhile. Tables are linked there, not copied.
     ///
     /// # Errors
-    /// If the snapshot is already deleted, or the disk returns an error.
+    /// [`StoreError::Damaged`] if the newest snapshot lacks a file. Another error if this one is
+    /// already deleted or replaced, or the disk refuses.
     pub fn hold(&self) -> Result<Held, StoreError> {
         static HELD: AtomicU64 = AtomicU64::new(0);
         let number = HELD.fetch_add(1, Ordering::Relaxed);
         let snapshots = self.dir.parent().unwrap_or(&self.dir);
         let dir = snapshots.join(format!("{STAGING_PREFIX}held-{number}"));
         let held = Held(Self { dir, manifest: self.manifest.clone() });
-        unpack(self, &held.0.dir)?;
-        Ok(held)
+        let unpacked = unpack(self, &held.0.dir);
+        let mut paths = self.manifest.files.iter().map(|file| self.dir.join(&file.name));
+        let missing = paths.find(|path| path.try_exists().is_ok_and(|exists| !exists));
+        // An erasure publishes other files under the same name.
+        if !Manifest::read(&self.dir).is_ok_and(|manifest| manifest == self.manifest) {
+            return Err(StoreError::file("read", &self.dir, io::ErrorKind::NotFound.into()));
+        }
+        if let Some(path) = missing
+            && published(snapshots)?.last() == Some(&name_of(&self.manifest))
+        {
+            return Err(StoreError::damaged(format!("{} is missing", path.display())));
+        }
+        unpacked.map(|()| held)
     }
 
     /// Checks every file against the manifest, and the image's own applied entry.
@@ -203,7 +234,11 @@ impl Snapshot {
     /// # Errors
     /// [`StoreError::Damaged`] names the first difference.
     pub fn verify_files(&self) -> Result<(), StoreError> {
-        let listed = list(&self.dir, &mut BTreeMap::new(), &AtomicBool::new(false))?;
+        self.compare_files(&AtomicBool::new(false))
+    }
+
+    fn compare_files(&self, is_abandoned: &AtomicBool) -> Result<(), StoreError> {
+        let listed = list(&self.dir, &mut BTreeMap::new(), is_abandoned)?;
         let damaged = |what: String| StoreError::damaged(format!("snapshot: {what}"));
         for pair in self.manifest.files.iter().zip(&listed) {
             if pair.0 != pair.1 {

@@ -4,6 +4,7 @@
 #[path = "../common/mod.rs"]
 mod common;
 mod compiler;
+mod damage;
 mod encrypted;
 mod erasure;
 mod log;
