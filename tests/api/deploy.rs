@@ -64,12 +64,38 @@ fn configurations_can_be_used() {
     let joins = example.replace("  initialise: true\n", "").replace("  # join:\n", "  join:\n");
     let joins = joins.replace("  #   ask:", "    ask:").replace("  #   token_", "    token_");
     assert!(joins.contains("\n  join:\n    ask:") && joins.contains("\n    token_file:"));
-    assert_eq!(check(joins), (Some(0), String::new()), "as nodes 2 and 3 have it");
+    let (code, said) = check(joins);
+    assert_eq!(code, Some(0), "as nodes 2 and 3 have it: {said}");
     let (code, said) = check(example.replace("profile: regional", "profile: nearby"));
     assert_eq!(code, Some(2), "{said}");
     assert!(said.contains("nearby"), "{said}");
     let left: Vec<_> = fs::read_dir(home.path()).unwrap().collect();
     assert_eq!(left.len(), 1, "a check creates no files: {left:?}");
+}
+
+#[test]
+fn the_check_of_a_configuration_reads_the_peer_certificates() {
+    let home = tempfile::tempdir().unwrap();
+    let run = |line: &str| qgate().args(line.split(' ')).current_dir(&home).output().unwrap();
+    let check = |certificate: u8, key: u8, code: i32, expected: &str| {
+        let text = format!(
+            "node: {{id: 1}}\ndata_dir: data\nhttp: {{listen: '127.0.0.1:4000'}}\n\
+             peer: {{listen: '127.0.0.1:4002', tls: {{ca: ca/ca.pem, \
+             certificate: ca/node-{certificate}.pem, key: ca/node-{key}.key}}}}\n"
+        );
+        fs::write(home.path().join("node.yaml"), text).unwrap();
+        let out = run("serve --check --config node.yaml");
+        let said = String::from_utf8_lossy(&out.stderr);
+        assert!(out.status.code() == Some(code) && said.contains(expected), "{out:?}");
+    };
+    check(1, 1, 0, "warning: peer.tls");
+    let id = "a".repeat(32);
+    let made = run(&format!("cluster certificates --dir ca --cluster-id {id} --nodes 1,2"));
+    assert!(made.status.success(), "{made:?}");
+    check(1, 1, 0, "");
+    check(1, 2, 1, "does not match");
+    check(1, 3, 0, "is missing");
+    check(2, 2, 1, "not for node 1");
 }
 
 /// No alert is silent and no panel empty because a metric or a label was renamed.

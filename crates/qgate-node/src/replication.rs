@@ -9,7 +9,7 @@ use qgate_terminal::authority_dir::PeerTls;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files;
 use replica::raft::NodeAddress;
-use replica::{Begin, JoinPlan};
+use replica::{Begin, JoinPlan, StartError};
 use tls::{Files, Identity};
 use types::{LogTime, NodeId};
 
@@ -26,6 +26,24 @@ pub(crate) fn identity(config: &Config) -> Result<Option<Arc<Identity>>, Failure
     };
     let loaded = Identity::load(Files { ca, certificate, key });
     loaded.map(Some).map_err(|error| Failure::refused(format!("peer.tls: {error}")))
+}
+
+/// Checks `peer.tls` for `serve --check`. If one of its files is missing, the result is only a
+/// warning, because configurations are also checked away from their nodes.
+pub(crate) fn check_identity(config: &Config) -> Result<Option<&'static str>, Failure> {
+    if let Some(tls) = config.peer.as_ref().and_then(|peer| peer.tls.as_ref())
+        && ![&tls.ca, &tls.certificate, &tls.key].iter().all(|path| path.is_file())
+    {
+        return Ok(Some("peer.tls: one of its files is missing; the node cannot start without it"));
+    }
+    let configured = NodeId(config.node.id);
+    match identity(config)?.map(|identity| NodeId(identity.name().node())) {
+        Some(found) if found != configured => {
+            let error = StartError::OthersCertificate { found, configured };
+            Err(Failure::refused(format!("peer.tls: {error}")))
+        }
+        _ => Ok(None),
+    }
 }
 
 /// How the replica of a node is run.

@@ -39,7 +39,7 @@ use crate::listeners;
 use crate::listeners::{Listener, Listeners, RELOAD_EVERY, told_to};
 use crate::metrics_listener::MetricsListener;
 use crate::open_files;
-use crate::replication::{identity, replica_config};
+use crate::replication::{check_identity, identity, replica_config};
 #[cfg(target_os = "linux")]
 use crate::service_manager;
 
@@ -120,6 +120,9 @@ async fn run(args: ServeArgs) -> Outcome {
             if let Some(warning) = listener.certificate(name)?.and_then(|tls| tls.warning()) {
                 note(&format!("warning: {warning}"));
             }
+        }
+        if let Some(warning) = check_identity(&config)? {
+            note(&format!("warning: {warning}"));
         }
         if let Err(warning) = TraceExport::check() {
             note(&format!("warning: {warning}"));

@@ -1,6 +1,6 @@
 //! The active identity of this node: it accepts and makes connections, and can be replaced.
 //!
-//! A handshake uses the identity that was active when it began; open connections are not affected.
+//! A handshake uses the identity that was active when it began.
 //! Invariant: the identity is that of one node of one cluster for as long as the process runs, and
 //! was complete and valid when it became active.
 
@@ -15,39 +15,21 @@ use rustls::CommonState;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::timeout;
-use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use crate::certificate::node_of;
 use crate::credentials::{Credentials, Files};
 use crate::error::{Fault, TlsError};
 use crate::name::NodeName;
-use crate::session;
-
-/// A connection on which both sides are authenticated.
-pub type TlsStream<S = TcpStream> = tokio_rustls::TlsStream<S>;
+use crate::session::{self, InForce};
+use crate::stream::TlsStream;
 
 /// This node's name, and the credentials that prove it.
 pub struct Identity {
     files: Files,
     name: NodeName,
-    in_force: ArcSwap<InForce>,
+    in_force: Arc<ArcSwap<InForce>>,
     /// Held while files are read: the later of two reads must win.
     reading: Mutex<()>,
-}
-
-/// Everything that a handshake needs, replaced atomically.
-struct InForce {
-    credentials: Credentials,
-    acceptor: TlsAcceptor,
-    connector: TlsConnector,
-}
-
-impl InForce {
-    fn new(credentials: Credentials) -> Result<Self, TlsError> {
-        let acceptor = session::acceptor(&credentials)?;
-        let connector = session::connector(&credentials)?;
-        Ok(Self { credentials, acceptor, connector })
-    }
 }
 
 impl Identity {
@@ -60,7 +42,7 @@ impl Identity {
     pub fn load(files: Files) -> Result<Arc<Self>, TlsError> {
         let credentials = Credentials::read(&files)?;
         let name = credentials.name.clone();
-        let in_force = ArcSwap::from_pointee(InForce::new(credentials)?);
+        let in_force = Arc::new(ArcSwap::from_pointee(InForce::new(credentials, 0)?));
         Ok(Arc::new(Self { files, name, in_force, reading: Mutex::new(()) }))
     }
 
@@ -82,6 +64,12 @@ impl Identity {
         self.in_force.load().credentials.authorities_expire_at
     }
 
+    /// How often the certificate or the CAs have changed since the start.
+    #[must_use]
+    pub fn generation(&self) -> u64 {
+        self.in_force.load().generation
+    }
+
     /// Reads the files again; blocks on the disk. True if something changed and is now active.
     ///
     /// # Errors
@@ -101,7 +89,7 @@ impl Identity {
         if credentials.is_same(&self.in_force.load().credentials) {
             return Ok(false);
         }
-        self.in_force.store(Arc::new(InForce::new(credentials)?));
+        self.in_force.store(Arc::new(InForce::new(credentials, self.generation() + 1)?));
         Ok(true)
     }
 
@@ -117,10 +105,10 @@ impl Identity {
         within: Duration,
     ) -> Result<(TlsStream, NodeName), TlsError> {
         let peer = address_of(&tcp);
-        let acceptor = self.in_force.load().acceptor.clone();
-        let stream = in_time(&peer, within, acceptor.accept(tcp)).await?;
+        let used = self.in_force.load_full();
+        let stream = in_time(&peer, within, used.acceptor.accept(tcp)).await?;
         let name = agreed(stream.get_ref().1).map_err(|fault| TlsError::handshake(peer, fault))?;
-        Ok((stream.into(), name))
+        Ok((TlsStream::new(stream.into(), self.in_force.clone(), used.generation), name))
     }
 
     /// The client side of a new connection: the peer must prove within the given time that it is
@@ -158,10 +146,12 @@ impl Identity {
         let peer = format!("{to} at {address}");
         let server = ServerName::try_from(to.to_string())
             .map_err(|error| TlsError::Unusable(error.to_string()))?;
-        let connector = self.in_force.load().connector.clone();
-        let stream = in_time(&peer, within, connector.connect(server, stream)).await?;
+        let used = self.in_force.load_full();
+        let stream = in_time(&peer, within, used.connector.connect(server, stream)).await?;
         match agreed(stream.get_ref().1) {
-            Ok(name) if name == *to => Ok(stream.into()),
+            Ok(name) if name == *to => {
+                Ok(TlsStream::new(stream.into(), self.in_force.clone(), used.generation))
+            }
             Ok(name) => {
                 let fault = Fault::of_name(format!("its certificate is for another name: {name}"));
                 Err(TlsError::handshake(peer, fault))

@@ -16,12 +16,14 @@ mod identity;
 mod listener;
 mod name;
 mod session;
+mod stream;
 mod watch;
 
 pub use certificate::expiry_of;
 pub use credentials::Files;
 pub use entrance::{Connection, Entrance};
 pub use error::TlsError;
-pub use identity::{Identity, TlsStream};
+pub use identity::Identity;
 pub use listener::{ClientName, ListenerFiles, ListenerTls};
 pub use name::{BadName, NodeName};
+pub use stream::TlsStream;

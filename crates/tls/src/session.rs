@@ -18,6 +18,7 @@ use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, DistinguishedName, Error, OtherError,
     RootCertStore, ServerConfig, SignatureScheme,
 };
+use tokio::time::Instant;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use crate::certificate::node_of;
@@ -26,6 +27,36 @@ use crate::error::{ForeignCertificate, TlsError};
 
 /// The ALPN protocol: gRPC uses HTTP/2.
 pub(crate) const ALPN: &[u8] = b"h2";
+
+/// Everything that a connection needs, replaced atomically.
+pub(crate) struct InForce {
+    pub(crate) credentials: Credentials,
+    pub(crate) acceptor: TlsAcceptor,
+    pub(crate) connector: TlsConnector,
+    /// How often the credentials were replaced before.
+    pub(crate) generation: u64,
+    pub(crate) since: Instant,
+    verifier: Arc<dyn ClientCertVerifier>,
+}
+
+impl InForce {
+    pub(crate) fn new(credentials: Credentials, generation: u64) -> Result<Self, TlsError> {
+        Ok(Self {
+            acceptor: acceptor(&credentials)?,
+            connector: connector(&credentials)?,
+            verifier: client_verifier(&credentials.roots)?,
+            credentials,
+            generation,
+            since: Instant::now(),
+        })
+    }
+
+    /// Whether these CAs verify a node's chain. Every node's certificate is also a client's.
+    pub(crate) fn trusts(&self, chain: &[CertificateDer<'_>], at: UnixTime) -> bool {
+        let Some((leaf, rest)) = chain.split_first() else { return false };
+        self.verifier.verify_client_cert(leaf, rest, at).is_ok()
+    }
+}
 
 /// The crypto provider.
 pub(crate) fn provider() -> Arc<CryptoProvider> {
@@ -51,7 +82,7 @@ pub(crate) fn server_verifier(
 }
 
 /// The server side.
-pub(crate) fn acceptor(credentials: &Credentials) -> Result<TlsAcceptor, TlsError> {
+fn acceptor(credentials: &Credentials) -> Result<TlsAcceptor, TlsError> {
     let verifier = NodesOnly {
         authorities: client_verifier(&credentials.roots)?,
         cluster_id: credentials.name.cluster_id().to_owned(),
@@ -68,7 +99,7 @@ pub(crate) fn acceptor(credentials: &Credentials) -> Result<TlsAcceptor, TlsErro
 }
 
 /// The client side.
-pub(crate) fn connector(credentials: &Credentials) -> Result<TlsConnector, TlsError> {
+fn connector(credentials: &Credentials) -> Result<TlsConnector, TlsError> {
     let mut config = ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(|error| TlsError::Unusable(error.to_string()))?

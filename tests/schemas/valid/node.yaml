@@ -19,7 +19,7 @@ metrics: {listen: "127.0.0.1:4003", plaintext: true}
 peer:
   listen: 127.0.0.1:4002
   advertise: localhost:4002
-  tls: {ca: ca.pem, certificate: node.pem, key: node.key}
+  tls: {ca: peer/ca.pem, certificate: peer/node.pem, key: peer/node.key}
 cluster:
   profile: regional
   initialise: true

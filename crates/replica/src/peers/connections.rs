@@ -105,6 +105,8 @@ pub(crate) struct Via {
 struct CachedConnection {
     address: String,
     data: Option<[u8; 16]>,
+    /// The generation of this node's certificates when it was made.
+    generation: Option<u64>,
     client: Client,
 }
 
@@ -139,15 +141,23 @@ impl Peers {
     /// connection.
     pub(crate) fn client(&self, at: At<'_>, purpose: Purpose) -> Result<Client, Status> {
         let At { node, address, data } = at;
+        // New calls leave a connection with former certificates before either side closes it.
+        let generation = self.identity.as_deref().map(Identity::generation);
         let mut kept = self.kept.lock();
         if let Some(found) = kept.get(&(node, purpose))
             && (found.address == address || Bug::LinkKeepsAddress.is_planted())
             && found.data == data
+            && found.generation == generation
         {
             return Ok(found.client.clone());
         }
         let client = self.make(at, self.ways.lock().entry(node).or_default())?;
-        let known = CachedConnection { address: address.to_owned(), data, client: client.clone() };
+        let known = CachedConnection {
+            address: address.to_owned(),
+            data,
+            generation,
+            client: client.clone(),
+        };
         kept.insert((node, purpose), known);
         Ok(client)
     }

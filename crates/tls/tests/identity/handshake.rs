@@ -162,8 +162,8 @@ async fn servers_that_are_not_the_node_wanted_are_refused() {
             server.accept(accepted),
             client.connect(connected, &wanted, WITHIN),
         );
-        match (connected, expected) {
-            (Ok(_), None) => {}
+        match (connected.map(drop), expected) {
+            (Ok(()), None) => {}
             (Err(error), Some(expected)) => {
                 let text = error.to_string();
                 assert!(text.contains(expected), "case {number}: {text}");

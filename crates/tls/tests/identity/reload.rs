@@ -1,6 +1,8 @@
 //! Loading and replacing: what becomes active, what does not, and what is reported.
 
 use std::fs;
+use std::io::ErrorKind;
+use std::time::Duration;
 
 use rcgen::ExtendedKeyUsagePurpose::{ClientAuth, ServerAuth};
 use tls::authority::{Authority, CertificateAndKey};
@@ -80,6 +82,31 @@ async fn an_authority_is_replaced_with_an_overlap() {
     let (accepted, _) = meet(&one, &place.load(), &node(1)).await;
     let error = accepted.err().unwrap().to_string();
     assert!(error.contains("is not signed by a trusted CA"), "{error}");
+}
+
+#[tokio::test]
+async fn withdrawing_an_authority_ends_only_the_connections_of_its_nodes() {
+    let (old, new) = (Authority::make("Test").unwrap(), Authority::make("Test").unwrap());
+    let both = format!("{}{}", old.certificate_pem(), new.certificate_pem());
+    let places = [(&new, 1), (&new, 2), (&old, 3)].map(|(authority, id)| {
+        NodeFiles::new(&both, &authority.issue(&node(id), &[], 30).unwrap())
+    });
+    let [one, two, three] = places.each_ref().map(NodeFiles::load);
+    let (mut kept, _two) = agree(&one, &two).await;
+    let (accepted, caller) = agree(&one, &three).await;
+    let (callee, mut connected) = agree(&three, &one).await;
+
+    tokio::time::pause();
+    places[0].write("ca.pem", new.certificate_pem());
+    assert_eq!(one.reload(), Ok(true));
+    connected.write_all(b"a call in flight").await.unwrap();
+    tokio::time::advance(Duration::from_secs(2)).await;
+    for (mut own, mut other) in [(accepted, caller), (connected, callee)] {
+        other.write_all(b"entries").await.unwrap();
+        assert_eq!(own.read_u8().await.unwrap_err().kind(), ErrorKind::PermissionDenied);
+        assert_eq!(own.write_u8(1).await.unwrap_err().kind(), ErrorKind::PermissionDenied);
+    }
+    kept.write_all(b"entries").await.unwrap();
 }
 
 /// What is done to the files of node 1, and the error that it gives.
