@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod bench;
+mod blocked_output;
 mod command_line;
 mod demo;
 mod deploy;

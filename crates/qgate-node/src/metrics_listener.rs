@@ -7,6 +7,7 @@ use std::sync::Arc;
 use gate::Gate;
 use http_api::{Exporter, Sampler, Samplers};
 use qgate_terminal::failure::Failure;
+use qgate_terminal::print_queue;
 use replica::Replica;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -42,9 +43,11 @@ impl MetricsListener {
         #[cfg(target_os = "linux")]
         let process = ProcessMeters::new();
         let (peers, sinks) = (replica.clone(), gate.clone());
+        let dropped_lines = telemetry::LOG_LINES_DROPPED.counter(&[]);
         let kept: Vec<Sampler> = vec![
             Box::new(move || gate.sample()),
             Box::new(move || replica.sample()),
+            Box::new(move || dropped_lines.absolute(print_queue::dropped_lines())),
             #[cfg(target_os = "linux")]
             Box::new(move || process.sample()),
         ];

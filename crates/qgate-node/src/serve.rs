@@ -20,6 +20,7 @@ use qgate_terminal::files;
 use qgate_terminal::files::Readable;
 use qgate_terminal::logging;
 use qgate_terminal::output::{line, note};
+use qgate_terminal::print_queue;
 use qgate_terminal::runtime::block_on;
 use qgate_terminal::signals::StopSignals;
 use qgate_terminal::trace_export::TraceExport;
@@ -130,6 +131,8 @@ async fn run(args: ServeArgs) -> Outcome {
         line(&format!("{}: valid", args.config.display()));
         return Ok(Exit::Done);
     }
+    print_queue::start()
+        .map_err(|error| Failure::refused(format!("logging cannot start: {error}")))?;
     logging::start(&config.log)?;
     let _traces = TraceExport::start("quorum-gate", Some(config.node.id.to_string()))
         .inspect_err(|warning| tracing::warn!(target: LOG_TARGET, "{warning}"));
@@ -169,6 +172,7 @@ async fn run(args: ServeArgs) -> Outcome {
                 "a part of this node does not stop; the process exits anyway"
             );
             note(&failure.to_string());
+            print_queue::flush();
             std::process::exit(failure.exit as i32);
         }
         Err(_) => {}

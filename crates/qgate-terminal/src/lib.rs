@@ -12,6 +12,7 @@ pub mod key_file;
 pub mod logging;
 pub mod names;
 pub mod output;
+pub mod print_queue;
 pub mod profile;
 pub mod recovery;
 pub mod runtime;

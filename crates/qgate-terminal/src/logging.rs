@@ -12,6 +12,7 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::{LevelFilter, ParseError};
 
 use crate::failure::Failure;
+use crate::print_queue::LogWriter;
 
 /// What is logged unless the file says otherwise. Raft logs every message at `info`.
 const FILTER: &str = "info,openraft=warn";
@@ -58,7 +59,7 @@ pub fn start(log: &Log) -> Result<(), Failure> {
     }
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
-        .with_writer(io::stderr)
+        .with_writer(|| LogWriter)
         .with_ansi(io::stderr().is_terminal());
     let started = match log.format {
         LogFormat::Text => builder.map_event_format(WithDeferredSpan).try_init(),

@@ -3,13 +3,13 @@
 //! Promise: results go to stdout, everything else to stderr; JSON output is the server's unchanged
 //! body. Invariant: text of agents never reaches a terminal with its control characters.
 
-use std::io::{self, Write};
-
 use bytesize::ByteSize;
 use client::TypedBody;
 use comfy_table::{ContentArrangement, Table, presets};
 use serde::Serialize;
 use serde_json::Value;
+
+use crate::print_queue;
 
 /// Lines of a value that are shown to people.
 const VALUE_LINES_MAX: usize = 40;
@@ -219,12 +219,12 @@ pub fn json_line(value: &Value) {
 
 /// Prints a line on stdout. A closed pipe is ignored.
 pub fn line(text: &str) {
-    let _ = writeln!(io::stdout().lock(), "{text}");
+    print_queue::stdout_line(text);
 }
 
 /// Prints a line on stderr.
 pub fn note(text: &str) {
-    let _ = writeln!(io::stderr().lock(), "{text}");
+    print_queue::stderr_line(text);
 }
 
 /// Text that is safe for a terminal: control characters and other hidden ones become visible.

@@ -13,6 +13,7 @@ use qgate_commands::Program;
 use qgate_terminal::failure::{Failure, Outcome};
 use qgate_terminal::global::Caller;
 use qgate_terminal::output;
+use qgate_terminal::print_queue;
 use qgate_terminal::recovery::Recovery;
 
 use crate::cli::{Cli, Command};
@@ -34,7 +35,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 fn main() -> ExitCode {
     let cli = Cli::from_arguments();
     let output = cli.global.output();
-    match run(cli) {
+    let code = match run(cli) {
         Ok(exit) => exit.into(),
         Err(failure) if output.is_json() => {
             output::note(&failure.to_json().to_string());
@@ -44,7 +45,9 @@ fn main() -> ExitCode {
             output::note(&failure.to_string());
             failure.exit.into()
         }
-    }
+    };
+    print_queue::flush();
+    code
 }
 
 fn run(cli: Cli) -> Outcome {

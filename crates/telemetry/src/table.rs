@@ -383,6 +383,8 @@ table! {
     ["Process"]
     /// The value is always 1, and the label gives the version of this build.
     BUILD_INFO: Gauge in Count, "gate_build_info" ["version"];
+    /// Counts the lines of the diagnostic log that were dropped because they could not be written.
+    LOG_LINES_DROPPED: Counter in Count, "gate_log_lines_dropped_total" [];
     /// Counts the CPU time that the process has used, in whole seconds.
     PROCESS_CPU_SECONDS: Counter in Seconds, "gate_process_cpu_seconds_total" [];
     /// Reports when the process started, in seconds since the Unix epoch.
