@@ -49,7 +49,16 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>, operator: Operator) -> tu
         http_api::Entrance::http1("http"),
         std::future::pending(),
     ));
-    let why = replica.failed().await;
+    let damage_found = async {
+        while !replica.is_damaged() {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+    };
+    let why = tokio::select! {
+        biased;
+        why = replica.failed() => why,
+        () = damage_found => "it is out of service, because its files are damaged".to_owned(),
+    };
     ended(&cluster, id, &why)
 }
 
