@@ -9,6 +9,7 @@ use tlog::Edge;
 use types::codec::{decode, encode};
 use types::{LogIndex, LogTime, NamespaceId, Stamp, limits};
 
+use crate::command::cluster::ChangeCluster;
 use crate::command::codec::{decode_command, open_batch};
 use crate::command::properties::KeepsReply;
 use crate::command::{Command, Envelope, RequestKey};
@@ -22,6 +23,7 @@ use crate::query::state;
 use crate::read::{Fault, Overlay, Read};
 use crate::record::Recorder;
 use crate::reply::{Effect, Refusal, Reply};
+use crate::retention::pause;
 use crate::rows::{ReplyRow, RequestKeyRow, StoredAnswer};
 use crate::table::inline;
 use crate::table::{DueKind, Meta};
@@ -85,6 +87,9 @@ impl<R: Read> Session<R> {
         mut answer: impl FnMut(Reply),
     ) -> Result<(), Fault> {
         let (header, commands) = open_batch(batch)?;
+        if let Some(until) = pause::after_gap(&self.recorder.ledger, self.time, header.time)? {
+            self.recorder.ledger.put_encoded(inline::meta(Meta::RetentionPause), &until);
+        }
         self.time = self.time.max(header.time);
         self.recorder.ledger.reserve_for(commands.len(), batch.len());
         for (position, command) in commands.into_iter().enumerate() {
@@ -127,11 +132,18 @@ impl<R: Read> Session<R> {
         Ok(overlay.into_writes())
     }
 
-    fn step(&mut self, stamp: Stamp, envelope: &Envelope) -> Result<Reply, Fault> {
+    fn step(&mut self, mut stamp: Stamp, envelope: &Envelope) -> Result<Reply, Fault> {
         if let Some(first) = self.remembered(stamp, envelope)? {
             return Ok(first);
         }
         let done = decide(&self.recorder.ledger, stamp, envelope)?;
+        if let Command::ChangeCluster(ChangeCluster::ConfirmTime(time)) = envelope.command
+            && done.reply == Reply::Done
+        {
+            // The audit entry of the confirmation is the first with the new time.
+            self.time = self.time.max(time);
+            stamp.time = self.time;
+        }
         let first_leaf = self.recorder.next_leaf();
         self.record(stamp, envelope.namespace, &done)?;
         if let Some(claim) = after_submit(&self.recorder.ledger, stamp, envelope, &done.events)? {

@@ -60,6 +60,8 @@ pub const ENCRYPTION_LEVEL: u32 = 15;
 pub const RELEASE_CHECKS_LEVEL: u32 = 16;
 /// Look-ups can pin values, and declare how incomplete answers are read.
 pub const LOOKUP_OPTIONS_LEVEL: u32 = 16;
+/// An operator can confirm a jump of log time, and retention waits after one that is unconfirmed.
+pub const TIME_JUMPS_LEVEL: u32 = 16;
 /// Someone with access to a node can create a new admin.
 pub const ADMIN_RECOVERY_LEVEL: u32 = 16;
 /// A gate can state its former name.

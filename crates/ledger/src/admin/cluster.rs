@@ -37,6 +37,7 @@ pub(crate) fn change(
         ChangeCluster::Promote(node) => asked(ClusterChange::Promote, Some(node)),
         ChangeCluster::Demote(node) => asked(ClusterChange::Demote, Some(node)),
         ChangeCluster::TransferLeader(node) => asked(ClusterChange::TransferLeader, node),
+        ChangeCluster::ConfirmTime(_) => asked(ClusterChange::ConfirmTime, None),
         ChangeCluster::BackUp(node) => asked(ClusterChange::BackUp, Some(node)),
         ChangeCluster::RotateStorageKeys => asked(ClusterChange::RotateStorageKeys, None),
         ChangeCluster::Remove(node) => {

@@ -1,7 +1,7 @@
 //! Commands about members of the cluster.
 
 use minicbor::{Decode, Encode};
-use types::NodeId;
+use types::{LogTime, NodeId};
 
 /// See [`crate::Command::ChangeCluster`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -34,6 +34,9 @@ pub enum ChangeCluster {
     /// Makes every node encrypt its data with new keys; from feature level 15 on.
     #[n(7)]
     RotateStorageKeys,
+    /// Moves log time forward to this time; from feature level 16 on.
+    #[n(8)]
+    ConfirmTime(#[n(0)] LogTime),
 }
 
 /// A joining node, and the data directory that it will keep.
@@ -66,6 +69,9 @@ pub enum ClusterChange {
     /// Makes every node encrypt its data with new keys.
     #[n(4)]
     RotateStorageKeys,
+    /// Moves log time forward.
+    #[n(5)]
+    ConfirmTime,
     /// Creates an admin for someone with access to a node.
     #[n(6)]
     RecoverAdmin,
@@ -81,6 +87,7 @@ impl ClusterChange {
             Self::TransferLeader => "transfer_leader",
             Self::BackUp => "back_up",
             Self::RotateStorageKeys => "rotate_storage_keys",
+            Self::ConfirmTime => "confirm_time",
             Self::RecoverAdmin => "recover_admin",
         }
     }

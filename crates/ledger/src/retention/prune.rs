@@ -21,6 +21,7 @@ use crate::query::previews::previews;
 use crate::query::{audit, state};
 use crate::read::{Direction, Fault, Read, missing};
 use crate::retention::legal_hold;
+use crate::retention::pause::retention_paused_until;
 use crate::retention::redact::still_needed;
 use crate::rows::retention::{Ends, LegalHold, PruningRow};
 use crate::table;
@@ -41,7 +42,8 @@ pub(crate) fn look(
     let days = policy_in_force(ledger, namespace)?.set.retain_payload_days;
     let Some(days) = days.filter(|_| standing.look == number) else { return Ok(0) };
     let PruningRow { next_leaf, again, .. } = standing;
-    if let Some(next_look) = payloads_stay_until(ledger)?.filter(|until| now < *until) {
+    let paused_until = payloads_stay_until(ledger)?.max(retention_paused_until(ledger)?);
+    if let Some(next_look) = paused_until.filter(|until| now < *until) {
         let kept = BTreeMap::new();
         let event = RetentionEvent::Looked { look: number, next_leaf, again, kept, next_look };
         done.events.push(elsewhere(namespace, Event::Retention(event)));

@@ -203,4 +203,6 @@ pub enum Meta {
     WriteHash = 10,
     /// The newest signed head of the audit tree.
     Checkpoint = 11,
+    /// Log time until which retention waits after a jump.
+    RetentionPause = 12,
 }

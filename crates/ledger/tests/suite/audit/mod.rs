@@ -7,4 +7,5 @@ pub(crate) mod redactions;
 pub(crate) mod search;
 pub(crate) mod signed;
 pub(crate) mod sinks;
+pub(crate) mod time_jumps;
 pub(crate) mod tree;
